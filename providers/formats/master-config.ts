@@ -224,7 +224,7 @@ function flowItemRange(yaml: string, urls: readonly ClientUrl[], index: number):
   if (index === urls.length - 1 && /^\s*,\s*$/.test(yaml.slice(previousEnd, start))) return [previousEnd, end];
   throw refusalAt(yaml, start, "urls-with-comments", {
     summary: `${URLS_KEY} has comments between its items, so it cannot be edited safely.`,
-    fix: oneUrlPerLine,
+    fix: `Rewrite the list without the brackets and without those comments. ${oneUrlPerLine}`,
   });
 }
 

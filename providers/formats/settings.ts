@@ -46,7 +46,9 @@ const bastion = z.strictObject({
   port: port.optional().describe("The SSH port of the bastion host. The default is 22."),
   privateKeyPath: oneLineText
     .optional()
-    .describe("The private key for the bastion host. The default is the key of the target host."),
+    .describe(
+      "The private key file for logging in to the bastion. By default, it is the same file as for logging in to the host behind the bastion.",
+    ),
 });
 
 /** The SSH settings that a host can set to override the shared `ssh` section. */
@@ -83,7 +85,7 @@ const haproxyEntry = z.strictObject({
   kind: z
     .literal("haproxy")
     .default("haproxy")
-    .describe("`haproxy` selects a haproxy whose configuration is edited over SSH."),
+    .describe("The type of load balancer. Use the value `haproxy` to have haproxy's configuration edited over SSH."),
   address: address.describe("The address of the host that runs haproxy."),
   ...loginFields,
   config: absolutePath
@@ -118,7 +120,9 @@ const envVariableName = z.string().regex(/^(?!OPENSHIFT_MASTERS_)[A-Za-z_][A-Za-
 });
 
 const commandBalancer = z.strictObject({
-  kind: z.literal("command").describe("`command` selects a load balancer that is managed by your own commands."),
+  kind: z
+    .literal("command")
+    .describe("The type of load balancer. Use the value `command` to manage it with your own commands."),
   set: oneLineText.describe("The command that sets the servers of the load balancer's pool."),
   verify: oneLineText.describe("The command that verifies that the pool has the expected servers."),
   apiPort: port
@@ -159,7 +163,7 @@ export const settingsSchema = z.strictObject({
       become: z.boolean().default(false).describe("If true, every command on the hosts runs through `sudo -n`."),
       privateKeyPath: oneLineText
         .optional()
-        .describe("The SSH private key file. One of `privateKeyPath`, `agent` and `config` is required."),
+        .describe("The SSH private key file. You can omit it if you set `agent` or `config`."),
       agent: z
         .boolean()
         .optional()
@@ -254,7 +258,7 @@ export const settingsSchema = z.strictObject({
       programs: oneLineText
         .optional()
         .describe(
-          "A folder with the programs openshift, oc, etcd and etcdctl, which are used to start a temporary control plane from a backup. By default, they come from the hosts.",
+          "A folder on this machine with the binaries openshift, oc, etcd and etcdctl. They are used to start a temporary control plane from a backup. If no folder is set, the binaries are downloaded from the masters and etcd hosts.",
         ),
     })
     .describe("Where backups and etcd snapshots are stored, and how they are encrypted and tested."),
@@ -273,7 +277,7 @@ export const settingsSchema = z.strictObject({
         .enum(["leave", "put-back"])
         .default("leave")
         .describe(
-          "What happens if a drain is blocked. With `leave`, the host stays cordoned and out of the load balancers. With `put-back`, the host is uncordoned and returned to the load balancers, and a master's controllers are started again.",
+          "What happens to a host whose pods cannot all be evicted, for example because of a PodDisruptionBudget. Before the drain, the host is cordoned and taken out of the load balancers, and a master's controllers are stopped. The value `leave` keeps the host in that state. The value `put-back` undoes these changes.",
         ),
     })
     .prefault({})

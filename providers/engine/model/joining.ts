@@ -152,10 +152,10 @@ export function savedCopiesOf(host: string, path: string, { returnFacts }: World
     {
       summary: `Could not read the saved copies of ${path} on ${host}.`,
       details: [
-        "Earlier runs saved these copies, and restoring a master uses them to undo the edits of its retirement.",
-        capitalizeReason(copies.unknown),
+        "The copies were saved when a master was retired. They are needed to restore that master.",
+        `This run tried to read them with a command over SSH. ${capitalizeReason(copies.unknown)}`,
       ],
-      fix: `Make sure that ${host} is reachable over SSH, then try again.`,
+      fix: `Try again. If the error repeats, check that the SSH connection to ${host} is stable.`,
     },
     { about: host },
   );

@@ -138,7 +138,10 @@ export function requireBalancerFacts(world: World, change: Change, balancer: str
       {
         summary: `Could not read ${path} on the load balancer ${balancer}.`,
         details: capitalizeReason(facts.filesOutput),
-        fix: `Make sure that \`config\` in \`openshift-masters:loadBalancers.${balancer}\` is the file that haproxy uses, and that the file is readable.`,
+        fix: [
+          `Make sure that \`config\` in \`openshift-masters:loadBalancers.${balancer}\` is the file that haproxy uses, and that the file is readable.`,
+          "If the configuration has more than 64 files, merge some of them. If a file is larger than 4 MiB, make it smaller.",
+        ],
       },
       { about: balancer },
     );

@@ -33,5 +33,5 @@ export function faultOnMaster(
   check: (facts: MasterFacts) => string | undefined,
 ): string | undefined {
   const facts = world.hosts[host];
-  return isReachable(facts) ? check(facts) : "the host is unreachable";
+  return isReachable(facts) ? check(facts) : `${host} is unreachable`;
 }

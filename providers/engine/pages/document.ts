@@ -52,7 +52,7 @@ const masterSchema = z.object({
 export const planSchema = z
   .object({
     format: z.literal(1),
-    plan: textSchema.describe("The plan's id. It stays the same as long as the plan's files, commands and hosts do"),
+    plan: textSchema.describe("The plan's id. It changes only if the plan's files, commands or hosts change"),
     made: textSchema.describe("When the plan was made, in ISO 8601"),
     title: textSchema,
     warnings: textList.optional().describe("Warnings that the change may be a mistake"),
@@ -63,7 +63,7 @@ export const planSchema = z
       .int()
       .optional()
       .describe(
-        "The number (from 1) of the part that removes an etcd member. From then on, that member's data is lost",
+        "The position in `parts` (counting from 1) of the item that removes an etcd member. After that removal, the member's data cannot be used again, so the host can rejoin etcd only as a new member",
       ),
     goingBack: textSchema.optional().describe("How to undo the change"),
     cluster: z.object({

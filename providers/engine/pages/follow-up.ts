@@ -27,8 +27,12 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
   const credentials = records.flatMap((record) => (record.reachable ? credentialsToHandle(record) : []));
   const credentialsByAction = groupBy(credentials, ({ handling }) => (handling === "review" ? "review" : "destroy"));
   const goneCount = records.filter(({ reachable }) => !reachable).length;
+  const hasDisk = records.some(({ as }) => as !== "staying master");
+  const formerHosts = `the ${hasDisk ? "retired" : "former etcd"} ${records.length === 1 ? "host" : "hosts"}`;
   const tasks = [
-    ...[...credentialsByAction].map(([verb, group]) => `${verb} ${pluralize(group.length, "credential")}`),
+    ...[...credentialsByAction].map(
+      ([verb, group]) => `${verb} ${pluralize(group.length, "credential")} on ${formerHosts}`,
+    ),
     ...(goneCount === 0
       ? []
       : [
@@ -37,9 +41,10 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
             : "wipe the lost hosts' disks, or rotate their credentials",
         ]),
     ...(places.length === 0 ? [] : [`edit ${truncatedList(places, 1)}`]),
-    ...(records.some(({ notSwept }) => notSwept.length > 0) ? ["check the places that could not be searched"] : []),
+    ...(records.some(({ notSwept }) => notSwept.length > 0)
+      ? [`look for references to ${formerHosts} (the automatic search was incomplete)`]
+      : []),
   ];
-  const hasDisk = records.some(({ as }) => as !== "staying master");
   return tasks.length > 0 || !hasDisk ? tasks.join("; ") : "wipe the disk if the host is no longer in use";
 }
 

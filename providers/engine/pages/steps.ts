@@ -66,7 +66,7 @@ export function renderSteps(steps: readonly Step[]): string {
 export function describeStepDrift(step: Step): string {
   const difference = describeDifference(step);
   return difference === undefined
-    ? `A step is unfinished. The next run will do it on ${stepLabel(step)}`
+    ? `Work on ${step.host} is unfinished. The next run will continue it with the step "${step.title}".`
     : `${difference}. The next run will repair this with the step: ${step.title}`;
 }
 

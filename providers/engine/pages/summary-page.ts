@@ -59,7 +59,7 @@ export function renderRunSummary(summary: RunSummaryInput): string {
     ...labelledItems("dependents", truncateItems(summary.dependents ?? [], maxListItems, `see \`${reportHint}\``)),
     ...labelledItems("backups", backupDir === undefined ? [] : [backupDir]),
     ...labelledItems("postponed", truncateItems(postponedLines, maxListItems, "the next run retries all of them")),
-    ...labelledItems("follow-up", followUp === "" ? [] : [followUp, `for details, run \`${reportHint}\``], 2),
+    ...labelledItems("follow-up", followUp === "" ? [] : [followUp, `for details, run \`${reportHint}\``], 4),
   ].join("\n");
 }
 

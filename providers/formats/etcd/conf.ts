@@ -119,13 +119,12 @@ const formatEntries = ({ name, peerURLs }: EtcdPeer): string[] =>
   peerURLs.map((url) => {
     const isNameValid = /^[\w.-]+$/.test(name);
     if (isNameValid && /^https?:\/\/[\w.:[\]-]+\/?$/.test(url)) return `${name}=${url}`;
-    const entry = escapeControls(`${name}=${url}`);
     throw new Refusal("initial-member-invalid", {
-      summary: `"${entry}" is not a valid name=URL entry for ${CLUSTER_KEY}.`,
+      summary: `The etcd member "${escapeControls(name)}" cannot be written to ${CLUSTER_KEY} in this file.`,
       details: isNameValid
-        ? "The peer URL of this etcd member must have the form `https://<host>:<port>`, or it cannot be written to etcd.conf safely."
-        : "The name of this etcd member may contain only letters, digits, dots, hyphens and underscores, or it cannot be written to etcd.conf safely.",
-      fix: "Add the member to the etcd cluster manually.",
+        ? `Its peer URL is "${escapeControls(url)}". Only URLs of the form \`https://<host>:<port>\` can be written safely.`
+        : `Its name has an unsupported character. Only letters, digits, dots, hyphens and underscores can be written safely. Its peer URL is "${escapeControls(url)}".`,
+      fix: `Correct that member's ${isNameValid ? "peer URL" : "name"}, then try again. If you cannot change it, add the joining master to the etcd cluster manually.`,
     });
   });
 

@@ -67,7 +67,7 @@ export function formatMemberId(decimalId: string | bigint): string {
   const text = String(decimalId);
   if (!/^\d{1,20}$/.test(text) || BigInt(text) >= 1n << 64n)
     throw new Refusal("output-unparsable", {
-      summary: `etcdctl printed "${text}", which is not a valid 64-bit member id.`,
+      summary: `etcdctl printed the id "${text}", but a decimal number of at most 64 bits was expected.`,
       fix: unparsableFix,
     });
   return BigInt(text).toString(16);

@@ -71,19 +71,25 @@ function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: Mo
   const refusal = (reason: string): Refusal =>
     lineRefusal("server-line-missing", server.line, {
       summary: `Cannot generate a haproxy server line for ${host.name}.`,
-      details: `The line at this location is for ${of.name}, and is the template for the new line. It cannot be copied, because it ${reason}.`,
+      details: `The new line would be a copy of this line, which is for ${of.name}. But this line ${reason}.`,
       fix: manualFix(host),
     });
   const options = serverOptions(server);
   const other = poolModels.find((model) => serverOptions(model.server).join("\n") !== options.join("\n"));
-  if (other !== undefined) throw refusal(`has different options from line ${other.server.line.number}`);
+  if (other !== undefined)
+    throw refusal(
+      `and the line for ${other.of.name} (line ${other.server.line.number}) have different options, so it is not clear which options to copy`,
+    );
   if (
     options.some(
       (word) => serverSpecificOption.test(word) || [of.name, ...of.addresses].some((name) => word.includes(name)),
     )
   )
-    throw refusal("has an option that is specific to one server, such as `id`, `cookie` or the host's own name");
-  if (server.line.isConditional) throw refusal("is between `.if` and `.endif`");
+    throw refusal(
+      "has an option that cannot be copied to another server, such as `id`, `cookie` or the host's own name",
+    );
+  if (server.line.isConditional)
+    throw refusal("is between `.if` and `.endif`, where lines are not edited automatically");
   if (hostApiPort(host) !== hostApiPort(of))
     throw refusal(`is for API port ${hostApiPort(of)}, and ${host.name} uses port ${hostApiPort(host)}`);
   if (isIpLiteral(server.bareHost) && canonicalAddress(server.bareHost) !== canonicalAddress(of.addresses[0] ?? ""))

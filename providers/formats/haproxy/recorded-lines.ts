@@ -84,7 +84,7 @@ function insertMissingLines(
   const sectionsToRestore = sections
     .map((section) => ({ ...section, missing: findMissingServers(section, servers, host) }))
     .filter(({ missing }) => missing.length > 0);
-  for (const { missing } of sectionsToRestore) refuseUneditableLines(missing, host);
+  for (const { missing } of sectionsToRestore) refuseContinuedLines(missing, host);
   const linesByFile = groupBy(sectionsToRestore.length > 0 ? config.lines : [], (line) => line.file);
   const newLines = sectionsToRestore.flatMap((section) => {
     const [header] = section.liveLines;
@@ -158,6 +158,20 @@ function refuseSharedOptions(
 function optionValue(server: ServerLine, option: string): string | undefined {
   const options = optionsOf(server);
   return options.includes(option) ? options[options.indexOf(option) + 1] : undefined;
+}
+
+function refuseContinuedLines(savedServers: readonly ServerLine[], host: HostIdentity): void {
+  const server = savedServers.find(({ line }) => line.body.trimEnd().endsWith("\\"));
+  if (server === undefined) return;
+  throw new Refusal(
+    "line-continued",
+    {
+      summary: `Cannot restore the haproxy server line of ${host.name}.`,
+      details: "The old line ended with a backslash, and haproxy does not support continuation lines.",
+      fix: `Manually add a server line for ${server.address} to \`${server.section.title}\` in haproxy's configuration. Write it on one line, without a backslash.`,
+    },
+    { about: lineLocation(server.line) },
+  );
 }
 
 function refuseMissingSection({ path, servers: [firstServer] }: SectionVersions, host: HostIdentity): never {

@@ -154,18 +154,21 @@ function refuseContradictions(
   const sections = groupBySection(addressMatches);
   for (const { line, section, address } of misnamedServers) {
     const otherServer = sections.get(sectionKey(section))?.find((server) => server.name !== host.name);
-    const refusal = (code: RefusalCode, contradiction: string): Refusal =>
+    const refusal = (code: RefusalCode, fix: string): Refusal =>
       lineRefusal(code, line, {
         summary: `The haproxy server named ${host.name} does not have that host's address.`,
-        details: `This server line has the address ${address}, but ${contradiction}.`,
-        fix: `If this line is for ${host.name}, correct its address. If it is for another host, rename the server.`,
+        details: `This server line has the address ${address}, but the address of ${host.name} is ${otherServer?.address ?? host.addresses.join(", ")}.`,
+        fix,
       });
     if (!otherServer && portPart(address) === hostApiPort(host) && !sections.has(sectionKey(section)))
-      throw refusal("server-misnamed", `the address of ${host.name} is ${host.addresses.join(", ")}`);
+      throw refusal(
+        "server-misnamed",
+        `If this line is for ${host.name}, correct its address. If it is for another host, rename the server.`,
+      );
     if (!otherServer) continue;
     throw refusal(
       "server-name-duplicate",
-      `the address of ${host.name} (${otherServer.address}) belongs to the server ${otherServer.name} on line ${otherServer.line.number}`,
+      `If line ${line.number} is for another host, rename the server on that line. If it is for ${host.name}, correct its address. Line ${otherServer.line.number} (server ${otherServer.name}) already has the correct address, and needs no change.`,
     );
   }
 }

@@ -5,7 +5,7 @@
 import { ownValue } from "../collections.ts";
 import { Refusal } from "../text/refusal.ts";
 
-const inventoryPathFix = "Set `openshift-masters:inventory.path` to the inventory file or folder.";
+const inventoryPathFix = "Change the value to the full path of one inventory file or folder.";
 
 /** Returns the inventory path that ansible.cfg sets, if any. @throws Refusal for an invalid file or several paths */
 export function parseInventoryOption(text: string, path: string): string | undefined {
@@ -20,7 +20,7 @@ export function parseInventoryOption(text: string, path: string): string | undef
     throw new Refusal("ansible-cfg", {
       summary: `${path} sets \`inventory\` ${values.length} times, with different values.`,
       details: values.map((value) => `- ${value}`),
-      fix: inventoryPathFix,
+      fix: "Keep only one `inventory` line in that file.",
     });
   const [value] = values;
   if (value === "")
@@ -90,7 +90,7 @@ function parseCfgOptions(text: string, path: string): CfgOption[] {
     new Refusal("ansible-cfg", {
       summary: `${path} has a syntax error, so Ansible cannot read it.`,
       details: `Line ${line} ${reason}.`,
-      fix: "Fix that line, or set `openshift-masters:inventory.path` to the inventory file or folder.",
+      fix: "Fix that line.",
     });
   if (text.startsWith("\ufeff")) throw syntaxRefusal(1, "starts with a byte order mark (BOM)");
   const options: CfgOption[] = [];

@@ -223,11 +223,11 @@ export function restoreHostNames(
     if (!(error instanceof Refusal)) throw error;
     const formerPlaces = readInventory(formerText, format)
       .inventory.hosts.filter(({ name, group }) => names.has(name) && isWantedGroup(group))
-      .map(({ group, line }) => `${group} (line ${line})`);
+      .map(({ group, line }) => `${group} (old line ${line})`);
     throw new Refusal("lines-not-restorable", {
-      summary: "The host's old lines cannot be restored automatically.",
-      details: error.message,
-      fix: `Add the host manually to the groups that it has in the inventory's backup copy: ${formerPlaces.join(", ")}.`,
+      summary: "The host's old lines cannot be copied back automatically.",
+      details: [error.message, "You can find the old lines in a backup copy (`.before-*`) next to the inventory file."],
+      fix: `Add the host manually to these groups: ${formerPlaces.join(", ")}.`,
     });
   }
 }

@@ -37,7 +37,7 @@ export function namesOfHost(
     .find(({ line, file, port }) => (line === first?.line && file === first.file) || port !== first?.port);
   if (first && conflictingAlias) {
     const locationOf = ({ line, file }: { line: number; file: string | undefined }) =>
-      line > 0 ? `line ${line}${file === undefined ? "" : ` of ${file}`}` : (file ?? "a group");
+      line > 0 ? `line ${line}${file === undefined ? "" : ` of ${file}`}` : (file ?? "a group's variables");
     throw new Refusal(
       "host-address-shared",
       {
@@ -45,8 +45,8 @@ export function namesOfHost(
         details: [
           `Two inventory hosts have the address of ${host.name}: ${first.name} (address set in ${locationOf(first)}) and ${conflictingAlias.name} (address set in ${locationOf(conflictingAlias)}).`,
           first.port === conflictingAlias.port
-            ? "One setting gives the address to both, so they may be different machines."
-            : "They use different SSH ports, so they may be different machines.",
+            ? "Both get the address from the same `ansible_host` setting. They may be two different machines behind one address."
+            : "They use different SSH ports, so they may be two different machines behind one address.",
         ],
         fix: `Edit the inventory manually, so that only the entry for ${host.name} has that address.`,
       },

@@ -252,7 +252,7 @@ function collectMemberships(files: readonly Inventory[], { ancestors }: GroupGra
         throw new Refusal(
           "host-named-as-group",
           {
-            summary: `The inventory has both an ungrouped host and a group named ${name}.`,
+            summary: `The inventory uses the name ${name} twice: for a group, and for a host that is not in any group.`,
             fix: "Rename the host or the group.",
           },
           { about: name },

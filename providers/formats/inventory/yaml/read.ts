@@ -207,8 +207,12 @@ function readMappingEntries(state: YamlParseState, node: unknown, line: number, 
     const { key, value } = pair;
     const keyLine = lineAt(key.range?.[0] ?? 0);
     if (typeof key.value !== "string" || key.value === "")
-      refuseLine("inventory-line", keyLine, `has a key that is not a name, in ${description}`, {
-        fix: "Write a name as the key. If YAML would read the name as a number or a boolean, put it in quotes.",
+      refuseLine("inventory-line", keyLine, `has an invalid key in ${description}`, {
+        details:
+          key.value === "" || key.source === ""
+            ? "The key is empty."
+            : `YAML does not read the key \`${escapeControls(key.source ?? String(key.value))}\` as a string.`,
+        fix: "Write the name of the host or group before the colon. Put quotes around a name that looks like a number or a boolean.",
       });
     return { name: key.value, value, line: keyLine, written: pair };
   });

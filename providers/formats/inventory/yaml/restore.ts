@@ -91,13 +91,9 @@ function planInsertion(hunk: Hunk, texts: InventoryVersions): Insertion {
   if (first !== undefined && rest.every(({ body }, n) => texts.lines[first + n]?.body === body))
     return { index: first, deleteCount: rest.length, lines };
   throw new Refusal("lines-not-restorable", {
-    summary: `The entry on line ${hunk.from + 1} of the backup copy was edited to remove the host, and has been changed again since then.`,
-    details: `That entry started with "${yamlKeyOfLine(lines[0]?.body)}" before the removal, and with "${yamlKeyOfLine(rest[0]?.body)}" after it. The current inventory has neither version.`,
+    summary: `Old line ${hunk.from + 1} was edited to remove the host, and that entry has been changed again since then.`,
   });
 }
-
-/** Returns only the YAML key of a line for use in a message, because the value may be a secret. */
-const yamlKeyOfLine = (body = ""): string => /^\s*([^:{[]*)/.exec(body)?.[1]?.trimEnd() ?? "";
 
 /** Finds where to insert a host's lines: after its former predecessor, before its successor, or at the end. */
 function findInsertIndex({ from, at }: Hunk, { baseLines, lines, alignment, formerLines }: InventoryVersions): number {
@@ -119,14 +115,14 @@ function findInsertIndex({ from, at }: Hunk, { baseLines, lines, alignment, form
   const neighbor = lineAbove ?? lineBelow ?? header;
   if (neighbor === undefined)
     throw new Refusal("lines-not-restorable", {
-      summary: `Line ${from + 1} of the backup copy belongs to a YAML mapping that the current inventory no longer has.`,
+      summary: `Old line ${from + 1} belongs to a YAML mapping that the current inventory no longer has.`,
     });
   const isIndentUnchanged =
     (neighbor === header ? neighbor.line.indent < first.indent : true) &&
     lines[neighbor.now]?.indent === neighbor.line.indent;
   if (!isIndentUnchanged)
     throw new Refusal("lines-not-restorable", {
-      summary: `Line ${from + 1} of the backup copy belongs to a YAML mapping that is indented differently in the current inventory.`,
+      summary: `Old line ${from + 1} belongs to a YAML mapping that is indented differently in the current inventory.`,
     });
   if (neighbor === lineBelow) return neighbor.now;
   return endOfBlock(lines, neighbor.now, first.indent - (neighbor === header ? 1 : 0));
@@ -179,9 +175,11 @@ function verifyRestored(text: string, lostPairs: readonly MissingPair[]): { text
       const key = findDifferingKey(variables, matches[0]?.variables ?? new Map());
       const result =
         matches.length === 0
-          ? `would not be in the group ${group}`
+          ? `would end up outside the group ${group}`
           : `would get a different value for ${key ?? "ansible_port"} than before`;
-      throw new Refusal("lines-not-restorable", { summary: `With its old lines added back, ${name} ${result}.` });
+      throw new Refusal("lines-not-restorable", {
+        summary: `They no longer fit the current inventory: if they were copied unchanged, ${name} ${result}.`,
+      });
     }),
   );
   return { text, restored: restoredLocations.toSorted((a, b) => a.line - b.line) };
@@ -193,8 +191,8 @@ function readRestoredText(text: string): YamlInventory {
   } catch (error) {
     if (error instanceof Refusal)
       throw new Refusal("lines-not-restorable", {
-        summary: "With the host's old lines added back, the inventory would be invalid.",
-        details: [error.explanation.summary, error.explanation.details ?? []].flat(),
+        summary: "They no longer fit the current inventory, which was left unchanged.",
+        details: `Copying them would cause this error: ${linesOfParagraphs([error.explanation.summary, error.explanation.details ?? []].flat()).join(" ")}`,
       });
     throw error;
   }

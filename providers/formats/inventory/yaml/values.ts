@@ -38,7 +38,8 @@ export function pairsOfMapping(
   const pairsFromMerge: MappingPair[] = [];
   for (const pair of map.items) {
     const { key, value } = pair;
-    if (!isScalar(key)) throw new SyntaxError("A key is not a plain name.");
+    if (!isScalar(key))
+      throw new SyntaxError("One of the keys is a list, a mapping or an alias (*name), but each key must be a string.");
     if (isMergeKey(key)) pairsFromMerge.push(...resolveMergeKey(document, value, onDuplicateKey, [...parentMaps, map]));
     else {
       if (seenKeys.size === seenKeys.add(key.value).size) onDuplicateKey(key);

@@ -83,13 +83,18 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
     };
   const flannelState = unitsAfter.get("flanneld.service")?.get("ActiveState") ?? "unknown";
   if (restartResult.state === 0 && hasChanged("flanneld.service") && flannelState === "active") return {};
-  const stateText =
-    flannelState === "active"
-      ? "flanneld is active, but systemd did not confirm that it was restarted."
-      : `The state of flanneld is now "${escapeControls(flannelState)}".`;
+  const unaffectedText = `${units.join(", ")} and all containers are still running.`;
+  if (flannelState === "active")
+    return {
+      failed: {
+        details: `flanneld is running, but systemd did not confirm the restart, so flanneld may still use its old settings. ${unaffectedText}`,
+        output: outputOf("restart"),
+        fix: `Check \`journalctl -u flanneld\` on this host for errors, and fix any that you find. Do not restart docker until then, because docker needs a working flanneld to start. Then run \`${pulumiCli("up")}\` again.`,
+      },
+    };
   return {
     failed: {
-      details: `${stateText} ${units.join(", ")} and all containers are still running.`,
+      details: `The state of flanneld is now "${escapeControls(flannelState)}". ${unaffectedText}`,
       output: outputOf("restart"),
       fix: `Do not restart docker on this host yet, because docker cannot start without flanneld. Find the cause with \`journalctl -u flanneld\`, repair flanneld, then run \`${pulumiCli("up")}\` again.`,
     },

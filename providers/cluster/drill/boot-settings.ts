@@ -102,7 +102,12 @@ function readYaml<T>(files: ArchivedFiles, path: string, schema: z.ZodType<T>): 
   }
   const { data, error } = schema.safeParse(value);
   if (error === undefined) return data;
-  throw unusableFileRefusal(files, path, `has no valid ${error.issues[0]?.path.join(".") || "content"}`);
+  const setting = error.issues[0]?.path.join(".");
+  throw unusableFileRefusal(
+    files,
+    path,
+    setting ? `has a missing or invalid value for ${setting}` : "is empty, or contains no `name: value` settings",
+  );
 }
 
 function currentContextOf(files: ArchivedFiles, path: string): { server: string } & ApiSettings["admin"] {
@@ -110,8 +115,9 @@ function currentContextOf(files: ArchivedFiles, path: string): { server: string 
   const { context } = config.contexts.find(({ name }) => name === config["current-context"]) ?? {};
   const { cluster } = config.clusters.find(({ name }) => name === context?.cluster) ?? {};
   const { user } = config.users.find(({ name }) => name === context?.user) ?? {};
-  if (cluster === undefined || user === undefined || !urlSchema.safeParse(cluster.server).success)
-    throw unusableFileRefusal(files, path, "has no valid server and user for its current-context");
+  if (cluster === undefined || !urlSchema.safeParse(cluster.server).success)
+    throw unusableFileRefusal(files, path, "has no valid server URL for its current-context");
+  if (user === undefined) throw unusableFileRefusal(files, path, "has no user for its current-context");
   const caPem = cluster["certificate-authority-data"];
   return { server: cluster.server, authority: caPem, certificate: user["client-certificate-data"] };
 }

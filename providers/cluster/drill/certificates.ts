@@ -115,6 +115,6 @@ export function requireSameCluster(master: ApiSettings, caConfigMap: string, sna
   throw new Refusal("backup-other-cluster", {
     summary: `The etcd snapshot is from a different cluster than the archive of ${master.files.host}.`,
     details: `The cluster in the snapshot ${snapshot} trusts the CA "${commonName(snapshotCas[0]?.subject)}", but the archive of ${master.files.host} does not contain that CA.`,
-    fix: "Give each cluster its own `backup.archive` folder, then take a new backup.",
+    fix: "Two clusters may be saving their backups in the same folder. Set `backup.archive` to a different folder in the stack configuration of each cluster, then take a new backup.",
   });
 }

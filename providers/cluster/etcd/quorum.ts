@@ -235,19 +235,19 @@ function versionRefusals(members: readonly ObservedMember[]): Refusal[] {
 /** Refuses the first removal that has no quorum before or after it. Later removals would fail in the same way. */
 function quorumRefusals(removals: readonly MemberRemoval[]): Refusal[] {
   for (const { name, before, after } of removals) {
-    const [when, state] = before.tolerance < 0 ? ["Before", before] : ["After", after];
-    if (state.tolerance < 0)
-      return [
-        new Refusal(
-          "quorum-lost-by-removal",
-          {
+    const explanation =
+      before.tolerance < 0
+        ? {
+            summary: `${name} cannot be removed, because etcd has already lost quorum.`,
+            details: `Only ${before.healthy} of ${before.members} members are healthy, but quorum needs ${before.quorum}.`,
+          }
+        : {
             summary: `etcd would not have quorum if ${name} were removed.`,
-            details: `${when} the removal, only ${state.healthy} of ${state.members} members would be healthy, but quorum needs ${state.quorum}.`,
-            fix: "Repair the unhealthy etcd members first.",
-          },
-          { about: name },
-        ),
-      ];
+            details: `After the removal, only ${after.healthy} of ${after.members} members would be healthy, but quorum needs ${after.quorum}.`,
+          };
+    const fix = "Repair the unhealthy etcd members first.";
+    if (before.tolerance < 0 || after.tolerance < 0)
+      return [new Refusal("quorum-lost-by-removal", { ...explanation, fix }, { about: name })];
   }
   return [];
 }
@@ -268,7 +268,11 @@ function unsafeOrderRefusals(
         "removal-order",
         {
           summary: `It is not safe to remove ${member.name} from etcd before ${first.name}.`,
-          details: `After the removal of ${member.name}, ${after.healthy} of ${after.members} members would be healthy, so one more failure would break quorum. If ${first.name} is removed first, etcd can still lose ${safestQuorum.tolerance} of its healthy members.`,
+          details: [
+            `Both members are being removed${isStartedAndHealthy(first) ? "" : `, and ${first.name} is not healthy`}.`,
+            `If ${member.name} is removed first, ${after.healthy} of ${after.members} members are healthy, and one more failure breaks quorum.`,
+            `If ${first.name} is removed first, etcd keeps quorum even if another member fails.`,
+          ],
           fix: `Run \`${pulumiCli("up")}\` again. The new plan will use the safer order.`,
         },
         { about: member.name },

@@ -97,7 +97,9 @@ const configFileNumbers = (sections: ReadonlyMap<string, OutputPart>): number[] 
 
 function describeUnreadableFile(state: OutputPart["state"] | undefined): string {
   if (state === "absent") return "does not exist";
-  return state === "large" ? "is larger than the supported 4 MiB" : "is not a readable file";
+  return state === "large"
+    ? "is larger than 4 MiB, which is the most that openshift-masters can read"
+    : "is not a readable file";
 }
 
 /** Returns haproxy's configuration files. Returns none if haproxy does not load `path`, as edits would do nothing. */
@@ -119,7 +121,7 @@ function parseConfigFiles(
       files: [],
       filesOutput:
         loadedFiles.length > maxConfigFiles
-          ? `haproxy loads more than the supported ${maxConfigFiles} configuration files`
+          ? `haproxy loads more than ${maxConfigFiles} configuration files, which is the most that openshift-masters can read`
           : `${unreadableFile.written} ${describeUnreadableFile(unreadableFile.part?.state)}`,
     };
   if (!isConfiguredPathLoaded && path !== loadedFiles[0]?.written)

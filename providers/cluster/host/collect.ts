@@ -72,7 +72,7 @@ export function probeCopyTexts(
   pattern: string,
 ): Promise<CopyTexts | Unknown> {
   const options = {
-    what: "reading the file copies (.before-*) that earlier retirements saved",
+    what: "reading the saved copies (.before-*)",
     deadline: 60,
     limit: 16 * maxFileBytes,
   };
@@ -82,7 +82,7 @@ export function probeCopyTexts(
 
 export async function probeNewestCopies(host: RemoteHost, paths: readonly string[]): Promise<FileCopy[]> {
   const options = {
-    what: "reading the file copies (.before-*) that earlier runs saved",
+    what: "reading the saved copies (.before-*)",
     deadline: 60,
     limit: 8 * maxFileBytes,
   };

@@ -101,7 +101,7 @@ export async function verifyWithAnsible(
   );
   const files = [...inventoryFiles(inventory), ...extraFiles].map((file): FileBeforeAndAfter => {
     const before = originalBytes(file);
-    return { path: file.path, before, after: encodeLikeOriginal(before, textAfterEdits(edits, file)) };
+    return { path: file.path, before, after: encodeLikeOriginal(before, textAfterEdits(edits, file), file.path) };
   });
   const [script, stdin] = [ansibleCheckScript(files), ansibleCheckInput(files)];
   const cacheKey = `${sha256Hex(script)} ${sha256Hex(stdin)}`;

@@ -38,20 +38,17 @@ export function editInventoryFolder(
       .other([...files, ...ignoredFiles].toSorted(compareAnsibleOrder))
       .planEdits(leaving, firstHosts).edits;
   } catch (error) {
-    if (error instanceof Refusal)
-      throw ignoredFilesRefusal(
-        ignoredFiles,
-        leaving,
-        `This program cannot remove those inventory lines for you. ${messageOf(error)}`,
-      );
-    throw error;
+    if (!(error instanceof Refusal)) throw error;
+    // The refusal's own fix is left out, because the fix here is to rename the files.
+    const { summary, details = [] } = error.explanation;
+    throw ignoredFilesRefusal(ignoredFiles, leaving, summary, ...[details].flat());
   }
   const hasSameEdits = files.every(({ path }) => editedTextOf(regularResult.edits, path) === editedTextOf(edits, path));
   if (!hasSameEdits)
     throw ignoredFilesRefusal(
       ignoredFiles,
       leaving,
-      "This program cannot remove those inventory lines for you, because Ansible and openshift-ansible would then disagree about the order of the hosts in a group.",
+      "After the edit, plain Ansible and the playbooks would see the hosts of a group in a different order. The order matters, because the playbooks expect the CA on the first host.",
     );
   return { edits, after: regularResult.after };
 }
@@ -74,7 +71,12 @@ const ignoredFilesRefusal = (
     summary: `${extraFiles} in the inventory folder would still list ${names}.`,
     details: [
       `Plain Ansible ignores ${escapedPaths(paths)}, but the openshift-ansible playbooks read ${pronoun}, and would reinstall ${names}.`,
-      ...reasons,
+      ...(reasons.length === 0
+        ? []
+        : [
+            `This program cannot edit ${paths.length === 1 ? "this file" : "these files"} for you, for the following reason:`,
+            ...reasons,
+          ]),
     ],
     fix: [
       `Rename the ${paths.length === 1 ? "file" : "files"}, so that both Ansible and openshift-ansible ignore ${pronoun}:`,

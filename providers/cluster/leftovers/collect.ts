@@ -18,7 +18,7 @@ import {
 type LeftoverSearch<T> = (host: RemoteHost, retiring: readonly SearchTarget[]) => Promise<T | Unreachable>;
 
 const searchOptions = (deadline: number) => ({
-  what: "searching for references to the hosts being retired",
+  what: "running the search",
   deadline,
   limit: 2 ** 20,
 });

@@ -115,7 +115,7 @@ function parseApiNames(text: string): ApiName[] {
 const unreadReasons: Readonly<Record<string, string>> = {
   "could-not-be-read": "could not be read",
   "larger-than-4-MiB": "is larger than 4 MiB",
-  "odd-name": "has unprintable characters in its name",
+  "odd-name": "was skipped, because its name has unprintable characters",
 };
 
 /** Parses the output of `hostLeftoversScript`. @param leaving the host names, in the same order as their patterns */
@@ -140,7 +140,7 @@ export function parseHostLeftovers(stdout: string, leaving: readonly string[]): 
     }
     const [, reason = "", file = ""] = /^unread ([\w-]+) (\/.{0,400}|-)$/.exec(line) ?? [];
     if (reason in unreadReasons)
-      unreadFiles.add(`${file === "-" ? "a file" : escapeControls(file)} ${unreadReasons[reason] ?? ""}`);
+      unreadFiles.add(`${file === "-" ? "a configuration file" : escapeControls(file)} ${unreadReasons[reason] ?? ""}`);
     if (line === "cut found") stopReason = `the search stopped after ${maxFindings} matches`;
     if (line === "cut late") stopReason = `the search timed out after ${searchTimeoutSeconds} s`;
   }

@@ -174,14 +174,14 @@ prove`;
 export const caTransferCommands = (ca: CaName, sourceCommand: string): string[] =>
   ca === "etcd"
     ? [
-        `${sourceCommand} | tar -x ca generated_certs   # extracts into a private temporary folder in /etc/etcd`,
-        "openssl ca …; openssl verify -CAfile /etc/etcd/ca.crt …   # signs a test certificate, using copies of the index and serial files",
-        "mv … /etc/etcd/generated_certs; mv … /etc/etcd/ca",
+        `${sourceCommand} | tar -x ca generated_certs   # reads the CA from the source, and extracts it on the receiving host, into a private temporary folder in /etc/etcd`,
+        "openssl ca …; openssl verify -CAfile /etc/etcd/ca.crt …   # on the receiving host: tests the CA by signing a throwaway certificate, using copies of the index and serial files",
+        "mv … /etc/etcd/generated_certs; mv … /etc/etcd/ca   # on the receiving host: moves the extracted folders to these paths; existing folders are kept as *.before-<run>",
       ]
     : [
-        `${sourceCommand} | tar -x ca.serial.txt   # extracts into a private temporary folder in /etc/origin/master`,
-        "openssl x509 -req …; openssl verify -CAfile /etc/origin/master/ca.crt …",
-        "mv … /etc/origin/master/ca.serial.txt",
+        `${sourceCommand} | tar -x ca.serial.txt   # reads only the serial file from the source, and extracts it on the receiving host, into a private temporary folder in /etc/origin/master`,
+        "openssl x509 -req …; openssl verify -CAfile /etc/origin/master/ca.crt …   # on the receiving host: tests the CA by signing a throwaway certificate",
+        "mv … /etc/origin/master/ca.serial.txt   # on the receiving host: moves the extracted file to this path; an existing file is kept as *.before-<run>",
       ];
 
 export const caDetails: Readonly<

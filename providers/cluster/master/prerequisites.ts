@@ -66,8 +66,8 @@ export function parseMissingSoftware(stdout: string, packageList: string, images
   const parts = parseFramedOutput(stdout);
   if (!parts.has("images"))
     throw new Refusal("output-unparsable", {
-      summary: "The new machine returned an incomplete list of its packages and images.",
-      fix: "Run the command again.",
+      summary: "The new machine's response was cut off, so its installed packages and images are unknown.",
+      fix: "Check the SSH connection to the new machine.",
     });
   const installedNames = new Set(
     parsePackages(partLines(parts.get("packages"))).flatMap(({ name, versionedName }) => [name, versionedName]),

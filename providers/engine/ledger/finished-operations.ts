@@ -28,7 +28,7 @@ export function planRecordFinished(change: Change): Step[] {
   const [host] = stayingMasters(change);
   const { operationIds: ids = [] } = change;
   if (host === undefined || ids.length === 0) return [];
-  const title = `mark this change as finished in ${masterPaths.finished} on every master`;
+  const title = `record that this run is finished, in ${masterPaths.finished} on this master and on all other masters`;
   return [{ do: "record-end", host, ids, title }];
 }
 

@@ -91,7 +91,7 @@ export async function applyPlanWithReadBack(
     for (const step of startedSteps) {
       progress.doneSteps.add(step);
       context.session.record.readBack(plan.resource, step);
-      plan.note(step, "unknown: the response was lost");
+      plan.note(step, "an unknown time (the response was lost, but a later check showed that the step is done)");
     }
     return remainingSteps;
   }
@@ -106,7 +106,9 @@ async function checkStepEffects(
     const freshPlan = await replan();
     const problems = startedSteps.flatMap((step) => {
       const reason = reasonNotDone(step, freshPlan, chain);
-      return reason === undefined ? [] : [`${stepLabel(step)}: ${reason}`];
+      return reason === undefined
+        ? []
+        : [`${capitalizeReason(reason).replace(/\.$/, "")}. The step was "${step.title}", on ${step.host}.`];
     });
     return { problems, due: freshPlan.due };
   } catch (error) {

@@ -286,9 +286,10 @@ export class FactCache {
       const facts = await (targets.length === 0 ? this.#probes.node(host) : this.#probes.searchNode(host, targets));
       this.#nodeEntries.set(name, { at, facts });
     });
-    return Object.fromEntries(
-      hosts.map(([name]) => [name, this.#nodeEntries.get(name)?.facts ?? { unreachable: "the host was not queried" }]),
-    );
+    const outdated = {
+      unreachable: "the host counts as unreachable only because a step ran on it while it was being checked",
+    };
+    return Object.fromEntries(hosts.map(([name]) => [name, this.#nodeEntries.get(name)?.facts ?? outdated]));
   }
 
   #cachedInventory(change: Change): Promise<InventoryFacts | Unreachable> {

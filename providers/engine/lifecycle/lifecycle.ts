@@ -269,7 +269,7 @@ export class Lifecycle {
       if (!hasAnnounced)
         this.#showProgress(
           news,
-          `waiting up to ${maxWaitSeconds} s for this problem to clear: ${refusalTexts(result.transient).join(" ")}`,
+          `waiting up to ${maxWaitSeconds} s for this problem to clear (no action is needed yet): ${result.transient.map(({ explanation }) => explanation.summary).join(" ")}`,
         );
       await clock.sleep(2);
       this.#session().forget();
@@ -433,11 +433,11 @@ export class Lifecycle {
         this.#showDetail(
           news,
           this.#pages.log.isVerbose
-            ? `verified; ${describeCommandsSent(steps, before, session.connections)}`
+            ? `verified that the steps took effect. ${describeCommandsSent(steps, before, session.connections)}`
             : `${pluralize(progress.doneSteps.size, "step")} done and verified`,
         );
       for (const [host, reason] of Object.entries(left)) {
-        this.#showProgress(news, `postponed the steps on ${host} to the next run: ${reason}`);
+        this.#showProgress(news, `postponed the work on ${host}. The next run tries again. Cause: ${reason}`);
         this.#pages.addPostponedHost(host, reason);
         session.shareFacts({ hasSkippedHosts: true });
         session.record.leftBehind(kind.type, host, reason);
@@ -517,7 +517,7 @@ export class Lifecycle {
       for (const [host, reason] of Object.entries(asStringMap(props["left"])))
         this.#pages.addDrift(
           this.#label(props),
-          `An earlier run postponed the steps on ${host}. The next run tries them again. Cause: ${reason}`,
+          `An earlier run postponed the work on ${host}. The next run tries again. Cause: ${reason}`,
         );
       if (this.#isLastResource) await this.#pages.showDrift();
       const unreachable = unreachableIn(world);

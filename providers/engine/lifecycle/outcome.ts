@@ -53,8 +53,8 @@ export function describeCommandsSent(
   const counts =
     commandCounts.length > maxListedHosts
       ? `${sumOf(commandCounts, ([, count]) => count)} on ${commandCounts.length} hosts`
-      : commandCounts.map(([host, count]) => `${host} ${count}`).join(", ");
-  return `commands sent: ${counts}; SSH total so far: ${stats.connections} connections, ${stats.commands} commands`;
+      : commandCounts.map(([host, count]) => `${count} on ${host}`).join(", ");
+  return `Number of SSH commands: ${counts}. Total in this run so far: ${stats.commands} commands over ${stats.connections} connections`;
 }
 
 /** Returns the hosts whose retirement this step is part of. A step about one node counts only for that node. */
@@ -130,7 +130,9 @@ export function postponedHosts(
   undoneSteps: readonly Step[],
   failures: ReadonlyMap<string, string>,
 ): Record<string, string> {
-  const undoneReasons = undoneSteps.map((step) => [step.host, `This step is still needed: ${step.title}`] as const);
+  const undoneReasons = undoneSteps.map(
+    (step) => [step.host, `The final check found that the step "${step.title}" had not taken effect.`] as const,
+  );
   const reasonByHost = Object.fromEntries([...unreachableHosts, ...undoneReasons, ...failures]);
   return mapValues(reasonByHost, (reason) => escapeAsOneLine(withoutQuotedOutput(reason)));
 }
@@ -140,7 +142,7 @@ export function pendingSteps(left: Readonly<Record<string, string>>, steps: read
   const hostsWithoutSteps = Object.keys(left).filter((name) => !skippedSteps.some(({ host }) => host === name));
   return [
     ...new Set(skippedSteps.map(stepLabel)),
-    ...hostsWithoutSteps.map((host) => `${host}: check which steps remain`),
+    ...hostsWithoutSteps.map((host) => `${host}: postponed steps, which are retried automatically`),
   ];
 }
 

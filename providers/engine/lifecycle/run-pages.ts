@@ -111,7 +111,8 @@ export class RunPages {
     for (const part of this.#resourcePlans) {
       if (part.label !== label || part.open.length > 0) continue;
       Object.assign(part, { due: true, open });
-      if (this.log.hasEngine) this.addDetail(label, open.map((item) => `also pending: ${item}`).join("\n"));
+      if (this.log.hasEngine)
+        this.addDetail(label, open.map((item) => `pending since an earlier run: ${item}`).join("\n"));
     }
   }
 

@@ -106,7 +106,7 @@ export async function applyEdit(
   await replaceFile(host, {
     path: edit.before.path,
     expected: edit.before.sha256,
-    content: encodeLikeOriginal(originalBytes(edit.before), edit.after),
+    content: encodeLikeOriginal(originalBytes(edit.before), edit.after, `${edit.before.path} on ${host.name}`),
     backupPath: savedCopyPath(context, edit.before.path),
     deadline: 60,
     keepsTime: edit.keepsTime === true,

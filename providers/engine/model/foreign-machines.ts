@@ -34,14 +34,16 @@ function whyForeignMachine(name: string, world: World, change: Change, knownIds:
     // A removed etcd member is never healthy, so a healthy etcd on this host may belong to another cluster.
     const isOtherCluster =
       facts.etcd?.healthy === true && hasMember(name, world, change) === false && !isOurEtcd(facts, world, change);
-    return isOtherCluster ? `The machine at ${address} now runs etcd for a different cluster.` : undefined;
+    return isOtherCluster
+      ? `${name} counts as unreachable, because the machine at its address (${address}) now runs etcd for a different cluster. Do not stop etcd on that machine.`
+      : undefined;
   }
   // An equal machine id does not prove that this is the same machine, because clones of one image share their id.
   if (isFreshInstall(facts) && facts.listeners.length > 0)
     return `The machine at ${address} is no longer the master ${name}. It has no master configuration, and other services use the control plane ports.`;
   return areServicesStopped(facts) || isKnownToCluster(name, world, change)
     ? undefined
-    : `The machine at ${address} runs OpenShift or etcd services, but is not part of this cluster.`;
+    : `${name} counts as unreachable, because the machine at its address (${address}) is not part of this cluster, although it runs OpenShift or etcd services.`;
 }
 
 const isOurEtcd = ({ etcd }: MasterFacts, world: World, change: Change): boolean =>

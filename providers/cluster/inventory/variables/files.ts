@@ -72,6 +72,8 @@ export function parseVarsFiles(
   };
 }
 
+const encryptedProblem = "encrypted by ansible-vault";
+
 type EntryVariables = Partial<ReturnType<typeof readVariableFile>> & { readonly problem?: string };
 
 function readEntryVariables({ part }: VariableEntry): EntryVariables {
@@ -84,7 +86,7 @@ function readEntryVariables({ part }: VariableEntry): EntryVariables {
     return { variables: keepUsedVariables(variables), repeated };
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    if (error.code === "inventory-encrypted") return { problem: "encrypted by ansible-vault" };
+    if (error.code === "inventory-encrypted") return { problem: encryptedProblem };
     // The parser's error message is not shown, because it may quote a secret.
     return {
       problem: `line ${error instanceof LineRefusal ? error.line : 1} is not a valid YAML \`name: value\` pair`,
@@ -114,9 +116,12 @@ export const repeatedVariableNotes = ({ files, varsFiles }: Inventories): string
         `${path} sets a variable more than once (line ${truncatedList(lines.map(String), 10)}). The last value is used, as in Ansible.`,
     );
 
-export const unreadVariableNotes = ({ unread }: VarsFiles): string[] =>
-  unread.length === 0
-    ? []
-    : [
-        `Could not read the Ansible variables in ${truncatedList(unread, 4)}. This matters only if the variables include host addresses or SSH login settings. In that case, make sure that \`ansible-inventory --list\` runs in the project folder without a prompt. To supply a vault password, set ANSIBLE_VAULT_PASSWORD_FILE, or set ANSIBLE_CONFIG to an ansible.cfg that names the password file.`,
-      ];
+export function unreadVariableNotes({ unread }: VarsFiles): string[] {
+  if (unread.length === 0) return [];
+  const vaultAdvice = unread.some((file) => file.endsWith(`(${encryptedProblem})`))
+    ? " That command must not prompt for the vault password, so set ANSIBLE_VAULT_PASSWORD_FILE, or set ANSIBLE_CONFIG to an ansible.cfg that names the password file."
+    : "";
+  return [
+    `Could not read the Ansible variables in ${truncatedList(unread, 4)}. This matters only if the variables include host addresses or SSH login settings. In that case, make sure that \`ansible-inventory --list\` works in the folder that contains Pulumi.yaml. This program then gets the variables from that command.${vaultAdvice}`,
+  ];
+}

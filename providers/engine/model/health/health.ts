@@ -72,7 +72,7 @@ function memberFaults({ master, facts, world, change }: CheckedMaster): Componen
     return [
       {
         problem: `${master} is not an etcd member`,
-        fix: "add it to etcd again. See docs/how-to/remove-an-etcd-member.md",
+        fix: "to add it to etcd, run openshift-ansible's scale-up with an inventory that has no [lb] group. See docs/how-to/replace-a-master.md",
       },
     ];
   if (facts.etcd?.healthy === true) return [];

@@ -205,7 +205,8 @@ function uneditableReason(line: ScannedLine, key: string): string | undefined {
   if (line.open === "\\") return "The line ends with a backslash, so it continues on the next line.";
   if (line.open !== "") return `The line has an unclosed quote (${line.open}).`;
   if (/[$`]/.test(shellText)) return "The line contains a shell expansion ($ or a backtick).";
-  if (!raw.startsWith(`${key}=`)) return "The line contains more than one command or word.";
+  if (!raw.startsWith(`${key}=`))
+    return "The line is more than one plain assignment. For example, it has a second command, or a space outside quotes.";
   if (line.depth > 0) return "The line is inside a conditional, loop, function or here-document.";
   if (shellText.includes("\\")) return "The value contains a backslash.";
   return undefined;

@@ -123,5 +123,7 @@ function killEngine(): void {
     }
     pid = Number(parentPid);
   }
-  throw new Error("fault: no pulumi above this process");
+  throw new Error(
+    "fault: cannot inject kill-engine, because no parent process is named pulumi. Use this fault only in a run that pulumi starts.",
+  );
 }

@@ -83,18 +83,19 @@ cat -- ${path}`;
 
 /**
  * Encodes an edited text in the encoding of `original`, so that the unedited parts keep their exact bytes.
+ * @param file the name of the file in the error message
  * @throws Refusal if the edit added a character that the encoding cannot represent
  */
-export function encodeLikeOriginal(original: Buffer, text: string): Buffer {
+export function encodeLikeOriginal(original: Buffer, text: string, file = "a file"): Buffer {
   const encoding = original.equals(Buffer.from(original.toString("utf8"), "utf8")) ? "utf8" : "latin1";
-  const bytes = Buffer.from(text, encoding);
-  if (bytes.toString(encoding) !== text)
+  const fits = (part: string): boolean => Buffer.from(part, encoding).toString(encoding) === part;
+  if (!fits(text))
     throw new Refusal("encoding", {
-      summary: `An edit adds characters that the file's encoding (${encoding}) cannot store.`,
-      details: "The file was not written.",
-      fix: "Convert the file to UTF-8, or make the edit manually.",
+      summary: `Could not edit ${escapeControls(file)}, because its encoding is ${encoding}.`,
+      details: `The new text contains the character "${escapeControls(Array.from(text).find((character) => !fits(character)) ?? "")}", which ${encoding} cannot store. The file was not changed.`,
+      fix: "Convert the file to UTF-8 and try again, or edit the file manually.",
     });
-  return bytes;
+  return Buffer.from(text, encoding);
 }
 
 export interface ReplaceFileOptions {

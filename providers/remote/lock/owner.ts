@@ -117,7 +117,7 @@ export function checkOwnerGone(
   const { origin } = owner;
   if (origin === undefined)
     return unsureVerdict(
-      `An earlier release of openshift-masters wrote the lock file, without the data needed to verify that the run has exited. Check on ${owner.host} whether process ${owner.pid} is still running.`,
+      `An earlier release of openshift-masters wrote the lock file, without the data needed to verify that the run has exited. Check on ${owner.host} whether process ${owner.pid} is still running. If it is not, release the lock manually: on the master, \`kill\` the process that holds the lock.`,
     );
   const otherMachineVerdict = unsureVerdict(
     `The run was started on ${owner.host}, and only that machine can check whether the run's process ${owner.pid} is still running. Run this command on ${owner.host}.`,
@@ -161,7 +161,7 @@ function checkRebootedSince(owner: LockOwner, local: LocalMachine): OwnerGoneVer
   if (local.bootedAt > Date.parse(owner.since))
     return goneVerdict(`the run was started on this machine, which has rebooted since then, at ${bootTime}`);
   return unsureVerdict(
-    `The run was started on another machine that has the same host name and machine id as this one, such as a clone. A reboot of this machine is ruled out, because its last boot (${bootTime}) was before the lock was taken. Run this command on the other machine.`,
+    `The run was started on a clone of this machine, with the same host name and machine id. The lock file has a different boot id, although this machine has been up since ${bootTime}. Run this command on the clone, if you know which machine it is. Otherwise, wait: the master releases the lock within ${lockTimeoutSeconds} s after the run exits.`,
   );
 }
 

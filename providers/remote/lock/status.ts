@@ -31,7 +31,9 @@ export function parseLockFacts(stdout: string): LockFacts {
   if (state === "free") return { state };
   const [line] = linesWithKey(stdout, "line");
   if (state !== "held" || line === undefined)
-    throw new Error(`Could not parse the lock status that the host printed: ${escapeControls(stdout.slice(0, 200))}`);
+    throw new Error(
+      `The host's reply is incomplete or invalid, so it is unknown whether the lock is held. Run this command again. The reply was: ${escapeAsOneLine(stdout.slice(0, 200).trim())}`,
+    );
   const lockLine = parseLockLine(line);
   const holders = parseHolders(stdout, lockLine?.holder);
   return { state, line, owner: lockLine?.owner, holders, connection: parseConnection(stdout, holders) };

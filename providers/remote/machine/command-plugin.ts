@@ -23,12 +23,16 @@ export function missingCommandPlugin(
   if (names.length === 0 || findCommandPlugin(environment) !== undefined) return undefined;
   const installCommand = cliCommand("pulumi", "plugin", "install", "resource", "command", getVersion());
   const file = `pulumi-resource-command-v${getVersion()}-linux-${process.arch === "x64" ? "amd64" : process.arch}.tar.gz`;
+  const cannotDownload = isTrue(environment["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"]);
   return {
-    cannotDownload: isTrue(environment["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"]),
+    cannotDownload,
     message: [
+      ...(cannotDownload
+        ? []
+        : ["Pulumi will now download a missing plugin. You need to act only if the download fails."]),
       `The Pulumi plugin "command" ${getVersion()} is not in ${pluginFolder(environment)} or on PATH.`,
       `It is needed for \`kind: command\` in ${names.map((name) => `\`openshift-masters:loadBalancers.${name}\``).join(" and ")}.`,
-      `To install it, run \`${installCommand}\`.`,
+      `${cannotDownload ? "To install it" : "If the download fails"}, run \`${installCommand}\`.`,
       `Without internet access, copy ${file} from the GitHub releases of pulumi/pulumi-command, and run \`${installCommand} --file <that file>\`.`,
     ].join(" "),
   };

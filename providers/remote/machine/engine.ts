@@ -36,7 +36,6 @@ export async function requireEngineAlive(): Promise<void> {
   if (await isEngineAlive()) return;
   throw new ExplainedError({
     summary: "The pulumi process has exited, so this run makes no further changes.",
-    details: "The port of the pulumi process no longer accepts connections.",
     fix: `To continue, run \`${pulumiCli("cancel")}\` to unlock the stack, and then \`${pulumiCli("up")}\`.`,
   });
 }

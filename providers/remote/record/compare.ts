@@ -52,7 +52,7 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
     .map(({ first }) => first);
   for (const { run } of unhashedRunStarts.filter(writesHashes))
     problems.push(
-      `run ${escapeControls(run)}: the lines have no hashes, so they may have been edited; this run's release of openshift-masters always writes hashes`,
+      `run ${escapeControls(run)}: the lines have no hashes, although the version of openshift-masters that wrote them always adds hashes, so they may have been edited`,
     );
   return {
     problems,

@@ -17,7 +17,7 @@ const statusLabels = new Map([
   ["left behind", "postponed"],
   ["pulumi is gone", "stopped because pulumi exited"],
   ["not-done", "not done"],
-  ["read back", "verified later"],
+  ["read back", "verified"],
   ["booted", "test boot"],
 ]);
 

@@ -203,7 +203,8 @@ function addBeginOrEnd<B extends { state: "begin" }, E extends { state: "end" }>
 export function describeRunEnd(run: RunSummary, isAlive: boolean): string {
   const missingNote = run.lostLineCount > 0 ? `, ${run.lostLineCount} lines missing` : "";
   if (run.end !== undefined) return `${labelOfStatus(run.end.result)}${missingNote}`;
-  if (run.fromJournals === true) return "unknown (found only in the hosts' journals)";
+  if (run.fromJournals === true)
+    return "unknown (this run is in the hosts' journals, but not in the local audit record)";
   const [firstStep, ...otherSteps] = [...run.openSteps.values()].map(
     (begin) => `step ${begin.number}/${begin.of} of ${begin.resource} on ${begin.host}`,
   );

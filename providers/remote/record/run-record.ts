@@ -139,7 +139,12 @@ export class RunRecord {
 
   /** Records that a step did succeed, although it was first recorded as failed because the host's response was lost. */
   readBack(resource: string, { host, title }: { readonly host: string; readonly title: string }): void {
-    this.#writeHostEvent("read back", resource, host, `the step took effect: ${textForRecord(title)}`);
+    this.#writeHostEvent(
+      "read back",
+      resource,
+      host,
+      `the host's response was lost, but a check showed that the step took effect. The step was "${textForRecord(title)}"`,
+    );
   }
 
   /** Records the result of the backup drill, a test that boots a control plane from this run's backups. */

@@ -32,11 +32,11 @@ export function describeRunUser({ begin }: RunSummary): string {
 export function changesOfRun({ begin }: Pick<RunSummary, "begin">): { what: string; hosts: readonly string[] }[] {
   const { leaves = [], nodes = [], members = [], returns = [], joins = [], adopts = [] } = begin ?? {};
   return [
-    { what: "retired", hosts: [...leaves, ...nodes] },
-    { what: "removed from etcd", hosts: members },
-    { what: "restored", hosts: returns },
-    { what: "rejoined etcd", hosts: joins },
-    { what: "adopted", hosts: adopts },
+    { what: "to retire", hosts: [...leaves, ...nodes] },
+    { what: "to remove from etcd", hosts: members },
+    { what: "to restore", hosts: returns },
+    { what: "to rejoin etcd", hosts: joins },
+    { what: "to adopt", hosts: adopts },
   ].filter(({ hosts }) => hosts.length > 0);
 }
 
@@ -47,7 +47,7 @@ function summarizeChanges(run: RunSummary): string {
 }
 
 export function formatRunTable(runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] {
-  const headers = ["run", "started (UTC)", "user", "program", "change", "steps", "commands", "result"];
+  const headers = ["run", "started (UTC)", "user", "program", "planned change", "steps", "commands", "result"];
   const rows = runs.map((run) => [
     run.run,
     formatTime(run.begin?.at ?? run.lastLineAt),
@@ -72,7 +72,7 @@ export function* formatRunDetails(run: RecordedRun, isAlive: boolean, showsScrip
     ...(begin?.stack === undefined ? [] : [["stack", sanitize(`${begin.project ?? ""}/${begin.stack}`)]]),
     ...(begin?.plan === undefined ? [] : [["approved plan", sanitize(begin.plan)]]),
     ...changesOfRun(run).map(({ what, hosts }) => [what, sanitize(shortHostList(hosts))]),
-    ...(begin?.nodes === undefined ? [] : [["retired nodes", sanitize(truncatedList(begin.nodes, 10))]]),
+    ...(begin?.nodes === undefined ? [] : [["nodes to retire", sanitize(truncatedList(begin.nodes, 10))]]),
     ["remaining masters", sanitize(shortHostList(begin?.stays))],
     [
       "result",

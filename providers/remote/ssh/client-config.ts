@@ -99,9 +99,13 @@ function querySsh(file: string | undefined, host: string, extraArgs: readonly st
 }
 
 function explainSshFailure(error: ExecFileException, host: string, stderr: string): Explanation {
-  const purpose = `\`ssh.config\` is set, so the SSH options of ${host} are read with \`ssh -G ${host}\`.`;
   if (error.code === "ENOENT")
-    return { summary: "The ssh command was not found on PATH.", details: purpose, fix: "Install the OpenSSH client." };
+    return {
+      summary: "The ssh command was not found on PATH.",
+      details: "`ssh.config` is set, so the ssh command is needed to read your OpenSSH configuration.",
+      fix: "Install the OpenSSH client on this machine.",
+    };
+  const purpose = `\`ssh.config\` is set, so the SSH options of ${host} are read with \`ssh -G ${host}\`.`;
   if (error.killed === true)
     return {
       summary: `Reading the OpenSSH configuration timed out after ${timeoutSeconds} s.`,

@@ -51,7 +51,7 @@ export async function openConnection(endpoint: Endpoint, slowKex = false): Promi
       `${failurePrefix(endpoint)}: ${check.file} has only unsupported key types for this host (${check.keyTypes.join(", ")})`,
       `Add the host's ssh-ed25519, ecdsa or rsa key to ${check.file}.`,
     );
-  const logIn = new LogInAttempt(endpoint.user, endpoint.identity);
+  const logIn = new LogInAttempt(endpoint);
   return new Promise((resolve, reject) => {
     const client = new ssh2.Client();
     const fail = (cause: Error) => {
@@ -139,7 +139,7 @@ function connectionFailure(endpoint: Endpoint, logIn: LogInAttempt, cause: Error
   if (slowKex && /no matching .*(key exchange|cipher)/.test(cause.message))
     return new NoConnection(
       `${prefix}: the host offers no usable key exchange algorithm`,
-      "Add curve25519-sha256, ecdh-sha2-nistp256 or diffie-hellman-group14-sha256 to KexAlgorithms in the host's sshd_config. openshift-masters does not use group exchange with a 256-bit cipher, because each login would take minutes.",
+      "Add curve25519-sha256, ecdh-sha2-nistp256 or diffie-hellman-group14-sha256 to KexAlgorithms in the host's sshd_config.",
       cause,
     );
   const keyRejection = check.refused();
@@ -160,11 +160,13 @@ const failurePrefix = ({ user, address, port }: Endpoint): string => `no SSH con
 
 class LogInAttempt {
   readonly #user: string;
+  readonly #address: string;
   readonly #identity: SshIdentity;
   #requiredMethods: readonly AuthenticationType[] = [];
 
-  constructor(user: string, identity: SshIdentity) {
+  constructor({ user, address, identity }: Endpoint) {
     this.#user = user;
+    this.#address = address;
     this.#identity = identity;
   }
 
@@ -187,6 +189,7 @@ class LogInAttempt {
   explainFailure(cause: Error): { seen: string; remedy: string } | undefined {
     const { keys, agentKeyCount = 0, certificate, passedOver = [] } = this.#identity;
     const user = this.#user;
+    const authorizedKeys = `the authorized_keys file of ${user} on ${this.#address}`;
     if (/too many authentication failures/i.test(cause.message))
       return {
         seen: `the host closed the connection after too many keys were tried (MaxAuthTries), and the ssh-agent has ${agentKeyCount} keys`,
@@ -197,21 +200,20 @@ class LogInAttempt {
     if (this.#requiredMethods.length > 0 && !this.#requiredMethods.includes("publickey"))
       return {
         seen: `the host requires ${this.#requiredMethods.join(" or ")} authentication for ${user}, so an SSH key is not enough`,
-        remedy: `Allow ${user} to log in from this machine with only a key. In the host's sshd_config, set \`AuthenticationMethods publickey\` in a \`Match Address\` block.`,
+        remedy: `Allow ${user} to log in from this machine with only a key. In sshd_config on ${this.#address}, set \`AuthenticationMethods publickey\` in a \`Match Address\` block.`,
       };
     if (certificate !== undefined)
       return {
         seen: `the host rejected the SSH key for ${user}, and the key's certificate ${certificate} cannot be used because SSH certificates are not supported`,
-        remedy: `Add the public key itself to the authorized_keys file of ${user} on the host.`,
+        remedy: `Add the public key itself to ${authorizedKeys}.`,
       };
+    const publicKey = keys.length > 0 ? "your public key" : "one of the public keys that `ssh-add -L` lists";
     return {
       seen: `the host rejected ${keys.length > 0 ? "the SSH key" : "every key in the ssh-agent"} for ${user}`,
-      remedy: [
-        `Add the public key to the authorized_keys file of ${user} on the host.`,
-        ...passedOver.map(
-          (reason) => `If the host expects a key that could not be loaded, fix this instead: ${reason}`,
-        ),
-      ].join(" "),
+      remedy:
+        passedOver.length === 0
+          ? `Add ${publicKey} to ${authorizedKeys}.`
+          : `Not all key files on this machine could be tried. ${passedOver.join(" ")} If the login still fails after that, add ${publicKey} to ${authorizedKeys}.`,
     };
   }
 }

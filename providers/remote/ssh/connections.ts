@@ -140,7 +140,13 @@ export class ConnectionPool {
   }
 
   #connection(key: string, open: () => Promise<SshConnection>): Promise<SshConnection> {
-    if (this.#isClosed) return Promise.reject(new NoConnection("this run has already closed its SSH connections"));
+    if (this.#isClosed)
+      return Promise.reject(
+        new NoConnection(
+          "this run is ending, and has already closed its SSH connections",
+          "Look for an earlier error or interruption that ended the run. If there is none, report this as a bug in openshift-masters.",
+        ),
+      );
     const pooledConnection = this.#connections.get(key);
     if (pooledConnection) return pooledConnection;
     const connection = open().then((opened) => {

@@ -109,10 +109,11 @@ function hostKeyRefusal(
       };
     case "unknown": {
       const caNote = known.hasOnlyCaEntry ? " (only an @cert-authority line, which is not supported)" : "";
+      const name = names[0] ?? "this host";
       const otherHostNote =
         otherHost === undefined
           ? ""
-          : `The host's key is already in ${escapeControls(otherHost)} of ${file}. If that line is for another host, correct the configured address, and do not add the key. Otherwise, continue as follows. `;
+          : `The same key is listed under another name, in ${escapeControls(otherHost)} of ${file}. If that name belongs to a different machine, correct the address configured for ${name}, and do not add the key. If both names belong to the same machine, verify the key as follows. `;
       return {
         seen: `${file} has no host key for ${names.join(" or ")} on port ${String(port)}${caNote}`,
         remedy: `${otherHostNote}${compareHint} If the fingerprints match, add the key to ${file} under the name ${entryName}.`,

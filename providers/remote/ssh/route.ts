@@ -146,8 +146,9 @@ export class SshRoutes {
     const { host, user, port, privateKeyPath } = bastion;
     if (depth > maxBastions)
       throw new Refusal("ssh-config", {
-        summary: `The route to the bastion ${host} is a loop.`,
-        details: "In the OpenSSH configuration (`ssh.config`), each bastion is itself reached through a bastion.",
+        summary: `The SSH jump host settings for the bastion ${host} form a loop.`,
+        details:
+          "In the OpenSSH configuration (`ssh.config`), a ProxyJump or ProxyCommand also applies to the bastion itself, for example through `Host *`.",
         fix: "Set `ProxyJump none` for the bastion that this machine can reach directly.",
       });
     const settings = { ...sshSettingsFor(nextHop, { privateKeyPath }), user, port };

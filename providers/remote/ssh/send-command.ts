@@ -47,7 +47,7 @@ export interface CommandToSend {
   readonly secrets?: readonly string[] | undefined;
 }
 
-type FailureDetails = Pick<RemoteFailure, "outcome" | "seen" | "remedy" | "exit" | "output" | "cause">;
+type FailureDetails = Pick<RemoteFailure, "outcome" | "seen" | "details" | "remedy" | "exit" | "output" | "cause">;
 
 export interface SentCommand {
   readonly running: RunningCommand;
@@ -167,6 +167,6 @@ function describeExit(end: CommandExit, output: string, settings: SshSettings, u
 
 function describeStartFailure(cause: unknown): string {
   if (cause instanceof LockLostError) return "the command was not run, because the lock could not be confirmed";
-  if (cause instanceof StartTimeout) return "the host did not start the command in time";
+  if (cause instanceof StartTimeout) return "the host did not confirm in time that it received the command";
   return cause instanceof Error ? `the command could not be sent (${cause.message})` : String(cause);
 }

@@ -100,12 +100,22 @@ export class SshHost implements RemoteHost {
     const seen: Record<AbortReason, string> = {
       deadline: describeTimeout(options.deadline),
       idle: `the command printed nothing for ${options.idle} s and was stopped`,
-      reader: "the command was stopped because this run no longer read its output",
+      reader: "this machine stopped receiving the data, so the command on the host was stopped",
     };
     const abortFailure = deferred<never>();
     const limits = { deadline: options.deadline * 1000, idle: options.idle * 1000 };
     const { stdout, stderr: rawStderr } = streamOutput(command.running, limits, (reason) =>
-      abortFailure.reject(command.fail({ outcome: "unknown", seen: seen[reason], output: stderr() })),
+      abortFailure.reject(
+        command.fail({
+          outcome: "unknown",
+          seen: seen[reason],
+          remedy:
+            reason === "reader"
+              ? "Look for another error on this machine, such as a full disk. Fix it, then try again."
+              : undefined,
+          output: stderr(),
+        }),
+      ),
     );
     const stderr = () => command.journalBatch.stripJournalError(rawStderr());
     const exitResult = command.running.ended.then((end) => {
@@ -137,9 +147,15 @@ export class SshHost implements RemoteHost {
     if (line === "late" || line === undefined) {
       void stopCommand(command.running);
       channel.end();
-      const seen =
-        line === "late" ? describeTimeout(options.deadline) : "the command printed 64 KiB without a line break";
-      throw command.fail({ outcome: "unknown", seen, output: stderr() });
+      if (line === "late")
+        throw command.fail({ outcome: "unknown", seen: describeTimeout(options.deadline), output: stderr() });
+      throw command.fail({
+        outcome: "unknown",
+        seen: "the host sent 64 KiB of unexpected text instead of confirming the lock",
+        details: "This run does not hold the lock.",
+        remedy: "Check that the shell's startup files on the host, such as ~/.bashrc, print nothing. Then try again.",
+        output: stderr(),
+      });
     }
     return { line: line.text, ask: createChannelRequester(channel), ...watchLockCommand(command, stderr) };
   }

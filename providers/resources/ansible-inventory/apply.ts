@@ -19,7 +19,7 @@ export async function replaceInventoryFile(context: StepContext, step: Step<"edi
   await replaceFile(machine, {
     path: real,
     expected: edit.before.sha256,
-    content: encodeLikeOriginal(originalBytes(edit.before), edit.after),
+    content: encodeLikeOriginal(originalBytes(edit.before), edit.after, `${real} on ${machine.name}`),
     backupPath,
     remove: surplus.filter((path) => posix.dirname(path) === posix.dirname(real)),
     deadline: 60,

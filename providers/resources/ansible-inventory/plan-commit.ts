@@ -30,7 +30,7 @@ export function refuseDirtyFiles(
   if (dirtyFile === undefined) return undefined;
   const explanation = {
     summary: "The inventory has uncommitted changes in git.",
-    details: "`inventory.commit` is enabled, so this run would commit those changes together with its own edit.",
+    details: "`inventory.commit` is enabled, so an automatic edit would commit those changes too.",
     fix: `Commit or stash the changes to ${dirtyFile.path} first.`,
   };
   return new Refusal("inventory-uncommitted", explanation, { about: dirtyFile.path });

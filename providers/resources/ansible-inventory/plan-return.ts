@@ -54,13 +54,14 @@ export function planRestoreAfterRemovals(
     description: describeReturn(file, back),
   }));
   const { ansible } = world;
+  const dirtyFileRefusal = refuseDirtyFiles(inventory, edits, pendingEdits, change);
   const problem =
     ansible?.back !== undefined && "difference" in ansible
-      ? `Edit the inventory manually. \`ansible-inventory\` checked the planned edit and found a problem: ${ansible.difference}.`
-      : refuseDirtyFiles(inventory, edits, pendingEdits, change)?.message;
+      ? `\`ansible-inventory\` checked the automatic edit and found a problem: ${ansible.difference}. Add ${back.join(", ")} manually, in the same groups as before.`
+      : dirtyFileRefusal && `${dirtyFileRefusal.message} The next run then makes the edit for you.`;
   if (problem === undefined || entries[0] === undefined)
     return { stepsBefore: planHostVarsRestore(inventory, absentHosts, change), edits, stepsAfter: [], notes };
-  const note = `Cannot add ${back.join(", ")} to [${entries[0].group}] in the inventory automatically. ${problem}`;
+  const note = `This run cannot add ${back.join(", ")} to [${entries[0].group}] in the inventory. ${problem}`;
   return { stepsBefore: [], edits: [], stepsAfter: [], notes: [...notes, note] };
 }
 

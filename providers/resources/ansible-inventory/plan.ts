@@ -92,7 +92,7 @@ export function planRemoval(
     if (edits.length > 0 && ansible !== undefined && ansible.back === undefined && "difference" in ansible) {
       throw new Refusal("ansible-disagrees", {
         summary: "The inventory cannot be edited safely.",
-        details: `\`ansible-inventory\` checked the planned edit and found a problem: ${ansible.difference}`,
+        details: `\`ansible-inventory\` checked the automatic edit and found a problem: ${ansible.difference}`,
         fix: `Edit the inventory manually: ${describeGroupRemoval(leavingIdentities(change))}.`,
       });
     }
@@ -142,7 +142,7 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
     const step = inventoryEditStep({ ...file, ...oldFile, ...pruneOverride }, edit.text, edit.description, change);
     if (inventory.ignoredFiles?.includes(file) !== true) return [step];
     const reason =
-      "A plain `ansible` command ignores this file. It is edited anyway, because the openshift-ansible playbooks read it.";
+      "This file is edited because the openshift-ansible playbooks read it. By default, Ansible skips it, like all files and folders with a suffix such as .bak or .orig.";
     return [{ ...step, notes: [reason, ...(step.notes ?? [])] }];
   });
 }

@@ -68,17 +68,17 @@ function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Ch
   const candidate = withEditedFiles(texts, editedFiles);
   if (isListedIn(candidate, "etcd", host) && !isListedIn(texts, "etcd", host))
     throw new Refusal("group-shared", {
-      summary: "The host has no etcd member, but restoring its old inventory lines would also add it to [etcd].",
-      fix: "Give [etcd] its own host lines, instead of sharing them with another group.",
+      summary:
+        "It has no etcd member, but adding it would also put it in [etcd], which takes its hosts from another group (for example, through [etcd:children]).",
+      fix: `List the etcd hosts directly under [etcd] instead. The next run then tries again to add ${host.name}.`,
     });
-  const fullInventory = undefinedIfRefused(() => withEditedFiles(texts, restoreFromCopies(texts, host)).read());
+  const fullRestore = undefinedIfRefused(() => restoreFromCopies(texts, host));
+  const fullInventory = fullRestore && undefinedIfRefused(() => withEditedFiles(texts, fullRestore).read());
   const variable = fullInventory && findLostVariable(fullInventory, candidate.read(), host);
   if (variable !== undefined)
     throw new Refusal("lines-not-restorable", {
-      summary: `An automatic restore would lose the host's variable ${variable}.`,
-      details:
-        "Only the host's old line in [etcd] sets that variable. That line is not restored, because the host no longer has an etcd member.",
-      fix: `Add the host to the inventory manually, and set ${variable} on its line.`,
+      summary: `An automatic restore would lose ${variable}, because it skips [etcd] for a host that has no etcd member.`,
+      fix: `Add the host to the inventory manually, and copy ${variable} from its [etcd] line in the backup copy ${fullRestore?.flatMap(({ copy }) => copy ?? []).join(" or ") ?? ""}.`,
     });
   return editedFiles;
 }

@@ -115,7 +115,7 @@ async function streamFromHost(
   tarPaths: readonly string[],
 ): Promise<CaStream> {
   const { bytes: stdin } = await remoteHostOf(context, name).run(packCaShell(folder, tarPaths), {
-    what: `reading ${tarPaths.join(" and ")} from ${folder}`,
+    what: `reading ${tarPaths.map((path) => posix.join(folder, path)).join(" and ")}`,
     deadline: 120,
     limit: maxCaBytes + 8 * 1024 * 1024,
   });

@@ -78,27 +78,31 @@ function planHandOvers(world: World, change: Change, caHolders: CaHolders): Step
   return caHolders.handOvers.map((transfer) => handOverStep(caHolders.name, transfer));
 }
 
+const serialCounter = "the serial number counter of OpenShift's CA (ca.serial.txt)";
+
 function handOverStep(authority: CaName, { source, target, replaces }: CaHandover): Step {
   const { archive, path, serial, digest, host, made } = source;
-  const { what } = caDetails[authority];
+  const [copiedText, replacedText] =
+    authority === "openshift"
+      ? [`${serialCounter}, now at ${serial},`, "the old counter"]
+      : [`${caDetails[authority].what} with serial ${serial}`, "the CA files that are replaced"];
   const sourceText =
     archive === undefined
       ? `from ${host} (${path.replace(/\/serial$/, "")})`
       : `from the archive ${archive.archive} of ${host} (taken ${archive.takenAt}, sha256 ${archive.sha256.slice(0, 12)})`;
-  const oldSerialText =
-    replaces === undefined ? "" : `, keep a copy of the CA files that are replaced (serial ${replaces.serial})`;
+  const oldSerialText = replaces === undefined ? "" : `, keep a copy of ${replacedText} (serial ${replaces.serial})`;
   const commonFields = { do: "hand-over", host: target, authority, place: path, serial, digest } as const;
   if (made)
     return {
       ...commonFields,
       from: { made: serial },
-      title: `set the serial of ${what} to ${serial}, which is higher than in any certificate that this CA has signed, and sign a test certificate`,
+      title: `set ${serialCounter} to ${serial}, which is above every serial number that this CA has issued, and sign a test certificate`,
       commands: [`echo ${serial} >${path}`],
     };
   return {
     ...commonFields,
     from: archive === undefined ? { host } : { archive },
-    title: `copy ${what} with serial ${serial} ${sourceText} to ${target}${oldSerialText}, and sign a test certificate`,
+    title: `copy ${copiedText} ${sourceText} to ${target}${oldSerialText}, and sign a test certificate`,
     commands: caTransferCommands(authority, source.archive?.archive ?? `tar on ${host}`),
   };
 }

@@ -14,7 +14,7 @@ export const controllers = {
   plan: planControllers,
   summarize: (steps, _world, change) => ({
     what: "controllers",
-    on: `stop them on ${formatStepHosts(steps, change)}; another master takes over`,
+    on: `stop the controllers on ${formatStepHosts(steps, change)}; they fail over`,
   }),
   removals: () => [{ from: "the host", plan: planControllers }],
 } satisfies ResourceDefinition;

@@ -18,8 +18,10 @@ export interface V2BackupOptions extends BackupOptions {
 
 /** Instructions for reading the keys of a v2 backup without this program. */
 const v2RestoreCommands = [
-  "tar -xzf <file> -C <folder>   # then, if <folder>/member/snap/db is missing: head -c -32 <etcd-snapshot of the same run> ><folder>/member/snap/db",
-  "etcd --force-new-cluster --enable-v2 --data-dir <folder>   # use separate ports; copy its v2 keys into the cluster with etcdctl, then stop it",
+  "tar -xzf <file> -C <folder>",
+  '[ -f "<folder>/member/snap/db" ] || head -c -32 "<etcd-snapshot of the same run>" > "<folder>/member/snap/db"',
+  "etcd --force-new-cluster --enable-v2 --data-dir <folder>   # a temporary etcd; give it ports that the cluster's etcd does not use",
+  '# Copy the v2 keys from the temporary etcd into the cluster, then stop the temporary etcd. For the etcdctl commands, see "Restore the v2 store" in docs/how-to/restore-a-cluster.md.',
 ];
 
 /** Backs up the v2 store. Call it before the v3 snapshot, which must not be the older one. `deadline` is in seconds. */

@@ -55,7 +55,7 @@ function handleMissingEtcd(runner: ScriptRunner, reason: string): TestRestore {
   if (runner === localRunner)
     return { rehearsed: false, why: `${reason}, or set backup.rehearsal.host to a machine that has a suitable etcd` };
   const remedy =
-    "Alternatively, remove `backup.rehearsal` from the stack configuration to run the test restore on the local machine, or set `backup.rehearsal` to `false` to skip the test.";
+    "Alternatively, remove `backup.rehearsal` from the stack configuration. The test then runs in its default place, the machine on which you run openshift-masters. To skip the test, set `backup.rehearsal` to `false`.";
   throw testRestoreError(runner, reason, remedy);
 }
 

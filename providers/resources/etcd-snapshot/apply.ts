@@ -56,7 +56,7 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
   if (!/^https?:\/\/[^\s,/]+$/.test(options.endpoint))
     throw snapshotRefusal(
       `The etcd endpoint "${options.endpoint}" must be a single URL, such as https://192.0.2.1:2379.`,
-      `Check the client URL of etcd on ${host.name}.`,
+      `On ${host.name}, correct the \`--endpoints\` option of the liveness probe in ${etcdManifest}. If the probe has no such option, correct the host's address in the stack configuration.`,
     );
   if (!/^\d+$/.test(options.liveRevision))
     throw snapshotRefusal(
@@ -150,15 +150,15 @@ async function saveSnapshotAgain(
   );
   const secondSnapshot = await saveSnapshot(host, options, location);
   if (secondSnapshot !== undefined) return secondSnapshot;
-  const seen = "etcd has already compacted (discarded) the revision of the snapshot, in both attempts";
-  const remedy =
-    "Wait a few minutes, then run the same command again. If the error repeats, check whether something compacts etcd constantly, or whether etcd has had no writes since its last compaction.";
   throw new RemoteError({
     host: host.name,
-    what: "counting etcd's keys to verify the snapshot",
+    what: "verifying the etcd snapshot",
     outcome: "failed",
-    seen,
-    remedy,
+    seen: "etcd has already compacted (discarded) the revision of the snapshot",
+    details:
+      "Without that revision, the snapshot cannot be compared with the live etcd. This run took a second snapshot, which had the same problem.",
+    remedy:
+      "Wait a few minutes, then run the same command again. If the error repeats, check whether something compacts etcd constantly, and pause it. If nothing has written to etcd since its last compaction, wait until a write creates a new revision.",
   });
 }
 
@@ -265,11 +265,11 @@ export async function findSnapshotProblem(bytes: AsyncIterable<Buffer>): Promise
     hash.update(unhashedBytes.subarray(0, unhashedBytes.length - trailer.length));
   }
   if (size < 1024 || size % 512 !== 32)
-    return `its size (${size} bytes) is not valid for a snapshot, which has whole database pages and a 32-byte checksum`;
+    return `The file has ${size} bytes, which is not a possible size for a complete snapshot.`;
   const [storedHash, computedHash] = [trailer.toString("hex"), hash.digest("hex")];
   return storedHash === computedHash
     ? undefined
-    : `the checksum at the end of the file is ${storedHash}, but the SHA-256 of its content is ${computedHash}`;
+    : `The checksum at the end of the file is ${storedHash}, but the SHA-256 of its content is ${computedHash}.`;
 }
 
 /** @throws RemoteError if the local copy is not a complete snapshot */
@@ -277,6 +277,13 @@ async function verifySnapshotCopy(host: RemoteHost, path: string, receivedFile: 
   const problem = await findSnapshotProblem((await receivedFile.open()) as AsyncIterable<Buffer>);
   if (problem === undefined) return;
   const remedy = `Run the same command again to take a new snapshot. If the error repeats, check the disk of ${host.name}.`;
-  const what = `verifying the local copy of ${path}`;
-  throw new RemoteError({ host: host.name, what, outcome: "failed", seen: problem, remedy });
+  const what = `verifying the snapshot ${path}`;
+  throw new RemoteError({
+    host: host.name,
+    what,
+    outcome: "failed",
+    seen: "the file on that host is damaged",
+    details: problem,
+    remedy,
+  });
 }

@@ -112,7 +112,7 @@ function planBackupDrill(world: World, change: Change): Step[] {
       host: "this machine",
       master,
       after: planBackups(world, change),
-      title: `test the backups by starting etcd and the API server of ${master} from them, in an isolated sandbox; back up the masters first, unless this run already has`,
+      title: `back up the masters, if this run has not done that yet; then test the backups in an isolated sandbox on this machine, by starting a copy of etcd and a copy of the API server of ${master}`,
       commands: [
         `# the binaries ${drillProgramNames.join(", ")} are ${programSource}`,
         "etcdctl snapshot restore …; etcd; openshift start master api; oc get …",

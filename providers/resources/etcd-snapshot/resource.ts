@@ -54,7 +54,7 @@ export const etcdSnapshot = {
   summarize: (steps, _world, change) => {
     const sourceHosts = steps.flatMap(({ do: what, host }) => (what === "snapshot" ? [host] : []));
     const drillNotes = steps.flatMap((step) =>
-      step.do === "drill" ? `; then test-boot it locally with ${formatHosts([step.master], change)}'s backup` : [],
+      step.do === "drill" ? `; test-boot a copy of ${formatHosts([step.master], change)} on this machine` : [],
     );
     return {
       what: "back up etcd",

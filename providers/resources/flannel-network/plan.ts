@@ -107,8 +107,8 @@ export function refuseUnrecordedNodes(storedNodes: HostAddresses, settings: Sett
     new Refusal("node-not-recorded", {
       summary: `${truncatedList(deletedNodes, 5)} cannot be retired yet.`,
       details:
-        "A node is retired only if the Pulumi state records which Node object and machine belong to its name. No run has recorded that yet.",
-      fix: `Add the deleted ${entries} back to \`openshift-masters:nodes\` and run \`${pulumiCli("up")}\` to create that record. Then delete the ${entries} again.`,
+        "To avoid retiring the wrong machine, a run must first record each node's identity (its Node object and machine id) in the Pulumi state. No run has done that yet.",
+      fix: `Add the deleted ${entries} back to \`openshift-masters:nodes\` and run \`${pulumiCli("up")}\` to record the identity. Then delete the ${entries} again.`,
     }),
   ];
 }

@@ -36,7 +36,7 @@ function planCleanupRecord({ hostsCleanup }: World, change: Change): Step[] {
   const [host] = stayingMasters(change);
   if (host === undefined || ready.length === 0 || !Object.values(files).every((facts) => isReachable(facts))) return [];
   const lines = ready.flatMap((name) => uncleanedHosts(change)[name]?.id ?? []).map(etcHostsMarker);
-  const title = `record that the /etc/hosts cleanup for ${truncatedList(ready, 5)} is done (in ${masterPaths.finished} on every master)`;
+  const title = `write to ${masterPaths.finished}, on this master and on all other masters, that the /etc/hosts cleanup for ${truncatedList(ready, 5)} is done`;
   return [{ do: "record-cleanup", host, lines, title, needsAllHosts: true }];
 }
 

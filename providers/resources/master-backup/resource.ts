@@ -58,8 +58,7 @@ export const masterBackup = {
       apply: backUp,
       // After a new CA holder is backed up, its archives are read again, because CertificateAuthority plans from them.
       changes: ({ afterHandOver }) => (afterHandOver ? "host" : "nothing"),
-      whyUnverified: () =>
-        "the backup is incomplete until its copies on the host and on this machine are both verified",
+      whyUnverified: () => "the run stopped before it had verified both copies, so this backup does not count",
     },
   },
   outputsFromSteps: (records, { backups = {}, pending }) => ({

@@ -79,7 +79,7 @@ async function annotateManifest(
     await replaceFile(host, {
       path: manifest.path,
       expected: manifest.sha256,
-      content: encodeLikeOriginal(manifest.bytes, text),
+      content: encodeLikeOriginal(manifest.bytes, text, `${manifest.path} on ${host.name}`),
       temporaryFolder: posix.dirname(masterPaths.pods),
       validate: (tempFile) => sh`[ "$(stat -c %d -- ${tempFile})" = "$(stat -c %d -- ${manifest.path})" ]`,
       backupPath: `${posix.dirname(masterPaths.finished)}/${apiPod.manifest}.before-${session.run}`,

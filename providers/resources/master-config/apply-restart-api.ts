@@ -51,6 +51,11 @@ export async function restartMaster(stepContext: StepContext, step: Step<"restar
   await putBackInAllPools(context, step.balancers, step.node);
 }
 
+function describeReadiness({ ready, seen }: { readonly ready: boolean; readonly seen: string }): string {
+  // curl prints the status 000 if it got no response.
+  return ready ? "ready" : `not ready (${seen.replace(/\s+000$/, " gave no HTTP response")})`;
+}
+
 /** Waits until the APIs of all other remaining masters are ready, so that two APIs are never down at once. */
 async function awaitOtherMasters(context: StepContext, node: HostIdentity): Promise<void> {
   const otherMasters = stayingMasters(context.change).filter((name) => name !== node.name);
@@ -63,7 +68,7 @@ async function awaitOtherMasters(context: StepContext, node: HostIdentity): Prom
     const answers = await Promise.all(otherMasters.map((name) => queryReadiness(context, name, "api")));
     return answers.every((answer) => answer.ready)
       ? { done: true }
-      : { seen: answers.map((answer, n) => `${otherMasters[n] ?? ""}: ${answer.seen}`).join("; ") };
+      : { seen: answers.map((answer, n) => `${otherMasters[n] ?? ""} is ${describeReadiness(answer)}`).join("; ") };
   });
 }
 
@@ -113,7 +118,7 @@ async function restartApi(
       }
       const answer = await queryReadiness(context, name, port);
       isAnswering = !answer.seen.endsWith("000");
-      return answer.ready ? { done: answer.seen } : { seen: answer.seen };
+      return answer.ready ? { done: answer.seen } : { seen: `the API server is ${describeReadiness(answer)}` };
     },
     (pollCount) => (pollCount < 120 ? fastPollSeconds : 1),
   );
@@ -196,6 +201,6 @@ async function queryLastLogLines(context: StepContext, name: string): Promise<st
     const stdout = await queryOutput(context, name, apiLogTailScript, "reading the API server log", 30);
     return lastErrorIn(redact(stdout, []));
   } catch (error) {
-    return `(could not read the log) ${messageOf(error)}`;
+    return `(not available). ${explanationsOf(error)[0]?.summary ?? ""}`;
   }
 }

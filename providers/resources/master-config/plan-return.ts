@@ -15,10 +15,11 @@ import { clientUrlsEditor, withFileTimeKept, mastersInRestartOrder, noProxyEdito
 export const planMasterConfigReturn: Planner = (world, change) => {
   const rejoinChange = asRejoining(change);
   const { add, drop } = clientUrlsEditor(world, rejoinChange, () => Object.keys(stayingHosts(change)));
+  const masterCount = stayingMasters(rejoinChange).length;
   const configEditor: ReturnListEditor = {
-    listName: "etcdClientInfo.urls and masterCount (the API server is not restarted)",
+    listName: `etcdClientInfo.urls, and set masterCount to ${masterCount} (the API server is not restarted)`,
     role: "etcd",
-    prepare: (text) => withMasterCount(text, stayingMasters(rejoinChange).length),
+    prepare: (text) => withMasterCount(text, masterCount),
     drop,
     add: (text, name) => (drop(text, name).text === text ? add(text, name) : text),
   };

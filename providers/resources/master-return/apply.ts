@@ -56,7 +56,10 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
 export async function restoreNode(context: StepContext, step: Step<"restore-node">): Promise<void> {
   const runOc = async (args: readonly string[]): Promise<void> => {
     await requireChangeAllowed(context);
-    const options = { what: `restoring the Node ${step.node}`, deadline: 60 };
+    const options = {
+      what: `running oc (to set the labels, taints and other settings of the Node ${step.node})`,
+      deadline: 60,
+    };
     await remoteHostOf(context, step.host).run(ocAsAdmin(args), options);
   };
   await awaitNode(context, step, "is registered", () => true);

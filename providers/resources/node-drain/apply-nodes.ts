@@ -72,8 +72,10 @@ export async function endBlockedDrains(
   );
   const cordonedNodes = all.filter((name) => !nodesToUncordon.includes(name));
   const uncordonMessages: string[] = [];
-  for (const node of nodesToUncordon)
-    uncordonMessages.push(`- ${(await makeSchedulable(context, node, true)).message}`);
+  for (const node of nodesToUncordon) {
+    const { message, manualStep } = await makeSchedulable(context, node, true);
+    uncordonMessages.push(manualStep === undefined ? `- ${message}` : `- ${message} ${manualStep}`);
+  }
   const formatNames = (items: readonly string[]): string => truncatedList(items, 8);
   const up = `\`${pulumiCli("up")}\``;
   const details = [

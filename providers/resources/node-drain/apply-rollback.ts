@@ -17,8 +17,9 @@ import { uncordonNode } from "./apply-scheduling.ts";
 import type { DrainRollback } from "./plan.ts";
 
 interface RollbackOutcome {
-  readonly done: boolean;
   readonly message: string;
+  /** What the user must do to keep the host, if this part was not rolled back. */
+  readonly manualStep?: string;
 }
 
 /** The state of a host after a blocked drain, and what the user can do next. */
@@ -43,16 +44,33 @@ export async function returnToService(
     );
   for (const name of names) outcomes.push(await startControllers(context, name));
   const hostList = names.join(", ");
-  const manualStepText = outcomes.every(({ done }) => done) ? "" : "do the manual steps listed above, then ";
+  const manualSteps = outcomes.flatMap(({ manualStep }) => manualStep ?? []);
   const up = `\`${pulumiCli("up")}\``;
+  const addBackText = `back to \`openshift-masters:masters\` and run ${up}.`;
+  const isSingle = names.length === 1;
   return {
     details: ["Result of rolling back the earlier steps:", ...outcomes.map(({ message }) => `- ${message}`)],
     fix: [
       `To retire ${hostList}, fix what blocks the drain and run ${up} again. The next run repeats the steps that were rolled back.`,
-      `To keep ${hostList}, ${manualStepText}add ${names.length === 1 ? "its entry" : "their entries"} back to \`openshift-masters:masters\` and run ${up}.`,
+      ...(manualSteps.length === 0
+        ? [`To keep ${hostList}, add ${isSingle ? "its entry" : "their entries"} ${addBackText}`]
+        : [
+            `To keep ${hostList}, do these steps in order:`,
+            ...manualSteps.map((text) => `- ${text}`),
+            `- Add the ${isSingle ? "entry" : "entries"} of ${hostList} ${addBackText}`,
+          ]),
     ],
   };
 }
+
+/** Quotes an error without its fix, which would compete with the manual steps. */
+const describeCause = (error: unknown): string =>
+  explanationsOf(error)
+    .map((cause) => explanationText({ ...cause, fix: undefined }))
+    .join(" ");
+
+export const restoreServerLinesAdvice = (hostList: string, balancerList: string): string =>
+  `Restore the server lines of ${hostList} on ${balancerList} and reload haproxy. The old version of each edited file is saved next to it, as <file>.before-<run>.`;
 
 async function returnToBalancer(
   context: StepContext,
@@ -86,18 +104,24 @@ async function returnToBalancer(
       const reason = failureByHost[name];
       if (reason !== undefined)
         return {
-          done: false,
-          message: `${name} is still OUT of the pools of ${balancer}, because its server lines could not be restored. Restore them manually. ${reason}`,
+          message: `${name} is still OUT of the pools of ${balancer}, because its server lines could not be restored. ${reason}`,
+          manualStep: restoreServerLinesAdvice(name, balancer),
         };
-      const state =
-        step === undefined
-          ? `still has its server lines on ${balancer}`
-          : `is back in the pools of ${balancer} (${howVerifiedText})`;
-      return { done: true, message: `${name} ${state}.` };
+      return {
+        message:
+          step === undefined
+            ? `${name} is still in the pools of ${balancer}, so nothing had to be rolled back there.`
+            : `${name} is back in the pools of ${balancer} (${howVerifiedText}).`,
+      };
     });
   } catch (error) {
-    const message = `${names.join(", ")} may still be OUT of the pools of ${balancer}. Check the server lines on ${balancer}, and restore any that are missing. ${messageOf(error)}`;
-    return [{ done: false, message }];
+    const hostList = names.join(", ");
+    return [
+      {
+        message: `${hostList} may still be OUT of the pools of ${balancer}. ${describeCause(error)}`,
+        manualStep: `Check the haproxy configuration on ${balancer}, and skip this step if no server line is missing. ${restoreServerLinesAdvice(hostList, balancer)}`,
+      },
+    ];
   }
 }
 
@@ -106,17 +130,18 @@ async function startControllers(context: StepContext, host: string): Promise<Rol
     await requireChangeAllowed(context);
     await moveManifestBack(context, host, controllersPod.manifest);
     await waitForPort(context, host, controllersPod.port, "open");
-    return { done: true, message: `The controllers on ${host} are running again.` };
+    return { message: `The controllers on ${host} are running again.` };
   } catch (error) {
-    const manualFix = `move ${controllersPod.manifest} from ${masterPaths.disabled} back to ${masterPaths.pods}`;
-    const message = `The controllers on ${host} could NOT be started again. On that host, ${manualFix}. ${messageOf(error)}`;
-    return { done: false, message };
+    return {
+      message: `The controllers on ${host} could NOT be started again. ${describeCause(error)}`,
+      manualStep: `Log in to ${host}. If ${controllersPod.manifest} is still in ${masterPaths.disabled}, move it to ${masterPaths.pods}. If the controllers do not start, check the node service and the logs of the static pods.`,
+    };
   }
 }
 
 const customBalancerOutcome = (balancer: string, names: readonly string[]): RollbackOutcome => ({
-  done: false,
-  message: `Your custom command removed ${names.join(", ")} from the pool of ${balancer}, and that was NOT rolled back. Restore that pool manually.`,
+  message: `Your custom command removed ${names.join(", ")} from the pool of ${balancer}, and that was NOT rolled back.`,
+  manualStep: `Add ${names.join(", ")} back to the pool of ${balancer}.`,
 });
 
 export async function makeSchedulable(
@@ -124,19 +149,20 @@ export async function makeSchedulable(
   node: string,
   shouldUncordon: boolean,
 ): Promise<RollbackOutcome> {
-  const manualFix = `\`${uncordonCommand(nodeNameOf(node, context.change))}\``;
-  if (!shouldUncordon) {
-    const message = `${node} stays cordoned, as it was before this run. To uncordon it, run ${manualFix}.`;
-    return { done: false, message };
-  }
+  const command = `\`${uncordonCommand(nodeNameOf(node, context.change))}\``;
+  if (!shouldUncordon)
+    return {
+      message: `${node} stays cordoned, as it was before this run.`,
+      manualStep: `To uncordon ${node}, run ${command}.`,
+    };
   try {
     await requireChangeAllowed(context);
     await uncordonNode(context, stayingMasters(context.change)[0] ?? "", node);
-    return { done: true, message: `${node} is schedulable again.` };
+    return { message: `${node} is schedulable again.` };
   } catch (error) {
     return {
-      done: false,
-      message: `${node} could NOT be uncordoned. Run ${manualFix}. ${messageOf(error)}`,
+      message: `${node} could NOT be uncordoned. ${describeCause(error)}`,
+      manualStep: `Fix what kept ${node} cordoned, then run ${command}.`,
     };
   }
 }

@@ -58,7 +58,10 @@ export async function awaitEvictedPods(context: StepContext, step: Step<"drain" 
 
 export async function cordonNode(context: StepContext, step: Step<"cordon">): Promise<void> {
   const command = ocAsAdmin(["adm", "cordon", nodeNameOf(step.node, context.change)]);
-  await remoteHostOf(context, step.host).run(command, { what: `cordoning ${step.node}`, deadline: 60 });
+  await remoteHostOf(context, step.host).run(command, {
+    what: `running \`oc adm cordon ${nodeNameOf(step.node, context.change)}\``,
+    deadline: 60,
+  });
   if (!(await queryNodes(context, step.host)).some((node) => node.name === step.node && node.unschedulable))
     throw new ExplainedError({
       summary: `${step.node} is still schedulable after \`oc adm cordon\`.`,
@@ -68,7 +71,10 @@ export async function cordonNode(context: StepContext, step: Step<"cordon">): Pr
 
 export async function uncordonNode(context: StepContext, viaMaster: string, node: string): Promise<void> {
   const command = ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]);
-  await remoteHostOf(context, viaMaster).run(command, { what: `uncordoning ${node}`, deadline: 60 });
+  await remoteHostOf(context, viaMaster).run(command, {
+    what: `running \`oc adm uncordon ${nodeNameOf(node, context.change)}\``,
+    deadline: 60,
+  });
   if (!(await queryNodes(context, viaMaster)).some((candidate) => candidate.name === node && !candidate.unschedulable))
     throw new ExplainedError({
       summary: `${node} is still unschedulable after \`oc adm uncordon\`.`,

@@ -55,7 +55,7 @@ export async function deleteFinishedPods(
       await requireChangeAllowed(context);
       const { code, stdout } = await remoteHostOf(context, host).run(
         deletePodsScript(nodeNameOf(node, context.change), namespace, namespacePods.slice(from, from + podsPerCommand)),
-        { what: `deleting the finished pods of ${node}`, deadline: 90, ok: "any" },
+        { what: `running \`oc delete pod\` (for the Completed or Failed pods of ${node})`, deadline: 90, ok: "any" },
       );
       if (code !== 0)
         context.log(
@@ -81,8 +81,10 @@ export async function deleteFinishedPods(
  */
 export async function drainNode(context: StepContext, step: DrainStep): Promise<void> {
   const startedAt = Date.now();
+  let hasStarted = false;
   try {
     await awaitEvictedPods(context, step);
+    hasStarted = true;
     const lostReplyError = await attemptDrain(context, step);
     await pollUntilDone(context, `all pods are evicted from ${step.node}`, podExitSeconds, async () => {
       const podsLeft = await queryPodsLeft(context, step);
@@ -95,7 +97,7 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
   } catch (error) {
     // If Pulumi has exited or the lock is lost, change nothing more. The next run continues from the hosts' state.
     await requireChangeAllowed(context);
-    const seconds = Math.round((Date.now() - startedAt) / 1000);
+    const seconds = hasStarted ? Math.round((Date.now() - startedAt) / 1000) : undefined;
     throw new ExplainedError(await explainBlockedDrain(context, step, error, seconds), { cause: error });
   }
 }
@@ -111,7 +113,7 @@ async function attemptDrain(context: StepContext, step: DrainStep): Promise<Remo
     if (lostReplyError === undefined) throw error;
     await requireChangeAllowed(context);
     context.log(
-      `checking which pods are still on ${step.node}, because the result of the drain is unknown. ${lostReplyError.message}`,
+      `got no result from the drain; checking which pods are still on ${step.node}. Cause: ${lostReplyError.message}`,
     );
     return lostReplyError;
   }
@@ -130,7 +132,7 @@ async function runDrain(context: StepContext, step: DrainStep): Promise<CommandR
   const runningDrain = remoteHostOf(context, step.host).run(
     evictScript(nodeNameOf(node, context.change), flags, timeout),
     {
-      what: `draining ${node}`,
+      what: `running \`oc adm drain ${nodeNameOf(node, context.change)}\``,
       deadline: timeout + 30,
       stdin: () => drainStdin,
       ok: "any",
@@ -162,7 +164,8 @@ async function runDrain(context: StepContext, step: DrainStep): Promise<CommandR
 
 const describePodsLeft = (context: StepContext, step: DrainStep): Promise<string> =>
   queryPodsLeft(context, step).then(
-    ({ pods, budgets }) => describeRemainingPods(step.node, pods, budgets) || "none that must be evicted",
+    ({ pods, budgets }) =>
+      (pods.length > 0 && describeRemainingPods(step.node, pods, budgets)) || "none that must be evicted",
     (error: unknown) => `unknown. ${withoutQuotedOutput(messageOf(error))}`,
   );
 
@@ -175,26 +178,37 @@ async function queryPodsLeft(
   return { pods, budgets: await probePdbs(remoteHostOf(context, host), [node], context.change) };
 }
 
+/** @param seconds how long the step ran, or undefined if it failed before the drain was started */
 async function explainBlockedDrain(
   context: StepContext,
   step: DrainStep,
   error: unknown,
-  seconds: number,
+  seconds: number | undefined,
 ): Promise<Explanation> {
   const { node, timeout } = step;
   const causes = explanationsOf(error);
-  const summary = `The drain of ${node} ${seconds >= timeout ? "is still blocked" : "failed"} after ${seconds} s.`;
-  const podsLeft = `Pods still on the node: ${await describePodsLeft(context, step)}`;
-  const causeTexts = causes.map((cause) => explanationText({ ...cause, output: [] }));
+  const summary =
+    seconds === undefined
+      ? `The drain of ${node} was not started.`
+      : `The drain of ${node} ${seconds >= timeout ? "is still blocked" : "failed"} after ${seconds} s.`;
+  const findings = [
+    ...(seconds === undefined ? [] : [`Pods still on the node: ${await describePodsLeft(context, step)}`]),
+    ...causes.map((cause) => explanationText({ ...cause, output: [] })),
+  ];
   const output = causes.flatMap((cause) => cause.output ?? []);
-  if (step.do === "drain-node") return { summary, details: [podsLeft, ...causeTexts], output };
+  if (step.do === "drain-node") return { summary, details: findings, output };
   const { details, fix } =
     step.back === undefined
       ? await describeManualRollback(context, node)
       : await returnToService(context, node, step.back);
   return {
     summary,
-    details: [podsLeft, "etcd was not changed, and no later step was run.", ...details, ...causeTexts],
+    details: [
+      ...findings,
+      "etcd was not changed, and no later step was run.",
+      ...details,
+      ...(output.length === 0 ? [] : ["The output below is from the drain."]),
+    ],
     output,
     fix,
   };
@@ -210,11 +224,7 @@ async function describeManualRollback({ session, change }: StepContext, node: st
   const up = `\`${pulumiCli("up")}\``;
   const undoSteps = [
     `Run \`${uncordonCommand(nodeNameOf(node, change))}\`.`,
-    ...(haproxies.length === 0
-      ? []
-      : [
-          `Restore the server lines of ${node} on ${haproxies.join(", ")} and reload haproxy. The old version of each edited file is saved next to it, as <file>.before-<run>.`,
-        ]),
+    ...(haproxies.length === 0 ? [] : [restoreServerLinesAdvice(node, haproxies.join(", "))]),
     ...status.out
       .filter((balancer) => !haproxies.includes(balancer))
       .map((balancer) => `Add ${node} back to the pool of ${balancer}.`),

@@ -97,8 +97,10 @@ function nodeDrainStep(
     uncordon: shouldUncordon,
     commands: [
       ...commands,
-      `# if this drain is still blocked after ${eviction.timeout} s, the run stops after draining the other nodes, and then:`,
-      shouldUncordon ? `#   ${uncordonCommand(nodeNameOf(node, change))}` : `#   ${node} stays cordoned`,
+      `# if this drain is still blocked after ${eviction.timeout} s, the run drains the other nodes and then stops`,
+      shouldUncordon
+        ? `#   before it stops, it runs: ${uncordonCommand(nodeNameOf(node, change))}`
+        : `#   ${node} then stays cordoned`,
     ],
   };
 }
@@ -119,5 +121,5 @@ const scaleStep = ({ why, ...scaling }: Scaling, host: string): Step<"scale"> =>
   line: "scale",
   title: `scale ${namespacedName(scaling.workload)} down from ${scaling.from} to ${scaling.to}, because the remaining nodes cannot run more replicas`,
   commands: [ocCommand(scaleArgs(scaling))],
-  notes: [`no node is left for the other pods: ${why}`],
+  notes: [`No node is left for another replica of ${namespacedName(scaling.workload)}: ${why}`],
 });

@@ -98,7 +98,7 @@ function planMasterDrains(world: World, change: Change): Step[] {
     );
     const commands = [
       ...drainCommands,
-      `# if the drain is still blocked after ${eviction.timeout} s, the run stops without changing etcd, and then:`,
+      `# if the drain is still blocked after ${eviction.timeout} s, the run stops without changing etcd, and ${back === undefined ? "rolls nothing back" : "rolls back automatically"}:`,
       ...describeRollback(world, change, node, back),
     ];
     return [
@@ -122,12 +122,16 @@ function describeRollback(world: World, change: Change, node: string, back: Drai
     ...Object.entries(change.settings.loadBalancers).flatMap(([balancer, entry]) => {
       if (entry.kind === "command")
         return [`#   ${balancer}: not rolled back; use your own command to add ${names.join(", ")} back to the pool`];
-      return names.map((name) => {
+      return names.flatMap((name) => {
         const haproxyLines = restorableServerLines(world, change, balancer, knownLines[balancer] ?? {}, name);
         if (typeof haproxyLines === "string") return `#   ${balancer}: ${name} stays out of the pools: ${haproxyLines}`;
         const facts = requireBalancerFacts(world, change, balancer);
         const systemctlAction = facts.canReload && !entry.restart ? "reload" : "restart";
-        return `#   ${balancer}: restore the server lines of ${name}: ${haproxyLines.join(", ")}; ${configCheckCommand(facts)}; ${sh`systemctl ${systemctlAction} ${entry.service}`}; verify that they are UP`;
+        return [
+          `#   ${balancer}: restore the server lines of ${name}: ${haproxyLines.join(", ")}`,
+          `#   ${balancer}: ${configCheckCommand(facts)}; ${sh`systemctl ${systemctlAction} ${entry.service}`}`,
+          `#   ${balancer}: verify that the restored server lines are UP`,
+        ];
       });
     }),
     ...names.map((name) => `#   ${name}: start the controllers (move ${controllersPod.manifest} back from disabled/)`),

@@ -42,7 +42,10 @@ export const stopNodeService = (context: StepContext, { host, unit }: Step<"stop
 export async function deleteNode(context: StepContext, step: Step<"delete-node">): Promise<void> {
   if (!isLeavingNode(step.node, context.change)) await requireMemberGone(context, step.node);
   const command = ocAsAdmin(["delete", "node", nodeNameOf(step.node, context.change), "--ignore-not-found"]);
-  await remoteHostOf(context, step.host).run(command, { what: `deleting the Node ${step.node}`, deadline: 60 });
+  await remoteHostOf(context, step.host).run(command, {
+    what: `running \`oc delete node ${nodeNameOf(step.node, context.change)}\``,
+    deadline: 60,
+  });
   // A kubelet that could not be stopped may register the Node again, so wait before checking that the Node is gone.
   if (step.unstopped === true) await waitSeconds(2);
   if ((await queryNodes(context, step.host)).some((node) => node.name === step.node))

@@ -14,10 +14,10 @@ export const nodeRemoval = {
     const nodes = steps.map((step) => (step.do === "delete-node" ? step.node : step.host));
     const hasFlannelStop = steps.some((step) => step.do === "stop-node-service" && step.unit === "flanneld");
     const hostList = new Set(nodes).size > 3 ? `${new Set(nodes).size} hosts` : formatHosts(nodes, change);
+    const stoppedHosts = [...new Set(steps.flatMap((step) => (step.do === "stop-node-service" ? [step.host] : [])))];
+    const onlyText = stoppedHosts.length < new Set(nodes).size ? ` (on ${stoppedHosts.length} of them)` : "";
     const actions = [
-      ...(steps.some((step) => step.do === "stop-node-service")
-        ? [`stop the node service${hasFlannelStop ? " and flanneld" : ""}`]
-        : []),
+      ...(stoppedHosts.length > 0 ? [`stop the node service${hasFlannelStop ? " and flanneld" : ""}${onlyText}`] : []),
       ...(steps.some((step) => step.do === "delete-node") ? ["delete the Node"] : []),
     ];
     return { what: "node", on: `${hostList}: ${actions.join(", ")}` };

@@ -90,7 +90,10 @@ async function requireSafeToDestroy(
   });
   const machine = sharedFacts.identities[name]?.machine;
   if (reason !== undefined || machine === undefined)
-    throw shredRefusal(name, reason ?? "the host's machine id is not known");
+    throw shredRefusal(
+      name,
+      reason ?? "no earlier run recorded its machine id, so there is no way to verify that it is the retired machine",
+    );
   return machine;
 }
 
@@ -107,13 +110,16 @@ const archivedFileIdsOf = ({ path, listedAs = path, sha256 }: HashedFile): strin
   [path, listedAs].map((name) => archivedFileId(name, sha256));
 
 const keepCredentialsAdvice = (): string =>
-  `Alternatively, set \`openshift-masters:credentials\` to \`keep\`. The next \`${pulumiCli("up")}\` then lists the commands to destroy the credentials manually.`;
+  `set \`openshift-masters:credentials\` to \`keep\` and run \`${pulumiCli("up")}\`. That run lists the commands that destroy the credentials. Run them manually, and only on the machine that was retired.`;
 
 const shredRefusal = (name: string, reason: string): Refusal =>
   new Refusal("credentials-kept", {
     summary: `The credentials on ${name} were not destroyed.`,
     details: `It is not safe to destroy the credentials on this host, because ${reason}`,
-    fix: [`Fix that problem, then run \`${pulumiCli("up")}\` again.`, keepCredentialsAdvice()],
+    fix: [
+      `If you can fix this cause, fix it and run \`${pulumiCli("up")}\` again.`,
+      `If you cannot, ${keepCredentialsAdvice()}`,
+    ],
   });
 
 const remainingFilesError = (
@@ -128,7 +134,7 @@ const remainingFilesError = (
       `Destroy the files manually, as root on ${name}${filesLeft.length > 12 ? ` (only the first 12 of ${filesLeft.length} are listed)` : ""}:`,
       ...shredFileCommands(filesLeft.slice(0, 12)).map(verbatim),
       `Then run \`${pulumiCli("up")}\` again.`,
-      keepCredentialsAdvice(),
+      `Alternatively, ${keepCredentialsAdvice()}`,
     ],
   });
 

@@ -40,7 +40,9 @@ export const planReport: Planner = (world, change) => {
   const allFindings = leftoverFindings(world, change);
   return Object.keys(leavingAs(change, "master", "etcd", "node")).flatMap((host, index): Step[] => {
     const facts = world.hosts[host];
-    const unreachableReason = isReachable(facts) ? undefined : (facts?.unreachable ?? "the host was not queried");
+    const unreachableReason = isReachable(facts)
+      ? undefined
+      : (facts?.unreachable ?? "this run did not try to connect to it");
     const retiredRole = retiredAs(host, change);
     // Nodes are not backed up, so their credentials are never destroyed.
     const canShred = retiredRole !== "node" && !keepsAnotherRole(host, world, change);

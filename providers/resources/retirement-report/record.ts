@@ -89,7 +89,7 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   const unfixedPlaces = record.notMended.map((place) => `NOT REMOVED: ${place}`);
   const references = [...unfixedPlaces, ...record.stillNamed];
   const lines = [
-    `${name} ${record.as === "staying master" ? "was removed from etcd" : "is retired"}. ${references.length === 0 ? "None of the searched places refers to it any more." : "These places still refer to it:"}`,
+    `${name} ${record.as === "staying master" ? "was removed from etcd" : "is retired"}. ${references.length === 0 ? "A search of the other hosts' configuration files and of the cluster's objects found no reference to it." : "These places still refer to it:"}`,
     ...indentLines(references),
     ...(record.notSwept.length === 0
       ? []
@@ -99,14 +99,18 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
       : []),
   ];
   if (record.as === "staying master") return lines;
-  if (record.reachable)
-    lines.push(`${credentialsHeading(record)}${record.seen === undefined ? "" : ` (${record.seen})`}:`);
-  else
+  const seenText = record.seen === undefined ? "" : ` (${record.seen})`;
+  if (!record.reachable)
     lines.push(
       `Could not inspect the host: ${record.seen ?? "it did not answer"}`,
-      "Assume that anyone who has its disks has all of these credentials:",
+      "These credentials are probably still on its disks, so anyone who gets the disks can use them (~ is any user's home folder):",
     );
-  if (credentialsLeft.length === 0) return [...lines, "  none of the known kinds of credentials"];
+  else if (credentialsLeft.length > 0) lines.push(`${credentialsHeading(record)}${seenText}:`);
+  else
+    return [
+      ...lines,
+      `${record.destroyed === true ? "The host's credentials were destroyed. " : ""}A search of the host found no remaining credentials of a known kind${seenText}.`,
+    ];
   lines.push(...renderByKind(credentialsLeft));
   if (record.destroy.length > 0)
     lines.push(
@@ -120,7 +124,8 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
       : "To make these credentials invalid, rotate them as follows (see docs/how-to/rotate-credentials.md):",
     ...indentLines(
       [...new Set(credentialsLeft.map(({ rotation }) => rotation))].map(
-        (rotation) => `${rotation}: ${rotationAdvice[rotation]}`,
+        (rotation) =>
+          `${rotation === "All of it" ? "All credentials and Secrets" : rotation}: ${rotationAdvice[rotation]}`,
       ),
     ),
   ];
@@ -128,22 +133,23 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
 
 const credentialsHeading = ({ destroyed }: RetirementRecord): string =>
   destroyed === true
-    ? "The host's credentials were destroyed, except for backups, etcd data, files to review, and files that are in no backup archive"
+    ? "The host's credentials were destroyed, except for backups, etcd data, files that are in no backup archive, and files that need your decision. These credentials are still on the host"
     : "Retiring the host did not invalidate its credentials. These credentials are still on the host";
 
 const indentLines = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 
 /** Renders one line for each kind of credential, with the latest expiry date of its certificates. */
 function renderByKind(credentialsLeft: readonly StoredCredential[]): string[] {
-  const kindOf = ({ what, reason }: StoredCredential): string =>
-    reason === undefined ? what : `${what} (decide manually whether to destroy it: ${reason})`;
-  return [...groupBy(credentialsLeft, kindOf)].map(([what, group]) => {
+  const kindOf = ({ what, reason }: StoredCredential): string => `${what}\n${reason ?? ""}`;
+  return [...groupBy(credentialsLeft, kindOf).values()].map((group) => {
+    const [{ what, reason }] = group;
+    const reviewText = reason === undefined ? "" : `. Decide manually whether to destroy it, because ${reason}.`;
     const expiryDates = group.flatMap(({ notAfter }) => notAfter ?? []).toSorted();
     const subjects = [...new Set(group.flatMap(({ subject }) => subject ?? []))];
     const paths = group.map(({ path, files }) => (files === undefined ? path : `${path} (${files} files)`));
     const expiryText = expiryDates.length === 0 ? "" : `, valid until ${expiryDates.at(-1)?.slice(0, 10) ?? ""}`;
     const subjectList =
       subjects.length === 0 ? "" : ` (${subjects.slice(0, 3).join("; ")}${subjects.length > 3 ? "; …" : ""})`;
-    return `  ${what}${expiryText}${subjectList}: ${truncatedList(paths, 12)}`;
+    return `  ${what}${expiryText}${subjectList}: ${truncatedList(paths, 12)}${reviewText}`;
   });
 }

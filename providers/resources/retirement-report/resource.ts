@@ -38,13 +38,14 @@ export const retirementReport = {
     const hostList = retiredHosts.length > 2 ? "the retired hosts" : formatHosts(retiredHosts, change);
     const shreddedHosts = steps.flatMap(({ do: what, host }) => (what === "destroy-credentials" ? [host] : []));
     const shreddedList = shreddedHosts.length === retiredHosts.length ? hostList : formatHosts(shreddedHosts, change);
+    const isSingle = retiredHosts.length === 1;
     // Destroying is mentioned first, because a long row is cut off.
     return {
       what: "verify",
       on:
         shreddedHosts.length === 0
-          ? `check cluster health; list the credentials on ${hostList} and leftover references`
-          : `destroy the credentials on ${shreddedList}; check cluster health; list leftover references`,
+          ? `check cluster health; list what still refers to ${hostList}, and ${isSingle ? "its" : "their"} credentials`
+          : `destroy the credentials on ${shreddedList}; check cluster health; list references to ${isSingle ? hostList : "the hosts"}`,
     };
   },
   always: true,

@@ -89,7 +89,7 @@ async function checkPorts(
   sourceHost: string,
   ports: readonly number[],
 ): Promise<string[]> {
-  const options = { what: `testing connections to the ports of ${name}`, deadline: 60 };
+  const options = { what: `running the port test (which connects to ${name})`, deadline: 60 };
   const { stdout } = await remoteHostOf(context, sourceHost).ask(
     portCheckScript(addressOf(context, name), ports),
     options,
@@ -135,7 +135,7 @@ export async function checkPortsAndDns(context: StepContext, name: string, sourc
   const portStates = await checkPorts(context, name, sourceHost, ports).catch(messageOf);
   if (typeof portStates === "string")
     context.session.pages.addFinding(
-      `Check manually that the firewall of ${name} allows ports ${ports.join(", ")}. ${portStates}`,
+      `The ports of ${name} could not be tested. Check manually that its firewall allows ports ${ports.join(", ")}. ${portStates}`,
     );
   else
     for (const { port, use } of optionalPorts.filter((each) => portStates.includes(`${each.port} shut`)))

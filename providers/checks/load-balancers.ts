@@ -57,7 +57,7 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, change) => {
       "api-port-wrong",
       {
         summary: `The load balancer ${name} is configured with the wrong API port.`,
-        details: `The load balancer's command would be told to use port ${entry.apiPort}, but the masters' API servers listen on port ${[...ports].join(" and ")}.`,
+        details: `Its \`apiPort\` setting is ${entry.apiPort}, but the masters' API servers listen on port ${[...ports].join(" and ")}.`,
         fix: `Set \`apiPort: ${port}\` in \`openshift-masters:loadBalancers.${name}\`.`,
       },
       { about: name },
@@ -74,7 +74,7 @@ const commandPoolNotes = (change: Change): string[] =>
         .filter(([, entry]) => entry.kind === "command")
         .map(
           ([name]) =>
-            `This program cannot take a master out of the load balancer ${name} (\`kind: command\`) while the master's API server restarts. Make sure that ${name} has its own health check for the API servers.`,
+            `Masters stay in the pool of the load balancer ${name} while their API servers restart, because it has \`kind: command\`. Make sure that ${name} has its own health check, so that it sends no requests to a restarting API server.`,
         );
 
 /** Checks one haproxy. DOWN servers of `brokenMasters` are not reported, since their API is known to be down. */
@@ -105,7 +105,7 @@ function checkLoadBalancer(
     return refusal("haproxy-config-unreadable", {
       summary: `Could not read ${config} on the load balancer ${name}.`,
       details: capitalizeReason(facts.filesOutput),
-      fix: `Make sure that \`config\` in \`openshift-masters:loadBalancers.${name}\` is the file that haproxy uses, and that the file is readable.`,
+      fix: `Make sure that \`config\` in \`openshift-masters:loadBalancers.${name}\` is the file that haproxy uses, and that the file is readable. This program reads at most 64 haproxy files of 4 MiB each. If yours exceed that limit, merge or shrink them.`,
     });
   const identities = stayingMasters(change).map((host) => identityAtBalancer(facts, host, change));
   const serverLinesOf = (hosts: readonly HostIdentity[]) =>

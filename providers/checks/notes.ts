@@ -28,22 +28,26 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
     .filter((name) => isAcknowledgedGone(name, world, change))
     .map((name) => {
       const facts = world.hosts[name];
-      const reason = isReachable(facts) ? "" : escapeAsOneLine(facts?.unreachable ?? "The host was not checked.");
+      const reason = isReachable(facts)
+        ? ""
+        : escapeAsOneLine(facts?.unreachable ?? "No facts were collected from the host, so it counts as unreachable.");
       const formatNote = (steps: readonly string[], warning: string): string =>
-        `You acknowledged that ${name} is permanently gone, so these steps are skipped: ${steps.join("; ")}. ${warning} The last attempt to reach ${name} gave this result: ${reason}`;
+        [
+          `You acknowledged that ${name} is permanently gone, so these steps are skipped: ${steps.join("; ")}.`,
+          ...describeArchivedCas(world, change, name),
+          warning,
+          reason,
+        ].join(" ");
+      const caStep = "copying any CAs from it";
       if (!leavesAs(name, change, "master"))
         return formatNote(
-          [
-            `backing up its ${masterPaths.etcdFolder}`,
-            describeSkippedCaHandOver(world, change, name),
-            "stopping its etcd",
-          ],
+          [`backing up its ${masterPaths.etcdFolder}`, caStep, "stopping its etcd"],
           `If the machine ever starts again, the other members will reject its etcd. In that case, run \`systemctl disable --now ${etcdUnit}\` on ${name}.`,
         );
       const skippedSteps = [
         "backing it up",
         "draining it",
-        describeSkippedCaHandOver(world, change, name),
+        caStep,
         "disabling its static pods (controller.yaml, apiserver.yaml and etcd.yaml)",
         ...(change.settings.etcd.purge ? [`renaming ${masterPaths.etcdData}`] : []),
         "stopping and disabling its node service",
@@ -54,19 +58,20 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
 
 const goneHostWarning =
   "Do not start that machine on the cluster's network again. Its API server would serve requests with the old etcd endpoints, " +
-  "and its controllers would compete for the leader lease. If you must start the machine, first disconnect it from the network. " +
-  `Then move the static pod manifests out of ${masterPaths.pods}, and run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. See docs/how-to/finish-a-retirement.md#start-a-retired-host.`;
+  "and its controllers would compete for the leader lease. If you must start the machine, start it without a network connection. " +
+  `On its console, move the static pod manifests out of ${masterPaths.pods}, and run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. See docs/how-to/finish-a-retirement.md#start-a-retired-host.`;
 
-function describeSkippedCaHandOver(world: World, change: Change, name: string): string {
-  const archivedCas = (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
+function describeArchivedCas(world: World, change: Change, name: string): string[] {
+  return (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
     const { handOvers } = findCaHolders(world, change, ca);
     const archives = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
     return archives
       .slice(0, 1)
-      .map((copy) => ({ what: caDetails[ca].what, from: `${copy.archive}, taken ${copy.takenAt}` }));
+      .map(
+        (copy) =>
+          `The run copies ${caDetails[ca].what} from the backup archive ${copy.archive}, taken ${copy.takenAt}.`,
+      );
   });
-  if (archivedCas.length === 0) return "copying its CAs (if any) to a remaining host";
-  return `copying its CAs from the host itself (instead, ${archivedCas.map(({ what, from }) => `${what} comes from the backup archive ${from}`).join(", and ")})`;
 }
 
 /** Reports which master holds the controllers' lease. If that master leaves, the run waits for another to take it. */
@@ -81,7 +86,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
       : escapeAsOneLine(cluster.unreachable);
     return {
       notes: [
-        `Could not find out which master holds the controllers' leader lease. ${linesOfParagraphs(capitalizeReason(reason)).join(" ")} After the run stops the controllers of a master being retired, it continues only when another master holds the lease.`,
+        `Could not find out which master holds the controllers' leader lease. Check that the controllers are running on the remaining masters. The retirement waits for one of those masters to hold the lease, and times out if none does. ${linesOfParagraphs(capitalizeReason(reason)).join(" ")}`,
       ],
     };
   }
@@ -111,7 +116,7 @@ export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   const apiCountText = pluralize(hosts.length, "API server");
   return {
     left: [
-      `Do not start etcd on ${formatHosts(formerHosts, change)}: ${apiCountText} ${hosts.length === 1 ? "has" : "have"} not been restarted yet, and would still connect to that etcd. To restart the API servers, set \`openshift-masters:restart\` to \`now\`.`,
+      `The restart of ${apiCountText} is still pending. To do it, set \`openshift-masters:restart\` to \`now\`. Leave the removed etcd on ${formatHosts(formerHosts, change)} stopped, because an API server that has not been restarted would still connect to it.`,
     ],
   };
 };

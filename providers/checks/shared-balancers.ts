@@ -45,7 +45,7 @@ function apiPortProblems(name: string, { api }: HaproxySettings, facts: Balancer
     return [
       {
         summary: `haproxy and the API server on ${name} use the same port.`,
-        details: `haproxy binds ${describeBind(bind)}. This program finds the API server by its port, so it cannot tell the two apart.`,
+        details: `haproxy binds ${describeBind(bind)}. openshift-masters finds the API server by its port, so it cannot tell the API server from haproxy.`,
         fix: "Configure haproxy to listen on another port.",
       },
     ];

@@ -191,23 +191,41 @@ function refuseConflict(operations: readonly RunOperation[], input: DecisionInpu
 function conflictAdvice(
   arrivals: readonly RunOperation[],
   otherOperations: readonly RunOperation[],
-  { isFirstRun, change }: DecisionInput,
+  input: DecisionInput,
 ): Paragraphs {
   const up = `\`${pulumiCli("up")}\``;
   const postponableGroup = [otherOperations, arrivals].find((operations) => operations.every(({ isNew }) => isNew));
   if (postponableGroup !== undefined)
     return `Make one change at a time. Undo your change for ${namesOf(postponableGroup)} in the stack configuration and run ${up}. Then make that change again in a second run.`;
   const lostMasters = arrivals.filter(({ kind }) => kind === "replacement");
+  if (lostMasters.length > 0) return replacementAdvice(lostMasters, input);
+  const names = namesOf(arrivals);
+  const [edit, result] = arrivals.some(({ role }) => role === "etcd")
+    ? ["add `etcd: false` to the entry", "without an etcd member"]
+    : ["delete the entry", "retired"];
+  return [
+    `Postpone ${describeOperations(arrivals)}. To do that, temporarily ${edit} of ${names} in \`openshift-masters:masters\` and run ${up}. That run leaves ${names} ${result}, and finishes any other change.`,
+    `Then undo this temporary edit${arrivals.length === 1 ? "" : " for one master at a time,"} and run ${up} again.`,
+  ];
+}
+
+function replacementAdvice(masters: readonly RunOperation[], { isFirstRun, change }: DecisionInput): Paragraphs {
+  const names = namesOf(masters);
+  const isSingle = masters.length === 1;
+  const risks = truncatedList(
+    masters.map(({ name }) => `\`host-gone:${name}\``),
+    3,
+  );
   // The first run retires an undeclared master only if it is unreachable, so the machine must be powered off.
-  const powerOffAdvice = isFirstRun ? " Power it off." : "";
-  const warnings = isFirstRun ? lostMasters.map(({ name }) => balancerWarning(name, change)) : [];
-  if (lostMasters.length > 0)
-    return [
-      `Retire each lost master first.${powerOffAdvice} Delete ${namesOf(lostMasters)} from \`openshift-masters:masters\` and run ${up}. You may be asked to accept the risk \`host-gone:${lostMasters[0]?.name ?? ""}\`. Then add the deleted ${lostMasters.length === 1 ? "entry back" : "entries back, one per run"}.`,
-      ...warnings,
-    ];
-  const undo = arrivals.some(({ role }) => role === "etcd") ? "add `etcd: false` to the entry" : "delete the entry";
-  return `First finish the change that has already started. To do that, temporarily ${undo} of ${namesOf(arrivals)} in \`openshift-masters:masters\` and run ${up}. Then undo this temporary edit and run ${up} again.`;
+  const powerOffAdvice = isFirstRun
+    ? `${isSingle ? "The" : "Each"} new machine must be unreachable during the retirement. Power it off. `
+    : "";
+  return [
+    `Retire ${names} first, and do the ${isSingle ? "replacement" : "replacements"} afterwards.`,
+    `${powerOffAdvice}Delete ${names} from \`openshift-masters:masters\` and run \`${pulumiCli("up")}\`. You may be asked to accept the ${isSingle ? "risk" : "risks"} ${risks}.`,
+    ...(isFirstRun ? masters.map(({ name }) => balancerWarning(name, change)) : []),
+    `After that run, ${isFirstRun ? `power ${isSingle ? "the" : "each"} new machine on again, and ` : ""}add ${names} to the list again${isSingle ? "" : ", one master per run"}.`,
+  ];
 }
 
 function refuseSameHostConflict(operations: readonly RunOperation[], { change }: DecisionInput): Refusal[] {

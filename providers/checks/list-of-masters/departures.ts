@@ -186,7 +186,12 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   if (successor !== undefined) {
     // The leaving master shares a name, address or machine with an existing master. Another check refuses that.
     if (successor.role === "masters" && wasDeclared && successor.name in previousMasters) return { is: "leaving" };
-    const why = `${name} was retired, and ${successor.sharedText} is now used by the entry of ${successor.name} in \`openshift-masters:${successor.role}\`. No action is needed: the retirement does not affect the host in that entry.`;
+    const list = `\`openshift-masters:${successor.role}\``;
+    const reuseText =
+      successor.name === name
+        ? `The name ${name} belonged to a master that was retired, and is now listed in ${list}.`
+        : `The retired master ${name} had ${successor.sharedText}, which now belongs to ${successor.name} in ${list}.`;
+    const why = `${reuseText} No action is needed, and this run does not retire the host that is listed there.`;
     // A changed identity shows that a new master has replaced the old one.
     if (other !== undefined || !isActive || (successor.role === "masters" && !wasDeclared)) return { is: "over", why };
     return {
@@ -196,13 +201,15 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   }
   if (isTraceUnknown(world, change)) return { is: "leaving" };
   if (other !== undefined && isActive) {
-    const finding = `A different master now runs at ${address}: ${other.text}.`;
     if (!wasDeclared)
-      return { is: "over", why: `${name} was retired. ${finding} The retirement does not affect the new master.` };
+      return {
+        is: "over",
+        why: `${name} was retired, and a new master now runs at ${address}. This run does not retire the new master. It was recognized as new because ${other.text}.`,
+      };
     const { consequence, fix } = replacementRemedy(name, change, other.risks);
     const explanation = {
       summary: `${name} has been replaced since the last run.`,
-      details: [finding, consequence],
+      details: [`A different master now runs at ${address}: ${other.text}.`, consequence],
       fix,
     };
     return { is: "refused", why: new Refusal("master-replaced", explanation, { about: name }) };
@@ -211,7 +218,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   const otherNode = findSuccessorNode(trace, world, address);
   if (otherNode !== undefined) {
     const manualStepText = isInMemberLists(name, world, change)
-      ? ` Files on the remaining hosts still list ${name} as an etcd member. Remove it from those files manually.`
+      ? ` The remaining hosts still list ${name} as an etcd member. Remove it manually from master-config.yaml on the masters, from ${masterPaths.etcdConf} on the etcd hosts, and from /etc/sysconfig/flanneld on hosts that use flannel.`
       : "";
     const why = `${name} (${address}) is no longer a master, so this run does not retire it. Its name or address now belongs to the ordinary Node ${escapeControls(otherNode.name)}, which stays as it is.${manualStepText}`;
     return { is: "over", why };
@@ -269,7 +276,7 @@ function differenceFromLastUp(
 /** Detects a reinstalled master: the host has an etcd member now, but had none when its retirement began. */
 const findNewMember = ({ members }: ClusterTrace, { member }: Identity): HostDifference | undefined =>
   member === undefined && members.length > 0
-    ? { risks: ["member"], text: `it has the etcd member ${members.join(", ")}, but the retired master had no member` }
+    ? { risks: ["member"], text: `it has an etcd member (id ${members.join(", ")}) and the retired master had none` }
     : undefined;
 
 const formatTime = (seconds: number): string => new Date(seconds * 1000).toISOString().replace(".000Z", "Z");

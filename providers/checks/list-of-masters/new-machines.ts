@@ -78,12 +78,12 @@ export function refuseFreshMachines(world: World, change: Change, before?: HostA
       return new Refusal(
         "return-no-archive",
         {
-          summary: `${name} cannot be restored without a usable backup archive.`,
+          summary: `${name} cannot be restored onto the new machine yet.`,
           details: [
-            `The new machine at ${address} needs the master's files from a backup archive.`,
+            `The new machine at ${address} needs the master's files from a backup archive, but there is a problem:`,
             escapeControls(archive.unknown, true),
           ],
-          fix: ["Make a usable archive available, then try again.", scaleUpAlternative(name)],
+          fix: ["Fix this problem, then try again.", scaleUpAlternative(name)],
         },
         { about: name },
       );
@@ -123,11 +123,15 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
   const archive = pendingArchive(name, world);
   if (archive === undefined) return memberResult;
   const { packages, images, withoutDigest = [], optionalMissing } = archive.lacks;
-  const refuseMissing = (what: string, commands: readonly string[], remarks: readonly string[] = []): Refusal[] => {
+  const refuseMissing = (what: string, commands: readonly string[], moreAdvice: readonly string[] = []): Refusal[] => {
     const explanation = {
       summary: `The new machine for ${name} is missing ${what}.`,
-      details: ["This program does not install packages or pull images.", ...remarks],
-      fix: ["Run this on the new machine:", ...commands.map((command) => verbatim(escapeControls(command)))],
+      details: "This program does not install packages or pull images.",
+      fix: [
+        "Run this on the new machine:",
+        ...commands.map((command) => verbatim(escapeControls(command))),
+        ...moreAdvice,
+      ],
     };
     return commands.length === 0
       ? []
@@ -137,7 +141,7 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
     withoutDigest.length === 0
       ? []
       : [
-          `The pull command for ${escapeControls(withoutDigest.join(", "))} uses a tag, because no other master knows the digest. A tag may point to a different image by now, so it is safer to copy the image from another master.`,
+          `No digest was found for ${escapeControls(withoutDigest.join(", "))}, so the pull uses a tag, which may point to a different image by now. If another master has the image, you can avoid that risk: instead of pulling, copy the image from that master, for example with \`docker save\` and \`docker load\`.`,
         ];
   const stillRunning = {
     summary: `The old machine of ${name} may still be running.`,

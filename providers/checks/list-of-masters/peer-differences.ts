@@ -55,7 +55,7 @@ export function checkAgainstPeers(
           `${formatDifference(difference)}.`,
           ...(isFromArchive
             ? [
-                `${name} would get its files from its newest backup archive, which is older than this change on the other masters.`,
+                `${name} would get its files from its newest backup archive. The files on the other masters have changed since that backup was taken.`,
               ]
             : []),
         ],

@@ -40,7 +40,10 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
         "return-unreachable",
         {
           summary: `${name} cannot be restored, because it is unreachable.`,
-          details: [context, facts?.unreachable ?? "The host was not checked."],
+          details: [
+            context,
+            facts?.unreachable ?? "No facts were collected from the host, so it counts as unreachable.",
+          ],
           fix: `Make ${name} reachable over SSH. If you do not want to restore it, delete the entry of ${name} from \`openshift-masters:masters\` instead.`,
         },
         { about: name },
@@ -56,9 +59,9 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
         details: [
           context,
           `The machine at ${address} is not the expected one: ${other}.`,
-          "A backup cannot be restored onto that machine either, because it is not freshly installed.",
+          "That machine is not freshly installed, so it cannot be set up from the master's backup either.",
         ],
-        fix: scaleUpAdvice(name),
+        fix: [`If the original machine still exists, give it the address ${address} again.`, scaleUpAlternative(name)],
       },
       { about: name },
     );
@@ -133,7 +136,7 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
       summary: `${name} cannot be restored, because its credentials are unavailable.`,
       details: escapeControls(credentials.unknown, true),
       fix: [
-        `Make sure that the credential files are on ${name} or in its backup archive, and can be read. Then try again.`,
+        `If you have the missing credential files elsewhere, copy them to ${name}. If a backup archive or a file could not be read, fix that error. Then try again.`,
         scaleUpAlternative(name),
       ],
     });
@@ -217,7 +220,7 @@ function* notesOnHost({ name, peer, peerFacts }: HostAndPeer, world: World, chan
     { text: peerFacts.files.masterConfig?.text ?? "", host: identityOf(peer, hosts) },
   );
   if (changedSettings.length > 0)
-    yield `These settings in master-config.yaml differ between ${name} and ${peer}: ${escapeControls(changedSettings.join(", "))}. If they were changed while ${name} was retired, update them on ${name} first.`;
+    yield `These settings in master-config.yaml differ between ${name} and ${peer}: ${escapeControls(changedSettings.join(", "))}. If they were changed on ${peer} while ${name} was retired, copy the new values to ${name} before you apply this plan.`;
   if (marks === undefined)
     yield `No Node labels were saved for ${name}, so its Node will only get the labels that its kubelet sets. Add any other labels after the run.`;
   for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers))

@@ -35,10 +35,10 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
       const explanation = {
         summary: "The cluster changed while the plan was being made.",
         details: [
-          text,
-          `A check a moment earlier did not find this, so the plan does not include the retirement of ${escapeControls(host.name)}.`,
+          `The cluster was checked twice. Only the second check found that the retirement of ${escapeControls(host.name)} is unfinished, so the plan lacks the steps that finish it.`,
+          `The second check found that ${text}`,
         ],
-        fix: "Run the same command again.",
+        fix: `Run the same command again, to get a plan that finishes retiring ${escapeControls(host.name)}.`,
       };
       return new Refusal("retirement-unplanned", explanation, { about: host.name });
     });
@@ -105,7 +105,7 @@ function checkUnknownMasters(world: World, change: Change, before: HostAddresses
 
 const unknownMasterNote = (host: UndeclaredHost): string =>
   `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, but neither the stack configuration nor the Pulumi state lists it. To keep it, add it to \`openshift-masters:masters\`. ` +
-  `If its retirement was started with another copy of the Pulumi state, run \`${pulumiCli("destroy")}\` instead, which only clears this stack's state and changes no host. Then run \`${pulumiCli("up")}\` to finish the retirement. ` +
+  `If instead someone began to retire it with another copy of the Pulumi state, its apiserver.yaml may already be in ${masterPaths.disabled}. Only a run with an empty state can finish such a retirement. In that case, clear the state with \`${pulumiCli("destroy")}\`, which changes no host, and then run \`${pulumiCli("up")}\`. ` +
   `The master appears in ${describeSightings(host.sightings)}. See docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old`;
 
 function explainActiveAgain({ sightings }: UndeclaredHost, name: string, address: string): Explanation {

@@ -55,7 +55,9 @@ function staleProxyCerts({ files, certificates }: MasterProfile): ComparedValue[
 
 function imageEntries(repository: string, { images }: MasterProfile): ComparedValue[] | undefined {
   const own = Object.entries(images).filter(([image]) => repositoryOfImage(image) === repository);
-  return own.length === 0 ? undefined : own.map(([image, id]) => ({ label: `${image} ${id.slice(0, 12)}`, value: id }));
+  return own.length === 0
+    ? undefined
+    : own.map(([image, id]) => ({ label: `${image} with image ID ${id.slice(0, 12)}`, value: id }));
 }
 
 const isFileItem = (item: string): item is FileItemName => item !== "image" && item !== "node-package";
@@ -106,7 +108,9 @@ function differenceBetween({ item }: Comparison, own: MasterGroup, peers: Master
   ];
   const commonFields = { item, masters: own.masters, peers: peers.masters };
   if (!isFileItem(item)) {
-    const details = [`${labels(own.entries).join(", ")} instead of ${labels(peers.entries).join(", ")}`];
+    const versionOf = ({ masters: [name = ""], entries }: MasterGroup): string =>
+      `${name} has ${labels(entries).join(", ")}`;
+    const details = [`${versionOf(own)}, but ${versionOf(peers)}`];
     return { ...commonFields, details, files: [], isHarmful: false };
   }
   const { items, proxyClient } = peers.profile.files;
@@ -154,7 +158,8 @@ export function formatDifference(difference: MasterDifference): string {
 
 export function formatDifferenceFix({ item, masters, peers: [peer = ""], files }: MasterDifference): string {
   const hosts = masters.join(", ");
-  if (item === "image") return `look up the image's digest on ${peer}, and pull the image by that digest on ${hosts}`;
+  if (item === "image")
+    return `look up the image's digest on ${peer}, for example with \`docker images --digests\`, and pull the image by that digest on ${hosts}`;
   if (item === "node-package") return `on ${hosts}, install the same package version as on ${peer}`;
   if (files.length === 0)
     return `remove the setting for ${comparedItems[item].title} from master-config.yaml on ${hosts}, because ${peer} has no such setting`;

@@ -32,7 +32,12 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
     if (node === undefined) return checkMissingNode(name, world);
     const facts = world.hosts[name];
     if (!isReachable(facts))
-      return checkUnreachableNode(name, facts?.unreachable ?? "The host was not checked.", world, change);
+      return checkUnreachableNode(
+        name,
+        facts?.unreachable ?? "No facts were collected from the host, so it counts as unreachable.",
+        world,
+        change,
+      );
     const hasPodsToEvict = (cluster.pods[name] ?? []).some(isEvictable);
     return mergeCheckResults([
       hasPodsToEvict && !node.ready ? refuseNotReadyNode(name, facts) : {},
@@ -40,8 +45,7 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
     ]);
   });
   const needsCredentialsNote = change.settings.credentials === "destroy" && results.length > 0;
-  const credentialsNote =
-    "`credentials: destroy` does not apply to nodes, because their credentials are not backed up. The retirement report lists the commands to destroy a node's credentials manually.";
+  const credentialsNote = `\`credentials: destroy\` does not apply to nodes. This program only destroys credentials that it has backed up, and it does not back up nodes. After the run, \`${cliCommand("report")}\` lists the commands to destroy a node's credentials manually.`;
   return mergeCheckResults([...results, { notes: needsCredentialsNote ? [credentialsNote] : [] }]);
 };
 
@@ -69,7 +73,7 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
   if (isAcknowledgedGone(name, world, change))
     return {
       notes: [
-        `You acknowledged that ${name} is permanently gone, so ${cannotBeDrained(name, world, change) ? "it is not drained and " : ""}its node service is not disabled. If the machine ever starts again, it rejoins the cluster as a Node. The last attempt to reach ${name} gave this result: ${escapeAsOneLine(reason)}`,
+        `You acknowledged that ${name} is permanently gone, so ${cannotBeDrained(name, world, change) ? "it is not drained and " : ""}its node service is not disabled. If the machine ever starts again, it rejoins the cluster as a Node. ${escapeAsOneLine(reason)}`,
       ],
     };
   const explanation = {
@@ -77,7 +81,7 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
     details: capitalizeReason(reason),
     fix: [
       `Make ${name} reachable, then try again.`,
-      `If the machine is permanently gone, acknowledge \`${risk}\`. The run then skips every step that needs SSH access to ${name}. It also skips the drain, unless the cluster still reports the Node as Ready.`,
+      `If the machine is permanently gone, acknowledge \`${risk}\`. The run then skips every step that needs SSH access to ${name}. The node is drained only if the cluster still reports it as Ready, which means that it is in fact running.`,
     ],
   };
   return { refusals: [new Refusal("leaving-unreachable", explanation, { about: name, risks: [risk] })] };
@@ -151,9 +155,10 @@ export const checkUnmanagedRouters: PreflightCheck = ({ room, balancers }, chang
     (name) => routers.some(({ node }) => node === nodeNameOf(name, change)) && !isInPool(name),
   );
   if (hosts.length === 0) return {};
+  const hostList = formatHosts(hosts, change);
   return {
     left: [
-      `A router runs on ${formatHosts(hosts, change)}, but no haproxy in the stack configuration sends traffic there. If DNS or another load balancer does, remove ${hosts.length === 1 ? "that node" : "those nodes"} from it before you apply this change.`,
+      `Before you apply this change, make sure that no DNS record or external load balancer sends application traffic to ${hostList}. ${hosts.length === 1 ? "This node is being retired and runs a router, but is" : "These nodes are being retired and run routers, but are"} not behind any haproxy that this program manages.`,
     ],
   };
 };

@@ -167,7 +167,7 @@ export function replacementRemedy(
   if (!retiringHosts(change).includes(name))
     return {
       consequence:
-        "`etcd: false` was meant for the old etcd member, so this program does not remove the new member until you confirm the replacement.",
+        "You set `etcd: false` to remove the old etcd member. This run would remove the new member instead, so you must first confirm the replacement.",
       fix: [
         `Remove \`etcd: false\` from the entry of ${name}. ${upAdvice}`,
         "To remove the new member too, set `etcd: false` again afterwards.",
@@ -177,7 +177,7 @@ export function replacementRemedy(
     ? ["master", "masters"]
     : ["etcd host", "etcd.hosts"];
   return {
-    consequence: `The entry was deleted to retire the old ${role}, so this program does not retire the new ${role} until you confirm the replacement.`,
+    consequence: `You deleted the entry to retire the old ${role}. This run would retire the new ${role} instead, so you must first confirm the replacement.`,
     fix: [
       `Put the entry of ${name} back in \`openshift-masters:${settingName}\`:`,
       hostEntryYaml(name, leavingHosts(change)[name]?.address ?? ""),

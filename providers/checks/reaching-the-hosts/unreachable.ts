@@ -58,7 +58,7 @@ function* refuseBrokenHost(name: string, world: World, change: Change, before?: 
         summary: `${name} is unreachable.`,
         details: [
           `Every remaining ${isMaster ? "master" : "etcd host"} must be reachable over SSH.`,
-          facts?.unreachable ?? "The host was not checked.",
+          facts?.unreachable ?? "No facts were collected from the host, so it counts as unreachable.",
         ],
         fix: [`Make ${name} reachable and try again.`, retireInsteadAdvice(world, change, before), text],
       },
@@ -128,11 +128,11 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
       refusals.push(new Refusal("leaving-unreachable", explanation, { about: name, risks: [`host-gone:${name}`] }));
     } else if (name in (before ?? {}))
       notes.push(
-        `${name} is unreachable, but no action is needed. It was already retired after the Pulumi state was last saved, and nothing in the cluster refers to it any more. ${reason}`,
+        `${name} could not be checked, but no action is needed, because it has already left the cluster. The Pulumi state still lists the host, and this run corrects that. ${reason}`,
       );
     else if (!leavesAs(name, change, "master"))
       notes.push(
-        `${name} is no longer an etcd member. If etcd is still enabled on that host, run \`systemctl disable --now ${etcdUnit}\` there. This run cannot check, because the host is unreachable. ${reason}`,
+        `${name} is no longer an etcd member. If etcd is still enabled on that host, run \`systemctl disable --now ${etcdUnit}\` there. This run cannot check that. ${reason}`,
       );
   }
   return {

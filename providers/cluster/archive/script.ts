@@ -220,8 +220,8 @@ function requireNumber(fields: ReadonlyMap<string, readonly string[]>, key: stri
   const text = fields.get(key)?.[0] ?? "";
   if (!/^\d{1,15}$/.test(text))
     throw new Refusal("output-unparsable", {
-      summary: "Could not parse the host's report about the new backup.",
-      details: `The value of \`${key}\` should be a number, but it is "${text}".`,
+      summary: "The backup script on the host printed unexpected output.",
+      details: `Its output line "${key}" should contain a number, but ${text === "" ? "is empty or missing" : `contains "${text}"`}.`,
       fix: "Run the same command again.",
     });
   return Number(text);

@@ -116,8 +116,8 @@ export function plannedShredCommands(table: readonly Credential[]): string[] {
   const contentMatchCommands = table.flatMap(({ files = [], searchFolders = [], content }) => {
     if (content === undefined) return [];
     const paths = [...files, ...searchFolders.map((folder) => `${folder}/**`)];
-    const homeFolderNote = paths.some((path) => path.startsWith("~")) ? ", in every home folder" : "";
-    return `shred -u -- ${paths.join(" ")}   # only ${contentDescriptions[content]}${homeFolderNote}`;
+    const homeFolderNote = paths.some((path) => path.startsWith("~")) ? " in every home folder" : "";
+    return `shred -u -- ${paths.join(" ")}   # not run as written: the step searches these paths${homeFolderNote} and shreds only ${contentDescriptions[content]}`;
   });
   return [
     `shred -u -- ${pathEntries.flatMap(({ files = [] }) => files).join(" ")}`,

@@ -121,7 +121,10 @@ function parseCredentials(lines: readonly string[], table: readonly Credential[]
 }
 
 const reviewReasons: ReadonlyMap<string, string> = new Map([
-  ["mount", "it is on a network or shared file system, so it was not checked"],
+  [
+    "mount",
+    "this path is on a network or shared file system, which was not searched, so it may or may not hold such a credential",
+  ],
   ["link", "its path goes through a symbolic link"],
   ["hardlink", "it has another hard link, which may be another user's file"],
   ["mixed", "it also has entries for another cluster"],
@@ -135,7 +138,9 @@ function parseDetails(path: string, credential: Credential, details: readonly st
     details.find((line) => line.startsWith(`${word} `))?.slice(word.length + 1, 410);
   const [code, realPath] = [findDetail("review"), findDetail("real")];
   const reason =
-    (code === undefined ? undefined : (reviewReasons.get(code) ?? "the host's output for it could not be parsed")) ??
+    (code === undefined
+      ? undefined
+      : (reviewReasons.get(code) ?? "the check of this file gave an unexpected result")) ??
     credential.review ??
     (isSafePath(path) && isSafePath(realPath ?? path) ? undefined : "its path has unusual characters") ??
     (isStaticPodPath(path) ? "the static pod manifests are needed to restore the master" : undefined);

@@ -122,7 +122,7 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     files: ["/etc/origin/node/*.kubeconfig", "/etc/origin/node/*.key", "/etc/origin/node/certificates/*.pem"],
   },
   {
-    what: "other master keys (can impersonate the API server, the registry or the router)",
+    what: "this master's other private keys (can impersonate the API server, the registry or the router)",
     rotation: "The masters' certificates",
     files: ["/etc/origin/master/*.key"],
     folders: ["/etc/origin/master/named_certificates"],
@@ -202,7 +202,7 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     content: "kubeconfig",
   },
   {
-    what: "other private key in /etc/origin or /etc/etcd",
+    what: "other file with a private key in /etc/origin or /etc/etcd",
     rotation: "All of it",
     searchFolders: clusterConfigFolders,
     content: "key",
@@ -277,5 +277,6 @@ export const rotationAdvice: Readonly<Record<RotationTarget, string>> = {
     "There is no playbook for this. Put a new key into encryption-config.yaml on every master. Then rewrite every Secret, so that it is encrypted with the new key.",
   "Passwords and other logins":
     "Change each of these in the system that manages it: the LDAP bind password, htpasswd passwords, cloud, proxy and registry credentials, named certificates (at the CA that issued them), and SSH keys in authorized_keys.",
-  "All of it": "Rotate every kind of credential above, and every Secret of the applications in the cluster.",
+  "All of it":
+    "This applies if a backup, etcd's data or an unidentified private key was exposed. Rotate every kind of credential, and every Secret of the applications in the cluster.",
 };

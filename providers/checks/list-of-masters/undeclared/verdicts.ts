@@ -129,11 +129,11 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     return refuseIfActive("undeclared-ambiguous", {
       summary: `Could not identify the master ${label}.`,
       details: ["The host is not configured in `openshift-masters:masters`.", ...placesList, ambiguity],
-      fix: "If a name or an address is wrong in one of these places, correct it there. Otherwise, add the host to `openshift-masters:masters`.",
+      fix: adviceToIdentify(undeclared, change),
     });
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   if (!isReachable(host)) {
-    const reason = host?.unreachable ?? "The host was not checked.";
+    const reason = host?.unreachable ?? "No facts were collected from the host, so it counts as unreachable.";
     // The kubelet still reports to the cluster, so the machine is not gone.
     if (nodeOf(undeclared, world)?.ready === true)
       return refuseIfActive("undeclared-running", {
@@ -141,7 +141,9 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
         details: ["Its Node is Ready, but the host is unreachable over SSH.", reason],
         fix: [
           ...adviceToDeclare(undeclared),
-          `To retire ${escapeControls(undeclared.name)} without adding the entry first, power it off, wait until its Node is NotReady, and try again. If its retirement was already started, you can repair SSH access instead.`,
+          `You can also retire ${escapeControls(undeclared.name)} without adding the entry, in one of two ways:`,
+          "- Power the machine off, wait until its Node is NotReady, and try again.",
+          "- If its retirement was already started, repair SSH access and try again. The run then finishes the retirement.",
           balancerWarning(undeclared.name, change),
         ],
       });
@@ -154,14 +156,16 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
           details: reason,
         }),
       );
+    if (!isActive) return verdict("told", unreachableHostNote(undeclared, risk, reason));
     return refuseIfActive(
       "undeclared-unreachable",
       {
         summary: `The master ${label} is unreachable and is not in the stack configuration.`,
         details: [...placesList, "This program cannot tell whether the master is still running.", reason],
         fix: [
+          `If the machine is permanently down or was already being retired, acknowledge \`${risk}\`. The next run then removes it from the cluster.`,
+          "In any other case, the master needs an entry.",
           ...adviceToDeclare(undeclared),
-          `If the machine is permanently down or was already being retired, acknowledge \`${risk}\` instead. The next run then removes it from the cluster.`,
         ],
       },
       [risk],
@@ -221,10 +225,31 @@ const adviceToDeclare = (host: UndeclaredHost): string[] => [
   `Then run \`${pulumiCli("up")}\`. If you want to retire this master, delete the entry again after that run.`,
 ];
 
+function adviceToIdentify(host: UndeclaredHost, change: Change): string[] {
+  const other = findOtherRole(host, change);
+  return [
+    "If a name or an address is wrong in one of these places, correct it there.",
+    other === undefined || runsDeclaredBalancer(host, change)
+      ? "If the host is a master, add the host to `openshift-masters:masters` with its real host name and address."
+      : `If the stack configuration has the wrong address or role for ${other}, correct that. If ${other} really is a master, add it to \`openshift-masters:masters\`.`,
+  ];
+}
+
+const unreachableHostNote = (host: UndeclaredHost, risk: string, reason: string): string =>
+  explanationAsNote({
+    summary: `${describeHost(host)} is unreachable and is not in the stack configuration. You can continue, because this run will not change that host.`,
+    details: [
+      `If the machine is permanently down or was already being retired, acknowledge \`${risk}\` to have it removed from the cluster.`,
+      `If it is still a master, add \`${hostEntryYaml(escapeControls(host.name), firstAddressOf(host)).trim()}\` to \`openshift-masters:masters\`.`,
+      `It is still listed in ${describePlaces(host)}.`,
+      reason,
+    ],
+  });
+
 function staleReferenceNote(host: UndeclaredHost): string {
   const outlook =
     isFormerMember(host) && !isListedAsMaster(host)
-      ? `This first run only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards to see which of these references can be removed.`
+      ? `This first run records the hosts in the Pulumi state: it only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards. The plan of that second run shows which of these references it will remove for you.`
       : "Remove these references manually if the host is gone.";
   return `${describeHost(host)} is not in the stack configuration and is not an active master or etcd member, but is still listed in ${describePlaces(host)}. ${outlook}`;
 }
@@ -286,7 +311,7 @@ function describeHalfRetired(undeclared: UndeclaredHost, world: World, change: C
   const evidence = findRemovalEvidence(undeclared, world, change);
   const pools = balancersLackingHost(undeclared, world, change).map(
     (name) =>
-      `the haproxy backend on ${name}${evidence[name] === undefined ? "" : ` (the backup ${evidence[name]} still has its server line)`}`,
+      `the haproxy backend on ${name}${evidence[name] === undefined ? "" : ` (as a comparison with the backup ${evidence[name]} shows)`}`,
   );
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   const clearedPlaces = [

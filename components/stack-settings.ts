@@ -54,8 +54,7 @@ export function stackSettings(given: ControlPlaneSettings): {
     void pulumi.log.warn(
       explanationText({
         summary: missing.message,
-        details:
-          "Pulumi will now try to download the plugin, so install it yourself only if that download fails. A failed download changes nothing on the hosts.",
+        details: "A failed download changes nothing on the hosts.",
       }),
     );
   return { settings, read };

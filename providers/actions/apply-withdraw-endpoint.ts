@@ -21,14 +21,14 @@ export async function withdrawEndpoint(context: StepContext, masterName: string)
   if (apiHost === undefined || etcdHost === undefined) return;
   const leaseScript = deleteLeaseScript(remoteHostOf(context, etcdHost).address, address);
   const endpointScript = removeEndpointScript(address);
-  const what = `removing ${address} from the endpoints of the kubernetes Service`;
+  const what = "running the command that updates the kubernetes Service";
   const run = (host: string, script: string) => remoteHostOf(context, host).run(script, { what, deadline: 40 });
   try {
     if (etcdMaster === undefined) await run(etcdHost, leaseScript);
     await run(apiHost, etcdMaster === undefined ? endpointScript : `${leaseScript}\n${endpointScript}`);
   } catch (error) {
     context.log(
-      `continuing, although requests from pods may fail for up to 25 s after the API server on ${masterName} stops. No action is needed. ${messageOf(error)}`,
+      `could not remove ${masterName} (${address}) from the kubernetes Service, so requests from pods may fail for up to 25 s after its API server stops. The run continues, and no action is needed. The error was: ${messageOf(error)}`,
     );
   }
 }

@@ -225,22 +225,33 @@ export function describeCaCopy({ host, path, archive, certificate: [hash] }: CaC
   return `${path.replace(/\/serial$/, "")} ${location} (${hash === undefined ? "no ca.crt" : `ca.crt hash ${hash.slice(0, 12)}`})`;
 }
 
+export const caTitles: Readonly<Record<CaName, string>> = { openshift: "OpenShift's CA", etcd: "etcd's CA" };
+
+/** What only the holder of a CA has. The certificate and the key of OpenShift's CA are on every master. */
+export const caHolderFiles: Readonly<Record<CaName, string>> = {
+  openshift: "ca.serial.txt, the serial number file of OpenShift's CA",
+  etcd: "etcd's CA (/etc/etcd/ca)",
+};
+
 /** If the hosts have different certificates for this CA, returns one message that lists every copy of the CA. */
 export function describeCaConflicts(holders: CaHolders): string[] {
   const conflict = findCaConflict(holders);
   return conflict === undefined
     ? []
-    : [`${conflict.summary} ${caConflictFix} The copies are: ${conflict.copies.join("; ")}.`];
+    : [`${conflict.summary} The copies are: ${conflict.copies.join("; ")}. ${caConflictFix(holders.name)}`];
 }
 
-export const caConflictFix =
-  "Find out which copy this cluster uses, and move the copies that differ from it to another folder.";
+export function caConflictFix(name: CaName): string {
+  const certificate =
+    name === "etcd" ? `${masterPaths.etcdFolder}/peer.crt` : `${masterPaths.masterFolder}/master.server.crt`;
+  return `Use \`openssl verify\` to find out which ca.crt signed ${certificate} on the remaining hosts. Keep the copies with that ca.crt. Move every other copy to another folder.`;
+}
 
 export function findCaConflict({ name, liveCopies }: CaHolders): { summary: string; copies: string[] } | undefined {
   const copies = liveCopies.filter(hasCertificateAndKey);
   if (copies.every((copy) => hasSameCertificate(copy.certificate, copies[0]?.certificate ?? []))) return undefined;
   return {
-    summary: `The copies of ${caDetails[name].what} have different certificates.`,
+    summary: `The copies of ${caTitles[name]} have different certificates.`,
     copies: copies.map(describeCaCopy),
   };
 }
@@ -253,12 +264,14 @@ export function caDriftNotes(world: World, change: Change, storedHolders: unknow
     const host = recordedHosts[name] ?? "";
     const wasQueried = host in eligibleCaHosts(change, name) && isReachable(world.hosts[host]);
     const isLost = wasQueried && !holders.liveCopies.some((copy) => copy.host === host && hasCertificateAndKey(copy));
-    const location =
+    const incompleteCopy = holders.liveCopies.find((copy) => copy.host === host);
+    const lostFile = incompleteCopy && `the ${incompleteCopy.key ? "ca.crt" : "ca.key"} of ${caTitles[name]}`;
+    const advice =
       holders.holder === undefined
-        ? "No other configured host has this CA, so restore it from a backup."
-        : `The newest copy of this CA is now on ${holders.holder.host}.`;
+        ? "No other configured host has a complete copy, so restore what is missing from a backup."
+        : `${holders.holder.host} now has the newest copy. Before you run an openshift-ansible playbook, make sure that the first host of [${caDetails[name].group}] has that copy.`;
     return [
-      ...(isLost ? [`${host} no longer has ${caDetails[name].what}. ${location}`] : []),
+      ...(isLost ? [`${host} no longer has ${lostFile ?? caHolderFiles[name]}. ${advice}`] : []),
       ...describeCaConflicts(holders),
     ];
   });

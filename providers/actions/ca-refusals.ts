@@ -35,7 +35,7 @@ function* handoverRefusals(world: World, change: Change, holders: CaHolders): Ge
       {
         summary: conflict.summary,
         details: conflict.copies.map((copy) => `- ${copy}`),
-        fix: caConflictFix,
+        fix: caConflictFix(holders.name),
       },
       { about: holders.name },
     );
@@ -65,7 +65,7 @@ export function refuseUntrustedCa(
   change: Change,
   { name, liveCopies: held, holder }: CaHolders,
 ): Refusal[] {
-  const { what: text, trust } = caDetails[name];
+  const { trust } = caDetails[name];
   const copies = [...held, ...(holder?.archive === undefined ? [] : [holder])].filter(hasCertificateAndKey);
   const distinctCas = copies.filter(
     (copy, n) => !copies.slice(0, n).some((other) => hasSameCertificate(copy.certificate, other.certificate)),
@@ -79,15 +79,19 @@ export function refuseUntrustedCa(
       ];
     });
     if (hostsWithOtherCa.length === 0) return [];
+    const removal =
+      copy.archive === undefined
+        ? `move it to another folder on ${copy.host}`
+        : "move the whole backup archive and its .json manifest out of the backup folder";
     return new Refusal(
       "ca-untrusted",
       {
-        summary: `The cluster does not trust the copy of ${text} from ${copy.host}.`,
+        summary: `The cluster does not trust the copy of ${caTitles[name]} from ${copy.host}.`,
         details: [
           `The copy is ${describeCaCopy(copy)}. It probably belongs to another cluster, because its certificate does not match ${trust} on these hosts:`,
           ...hostsWithOtherCa,
         ],
-        fix: "Check which CA belongs to this cluster, and move the wrong CA to another folder.",
+        fix: `If this copy does belong to another cluster, ${removal}. Otherwise, correct ${trust} on the hosts listed above.`,
       },
       { about: describeCaCopy(copy) },
     );
@@ -110,7 +114,7 @@ const refuseIncompleteCa = ({ name }: CaHolders, copy: CaCopy): Refusal =>
     "ca-incomplete",
     {
       summary: `The CA on ${copy.host} is missing its ${copy.key ? "ca.crt" : "ca.key"}.`,
-      details: `${copy.host} is being retired, and no other host has a complete copy of ${caDetails[name].what}. The incomplete copy is ${describeCaCopy(copy)}.`,
+      details: `${copy.host} is being retired, and no other host has a complete copy of ${caTitles[name]}. The incomplete copy is ${describeCaCopy(copy)}.`,
       fix: `Restore the missing file on ${copy.host} from a backup.`,
     },
     { about: describeCaCopy(copy) },

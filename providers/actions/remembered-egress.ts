@@ -51,4 +51,6 @@ export function planEgressRestore(node: string, savedEgress: HostEgress, { subne
 }
 
 export const formatTakenIp = ({ ip, node }: EgressRestore["taken"][number]): string =>
-  escapeControls(`the former egress IP ${ip} is not assigned back, because the node ${node} now uses it`);
+  escapeControls(
+    `this master does not get its former egress IP ${ip} back, because the node ${node} now uses that IP. No action is needed`,
+  );

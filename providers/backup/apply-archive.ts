@@ -165,9 +165,9 @@ function listWhileStreaming(isCompressed: boolean) {
     if (parseError === undefined || !isParseError) return error;
     return new RemoteError({
       host: host.name,
-      what: `downloading ${place.path}`,
+      what: `creating the backup ${place.path}`,
       outcome: "failed",
-      seen: `the downloaded archive is incomplete or damaged (${parseError instanceof Error ? parseError.message : "unreadable"})`,
+      seen: `the copy that was downloaded to the local machine is incomplete or damaged (${parseError instanceof Error ? parseError.message : "unreadable"})`,
       remedy: `Run the same command again. If the error repeats, check ${host.name} for disk or network problems.`,
       cause: parseError,
     });

@@ -57,7 +57,7 @@ export async function collectCredentials(
   const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
   const missingPaths = await selectOnHost(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
   if (typeof missingPaths === "string") return { unknown: missingPaths };
-  let problem = `No backup archive in ${folder} contains what is missing. Only archives with the current machine ID of ${name} were searched.`;
+  let problem = `No usable backup archive in ${folder} contains what is missing. Backups that were taken before ${name} was reinstalled or replaced cannot be used. If you have another archive from the current installation, copy it and its .json manifest into that folder.`;
   for (const { archive, listed } of archives) {
     const paths = listed.filter((path) => missingPaths.includes(path));
     if (paths.length === 0) break;
@@ -67,7 +67,7 @@ export async function collectCredentials(
       if (restorableFiles.paths.length === 0) break;
       return restorableFiles;
     } catch (error) {
-      problem = messageOf(error);
+      problem = `The backup archive ${archive} has files that the host lacks, but preparing to restore them failed: ${messageOf(error)}`;
     }
   }
   const missingRequiredPaths = await findMissing(host, requiredPaths, root);
@@ -146,7 +146,11 @@ export async function locateOnHost(
   const script = sh`cd ${`${root}/`} && for top in ${[...new Set(archivedFiles.map(topFolderOf))]}; do
   [ ! -L "$top" ] || printf '%s %s\\n' "$top" "$(readlink -e -- "$top")"
 done`;
-  const { stdout } = await host.ask(script, { what: "resolving symbolic links in /", deadline: 30, limit: 65_536 });
+  const { stdout } = await host.ask(script, {
+    what: "locating the folders for the restored files",
+    deadline: 30,
+    limit: 65_536,
+  });
   const links = stdout.replaceAll(` ${root}/`, " /").matchAll(/^(\w+) \/(\w[\w-]*(?:\/\w[\w-]*)*)$/gm);
   const targets = new Map([...links].map(([, topFolder, target]) => [topFolder, target]));
   const files = archivedFiles.map((file) => {

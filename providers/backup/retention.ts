@@ -24,7 +24,7 @@ export const pruneStep = (
   ...(outOfService.length > 0 && {
     outOfService,
     notes: [
-      `No old backup of ${outOfService.join(", ")} will be deleted. A host that is out of service may have lost private keys, which only its old backups contain.`,
+      `All old backups of ${outOfService.join(", ")} are kept, because they may contain private keys that have since been deleted from ${outOfService.length === 1 ? "that host" : "those hosts"}.`,
     ],
   }),
 });

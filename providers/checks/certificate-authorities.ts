@@ -34,6 +34,16 @@ export const checkCaHandOver: PreflightCheck = (world, fullChange) => {
   return { refusals, notes, left: followUps };
 };
 
+const lossTexts = {
+  openshift: {
+    noun: "file",
+    effect:
+      "openshift-ansible needs this file to issue certificates, for example for a new host. The CA's certificate and key are not at risk, because every master has them.",
+    outcome: "with a newly generated serial number",
+  },
+  etcd: { noun: "CA", effect: "Without the CA, no new etcd member can be added.", outcome: "and lose the CA" },
+} as const;
+
 /** Refuses the change if no reachable host has the CA, and an unreachable leaving host may have had it. */
 function refuseLostCa(
   world: World,
@@ -43,7 +53,7 @@ function refuseLostCa(
   if (holder !== undefined || held.length > 0 || isLossAccepted(change)) return [];
   // The etcd CA is on the first host of the [etcd] group. If that host is only down temporarily, the CA is not lost.
   if (name === "etcd" && membersDown(change).includes(hostOrder[0] ?? "")) return [];
-  const { what } = caDetails[name];
+  const { noun, effect, outcome } = lossTexts[name];
   const archiveDirOf = (host: string) => `${change.settings.backup.archive}/${host}`;
   return leavingHostNames(change)
     .filter((host) => !isReachable(world.hosts[host]) && isStillInCluster(host, world, change, undefined))
@@ -51,21 +61,21 @@ function refuseLostCa(
       const isEncrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
       const isKeyMissing = isEncrypted && change.settings.backup.identity === undefined;
       const archiveProblem = isKeyMissing
-        ? `The backup archives in ${archiveDirOf(host)} may contain the CA, but they are encrypted.`
-        : `The local folder ${archiveDirOf(host)} has no verified backup archive with the CA either.`;
+        ? `The backup archives in ${archiveDirOf(host)} may contain the ${noun}, but they are encrypted.`
+        : `The local folder ${archiveDirOf(host)} has no verified backup archive with the ${noun} either.`;
       const fix = isKeyMissing
         ? "Set `openshift-masters:backup.identity` to the identity file (private key) that decrypts these archives."
         : [
             `Make ${host} reachable again, or copy a backup archive of ${host}, with its manifest file, into that folder.`,
-            `To continue and lose the CA, acknowledge \`${caLostRisk}\`.`,
+            `To continue ${outcome}, acknowledge \`${caLostRisk}\`.`,
           ];
       return new Refusal(
         isKeyMissing ? "archive-encrypted" : "authority-lost",
         {
-          summary: `Retiring the unreachable host ${host} could lose ${what}.`,
+          summary: `Retiring the unreachable host ${host} could lose ${caHolderFiles[name]}.`,
           details: [
-            `No remaining ${leavesAs(host, change, "master") ? "master" : "etcd host"} has this CA. ${archiveProblem}`,
-            "Without the CA, no new node or etcd member can be added.",
+            `No remaining ${leavesAs(host, change, "master") ? "master" : "etcd host"} has this ${noun}. ${archiveProblem}`,
+            effect,
           ],
           fix,
         },
@@ -98,7 +108,7 @@ function caHolderNotes(world: World, change: Change, holders: CaHolders): string
   if (holder === undefined) return notes;
   if (holder.host in eligibleHosts && !isLeaving(firstHost, change) && holder.host !== firstStayingHost)
     notes.push(
-      `The newest copy of ${what} (the one with the highest serial number) is on ${holder.host}. However, openshift-ansible issues certificates on the first host of [${group}], which is ${firstStayingHost ?? "missing"}. Check the order of that group before you run a playbook.`,
+      `Before you run an openshift-ansible playbook, move ${holder.host} to the top of [${group}] in the inventory. The playbooks issue certificates on the first host of that group (now ${firstStayingHost ?? "missing"}), but ${holder.host} has the newest copy of ${caHolderFiles[name]}.`,
     );
   const isCaOnHost = holder.made === undefined && holder.archive === undefined;
   if (deadFirstHost !== undefined && isCaOnHost && isStillInCluster(deadFirstHost, world, change, undefined))

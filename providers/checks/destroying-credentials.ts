@@ -20,7 +20,9 @@ export interface DestructionFacts {
 export function findReasonNotToDestroy(name: string, context: DestructionFacts): string | undefined {
   const facts = context.world.hosts[name];
   if (!isReachable(facts))
-    return facts === undefined ? "the host was not checked" : `the host is unreachable: ${facts.unreachable}`;
+    return facts === undefined
+      ? "this run did not connect to the host, so its current state is unknown"
+      : `the host is unreachable: ${facts.unreachable}`;
   return (
     machineProblem(name, facts, context) ??
     clusterProblem(name, context) ??
@@ -45,11 +47,11 @@ function machineProblem(
 ): string | undefined {
   const storedId = known[name]?.machine;
   if (storedId === undefined)
-    return "its machine id was never recorded, so there is no way to verify that this machine is the retired master";
+    return "its machine id was never recorded, so there is no way to verify that this machine is the retired master. The credentials can only be destroyed manually";
   if (identity.machineId !== storedId)
-    return `a different machine has its address now (machine id ${escapeControls(identity.machineId)} instead of ${storedId})`;
+    return `a different machine has its address now (machine id ${escapeControls(identity.machineId)} instead of ${storedId}). If the old machine still exists, destroy the credentials there manually`;
   if (storedId === localMachineId)
-    return "pulumi is running on the retired host itself, so no other machine has the backup archive with its credentials";
+    return "pulumi is running on the retired host itself, so no other machine has the backup archive with its credentials. Copy the backup folder to another machine, and run pulumi there";
   const successor = successorOf(name, change);
   if (successor !== undefined)
     return `${successor.sharedText} now belongs to ${successor.name}, which is listed in \`openshift-masters:${successor.role}\``;

@@ -190,7 +190,8 @@ function hiddenHostNotes(inventories: Inventories, world: World, change: Change,
   const formatNote = (names: readonly string[], reason: string): string =>
     `Could not find ${truncatedList(names, 10)} in the inventory by name or by address. ${reason}`;
   const templateHosts = hostsWithTemplatedAddress(inventories.resolved);
-  const templateReason = `The inventory may use another name: the ansible_host of ${truncatedList(templateHosts, 10)} is a template ({{ … }}) or is encrypted, so it could not be compared. If such an entry is a host being retired, remove the entry manually.`;
+  const [templated, candidate] = templateHosts.length === 1 ? ["a host named", "that"] : ["hosts named", "one of them"];
+  const templateReason = `The inventory has ${templated} ${truncatedList(templateHosts, 10)}, whose address is unknown because ansible_host is a template ({{ … }}) or is encrypted. If ${candidate} is another name for a host being retired, remove it from the inventory manually.`;
   const reasons = [
     ...(templateHosts.length === 0 ? [] : [templateReason]),
     ...unreadVariableNotes(inventories.varsFiles),
@@ -199,7 +200,7 @@ function hiddenHostNotes(inventories: Inventories, world: World, change: Change,
   // A retirement deletes the Node before it edits the inventory, so a host without a Node may rightly be missing.
   const nodeNames = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
   const nodes = unlistedHosts.filter((name) => leavesAsNode(name, change) && nodeNames.has(name));
-  const remedy = "If the inventory uses another name for a node being retired, remove that line manually.";
+  const remedy = "If a node being retired is listed under another name, remove it from the inventory manually.";
   return nodes.length === 0 ? [] : [formatNote(nodes, remedy)];
 }
 

@@ -40,12 +40,7 @@ const describeWithAdvice = (findings: readonly Finding[]): string[] =>
 const refuseClients = (allFindings: readonly Finding[]): Refusal[] =>
   Object.entries(refusalByClient).flatMap(([client, { code, summary, effect }]) =>
     describeWithAdvice(allFindings.filter(({ asks }) => asks === client)).map(
-      (places) =>
-        new Refusal(
-          code,
-          { summary, details: effect, fix: `Fix the reference to the master being retired in ${places}` },
-          { about: places },
-        ),
+      (places) => new Refusal(code, { summary, details: effect, fix: `Update ${places}` }, { about: places }),
     ),
   );
 
@@ -70,7 +65,10 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
       ...(searchGaps.length === 0
         ? []
         : [
-            `References to the hosts being retired may remain in these places, which could not be searched: ${searchGaps.join("; ")}`,
+            linesOfParagraphs([
+              "The search for references to the hosts being retired was incomplete, so check these places manually.",
+              ...searchGaps.map((gap) => `Could not search ${escapeAsOneLine(gap)}`),
+            ]).join(" "),
           ]),
     ],
     routine: routineNotes,
@@ -83,9 +81,9 @@ function describeManualFixes(allFindings: readonly Finding[]): string[] {
   return [...groupBy(manualFixes, ({ what }) => what)].map(([what, group]) => {
     const hosts = [...new Set(group.map(({ on }) => on))];
     const lines = [...new Set(group.flatMap((finding) => finding.lines))].map(String);
-    const hostsText = hosts.length === 1 ? (hosts[0] ?? "") : `${hosts.length} hosts`;
+    const linesText = lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`;
     const hostNames = [...new Set(group.map(({ leaving }) => leaving))];
-    return `Check ${what} on ${hostsText}${lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`}. Its reference to ${truncatedList(hostNames, 2)} is not removed automatically.`;
+    return `Fix the reference to ${truncatedList(hostNames, 2)} in ${what}${linesText}${describeHostsOf(what, hosts, 3)}. A preview with \`--diff\` shows how.`;
   });
 }
 
@@ -109,6 +107,6 @@ function describeRemainingFindings(allFindings: readonly Finding[]): string[] {
   const manualFixes = allFindings.filter(({ outcome }) => needsManualFix(outcome));
   const names = [...new Set(manualFixes.map(({ leaving }) => leaving))];
   return describeWithAdvice(manualFixes).map(
-    (place) => `A reference to ${truncatedList(names, 3)} needs a manual fix in ${place}`,
+    (place) => `This run does not remove the reference to ${truncatedList(names, 3)} in ${place}`,
   );
 }

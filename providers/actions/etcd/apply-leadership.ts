@@ -21,8 +21,8 @@ import {
 
 const electionTimeoutSeconds = 60;
 
-const anotherLeaderCondition = (member: string) => ({
-  what: `etcd has a leader other than member ${member}`,
+const anotherLeaderCondition = (host: string, member: string) => ({
+  what: `another etcd member has replaced ${host} (member ${member}) as the leader`,
   fix: `Check that the remaining etcd members are healthy and can reach each other, then run \`${pulumiCli("up")}\` again.`,
 });
 
@@ -34,7 +34,7 @@ export const moveLeader = (context: StepContext, step: Step<"move-leader">): Pro
 export async function transferLeadership(context: StepContext, host: string, member: string, to = ""): Promise<void> {
   await pollUntilDone(
     context,
-    anotherLeaderCondition(member),
+    anotherLeaderCondition(host, member),
     electionTimeoutSeconds,
     async () => {
       const views = await queryStayingMembers(context);
@@ -44,7 +44,10 @@ export async function transferLeadership(context: StepContext, host: string, mem
       if (leader === undefined || successor === undefined) return { seen: describeLeaders(views) };
       await requireChangeAllowed(context);
       const output = await requestLeaderMove(context, host, successor);
-      if (!isUnsupportedCommand(output)) return { seen: `${describeLeaders(views)}; ${findEtcdctlError(output)}` };
+      if (!isUnsupportedCommand(output))
+        return {
+          seen: `${describeLeaders(views)}. \`etcdctl move-leader\` on ${host} reported: ${findEtcdctlError(output)}`,
+        };
       // Do not stop the leader if etcd would lose its quorum. Removing the member forces an election anyway.
       if (healthyViews(views).length < quorum(views[0]?.etcd?.members.length ?? 0)) return { done: true };
       context.log(
@@ -64,12 +67,17 @@ const gracefulStopSeconds = 40;
  * Waits for a stopping etcd to give up leadership. It closes its port at once, but remains leader until its clients
  * have gone, and removing it during that time leaves etcd without a leader for seconds. A timeout is not an error.
  */
-export const waitForStepDown = (context: StepContext, member: string): Promise<void> =>
-  waitForOtherLeader(context, member, Date.now() + gracefulStopSeconds * 1000);
+export const waitForStepDown = (context: StepContext, host: string, member: string): Promise<void> =>
+  waitForOtherLeader(context, host, member, Date.now() + gracefulStopSeconds * 1000);
 
 /** Waits for a new etcd leader. Throws if the election times out, unless the time `giveUpAt` is reached first. */
-async function waitForOtherLeader(context: StepContext, member: string, giveUpAt = Infinity): Promise<void> {
-  await pollUntilDone(context, anotherLeaderCondition(member), electionTimeoutSeconds, async () => {
+async function waitForOtherLeader(
+  context: StepContext,
+  host: string,
+  member: string,
+  giveUpAt = Infinity,
+): Promise<void> {
+  await pollUntilDone(context, anotherLeaderCondition(host, member), electionTimeoutSeconds, async () => {
     const { leader, seen } = await queryLeader(context);
     return (leader !== noLeader && leader !== member) || Date.now() >= giveUpAt ? { done: true } : { seen };
   });
@@ -107,16 +115,20 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
       const { refusals: current, isPermanent, members } = await recheckRemoval(context, host);
       const healthyOthers = quorumState(members.filter(({ id }) => id !== member)).healthy;
       const { members: memberCount, quorum: needed } = quorumState(members);
+      const unhealthyNames = members.filter(({ id, healthy }) => id !== member && !healthy).map(({ name }) => name);
       const quorumLoss = {
         summary: `Stopping etcd on ${host} would cause a loss of quorum.`,
-        details: `Only ${healthyOthers} of ${memberCount} members would be healthy, but quorum needs ${needed}.`,
+        details: [
+          `Only ${healthyOthers} of ${memberCount} members would be healthy, but quorum needs ${needed}.`,
+          ...(unhealthyNames.length === 0 ? [] : [`etcd is unhealthy on ${unhealthyNames.join(", ")}.`]),
+        ],
         fix: `Repair the unhealthy members, then run \`${pulumiCli("up")}\` again.`,
       };
       const allRefusals =
         current.length === 0 && healthyOthers < needed ? [new Refusal("quorum-lost", quorumLoss)] : current;
       return allRefusals.length === 0 || isPermanent || Date.now() >= giveUpAt
         ? { done: allRefusals }
-        : { seen: refusalTexts(allRefusals).join(" ") };
+        : { seen: describeBlockers(allRefusals) };
     },
     backoffSeconds,
   );
@@ -128,5 +140,5 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
     );
   await requireChangeAllowed(context);
   await disableEtcd(context, host);
-  await waitForOtherLeader(context, member);
+  await waitForOtherLeader(context, host, member);
 }

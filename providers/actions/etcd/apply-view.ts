@@ -60,6 +60,10 @@ export const describeLeaders = (views: readonly MemberView[]): string =>
     )
     .join("; ");
 
+/** Describes refusals as the status of a step that is still waiting. The fixes apply only once the step gives up. */
+export const describeBlockers = (refusals: readonly Refusal[]): string =>
+  refusals.map(({ explanation }) => explanationText({ ...explanation, fix: undefined })).join(" ");
+
 /** The leader id that etcd's status reports when there is no leader. */
 export const noLeader = "0";
 

@@ -53,18 +53,18 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
       if (check.refusals.length > 0)
         return check.isPermanent || Date.now() >= deadline
           ? { done: check.refusals }
-          : { seen: refusalTexts(check.refusals).join(" ") };
+          : { seen: describeBlockers(check.refusals) };
       const member = check.members.find(({ id }) => id === step.member);
       if (member?.leader === true && !member.healthy && !hasAwaitedStepDown) {
         hasAwaitedStepDown = true;
-        await waitForStepDown(context, step.member);
-        return { seen: "the member was shutting down, but was still the leader" };
+        await waitForStepDown(context, step.of, step.member);
+        return { seen: `gave etcd on ${step.of} time to hand over the leadership, and will try the removal next` };
       }
       // The member may have been elected leader since the plan was made.
       if (member?.leader === true && member.healthy && check.isHostReachable && !hasTriedTransfer) {
         hasTriedTransfer = true;
         await transferLeadership(context, step.of, step.member);
-        return { seen: "the member was the leader, so a leadership transfer was requested" };
+        return { seen: `asked etcd on ${step.of} to hand over the leadership, and will try the removal next` };
       }
       await requireChangeAllowed(context);
       const output = await requestMemberChange(
@@ -113,7 +113,7 @@ export async function requestMemberChange(
   } catch (error) {
     if (!(error instanceof RemoteError) || error.outcome === "failed") throw error;
     context.log(
-      `reading the member list, because the result of \`etcdctl member ${args[0] ?? ""}\` is unknown. ${error.message}`,
+      `\`etcdctl member ${args[0] ?? ""}\` on ${host} gave no answer; reading the member list to see whether it worked. The error was: ${error.message}`,
     );
     return "no answer";
   }

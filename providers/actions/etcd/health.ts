@@ -44,7 +44,7 @@ export const checkEtcdHealth: PreflightCheck = (world, change) => {
         "A member is removed only after the members' revisions and data have been compared.",
         escapeAsOneLine(survey.unknown),
       ],
-      fix: "Run the same command again.",
+      fix: `Check that etcd responds on the remaining hosts, then run \`${pulumiCli("up")}\` again.`,
     });
     return { refusals, transient: [refusal], notes, routine: [] };
   }

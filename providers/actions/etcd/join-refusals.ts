@@ -53,7 +53,7 @@ export function* hostJoinRefusals(host: string, world: World, change: Change): G
   if (!hasEtcdManifest(facts))
     yield refusal("join-no-manifest", {
       summary: `${host} cannot join etcd, because it has no etcd pod manifest.`,
-      details: `etcd.yaml was not found in ${masterPaths.disabled}.`,
+      details: `etcd.yaml is neither in ${masterPaths.pods} nor in ${masterPaths.disabled}, where this program keeps the manifests of stopped pods.`,
       fix,
     });
   if (facts.nodeService?.active === false)

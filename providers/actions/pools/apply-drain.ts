@@ -41,7 +41,7 @@ export async function drainServers(
   const { code, lines } = await runWithProgress(
     remoteHostOf(context, name),
     script,
-    { what: `draining ${what}`, deadline: seconds + 60, idle: 60 },
+    { what: `draining the haproxy connections to ${what}`, deadline: seconds + 60, idle: 60 },
     (line) => {
       const [, sessions, elapsed] = /^sessions (\d+|unknown) (\d+)$/.exec(line) ?? [];
       if (sessions === undefined) return;
@@ -81,6 +81,6 @@ export async function undrainServers(
     .catch((error: unknown) => error);
   if (result instanceof Error)
     context.log(
-      `${name}: the drained haproxy servers could not be re-enabled and may get no traffic. Run \`${pulumiCli("up")}\` again. ${result.message}`,
+      `${name}: the haproxy change failed, and ${drainedServers.map(({ server }) => server).join(", ")} could not be switched back from DRAIN to READY. Servers in DRAIN get no new traffic. Wait until this run has ended, then run \`${pulumiCli("up")}\` again. The error was: ${result.message}`,
     );
 }

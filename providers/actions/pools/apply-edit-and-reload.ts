@@ -71,8 +71,8 @@ export async function editAndReload(
     }
     // If Pulumi has exited or the lock is lost, do not roll back. The next run continues from the files as they are.
     await requireChangeAllowed(context);
-    const reason = reasonOf(error);
-    context.log(`${name}: restoring the old haproxy configuration, because the change failed. ${reason}`);
+    const reason = `Error during the change: ${reasonOf(error)}`;
+    context.log(`${name}: the haproxy change failed, so the old configuration will now be restored. ${reason}`);
     const rollback = await restoreOldFiles(context, name, facts, appliedEdits, removal);
     const savedPaths = appliedEdits.map(({ before }) => savedCopyPath(context, before.path)).join(", ");
     const details = [reason, ...rollback.details, `A copy of the old configuration is in ${savedPaths} on ${name}.`];
@@ -131,7 +131,7 @@ export async function loadAndVerify(
 
 function describeFailure(name: string, exitCode: number | null): string {
   if (exitCode === balancerExitCodes.unproved)
-    return `haproxy on ${name} still failed its verification after ${verifySeconds} s.`;
+    return `haproxy on ${name} did not pass its verification within ${verifySeconds} s.`;
   return exitCode === balancerExitCodes.reload
     ? `Could not reload haproxy on ${name}.`
     : `haproxy on ${name} rejected a command on its admin socket.`;
@@ -175,12 +175,12 @@ async function restoreOldFiles(
     const reason = reasonOf(error);
     await undrainServers(context, name, facts, drained);
     const liveState = await loadAndVerify(context, name, facts, wanted, "look").then(
-      () => "A final check shows that haproxy is still running as it did before the change.",
-      (cause: unknown) => `A final check of the running haproxy also failed. ${reasonOf(cause)}`,
+      () => "A final check shows that haproxy is still serving requests as it did before the change.",
+      (cause: unknown) => `haproxy may not be serving requests now. Error during the final check: ${reasonOf(cause)}`,
     );
     return {
       summary: `The haproxy change on ${name} failed, and reloading the old configuration failed too.`,
-      details: [`The old files were then restored, but could not be loaded. ${reason}`, liveState],
+      details: [`The old configuration is back on disk. Error while reloading it: ${reason}`, liveState],
       fix: `Check haproxy on ${name}, then run \`${pulumiCli("up")}\` again.`,
     };
   }

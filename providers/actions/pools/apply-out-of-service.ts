@@ -81,7 +81,7 @@ async function tryPutBack(context: StepContext, name: string, node: HostIdentity
   } catch (error) {
     const reason = messageOf(error);
     context.log(
-      `${name}: ${node.name} could not be put back into the load balancer pools. Run \`${pulumiCli("up")}\` again to put it back. ${reason}`,
+      `${name}: could not put ${node.name} back into the load balancer pools. Wait until this run has ended, then run \`${pulumiCli("up")}\` again to put it back. The error was: ${reason}`,
     );
   }
 }

@@ -31,7 +31,8 @@ export function planBalancerReturn(
     missingHosts: Object.fromEntries(names.map((name) => [name, reason])),
   });
   const facts = world.balancers[balancer];
-  if (!isReachable(facts)) return cannotRestore(facts?.unreachable ?? `${balancer} was not queried.`);
+  if (!isReachable(facts))
+    return cannotRestore(facts?.unreachable ?? `This run has not read the haproxy configuration on ${balancer}.`);
   if (facts.config.files.length === 0)
     return cannotRestore(`Could not read the haproxy configuration on ${balancer}: ${facts.filesOutput}`);
   // Restore only the lines of these hosts. The step still verifies that the other masters' servers are UP.
@@ -67,9 +68,9 @@ function reasonLinesMissing(
     throw error;
   }
   if (!isReachable(facts))
-    return `${host.name} could not be queried, so it is not known whether its API server is ready.`;
+    return `${host.name} could not be queried, and its server lines are restored only if its API server is known to be ready.`;
   const { ready, asked, seen } = facts.readiness;
   return ready
-    ? `There is no record of where the server lines of ${host.name} were in the haproxy configuration.`
+    ? `This program has no saved copy of the haproxy server lines of ${host.name}, so they can only be added manually.`
     : `The API server on ${host.name} is not ready: a request to ${asked} got ${seen}.`;
 }

@@ -79,7 +79,7 @@ export function bootBackups(input: BootInput): Promise<BootResult> {
       apiStartScript(master, timeout),
     );
     const seconds = Math.round((performance.now() - startTime) / 100) / 10;
-    input.log(`the API server became ready after ${seconds} s, counting its objects`);
+    input.log(`the API server became ready after ${seconds} s; now counting the objects that it serves`);
     const objects = await readObjects(sandbox, input);
     const memoryOutput = await runOrFail(sandbox, memoryUsedScript, { what: "measuring memory usage", deadline: 60 });
     const memory = 1024 * sumOf(memoryOutput.match(/-?\d{1,12}/g) ?? [], Number);
@@ -106,13 +106,15 @@ async function runOrFail(sandbox: Sandbox, script: string, command: SandboxComma
   throw new Refusal("drill-failed", {
     summary: `The drill failed while ${command.what}.`,
     details: describeFailure({ code, output }),
-    fix: "Fix the cause of this error, then run the drill again.",
+    fix: "The cause may be in the backup or on this machine. To find out which, take a new backup and run the drill again.",
   });
 }
 
 const describeFailure = ({ code, output }: SandboxResult): string => {
   const lastError = lastErrorIn(output);
-  return lastError === "" ? `The command exited with status ${code}.` : `The last error message was: ${lastError}`;
+  return lastError === ""
+    ? `No error message was printed, and the exit status was ${code}.`
+    : `The last error message was: ${lastError}`;
 };
 
 async function checkPrograms(sandbox: Sandbox, { origin }: FoundPrograms): Promise<string[]> {
@@ -169,7 +171,7 @@ async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> 
     throw new Refusal("backup-other-cluster", {
       summary: "The etcd snapshot is empty, or belongs to another cluster.",
       details: `${master.backup.host} stores its objects in etcd under ${escapeControls(master.prefix)}, but ${snapshot.archive} has no key with that prefix.`,
-      fix: `The snapshot was taken on ${snapshot.host}. Check that this host is in the etcd cluster that ${master.backup.host} uses, then take a new backup.`,
+      fix: `Check that ${snapshot.host}, where the snapshot was taken, is in the etcd cluster that ${master.backup.host} uses. Then take a new backup.`,
     });
   const command = { what: "reading the CA certificates in the snapshot", deadline };
   requireSameCluster(

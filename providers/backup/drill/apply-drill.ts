@@ -182,9 +182,9 @@ async function chooseHosts(
     if (memberUrl !== undefined) return { master, member, memberUrl, snapshot };
   }
   throw new Refusal("backup-other-cluster", {
-    summary: `Backup set ${set.name} has no backup of an etcd host that ${backup.host} uses.`,
-    details: `According to etcdClientInfo.urls in its master-config.yaml, ${backup.host} connects to ${master.etcd.urls.join(", ")}. The etcd backups come from ${members.map(({ host }) => host).join(", ")} instead, so they belong to another cluster.`,
-    fix: `Add the etcd hosts that ${backup.host} uses to the stack configuration, then take a new backup.`,
+    summary: `The etcd backups in backup set ${set.name} belong to another cluster.`,
+    details: `They come from ${members.map(({ host }) => host).join(", ")}. But ${backup.host} uses only the etcd at ${master.etcd.urls.join(", ")} (etcdClientInfo.urls in its master-config.yaml).`,
+    fix: `Correct the stack configuration, so that it lists only the etcd hosts that ${backup.host} uses. Then take a new backup.`,
   });
 }
 

@@ -94,13 +94,13 @@ async function fetchProgram(name: DrillProgram, { archive, hosts, log }: Program
         for (const file of [path, manifestPath(path)]) await rm(file, { force: true });
       return program;
     } catch (error) {
-      failures.push(messageOf(error));
+      failures.push(`Attempt ${failures.length + 1} (${host.name}): ${messageOf(error)}`);
     }
   if (cachedPrograms[0] !== undefined) return cachedPrograms[0];
   throw new Refusal("drill-impossible", {
     summary: `Could not copy the ${name} binary from any host for the drill (test boot).`,
-    details: [`There is no cached copy in ${folder} either.`, ...failures],
-    fix: `If the hosts cannot provide the binary, set \`--programs\` or \`backup.programs\` to a local folder that contains these binaries: ${drillProgramNames.join(", ")}.`,
+    details: [`No earlier download is cached in ${folder} either.`, ...failures],
+    fix: `Run the drill again. If the hosts still cannot provide the binary, set \`--programs\` or \`backup.programs\` to a local folder that contains these binaries: ${drillProgramNames.join(", ")}.`,
   });
 }
 
@@ -119,7 +119,7 @@ async function cachedProgramsIn(folder: string): Promise<CachedProgram[]> {
 }
 
 async function probeProgram(host: RemoteHost, name: DrillProgram): Promise<{ bytes: number; sha256: string }> {
-  const what = `locating the ${name} binary`;
+  const what = `checking the ${name} binary`;
   const { stdout } = await host.ask(programProbe(name), { what, deadline: 120 });
   return parseHostOutput(host, what, () => {
     const hostFile = parseSizeAndHash(stdout);
@@ -148,9 +148,7 @@ async function copyProgram(
   await receiveFile(host, transfer, async (download) => {
     if ((await download.sha256()) === sha256) return { format: 1, ...metadata, bytes };
     throw new Refusal("backup-altered", {
-      summary: `The ${name} binary downloaded from ${host.name} differs from the original.`,
-      details: `The file on ${host.name} has the SHA-256 hash ${sha256}, but the local copy has a different hash.`,
-      fix: "Run the drill again.",
+      summary: `The downloaded ${name} binary does not have the SHA-256 hash of the original on ${host.name} (${sha256}).`,
     });
   });
   await chmod(path, 0o700);

@@ -24,7 +24,7 @@ export async function lastDrillsIn(archive: string): Promise<LastDrills> {
   const { data } = lastDrillsSchema.safeParse(await readManifest(drillsPath(archive)));
   return (
     data ?? {
-      damaged: `The file with the results of earlier drills, ${path}, was damaged or unreadable. Run \`${cliCommand("drill")}\` until a drill passes, or delete that file.`,
+      damaged: `The results of earlier drills are lost, because ${path} was damaged or unreadable. Run \`${cliCommand("drill")}\`: a drill that passes replaces that file. If you delete the file instead, the last tested backup may be deleted like any other old backup.`,
     }
   );
 }

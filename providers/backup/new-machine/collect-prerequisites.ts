@@ -29,7 +29,10 @@ export async function collectPrerequisites(
   const missingSoftware = await queryHost(host, prerequisitesProbe(neededImages, pod), options, (stdout) =>
     parseMissingSoftware(stdout, archivedSoftware.packages, neededImages),
   );
-  if (!isReachable(missingSoftware)) throw new Error(missingSoftware.unreachable);
+  if (!isReachable(missingSoftware))
+    throw new Error(
+      `The archive is intact, but it cannot be used until ${host.name} has been checked for the required packages and images. That check failed: ${missingSoftware.unreachable}`,
+    );
   const { tool, images, ...packages } = missingSoftware;
   const digests = await probeDigests(peers, images);
   return {
@@ -41,7 +44,7 @@ export async function collectPrerequisites(
     notes:
       "unknown" in nodeImages
         ? [
-            `Could not check whether ${host.name} has the pod and node images, because the list of these images must come from another master. Reason: ${nodeImages.unknown}`,
+            `Could not check whether ${host.name} has the container images that every node needs (such as ose-pod and ose-node). Make sure that it has them or can pull them. Their exact names could not be read from another master: ${nodeImages.unknown}`,
           ]
         : [],
   };

@@ -60,7 +60,7 @@ export async function collectNewMachine(
       );
     if (keepsMultipath)
       notes.push(
-        `${multipathConf} will not be restored on ${host.name}. The new machine has a different version, which it may need to boot.`,
+        `${multipathConf} will not be restored on ${host.name}. The new machine already has this file, with other settings, and may need those settings to boot.`,
       );
     return {
       archive: { archive, takenAt, paths, passedOver: skipReasons, lacks, notes },

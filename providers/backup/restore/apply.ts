@@ -179,7 +179,8 @@ export async function restoreFiles(host: RemoteHost, options: RestoreRequest): P
       what,
       outcome: "unknown",
       seen,
-      remedy: "Run the same command again to see which files still differ.",
+      details: "Some files may have been restored, and others not.",
+      remedy: "To see which files still differ, repeat the openshift-masters command that you just ran.",
     });
   if (!/^restored$/m.test(stdout)) throw restoreError("the host did not confirm that all files were restored");
   const entries = changes.map((change) => change.entry);
@@ -188,7 +189,7 @@ export async function restoreFiles(host: RemoteHost, options: RestoreRequest): P
   const [problem] = problems;
   if (problem !== undefined)
     throw restoreError(
-      `${problems.length} of the restored paths did not match the archive afterwards, starting with: ${formatFileDiff(problem)}`,
+      `afterwards, /${problem.entry.path} ${problem.state === "new" ? "was still missing" : `still differed from the archive (${problem.in.join(", ")})`}${problems.length > 1 ? `, and ${pluralize(problems.length - 1, "more path")} did not match either` : ""}`,
     );
 }
 

@@ -220,7 +220,8 @@ export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readon
   if (danglingLink !== undefined)
     throw new Refusal("restore-unsafe", {
       summary: `Cannot restore the hard link ${JSON.stringify(`/${danglingLink.path}`)}.`,
-      details: "In the archive, this link points to a file that is not among the files to restore.",
+      details: `In the backup archive, this link points to ${JSON.stringify(`/${danglingLink.target ?? ""}`)}, which this program does not restore on a new machine.`,
+      fix: "To use an older archive instead, move the newest archive and its .json manifest out of the backup folder.",
     });
   const parentFolders = [...paths, "/var/lib/origin/", `${masterPaths.disabled}/`].flatMap((path) => {
     const parts = path.split("/").slice(1, -1);

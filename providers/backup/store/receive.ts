@@ -223,8 +223,11 @@ async function writeFile(path: string, chunks: AsyncIterable<Uint8Array>): Promi
 }
 const blockSize = 1 << 20;
 
+const tapClosedError = (): Error =>
+  new Error("the local machine stopped processing the archive in the middle of the download");
+
 function writeToTap(tap: Writable, chunk: Uint8Array): boolean {
-  if (tap.destroyed) throw tap.errored ?? new Error("the archive's reader stopped before the download finished");
+  if (tap.destroyed) throw tap.errored ?? tapClosedError();
   return tap.write(chunk);
 }
 
@@ -234,7 +237,7 @@ async function waitForDrain(tap: Writable): Promise<void> {
     await Promise.race([
       once(tap, "drain", { signal: abortController.signal }),
       once(tap, "close", { signal: abortController.signal }).then(() => {
-        throw tap.errored ?? new Error("the archive's reader stopped before the download finished");
+        throw tap.errored ?? tapClosedError();
       }),
     ]);
   } finally {

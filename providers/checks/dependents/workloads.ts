@@ -55,11 +55,16 @@ function findLostRouterOrRegistry(pod: CapacityPod, facts: CapacityFacts, change
     return [];
   const reason =
     unplacedReplicas[0]?.why ??
-    (staysOnNode(pod) ? "no remaining node runs a ready replica" : "the pod has no controller");
-  const remedy = `Make sure that ${workloadOf(pod)} can run on a remaining node.`;
+    (staysOnNode(pod)
+      ? "DaemonSet and static pods are not rescheduled, and no remaining node runs a ready replica"
+      : "its pod has no controller that would recreate it");
+  const remedy =
+    unplacedReplicas.length > 0
+      ? `Make sure that ${workloadOf(pod)} can be scheduled on a remaining node.`
+      : `Start a pod of ${workloadOf(pod)} on a remaining node, and wait until that pod is ready.`;
   return [
     {
-      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}. After the retirement, none of its pods would be running, because ${reason}`,
+      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}. After the retirement, ${workloadOf(pod)} would have no running pod, because ${reason}`,
       loss: { code: "no-host-left", risk: `no-host-left:${workloadNameOf(pod)}`, remedy },
     },
   ];

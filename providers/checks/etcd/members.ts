@@ -161,7 +161,7 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
         {
           summary: `${name} is in the stack configuration, but is not an etcd member.`,
           fix: [
-            `To add it to etcd, run openshift-ansible's scale-up with an inventory that has no [lb] group. Then run \`${pulumiCli("up")}\` to adopt the host. See docs/how-to/replace-a-master.md.`,
+            `To add it to etcd, run openshift-ansible's playbooks/openshift-etcd/scaleup.yml. Use a copy of your inventory without the [lb] group, so that the scale-up cannot overwrite haproxy.cfg. Then run \`${pulumiCli("up")}\` again. See docs/how-to/replace-a-master.md.`,
             noMemberAdvice(name, world, change),
           ],
         },

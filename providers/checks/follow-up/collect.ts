@@ -107,7 +107,7 @@ async function probeFormerHost(
   const { probes } = session.driver;
   const host = session.host(name, address);
   const machineFacts = await probes.machine(host);
-  if ("hasOtherHostKey" in machineFacts) return { is: "replaced", why: "its SSH host key has changed" };
+  if ("hasOtherHostKey" in machineFacts) return { is: "replaced", why: "the SSH host key at this address has changed" };
   if (!isReachable(machineFacts)) {
     const last = ownValue(reports, name);
     const isKnownGone = session.settings.acknowledge.includes(`host-gone:${name}`) || last?.reachable === false;
@@ -116,7 +116,12 @@ async function probeFormerHost(
   }
   const machine = storedMachineIdOf(ledger.hosts[name]);
   if (machine !== undefined && machineFacts.machineId !== machine)
-    return { is: "replaced", why: describeMachineChange(machineFacts.machineId, machine) ?? "it has no machine id" };
+    return {
+      is: "replaced",
+      why:
+        describeMachineChange(machineFacts.machineId, machine) ??
+        "the retired host had a machine id, but the machine at this address has none",
+    };
   const role = retiredAs(name, change);
   const credentials = await probes.credentials(host, credentialsOf(name, session.settings.backup.directory, role));
   if (!isReachable(credentials)) return { is: "unchecked", why: credentials.unreachable };
@@ -138,7 +143,9 @@ async function searchReferences(hosts: readonly FormerHost[], context: CheckCont
   const { session, idleChange, ledger } = context;
   const names = hosts.map(({ name }) => name);
   const change = withObservedNames(context.world, changeThatRetires(names, ledger, { ...idleChange, removals: [] }));
-  const retiredHostFacts = Object.fromEntries(names.map((name) => [name, { unreachable: "the host is retired" }]));
+  const retiredHostFacts = Object.fromEntries(
+    names.map((name) => [name, { unreachable: "this program never searches a retired host" }]),
+  );
   const declaredHosts = addressesOf(stayingHosts(change));
   const worldWithRetired: World = { ...context.world, hosts: { ...retiredHostFacts, ...context.world.hosts } };
   const cleanupBlocker = findCleanupBlocker(context.world, idleChange);

@@ -27,7 +27,7 @@ export function referenceActions(search: ReferenceSearch, context: ReferenceCont
       : [
           newAction(
             "check-again",
-            "Run this report again, because these places could not be searched for references to the retired hosts (or search them manually)",
+            "Search these places manually for references to the retired hosts, because this report could not. If the cause is temporary, you can run the report again instead",
             { details: uncheckedPlaces },
           ),
         ]),
@@ -88,7 +88,7 @@ function keptEntryActions(finding: Finding, { keepReasons: held, hostsFiles }: R
     return [
       newAction(
         "remove-references",
-        `Do not delete the retired host's entries from ${hostsFilePath} yet, because ${keepReason}`,
+        `Keep the retired host's entries in ${hostsFilePath} for now, because ${keepReason}`,
         scope,
       ),
     ];

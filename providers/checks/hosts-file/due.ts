@@ -41,7 +41,7 @@ export function findCleanupBlocker(world: World, change: Change): string | undef
   const pendingRestarts = undefinedIfRefused(() => mastersAwaitingRestart(world, change));
   return pendingRestarts?.length === 0
     ? undefined
-    : "the API servers may use these names until they restart (set `openshift-masters:restart: now`)";
+    : `the API servers may use these names until they restart. To restart them, set \`openshift-masters:restart: now\` in the stack configuration and run \`${pulumiCli("up")}\``;
 }
 
 /** Describes what will still use a retired host's name or address. `cleanupChange` must list the host as leaving. */

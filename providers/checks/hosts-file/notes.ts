@@ -47,13 +47,15 @@ export const checkHostsFiles: PreflightCheck = (world, change) => {
   const restoreFailures = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): HostReasons =>
     typeof edit === "string" ? [[host, edit]] : [],
   );
-  const returningNames = Object.keys(returningHosts(change)).join(", ");
+  const returningNames = Object.entries(returningHosts(change))
+    .map(([name, { address }]) => `${name} (${address})`)
+    .join(", ");
   return {
     notes: cleanupNotes(world, change),
-    left: sentencesByReason(
-      restoreFailures,
-      (hosts, reason) =>
-        `Add ${returningNames} back to /etc/hosts on ${hosts} manually. The file is not edited automatically, because ${reason}`,
+    left: sentencesByReason(restoreFailures, (hosts, reason) =>
+      reason === unreadableHostsFile
+        ? `Could not read /etc/hosts on ${hosts} over SSH. If that file listed ${returningNames} before the retirement and no longer does, add the entry back manually.`
+        : `Add ${returningNames} back to /etc/hosts on ${hosts} manually. The file is not edited automatically, because ${reason}`,
     ),
   };
 };

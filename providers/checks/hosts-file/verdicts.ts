@@ -98,13 +98,15 @@ function findRemainingReference(
   );
 }
 
+export const unreadableHostsFile = "it could not be read over SSH";
+
 /** Returns, for each host, the edit that restores a returning master's /etc/hosts entries, or why that is impossible. */
 export function findRestorations(world: World, change: Change): Record<string, FileReplacement | string> {
   const { hostsRestore = {} } = world;
   if (Object.keys(hostsRestore).length === 0) return {};
   const ownerOf = entryOwnerFinder(world, change);
   return mapValues(hostsRestore, (facts, host) => {
-    if (!isReachable(facts)) return "it could not be read over SSH";
+    if (!isReachable(facts)) return unreadableHostsFile;
     const edit = editOfHostFile(host, facts.file, (originalText) =>
       Object.keys(returningHosts(change)).reduce(
         (text, name) => withRestoredEntries(text, facts.copies, (entry) => ownerOf(entry) === name),

@@ -29,7 +29,7 @@ export async function searchForLeftovers(
   const hostsToSearch = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
   const searches = probeHosts(session, world, hostsToSearch, async (host, name) => {
     const facts = factsInAnyRole(world, name);
-    if (facts === undefined) return { unreachable: "the host was not checked" };
+    if (facts === undefined) return { unreachable: "this run did not connect to the host" };
     return cachedSearch(facts, patterns) ?? session.driver.probes.hostLeftovers(host, patterns);
   });
   const [hosts, cluster] = await Promise.all([searches, searchCluster(session, world, change, patterns)]);

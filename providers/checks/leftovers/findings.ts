@@ -54,7 +54,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       const left = lines.filter((line) => !removedLines.has(line) && !serverLines.has(line));
       const kubeconfig = parsedKubeconfig && { cluster: parsedKubeconfig.cluster, isCurrent: false };
       const caveat = keepsBalancer(leaving, change)
-        ? "If the line refers to the load balancer, which keeps running on the retired host, keep the line. Otherwise: "
+        ? "The retired host keeps running as a load balancer. Keep the line if it belongs to that role, for example if it has haproxy's port or lists keepalived peers. If it refers to the master's API or etcd, do the following. "
         : "";
       const advice = caveat + adviceFor({ path, leaving, ...adviceContext, ...(kubeconfig && { kubeconfig }) });
       const harmlessField = parsedKubeconfig && ({ isHarmless: true } as const);
@@ -136,7 +136,7 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, patterns: Readonl
         const isOwnName = findMatchingLines(name, patterns.get(host.name)?.short ?? "$^").length > 0;
         if (leavingIps.length === 0 || isOwnName || host.own.has(canonicalAddress(name))) return [];
         const others = addresses.filter((address) => !leaving.some((each) => each.own.has(canonicalAddress(address))));
-        const place = { leaving: host.name, on: hostName, what: `DNS name ${name}`, lines: [] };
+        const place = { leaving: host.name, on: hostName, what: `${dnsNamePrefix}${name}`, lines: [] };
         const asks = clientUsingName({ name, leaving: host.name }, hostName, facts, change);
         if (asks === undefined) return [];
         const dnsAdvice = `This name resolves only to ${leavingIps.join(", ")} (${host.name}). Change the DNS record so that it points to the remaining masters.`;

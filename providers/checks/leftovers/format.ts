@@ -13,13 +13,13 @@ export function unsearchedPlaces(world: World): string[] {
     isReachable(facts)
       ? [
           ...(facts.cut === "" ? [] : [`some files on ${name}: ${facts.cut}`]),
-          ...(facts.unread.length === 0 ? [] : [`${name}: ${truncatedList(facts.unread, 3)}`]),
+          ...(facts.unread.length === 0 ? [] : [`some files on ${name}: ${truncatedList(facts.unread, 3)}`]),
         ]
       : [`${name}: ${facts.unreachable}`],
   );
   const cluster = isReachable(leftovers.cluster)
-    ? leftovers.cluster.unknown.map((reason) => `some of the cluster's objects (${reason})`)
-    : [`the cluster's objects: ${leftovers.cluster.unreachable}`];
+    ? leftovers.cluster.unknown.map((reason) => `some API objects, because a query failed (${reason})`)
+    : [`the API objects, such as Endpoints and ConfigMaps: ${leftovers.cluster.unreachable}`];
   return limitList([...hosts, ...cluster], 12);
 }
 
@@ -34,6 +34,15 @@ const mergeByPlace = (findings: readonly Finding[], describe: (outcome: FindingO
     lines: [...new Set(group.flatMap(({ lines }) => lines))].toSorted((a, b) => a - b),
   }));
 
+export const dnsNamePrefix = "DNS name ";
+
+/** Returns the text that follows a place to name its hosts. A DNS name is used by hosts, but is not stored on them. */
+export function describeHostsOf(what: string, hosts: readonly string[], maxHosts: number): string {
+  if (hosts[0] === "the cluster") return "";
+  const names = truncatedList(hosts, maxHosts);
+  return what.startsWith(dnsNamePrefix) ? ` (used by ${names})` : ` on ${names}`;
+}
+
 /** Returns one line for each place, such as `/etc/hosts:7 on master-0, master-1: <advice>`. */
 export function describeFindings(
   findings: readonly Finding[],
@@ -47,7 +56,7 @@ export function describeFindings(
   );
   const sentences = [...groups.values()].map((group) => {
     const [hosts, advice] = [group.map(({ on }) => on), describe(group[0].outcome)];
-    const hostsText = hosts[0] === "the cluster" ? "" : ` on ${truncatedList(hosts, 6)}`;
+    const hostsText = describeHostsOf(group[0].what, hosts, 6);
     return `${placeOf(group[0])}${hostsText}${advice === "" ? "" : `: ${advice}`}`;
   });
   return limitList(sentences, maxSentences);

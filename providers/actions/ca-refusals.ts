@@ -10,6 +10,7 @@ import {
   type CaCopy,
   type CaHolders,
   caConflictFix,
+  caTitles,
   changeForCa,
   describeCaCopy,
   eligibleCaHosts,

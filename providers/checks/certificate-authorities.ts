@@ -1,13 +1,14 @@
 /** Checks that every certificate authority (CA) on a leaving host can be handed over to a remaining host. */
 import {
   type CaHolders,
+  caHolderFiles,
   caLostRisk,
   changeForCa,
-  findCaHolders,
   describeCaConflicts,
   eligibleCaHosts,
+  findCaHolders,
 } from "../actions/ca-holders.ts";
-import { refuseUntrustedCa, refuseCaHandover } from "../actions/ca-refusals.ts";
+import { refuseCaHandover, refuseUntrustedCa } from "../actions/ca-refusals.ts";
 import { caDetails } from "../cluster/master/ca-transfer.ts";
 import { isLeaving, leavesAs, leavingHostNames, membersDown } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, mergeCheckResults } from "../engine/model/check-result.ts";

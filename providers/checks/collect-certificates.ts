@@ -2,9 +2,11 @@
 import type { CertificateList, PendingRequest, StoredCertificate } from "../cluster/host/certificates.ts";
 import { allConfiguredFiles, findConfiguredFiles } from "../cluster/master/configured-files.ts";
 import type { FactSource } from "../engine/lifecycle/fact-access.ts";
+import { capitalizeReason } from "../engine/model/check-result.ts";
 import type { World } from "../engine/model/world.ts";
 import { type Unknown, ifReachable } from "../formats/facts.ts";
 import { addressesOf } from "../formats/roles.ts";
+import { linesOfParagraphs } from "../formats/text/explained-error.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
@@ -39,6 +41,9 @@ async function listCertificatesOf(
   return session.driver.probes.hostCertificates(host, configuredPaths);
 }
 
+const describeFailure = (what: string, { unknown }: Unknown): string =>
+  linesOfParagraphs([`Could not check ${what}.`, capitalizeReason(escapeAsOneLine(unknown))]).join(" ");
+
 /** Collects the certificate report. It never throws: failed queries are listed in `failedChecks`. */
 export async function collectCertificateReport(session: FactSource, world: World): Promise<CertificateReport> {
   const { probes, clock } = session.driver;
@@ -63,8 +68,11 @@ export async function collectCertificateReport(session: FactSource, world: World
       .filter(({ expires }) => expires <= warningCutoff)
       .toSorted((a, b) => a.expires - b.expires),
     requests: "unknown" in pending ? [] : pending.requests,
-    failedChecks: [...sources, { what: "certificate requests", list: pending }].flatMap(({ what, list }) =>
-      "unknown" in list ? `${what}: ${escapeAsOneLine(list.unknown)}` : [],
-    ),
+    failedChecks: [
+      ...sources.flatMap(({ what, list }) => ("unknown" in list ? describeFailure(what, list) : [])),
+      ...("unknown" in pending
+        ? [`${describeFailure("for pending certificate requests", pending)} To check manually, run \`oc get csr\`.`]
+        : []),
+    ],
   };
 }

@@ -6,11 +6,12 @@ import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { groupBy } from "../formats/collections.ts";
 import { isReachable } from "../formats/facts.ts";
-import { truncatedList } from "../formats/text/quote.ts";
+import { linesOfParagraphs } from "../formats/text/explained-error.ts";
+import { escapeAsOneLine, truncatedList } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal } from "../formats/text/refusal.ts";
-import { needsManualFix, leftoverFindings } from "./leftovers/findings.ts";
-import { describeFindings, unsearchedPlaces } from "./leftovers/format.ts";
+import { leftoverFindings, needsManualFix } from "./leftovers/findings.ts";
+import { describeFindings, describeHostsOf, unsearchedPlaces } from "./leftovers/format.ts";
 
 /** The refusal for each client that uses a leaving master's API, in the order in which the user should fix them. */
 const refusalByClient: Readonly<

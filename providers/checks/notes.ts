@@ -19,7 +19,7 @@ import { pluralize } from "../engine/pages/layout.ts";
 import { formatHosts } from "../engine/pages/outline.ts";
 import { isReachable } from "../formats/facts.ts";
 import { linesOfParagraphs } from "../formats/text/explained-error.ts";
-import { pulumiCli } from "../formats/text/own-command.ts";
+import { manualPathInProject, pulumiCli } from "../formats/text/own-command.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 
@@ -59,7 +59,7 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
 const goneHostWarning =
   "Do not start that machine on the cluster's network again. Its API server would serve requests with the old etcd endpoints, " +
   "and its controllers would compete for the leader lease. If you must start the machine, start it without a network connection. " +
-  `On its console, move the static pod manifests out of ${masterPaths.pods}, and run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. See docs/how-to/finish-a-retirement.md#start-a-retired-host.`;
+  `On its console, move the static pod manifests out of ${masterPaths.pods}, and run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}.`;
 
 function describeArchivedCas(world: World, change: Change, name: string): string[] {
   return (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {

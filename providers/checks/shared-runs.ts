@@ -47,10 +47,10 @@ type Conflict = readonly [
 
 /** The combinations of operations that need separate runs. All others may run together. */
 const conflicts: readonly Conflict[] = [
-  [["return", "replacement"], ["return", "replacement"], "return-not-alone"],
-  [returnKinds, ["retirement", "member removal", ...rejoinKinds, "completion"], "return-not-alone"],
+  [["return", "replacement"], ["return", "replacement"], "restore-not-alone"],
+  [returnKinds, ["retirement", "member removal", ...rejoinKinds, "completion"], "restore-not-alone"],
   // A returning master would not be added to the files of a half-retired master. A replaced master is still in them.
-  [["return", "replacement"], ["reversal"], "return-not-alone", isReplacementInEtcdUrls],
+  [["return", "replacement"], ["reversal"], "restore-not-alone", isReplacementInEtcdUrls],
   [["rejoin"], ["rejoin"], "join-not-alone"],
   [rejoinKinds, ["retirement", "member removal"], "join-not-alone"],
   [[...returnKinds, ...rejoinKinds], ["node retirement"], "node-not-alone"],
@@ -248,7 +248,7 @@ function refuseSameHostConflict(operations: readonly RunOperation[], { change }:
         "- Restore the master without `etcd: false`, and add that setting in a later run.",
       ],
     };
-    return new Refusal("return-not-alone", explanation, { about: name });
+    return new Refusal("restore-not-alone", explanation, { about: name });
   });
 }
 

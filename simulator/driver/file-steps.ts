@@ -84,7 +84,7 @@ export const fileSteps: SimulatedSteps<
   "restore-master": (scope, { host, archive }) => {
     const machine = scope.connect(host);
     if (machine.id !== returningHosts(scope.context.change)[host]?.machine)
-      throw new Refusal("return-other-machine", {
+      throw new Refusal("restore-other-machine", {
         summary: `${host} is a different machine now, so no files were restored.`,
         details: `Its machine id is ${machine.id}.`,
       });

@@ -5,13 +5,14 @@ import { pollUntilDone, requireChangeAllowed } from "../../engine/lifecycle/step
 import type { Step } from "../../engine/model/step.ts";
 import { findEtcdctlError, isUnsupportedCommand } from "../../formats/etcd/etcdctl-output.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import { backoffSeconds, etcdRetrySeconds, recheckRemoval } from "./apply-recheck.ts";
 import { disableEtcd } from "./apply-stop.ts";
 import {
   type MemberView,
   agreedLeader,
+  describeBlockers,
   describeLeaders,
   noLeader,
   queryLeader,

@@ -7,8 +7,9 @@ import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
 import { findJsonList, parseEndpointStatus } from "../../formats/etcd/etcdctl-output.ts";
 import { isReachable } from "../../formats/facts.ts";
+import { explanationText } from "../../formats/text/explained-error.ts";
 import { quote } from "../../formats/text/quote.ts";
-import { undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { type Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { queryHost } from "../../remote/host/host.ts";
 
 export interface MemberView {

@@ -10,13 +10,14 @@ import type { Change } from "../../engine/model/world.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import { transferLeadership, waitForStepDown } from "./apply-leadership.ts";
 import { backoffSeconds, etcdRetrySeconds, recheckRemoval } from "./apply-recheck.ts";
 import {
   type MemberView,
   agreedLeader,
+  describeBlockers,
   describeLeaders,
   listMemberIds,
   queryMember,

@@ -14,6 +14,7 @@ import { type PreflightCheck, catchRefusals } from "../../engine/model/check-res
 import { memberRemovalInput, observedMembers, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 

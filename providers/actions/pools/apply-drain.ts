@@ -48,7 +48,7 @@ export async function drainServers(
       openCount = sessions;
       if (sessions !== "0")
         context.log(
-          `${name}: draining ${what}, ${describeOpenCount(sessions)} still open after ${elapsed ?? ""} s (waiting up to ${seconds} s)`,
+          `${name}: draining the haproxy connections to ${what}, ${describeOpenCount(sessions)} still open after ${elapsed ?? ""} s (waiting up to ${seconds} s)`,
         );
     },
   );

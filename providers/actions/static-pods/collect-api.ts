@@ -19,7 +19,7 @@ export async function queryReadiness(
   context: StepContext,
   host: string,
   port: ApiPort,
-): Promise<{ ready: boolean; seen: string }> {
+): Promise<{ ready: boolean; isAnswering: boolean; seen: string }> {
   const stdout = await queryOutput(
     context,
     host,
@@ -27,7 +27,13 @@ export async function queryReadiness(
     "checking whether the API server is ready",
     30,
   );
-  return { ready: /^\S+ ok\s+200$/.test(stdout.trim()), seen: stdout.trim().split("\n")[0]?.slice(0, 120) ?? "" };
+  const firstLine = stdout.trim().split("\n")[0]?.slice(0, 120) ?? "";
+  return {
+    ready: /^\S+ ok\s+200$/.test(stdout.trim()),
+    // curl prints the status 000 if it got no response.
+    isAnswering: !firstLine.endsWith("000"),
+    seen: firstLine.replace(/\s+000$/, " gave no HTTP response"),
+  };
 }
 
 export async function findListeningPid(context: StepContext, name: string, port: number): Promise<string> {

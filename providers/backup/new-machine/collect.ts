@@ -95,7 +95,7 @@ async function newestIntactArchive({ archive: all, settings }: ProbeContext, nam
     }
   }
   const [firstReason] = skipReasons;
-  throw new Refusal("return-no-archive", {
+  throw new Refusal("restore-no-archive", {
     summary: `There is no intact backup archive of ${name} in ${folder}.`,
     details: firstReason,
     fix: "If you have an intact archive elsewhere, copy it and its .json manifest into that folder.",

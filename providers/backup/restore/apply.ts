@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { z } from "zod";
 import { masterArchiveContent } from "../../cluster/archive/script.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
@@ -16,7 +17,7 @@ import { manifestPath, readManifest } from "../store/local-archive.ts";
 import { type DecryptionOptions, isGzipped, openArchive, openTar } from "../store/open-archive.ts";
 import { readEntries } from "../store/tar-entries.ts";
 import { parseHostOutput } from "../store/verify-copy.ts";
-import { type FileDifference, type FileOnHost, bulletList, compareFiles, formatFileDiff } from "./compare.ts";
+import { type FileDifference, type FileOnHost, bulletList, compareFiles } from "./compare.ts";
 import { cleanUpScript, parseFileStats, restoreFileList, restoreScript, statFilesScript, statInput } from "./script.ts";
 import { findArchiveProblems, isVolumeEntry } from "./validate.ts";
 

@@ -15,7 +15,7 @@ import { type HostAddresses, ifReachable, isReachable } from "../../formats/fact
 import { clientUrls } from "../../formats/master-config.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { verbatim } from "../../formats/text/explained-error.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
+import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { memberDownAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
@@ -161,7 +161,7 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
         {
           summary: `${name} is in the stack configuration, but is not an etcd member.`,
           fix: [
-            `To add it to etcd, run openshift-ansible's playbooks/openshift-etcd/scaleup.yml. Use a copy of your inventory without the [lb] group, so that the scale-up cannot overwrite haproxy.cfg. Then run \`${pulumiCli("up")}\` again. See docs/how-to/replace-a-master.md.`,
+            `To add it to etcd, run openshift-ansible's playbooks/openshift-etcd/scaleup.yml. Use a copy of your inventory without the [lb] group, so that the scale-up cannot overwrite haproxy.cfg. Then run \`${pulumiCli("up")}\` again. See ${manualPathInProject("docs/how-to/replace-a-master.md")}.`,
             noMemberAdvice(name, world, change),
           ],
         },
@@ -202,7 +202,7 @@ function refuseEtcdDown(world: World, change: Change): Refusal[] {
       ...errors.slice(0, 7).map((error) => `- ${error}`),
       ...(errors.length > 7 ? [`- and ${errors.length - 7} more`] : []),
     ],
-    fix: "Repair etcd first. If that is not possible, restore it from a backup. See docs/how-to/restore-a-cluster.md.",
+    fix: `Repair etcd first. If that is not possible, restore it from a backup. See ${manualPathInProject("docs/how-to/restore-a-cluster.md")}.`,
   };
   return errors.length === 0 ? [] : [new Refusal("etcd-down", explanation)];
 }

@@ -2,7 +2,7 @@
 import { shredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
 import type { CredentialFacts, FoundCredential } from "../../cluster/credentials/facts.ts";
 import { groupBy } from "../../formats/collections.ts";
-import { cliCommand } from "../../formats/text/own-command.ts";
+import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
 import { type FollowUpAction, newAction } from "./action.ts";
 import type { FormerHost } from "./facts.ts";
@@ -14,7 +14,7 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   if (state.is === "unfinished") return [finishRetirementAction(name)];
   if (state.is === "rejoined") {
     const details = [
-      `${name} was retired, but it is a Node or an etcd member again. To keep it, add it to the stack configuration. Otherwise, see docs/how-to/finish-a-retirement.md.`,
+      `${name} was retired, but it is a Node or an etcd member again. To keep it, add it to the stack configuration. Otherwise, see ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
     ];
     return [
       newAction("finish-retirement", "Find out why a retired host is in the cluster again", { retired, details }),
@@ -60,7 +60,7 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, keep
           ...scope,
           details: [
             ...summariesByKind,
-            "If somebody may have copied these credentials, also rotate them. See docs/how-to/rotate-credentials.md.",
+            `If somebody may have copied these credentials, also rotate them. See ${manualPathInProject("docs/how-to/rotate-credentials.md")}.`,
           ],
           commands: shredCommands(filesToDestroy),
         })
@@ -68,7 +68,7 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, keep
           ...scope,
           details: [
             `Do not destroy the credentials on ${name} yet, because ${escapeAsOneLine(keepReason)}`,
-            "See docs/how-to/finish-a-retirement.md.",
+            `See ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
           ],
         });
   const reviewAction = newAction(
@@ -103,7 +103,7 @@ function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescrip
   const pastDependents = (removal.dependents ?? []).filter(
     (line) => !dataDescriptions.some((relation) => line.endsWith(relation)),
   );
-  const rotateAdvice = `If somebody else may have access to the disk of ${name}, rotate the credentials that were on it. See docs/how-to/rotate-credentials.md.`;
+  const rotateAdvice = `If somebody else may have access to the disk of ${name}, rotate the credentials that were on it. See ${manualPathInProject("docs/how-to/rotate-credentials.md")}.`;
   const details = [
     ...(filesToWipe.length === 0
       ? []
@@ -114,7 +114,7 @@ function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescrip
       (line) => `Before you wipe the disk, check whether this finding from the retirement still applies: ${line}`,
     ),
     ...(state.is === "off" && retiredRole === "master"
-      ? ["Before you power on a retired master, read docs/how-to/finish-a-retirement.md."]
+      ? [`Before you power on a retired master, read ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`]
       : []),
     ...(state.is === "checked" ? [] : [rotateAdvice]),
   ];

@@ -2,8 +2,8 @@
 import { etcHostsMarker, markersOnMasters } from "../../engine/ledger/finished-operations.ts";
 import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
 import {
-  hasOperation,
   aliasesByHost,
+  hasOperation,
   leavesAs,
   leavingHosts,
   uncleanedHosts,
@@ -18,6 +18,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { addressMatcher } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** Marks the retired hosts that may still be in /etc/hosts as leaving, so that their names can be looked up. */

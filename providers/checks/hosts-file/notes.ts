@@ -7,7 +7,7 @@ import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
-import { classifyHostsEntries, findRestorations } from "./verdicts.ts";
+import { classifyHostsEntries, findRestorations, unreadableHostsFile } from "./verdicts.ts";
 
 type HostReasons = readonly (readonly [name: string, reason: string])[];
 

@@ -19,6 +19,7 @@ import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { classifyHostsEntries, deletableLines } from "../hosts-file/verdicts.ts";
 import { apiUrlChooser } from "./api-url.ts";
+import { dnsNamePrefix } from "./format.ts";
 
 /** Returns everything that still refers to a leaving host. The list is empty if no search for leftovers was run. */
 export function leftoverFindings(world: World, change: Change): Finding[] {

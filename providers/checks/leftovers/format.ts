@@ -18,7 +18,9 @@ export function unsearchedPlaces(world: World): string[] {
       : [`${name}: ${facts.unreachable}`],
   );
   const cluster = isReachable(leftovers.cluster)
-    ? leftovers.cluster.unknown.map((reason) => `some API objects, because a query failed (${reason})`)
+    ? leftovers.cluster.unknown.map(
+        (reason) => `some API objects, such as Endpoints and ConfigMaps, because a query failed (${reason})`,
+      )
     : [`the API objects, such as Endpoints and ConfigMaps: ${leftovers.cluster.unreachable}`];
   return limitList([...hosts, ...cluster], 12);
 }

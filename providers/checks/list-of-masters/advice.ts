@@ -6,6 +6,7 @@ import {
   linesOfParagraphs,
   verbatim,
 } from "../../formats/text/explained-error.ts";
+import { manualPathInProject } from "../../formats/text/own-command.ts";
 
 export const hostEntryYaml = (name: string, address: string): string => verbatim(`${name}: { address: ${address} }`);
 
@@ -14,8 +15,7 @@ export const addMasterEntryAdvice = (name: string, address: string): string[] =>
   hostEntryYaml(name, address),
 ];
 
-const scaleUpSteps =
-  "from `openshift-masters:masters`, set the host up as a new master with openshift-ansible, and then add the entry again. See docs/how-to/replace-a-master.md.";
+const scaleUpSteps = `from \`openshift-masters:masters\`, set the host up as a new master with openshift-ansible, and then add the entry again. See ${manualPathInProject("docs/how-to/replace-a-master.md")}.`;
 
 /** Explains how to reinstall a master that cannot be restored. */
 export const scaleUpAdvice = (name: string): string => `Delete the entry of ${name} ${scaleUpSteps}`;

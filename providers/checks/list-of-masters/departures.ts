@@ -7,7 +7,7 @@
  */
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
-import { apiPod } from "../../cluster/paths.ts";
+import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { DecisionInput } from "../../engine/ledger/decision.ts";
 import {
   type Identity,

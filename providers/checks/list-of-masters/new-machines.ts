@@ -11,6 +11,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { verbatim } from "../../formats/text/explained-error.ts";
+import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findBrokenHosts } from "../broken-hosts.ts";
@@ -44,7 +45,7 @@ function refuseUnconfirmedId(name: string, address: string, { identity: { machin
       ],
       fix: [
         `Run \`cat /etc/machine-id\` on the console of the machine that you installed as the new ${name}. If that prints ${machineId}, acknowledge \`${risk}\`.`,
-        "See docs/how-to/replace-a-master.md.",
+        `See ${manualPathInProject("docs/how-to/replace-a-master.md")}.`,
       ],
     },
     { about: name, risks: [risk] },
@@ -66,7 +67,7 @@ export function refuseFreshMachines(world: World, change: Change, before?: HostA
     if (facts === undefined || archive === undefined) return [];
     if (facts.nodeService?.active === true)
       return new Refusal(
-        "return-occupied",
+        "restore-occupied",
         {
           summary: `${name} cannot be restored onto a machine that runs a node service.`,
           details: `${facts.nodeService.unit} is running on the machine at ${address}, so that machine may be in use.`,
@@ -76,14 +77,14 @@ export function refuseFreshMachines(world: World, change: Change, before?: HostA
       );
     if ("unknown" in archive)
       return new Refusal(
-        "return-no-archive",
+        "restore-no-archive",
         {
           summary: `${name} cannot be restored onto the new machine yet.`,
           details: [
             `The new machine at ${address} needs the master's files from a backup archive, but there is a problem:`,
             escapeControls(archive.unknown, true),
           ],
-          fix: ["Fix this problem, then try again.", scaleUpAlternative(name)],
+          fix: ["If this problem can be fixed, fix it and try again.", scaleUpAlternative(name)],
         },
         { about: name },
       );
@@ -100,7 +101,7 @@ function refuseWrongHostName(name: string, world: World, change: Change): Refusa
   const node = escapeControls(nodeNameOf(name, change));
   return [
     new Refusal(
-      "return-other-name",
+      "restore-other-name",
       {
         summary: `The new machine for ${name} has the wrong host name.`,
         details: `Its host name is ${escapeControls(identity.hostname)}, so it would not register as Node ${node}.`,
@@ -135,13 +136,13 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
     };
     return commands.length === 0
       ? []
-      : [new Refusal("return-not-installed", explanation, { about: `${name} ${what}` })];
+      : [new Refusal("restore-not-installed", explanation, { about: `${name} ${what}` })];
   };
   const tagWarnings =
     withoutDigest.length === 0
       ? []
       : [
-          `No digest was found for ${escapeControls(withoutDigest.join(", "))}, so the pull uses a tag, which may point to a different image by now. If another master has the image, you can avoid that risk: instead of pulling, copy the image from that master, for example with \`docker save\` and \`docker load\`.`,
+          `The other masters normally have ${escapeControls(withoutDigest.join(", "))}, but they reported no registry digest. The pull therefore uses a tag, which may point to a different image by now. To get an exact copy instead, run \`docker save -o image.tar <image>\` on a master that has the image. Then copy image.tar to the new machine, and run \`docker load -i image.tar\` there.`,
         ];
   const stillRunning = {
     summary: `The old machine of ${name} may still be running.`,
@@ -159,7 +160,7 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
       ],
       transient:
         clusterTraceOf(name, world, change).node?.ready === true
-          ? [new Refusal("return-still-alive", stillRunning, { about: name })]
+          ? [new Refusal("restore-still-alive", stillRunning, { about: name })]
           : [],
       notes: [
         `The files of ${name}${holdsCa ? ", including the serial numbers of its CAs," : ""} will be restored from the backup of ${archive.takenAt.slice(0, 10)}. Later changes are not included.`,

@@ -61,7 +61,7 @@ export function checkAgainstPeers(
         ],
         fix: isFromArchive ? scaleUpAdvice(name) : `To fix this, ${formatDifferenceFix(difference)}.`,
       };
-      return new Refusal("return-keys-differ", explanation, { about: `${name} ${difference.item}` });
+      return new Refusal("restore-keys-differ", explanation, { about: `${name} ${difference.item}` });
     }),
     notes: differences
       .filter((difference) => !blockingDiffs.includes(difference))

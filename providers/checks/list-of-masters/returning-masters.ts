@@ -21,6 +21,7 @@ import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { differingSettings } from "../../formats/master-config.ts";
 import { hasRole } from "../../formats/roles.ts";
 import { type Explanation, linesOfParagraphs } from "../../formats/text/explained-error.ts";
+import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -37,7 +38,7 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
       : `${name} was retired ${formatRetirementDate(left)}. It is in the stack configuration again, so this run would restore it.`;
     if (!isReachable(facts)) {
       return new Refusal(
-        "return-unreachable",
+        "restore-unreachable",
         {
           summary: `${name} cannot be restored, because it is unreachable.`,
           details: [
@@ -53,7 +54,7 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
     const other = describeMachineChange(facts.identity.machineId, machine || undefined);
     if (other === undefined) return [];
     return new Refusal(
-      "return-other-machine",
+      "restore-other-machine",
       {
         summary: `${name} cannot be restored, because a different machine has its address.`,
         details: [
@@ -119,7 +120,7 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
     ...(facts.nodeService === undefined ? ["the node service"] : []),
   ];
   if (missingItems.length > 0)
-    yield refusal("return-incomplete", missingItems.join(", "), {
+    yield refusal("restore-incomplete", missingItems.join(", "), {
       summary: `${name} cannot be restored, because required files are missing.`,
       details: ["The host is missing:", ...missingItems.map((item) => `- ${item}`)],
       fix: ["Copy what is missing from the master's backup to the host.", scaleUpAlternative(name)],
@@ -132,7 +133,7 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
     });
   const credentials = world.returnFacts?.credentials[name];
   if (credentials !== undefined && "unknown" in credentials)
-    yield refusal("return-no-credentials", "credentials", {
+    yield refusal("restore-no-credentials", "credentials", {
       summary: `${name} cannot be restored, because its credentials are unavailable.`,
       details: escapeControls(credentials.unknown, true),
       fix: [
@@ -149,13 +150,13 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
   for (const [path, peerValues, ownHashes] of caFiles)
     // The first hash covers the whole CA file. Skip it if hashes of the individual certificates follow.
     if (!peerValues.slice(peerValues.length > 1 ? 1 : 0).every((hash) => ownHashes.includes(hash)))
-      yield refusal("return-outdated", path, {
+      yield refusal("restore-outdated", path, {
         summary: `${name} cannot be restored, because it has an outdated CA.`,
         details: `Its ${path} does not contain the CA that the cluster uses now.`,
         fix: scaleUpAdvice(name),
       });
   for (const { about, explanation } of refuseExpiringCerts(name, facts, hasEtcd, true))
-    yield refusal("return-outdated", `certificate ${about}`, {
+    yield refusal("restore-outdated", `certificate ${about}`, {
       summary: `${name} cannot be restored with an expired or expiring certificate.`,
       details: [explanation.summary, ...linesOfParagraphs(explanation.details)],
       fix: scaleUpAdvice(name),
@@ -164,7 +165,7 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
     const summary = `${name} cannot be restored, because it would run a different version.`;
     const imageText = `uses the image ${escapeControls(image)}, but ${peer} runs ${escapeControls(other)}.`;
     yield refusal(
-      "return-outdated",
+      "restore-outdated",
       image,
       pendingArchive(name, world) === undefined
         ? {
@@ -198,7 +199,7 @@ function refuseBusyPorts({ name, facts, hasEtcd }: HostAndPeer): Refusal[] {
         details: `Another process on ${name} listens on this port, which the static pod in ${manifest} needs.`,
         fix: `Stop that process. If you do not want to restore ${name}, delete the entry of ${name} from \`openshift-masters:masters\` instead.`,
       };
-      return new Refusal("return-occupied", explanation, { about: `${name} ${port}` });
+      return new Refusal("restore-occupied", explanation, { about: `${name} ${port}` });
     });
 }
 
@@ -225,5 +226,5 @@ function* notesOnHost({ name, peer, peerFacts }: HostAndPeer, world: World, chan
     yield `No Node labels were saved for ${name}, so its Node will only get the labels that its kubelet sets. Add any other labels after the run.`;
   for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers))
     if (kind === "command")
-      yield `Make sure that the load balancer ${balancer} has a health check. ${name} is added to it before its API server runs, and must get no traffic until then. See docs/how-to/restore-a-master.md.`;
+      yield `Make sure that the load balancer ${balancer} has a health check. ${name} is added to it before its API server runs, and must get no traffic until then. See ${manualPathInProject("docs/how-to/restore-a-master.md")}.`;
 }

@@ -6,7 +6,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
+import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { addMasterEntryAdvice } from "./advice.ts";
@@ -106,7 +106,7 @@ function checkUnknownMasters(world: World, change: Change, before: HostAddresses
 const unknownMasterNote = (host: UndeclaredHost): string =>
   `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, but neither the stack configuration nor the Pulumi state lists it. To keep it, add it to \`openshift-masters:masters\`. ` +
   `If instead someone began to retire it with another copy of the Pulumi state, its apiserver.yaml may already be in ${masterPaths.disabled}. Only a run with an empty state can finish such a retirement. In that case, clear the state with \`${pulumiCli("destroy")}\`, which changes no host, and then run \`${pulumiCli("up")}\`. ` +
-  `The master appears in ${describeSightings(host.sightings)}. See docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old`;
+  `The master appears in ${describeSightings(host.sightings)}. See ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old")}`;
 
 function explainActiveAgain({ sightings }: UndeclaredHost, name: string, address: string): Explanation {
   const places = sightings.filter(({ place }) => place === "member" || place === "node");
@@ -127,6 +127,6 @@ function reappearanceNote(undeclared: UndeclaredHost, name: string, address: str
   return (
     `${finding} If you reinstalled it as a master, add it to \`openshift-masters:masters\`. If instead the old machine was powered on again, stop it manually, because its API server is running with an outdated configuration. ` +
     `On ${name}, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}, and wait until the ports of these pods are closed. Next, run \`systemctl disable --now\` for ` +
-    `${nodeServiceUnits.join(" or ")}. Finally, run \`oc delete node ${name}\`. See docs/how-to/finish-a-retirement.md#start-a-retired-host`
+    `${nodeServiceUnits.join(" or ")}. Finally, run \`oc delete node ${name}\`. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`
   );
 }

@@ -18,7 +18,7 @@ import { type Change, type World, cannotBeDrained, isAcknowledgedGone } from "..
 import { formatHosts } from "../../engine/pages/outline.ts";
 import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
+import { cliCommand, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { checkEmptiedPools, poolsLeftEmpty } from "../load-balancers.ts";

@@ -24,7 +24,7 @@ import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, groupBy, mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
+import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type NodeIndex, bindDeclaredNodes, nodeIndexOf, storedNodeFields } from "./known-nodes.ts";
@@ -209,6 +209,6 @@ function manualUndoSteps(name: string, storedNode: NodeBinding, isDeclared: bool
     "If the node ran a router, restore the node's haproxy server lines and the router's replica count.",
   ];
   return [
-    `The retirement of ${name} is cancelled, but you must undo its completed steps manually. ${undoSteps.join(" ")} See docs/how-to/retire-nodes.md.`,
+    `The retirement of ${name} is cancelled, but you must undo its completed steps manually. ${undoSteps.join(" ")} See ${manualPathInProject("docs/how-to/retire-nodes.md")}.`,
   ];
 }

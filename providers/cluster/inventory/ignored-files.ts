@@ -8,7 +8,7 @@ import { type FileText, compareAnsibleOrder, namesInInventory } from "../../form
 import { ansibleHostValue, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
 import { type HostDeclaration, LineRefusal, detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
 import { etcdOnlyGroups, groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
-import { messageOf, verbatim } from "../../formats/text/explained-error.ts";
+import { verbatim } from "../../formats/text/explained-error.ts";
 import { escapeControls, quote, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isPreEditCopy } from "./facts.ts";

@@ -188,7 +188,7 @@ export const caDetails: Readonly<
   Record<CaName, { what: string; role: Role; serial: RegExp; group: string; trust: string; copiedPaths: string }>
 > = {
   openshift: {
-    what: "OpenShift's CA (ca.serial.txt)",
+    what: "the serial number file of OpenShift's CA (ca.serial.txt)",
     role: "master",
     serial: /\/ca\.serial\.txt$/,
     group: "masters",

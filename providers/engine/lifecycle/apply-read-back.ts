@@ -3,6 +3,7 @@ import { ExplainedError, messageOf } from "../../formats/text/explained-error.ts
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { unknownOutcomeErrors } from "../../remote/host/errors.ts";
 import { requireEngineAlive } from "../../remote/machine/engine.ts";
+import { capitalizeReason } from "../model/check-result.ts";
 import { isStillDue } from "../model/read-back.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, World } from "../model/world.ts";

@@ -9,8 +9,7 @@ import type { HostAddresses } from "../../formats/facts.ts";
 import { ExplainedError, messageOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, refusalTexts, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { runOrigin } from "../../remote/record/origin.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { changeOf, withRecordedNames, withoutOpenOperations } from "../ledger/change.ts";
 import { noDecision } from "../ledger/decision.ts";
 import {
@@ -172,7 +171,7 @@ export class Lifecycle {
     const page = renderRefusals(reasons, {
       columns: this.#pages.log.columns,
       acceptedRisks: this.#session().settings.acknowledge,
-      stack: runOrigin().stack,
+      stack: /^urn:pulumi:([^:]+)::/.exec(String(inputs["urn"]))?.[1],
     });
     // Pulumi puts a long prefix before the reason, so the page starts on a new line.
     return { inputs, failures: [{ property: "", reason: escapeControls(`\n${page}`, true) }] };

@@ -1,5 +1,6 @@
 /** Collects what the resources of a run report, and shows it as the plan, the drift report or the final summary. */
 import { writeFileSync } from "node:fs";
+import { filterKeys } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { formatDuration } from "../../formats/text/duration.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
@@ -227,7 +228,8 @@ export class RunPages {
       retiredNodes: leavingNodeNames(change),
       outOfEtcd: leavingMembers(change).filter((name) => staysAs(name, change, "master")),
       joined: rejoiningMasters(change),
-      returned: Object.keys(returningHosts(change)),
+      returned: Object.keys(filterKeys(returningHosts(change), (_name, { anew }) => !anew)),
+      replaced: Object.keys(filterKeys(returningHosts(change), (_name, { anew }) => Boolean(anew))),
       adopted: before === undefined ? stayingMasters(change) : [],
       added: newlyAdoptedMasters(change, before),
       stepCount: this.#doneSteps.length,

@@ -1,6 +1,7 @@
 /** The outline of a plan: what a person must know before approving it, independent of the output format. */
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
+import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import {
   adoptedMasters,
@@ -24,7 +25,7 @@ import { formatRetirementDate } from "../model/returns.ts";
 import { balancerBatches, scheduleOf } from "../model/schedule.ts";
 import type { Step } from "../model/step.ts";
 import { type Change, type World, isAcknowledgedGone } from "../model/world.ts";
-import { describeStatusAfter, countNodes } from "./cluster-status.ts";
+import { countNodes, describeStatusAfter } from "./cluster-status.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
 /** A resource's row in the plan summary: a short action (`what`), and the hosts or objects that it acts on (`on`). */
@@ -120,7 +121,7 @@ function nodeWarnings({ world, change }: Plan): string[] {
 
 function describeUndo({ world, change }: Plan, leavingNames: readonly string[]): string {
   const entries = (count: number): string => (count === 1 ? "the entry" : "the entries");
-  if (Object.values(returningHosts(change)).some(({ anew }) => anew)) return "to cancel, delete the master's entry";
+  if (Object.values(returningHosts(change)).some(({ anew }) => anew)) return "to undo, retire it as a dead master";
   if (hasOperation(change, "return"))
     return `to undo, delete ${entries(Object.keys(returningHosts(change)).length)} again`;
   if (hasOperation(change, "nodeRemoval")) return "to undo, you must add the nodes back manually";
@@ -153,7 +154,7 @@ export const goneMasterWarnings = ({ world, change }: Pick<Plan, "world" | "chan
     .filter((name) => isAcknowledgedGone(name, world, change))
     .map(
       (name) =>
-        `Do not start ${name} on the cluster's network. Its API server and controllers would run again. See docs/how-to/finish-a-retirement.md`,
+        `Do not start ${name} on the cluster's network. Its API server and controllers would run again. See ${manualPathInProject("docs/how-to/finish-a-retirement.md")}`,
     );
 
 /** Describes the hosts that an earlier run retired, but that this plan still has to remove from config files. */

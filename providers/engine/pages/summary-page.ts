@@ -14,6 +14,7 @@ export interface RunSummaryInput {
   readonly outOfEtcd?: readonly string[];
   readonly joined?: readonly string[];
   readonly returned?: readonly string[];
+  readonly replaced?: readonly string[];
   readonly stepCount: number;
   readonly seconds: number;
   readonly status: string;
@@ -44,6 +45,7 @@ export function renderRunSummary(summary: RunSummaryInput): string {
     ...describeHosts(summary.outOfEtcd ?? [], "removed from etcd"),
     ...describeHosts(summary.joined ?? [], "in etcd again"),
     ...describeHosts(summary.returned ?? [], "restored"),
+    ...describeHosts(summary.replaced ?? [], "replaced"),
   ];
   const fallback = adopted.length > 0 ? `${pluralize(adopted.length, "master")} adopted` : "Drift repaired";
   const headline = achievements.join("; ") || fallback;

@@ -18,7 +18,6 @@ import {
 } from "./former-positions.ts";
 import { type ConfigLine, type ConfigSection, parseLineAt } from "./lines.ts";
 import { unusedServerName } from "./new-servers.ts";
-import { refuseUneditableLines } from "./refusals.ts";
 import {
   type ServerLine,
   groupBySection,

@@ -28,6 +28,10 @@ export type ManualLocation = `${string}.md${"" | `#${string}`}`;
 /** Returns the absolute path of a page of the manual, so that it can be opened from any folder. */
 export const manualPath = (location: ManualLocation): string => `${programRoot}/${location}`;
 
+/** Returns a shorter path, from the project's folder, for a mention within a message. */
+export const manualPathInProject = (location: ManualLocation): string =>
+  isCheckout ? location : `node_modules/openshift-masters/${location}`;
+
 /** Formats the pointer to the manual that ends an error or a help text. The path comes last, so it is easy to copy. */
 export const manualLink = (location: ManualLocation): string => `See ${manualPath(location)}`;
 

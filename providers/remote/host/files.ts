@@ -3,12 +3,12 @@ import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
 import { type FileFacts, fileFromBytes } from "../../formats/facts.ts";
 import { maskLine } from "../../formats/text/mask.ts";
-import { sh } from "../../formats/text/quote.ts";
+import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { RemoteError } from "./errors.ts";
 import { type RemoteHost, type ScriptRunner, defaultOutputLimit } from "./host.ts";
-import { replaceScript, replaceFailures } from "./replace-script.ts";
+import { replaceFailures, replaceScript } from "./replace-script.ts";
 
 const encodeText = (text: string): Buffer => {
   const utf8 = Buffer.from(text, "utf8");

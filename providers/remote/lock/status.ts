@@ -1,5 +1,5 @@
 import { cliCommand } from "../../formats/text/own-command.ts";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import {
   type HolderConnection,
   type LocalMachine,

@@ -73,7 +73,7 @@ function planHandOvers(world: World, change: Change, caHolders: CaHolders): Step
     throw Refusal.ofAll(
       "ca-not-handed-over",
       refusals,
-      `${caDetails[caHolders.name].what} cannot be copied to a remaining host.`,
+      `Cannot copy ${caDetails[caHolders.name].what} to a remaining host.`,
     );
   return caHolders.handOvers.map((transfer) => handOverStep(caHolders.name, transfer));
 }

@@ -9,6 +9,7 @@ import { parseArchiveCounts, parseSizeAndHash } from "../../cluster/archive/scri
 import type { EtcdctlVia } from "../../cluster/etcd/command.ts";
 import { v2BackupScript } from "../../cluster/etcd/snapshot-script.ts";
 import { backupLocation } from "../../formats/backup-names.ts";
+import { manualPathInProject } from "../../formats/text/own-command.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 
 export interface V2BackupOptions extends BackupOptions {
@@ -21,7 +22,7 @@ const v2RestoreCommands = [
   "tar -xzf <file> -C <folder>",
   '[ -f "<folder>/member/snap/db" ] || head -c -32 "<etcd-snapshot of the same run>" > "<folder>/member/snap/db"',
   "etcd --force-new-cluster --enable-v2 --data-dir <folder>   # a temporary etcd; give it ports that the cluster's etcd does not use",
-  '# Copy the v2 keys from the temporary etcd into the cluster, then stop the temporary etcd. For the etcdctl commands, see "Restore the v2 store" in docs/how-to/restore-a-cluster.md.',
+  `# Copy the v2 keys from the temporary etcd into the cluster, then stop the temporary etcd. For the etcdctl commands, see "Restore the v2 store" in ${manualPathInProject("docs/how-to/restore-a-cluster.md")}.`,
 ];
 
 /** Backs up the v2 store. Call it before the v3 snapshot, which must not be the older one. `deadline` is in seconds. */

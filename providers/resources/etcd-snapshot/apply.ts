@@ -3,21 +3,22 @@ import { createHash } from "node:crypto";
 import { PassThrough, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { type BackupOptions, backupOptions } from "../../backup/apply-archive.ts";
-import type { TestRestore, SnapshotRecord } from "../../backup/snapshot-record.ts";
+import type { SnapshotRecord, TestRestore } from "../../backup/snapshot-record.ts";
 import { fetchBackup } from "../../backup/store/fetch.ts";
 import { type ReceivedFile, formatMB } from "../../backup/store/receive.ts";
 import { discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { groupLinesByKey, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { type EtcdctlVia, etcdctlCommand } from "../../cluster/etcd/command.ts";
 import { snapshotRestoreCommands, snapshotScript } from "../../cluster/etcd/snapshot-script.ts";
+import { etcdManifest } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { type BackupLocation, backupLocation } from "../../formats/backup-names.ts";
 import {
   type EndpointStatus,
-  parseKeyCount,
   parseEndpointStatus,
+  parseKeyCount,
   parseMembers,
   parseSnapshotStatus,
 } from "../../formats/etcd/etcdctl-output.ts";

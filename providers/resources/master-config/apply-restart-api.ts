@@ -33,7 +33,7 @@ import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
-import { messageOf } from "../../formats/text/explained-error.ts";
+import { explanationsOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { redact } from "../../remote/host/errors.ts";
 import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
@@ -52,8 +52,7 @@ export async function restartMaster(stepContext: StepContext, step: Step<"restar
 }
 
 function describeReadiness({ ready, seen }: { readonly ready: boolean; readonly seen: string }): string {
-  // curl prints the status 000 if it got no response.
-  return ready ? "ready" : `not ready (${seen.replace(/\s+000$/, " gave no HTTP response")})`;
+  return ready ? "ready" : `not ready (${seen})`;
 }
 
 /** Waits until the APIs of all other remaining masters are ready, so that two APIs are never down at once. */
@@ -117,7 +116,7 @@ async function restartApi(
         return { seen: joinClauses(`nothing listens on port ${port}`, restartNote, logText) };
       }
       const answer = await queryReadiness(context, name, port);
-      isAnswering = !answer.seen.endsWith("000");
+      isAnswering = answer.isAnswering;
       return answer.ready ? { done: answer.seen } : { seen: `the API server is ${describeReadiness(answer)}` };
     },
     (pollCount) => (pollCount < 120 ? fastPollSeconds : 1),

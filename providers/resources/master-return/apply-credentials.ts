@@ -25,7 +25,7 @@ export async function restoreCredentials(
   const systemFiles = archivedFiles.filter((file) => !isHomeFolderFile(file));
   const { machineId, files, differences } = await locateOnHost(host, systemFiles, root);
   if (machineId !== backup.machineId)
-    throw new Refusal("return-other-machine", {
+    throw new Refusal("restore-other-machine", {
       summary: `The backup of ${step.host} was taken on a different machine.`,
       details: `The machine id recorded in ${step.archive} differs from the id of the machine that now answers as ${step.host}. No credentials were restored.`,
       fix: `Check that the address of ${step.host} leads to the right machine.`,

@@ -11,7 +11,7 @@ import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { asMasters } from "../../formats/roles.ts";
-import { messageOf } from "../../formats/text/explained-error.ts";
+import { explanationText, explanationsOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { uncordonNode } from "./apply-scheduling.ts";
 import type { DrainRollback } from "./plan.ts";

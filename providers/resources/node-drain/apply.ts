@@ -31,7 +31,7 @@ import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { type RemoteError, unknownOutcomeErrors } from "../../remote/host/errors.ts";
 import type { CommandResult } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
-import { type DrainAftermath, returnToService } from "./apply-rollback.ts";
+import { type DrainAftermath, restoreServerLinesAdvice, returnToService } from "./apply-rollback.ts";
 import { awaitEvictedPods } from "./apply-scheduling.ts";
 
 type DrainStep = Step<"drain" | "drain-node">;

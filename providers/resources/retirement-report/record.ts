@@ -8,7 +8,7 @@ import type { Finding } from "../../cluster/leftovers/finding.ts";
 import type { RetirementRecord, StoredCredential } from "../../engine/pages/follow-up.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
-import { cliCommand } from "../../formats/text/own-command.ts";
+import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 export interface RetiredHost {
@@ -120,8 +120,8 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   return [
     ...lines,
     record.reachable
-      ? "If someone may have copied these credentials, or the disk leaves your control without being wiped, also rotate them as follows (see docs/how-to/rotate-credentials.md):"
-      : "To make these credentials invalid, rotate them as follows (see docs/how-to/rotate-credentials.md):",
+      ? `If someone may have copied these credentials, or the disk leaves your control without being wiped, also rotate them as follows (see ${manualPathInProject("docs/how-to/rotate-credentials.md")}):`
+      : `To make these credentials invalid, rotate them as follows (see ${manualPathInProject("docs/how-to/rotate-credentials.md")}):`,
     ...indentLines(
       [...new Set(credentialsLeft.map(({ rotation }) => rotation))].map(
         (rotation) =>

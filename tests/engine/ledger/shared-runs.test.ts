@@ -86,7 +86,7 @@ const remedies = {
   },
 };
 
-const [returnCode, joinCode, nodeCode] = ["return-not-alone", "join-not-alone", "node-not-alone"];
+const [returnCode, joinCode, nodeCode] = ["restore-not-alone", "join-not-alone", "node-not-alone"];
 const postponed = (code: string, start: Conflict["start"], ...edits: readonly Edit[]): Conflict => ({
   start,
   edits,

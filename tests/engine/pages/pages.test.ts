@@ -37,7 +37,7 @@ describe("the plan", () => {
 
   1 back up       4 masters, saved on each host and in ./backups        5 s
   2 back up etcd  snapshot on master-2, /etc/etcd of every member       5 s
-  3 controllers   stop them on master-3; another master takes over      5 s
+  3 controllers   stop the controllers on master-3; they fail over      5 s
   4 load balancer lb-0, lb-1: remove master-3 from pools, reload       10 s
   5 drain         master-3: evict 1 pod (default/router-1-abcde)       10 s
   6 stop API      stop the API server on master-3                       5 s

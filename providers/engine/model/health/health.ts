@@ -6,6 +6,7 @@ import { type MasterFacts, hasRunningControllers, isManifestDisabled } from "../
 import { apiPod, controllersPod, masterPaths } from "../../../cluster/paths.ts";
 import { addressMatcher } from "../../../formats/addresses.ts";
 import { ifReachable, isReachable } from "../../../formats/facts.ts";
+import { manualPathInProject } from "../../../formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls, sh } from "../../../formats/text/quote.ts";
 import { stayingMasters } from "../change-hosts.ts";
 import type { ComponentFault, HealthComponent, MasterFault } from "../check-result.ts";
@@ -72,11 +73,11 @@ function memberFaults({ master, facts, world, change }: CheckedMaster): Componen
     return [
       {
         problem: `${master} is not an etcd member`,
-        fix: "to add it to etcd, run openshift-ansible's scale-up with an inventory that has no [lb] group. See docs/how-to/replace-a-master.md",
+        fix: `to add it to etcd, run openshift-ansible's scale-up with an inventory that has no [lb] group. See ${manualPathInProject("docs/how-to/replace-a-master.md")}`,
       },
     ];
   if (facts.etcd?.healthy === true) return [];
-  const fix = `${logsHint("etcd")}. See docs/how-to/remove-an-etcd-member.md`;
+  const fix = `${logsHint("etcd")}. See ${manualPathInProject("docs/how-to/remove-an-etcd-member.md")}`;
   return [{ problem: `the etcd member on ${master} is not healthy`, fix }];
 }
 

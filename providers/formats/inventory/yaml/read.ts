@@ -11,6 +11,7 @@ import {
   parseDocument,
   visit,
 } from "yaml";
+import { escapeControls } from "../../text/quote.ts";
 import { type HostPattern, parseHostPattern } from "../model/host-pattern.ts";
 import {
   type GroupChild,

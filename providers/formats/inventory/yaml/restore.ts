@@ -3,13 +3,14 @@
  * in the current file. This restores entries, ranges, flow mappings and anchors byte for byte.
  */
 import { alignLines } from "../../text/align-lines.ts";
+import { linesOfParagraphs } from "../../text/explained-error.ts";
 import { type Insertion, type TextLine, joinLines, splitLines, withInsertions } from "../../text/lines.ts";
 import { Refusal, undefinedIfRefused } from "../../text/refusal.ts";
 import { findDifferingKey } from "../model/compare.ts";
 import type { GroupLocation } from "../model/inventory.ts";
 import { expandPattern, removeFromPattern } from "../model/ranges.ts";
 import { type YamlHost, type YamlInventory, readYamlPairs } from "./read.ts";
-import { joinEntries, entryWithPattern, rangeOfEntry, removeFromEntry } from "./remove.ts";
+import { entryWithPattern, joinEntries, rangeOfEntry, removeFromEntry } from "./remove.ts";
 import { type Splice, applySplices, lineEnd, lineStart } from "./splice.ts";
 
 export function restoreToYaml(

@@ -109,14 +109,14 @@ async function requireFreePorts(
   const [address, portStates] = [addressOf(context, name), await checkPorts(context, name, sourceHost, ports)];
   const openPorts = ports.filter((port) => portStates.includes(`${port} open`));
   if (openPorts.length > 0)
-    throw new Refusal("return-occupied", {
+    throw new Refusal("restore-occupied", {
       summary: `Another machine seems to be using the address of ${name}.`,
       details: `Something at ${address} accepts connections from ${sourceHost} on ${formatPorts(openPorts)}. The new machine does not listen there yet, so the old machine is probably still running.`,
       fix: `Power off the old machine of ${name}, then run \`${pulumiCli("up")}\` again.`,
     });
   const blockedPorts = ports.filter((port) => !portStates.includes(`${port} free`));
   if (blockedPorts.length > 0)
-    throw new Refusal("return-firewall", {
+    throw new Refusal("restore-firewall", {
       summary: `${sourceHost} cannot reach ${name} on ${formatPorts(blockedPorts)}.`,
       details: `A firewall probably blocks the connection to ${address}.`,
       fix: `Open ${formatPorts(blockedPorts)} permanently in the firewall of ${name}, then run \`${pulumiCli("up")}\` again.`,

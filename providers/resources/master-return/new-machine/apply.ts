@@ -51,7 +51,7 @@ export async function unpackMaster(
   const entries = entriesToRestore(backup.entries, paths);
   const { machineId, differences } = await diffAgainstHost(host, entries, root);
   if (machineId !== machine)
-    throw new Refusal("return-other-machine", {
+    throw new Refusal("restore-other-machine", {
       summary: `${host.name} is not the machine that this restore was planned for.`,
       details: `Its machine id is ${machineId}, but ${machine} was expected. No files were restored.`,
       fix: `Check that the address of ${host.name} leads to the right machine.`,

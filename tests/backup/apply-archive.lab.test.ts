@@ -279,7 +279,7 @@ describe("an archive that cannot be trusted does not get its final name", () => 
     [
       "mute",
       { stream: (s) => s.replace("printf '\\nentries", "printf '\\nnothing") },
-      /The value of `entries` should be a number/,
+      /output line "entries" should contain a number, but is empty or missing/,
     ],
     [
       "disk-lies",

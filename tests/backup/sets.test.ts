@@ -97,7 +97,7 @@ test("keeps both results of two simultaneous drills, and reports a damaged resul
   assert.deepEqual(await lastDrillsIn(folder), { passed, failed });
   writeFileSync(join(folder, "_drills.json"), '{"passed":');
   await saveDrillResult(folder, failed);
-  assert.match((await lastDrillsIn(folder)).damaged ?? "", /_drills\.json, was damaged/);
+  assert.match((await lastDrillsIn(folder)).damaged ?? "", /_drills\.json was damaged/);
   await saveDrillResult(folder, passed);
   assert.deepEqual(await lastDrillsIn(folder), { passed });
 });

@@ -173,7 +173,7 @@ describe("network mounts", () => {
       assert.deepEqual(verdicts(facts), {
         ...withValue(
           [...shared, "/home/ops", "/srv/józef's home"],
-          "it is on a network or shared file system, so it was not checked",
+          "this path is on a network or shared file system, which was not searched, so it may or may not hold such a credential",
         ),
         "/etc/origin/logging": "destroy",
         "/tmp/a/a.key": "the purpose of this key is unknown",

@@ -119,8 +119,11 @@ describe("names and addresses", () => {
       refusal(`${archivedConfig}  x: [CANARY`),
       /^(?![^]*CANARY).*\/etc\/origin\/master\/master-config\.yaml in the archive of master-0 is not valid YAML \(line 1\d\)/,
     );
-    assert.throws(refusal(archivedConfig.replace("etcd-0.example.com", "a b")), /has no valid etcdClientInfo\.urls\.0/);
-    assert.throws(refusal(""), /has no valid content/);
+    assert.throws(
+      refusal(archivedConfig.replace("etcd-0.example.com", "a b")),
+      /has a missing or invalid value for etcdClientInfo\.urls\.0/,
+    );
+    assert.throws(refusal(""), /is empty, or contains no `name: value` settings/);
     assert.throws(
       refusal(archivedConfig.replace("openshift-master.kube", "gone.kube")),
       /gone\.kubeconfig in the archive of master-0 is missing/,

@@ -74,7 +74,10 @@ describe("endpoint hashkv", () => {
   ];
   for (const [what, text] of invalidCases)
     it(`refuses the output: ${what}`, () =>
-      assert.throws(() => parseHashKv(text), { name: "Refusal", message: /endpoint hashkv|member id/ }));
+      assert.throws(() => parseHashKv(text), {
+        name: "Refusal",
+        message: /endpoint hashkv|printed the id "", but a decimal number/,
+      }));
 });
 
 describe("the members to survey", () => {

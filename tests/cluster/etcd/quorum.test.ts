@@ -158,9 +158,9 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     "a b!",
     ["b"],
     BOTH_RISKS,
-    [/would not have quorum .*Before the removal, only 1 of 2 members would be healthy, but quorum needs 2/],
+    [/b cannot be removed, because etcd has already lost quorum\. Only 1 of 2 members are healthy, but quorum needs 2/],
   ],
-  ["no quorum at all", "a b! c! d!", ["b", "c", "d"], BOTH_RISKS, [/would not have quorum/]],
+  ["no quorum at all", "a b! c! d!", ["b", "c", "d"], BOTH_RISKS, [/already lost quorum\. Only 1 of 4 members/]],
   ["two members with the same name", "a* b c d d", ["d"], [], [/named d/]],
   [
     "everything at once",
@@ -302,8 +302,8 @@ test("refuses a planned order that would lose fault tolerance, and suggests the 
   assert.deepEqual(decideRemovals({ ...question, planned: ["e", "d"] }).order, ["e", "d"]);
   assert.deepEqual(decideRemovals({ ...question, planned: ["e"] }).order, ["e", "d"]);
   assert.deepEqual(refusalTexts(decideRemovals({ ...question, planned: ["d", "e"] }).reasons), [
-    "It is not safe to remove d from etcd before e. After the removal of d, 3 of 4 members would be healthy, so one more " +
-      "failure would break quorum. If e is removed first, etcd can still lose 1 of its healthy members. Run `pulumi up` again. The new plan will use the safer order.",
+    "It is not safe to remove d from etcd before e. Both members are being removed, and e is not healthy. If d is removed first, 3 of 4 members are healthy, and one more " +
+      "failure breaks quorum. If e is removed first, etcd keeps quorum even if another member fails. Run `pulumi up` again. The new plan will use the safer order.",
   ]);
 });
 

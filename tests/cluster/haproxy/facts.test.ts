@@ -78,7 +78,7 @@ describe("the configuration files", () => {
   });
   for (const [state, problem] of [
     ["absent", "does not exist"],
-    ["large", "is larger than the supported 4 MiB"],
+    ["large", "is larger than 4 MiB, which is the most that openshift-masters can read"],
     ["unreadable", "is not a readable file"],
   ] as const)
     it(`are not edited if one of them is ${state}, which is reported`, () => {
@@ -89,7 +89,7 @@ describe("the configuration files", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const balancers = { ...world.balancers, "lb-0.example.com": factsWith(file(1, "/opt/a.cfg")) };
     assert.deepEqual(judge({ ...world, balancers }, change, mastersOf(4)).refusals, [
-      `Could not read ${declared} on the load balancer lb-0.example.com. The running haproxy loads /opt/a.cfg, not ${declared}. Make sure that \`config\` in \`openshift-masters:loadBalancers.lb-0.example.com\` is the file that haproxy uses, and that the file is readable.`,
+      `Could not read ${declared} on the load balancer lb-0.example.com. The running haproxy loads /opt/a.cfg, not ${declared}. Make sure that \`config\` in \`openshift-masters:loadBalancers.lb-0.example.com\` is the file that haproxy uses, and that the file is readable. This program reads at most 64 haproxy files of 4 MiB each. If yours exceed that limit, merge or shrink them.`,
     ]);
   });
 });

@@ -270,7 +270,7 @@ describe("the configuration files", () => {
     startHaproxy(["-f", "haproxy.cfg"]);
     assert.equal(
       (await probeBalancer()).facts.filesOutput,
-      `${host.at("haproxy.cfg")} is larger than the supported 4 MiB`,
+      `${host.at("haproxy.cfg")} is larger than 4 MiB, which is the most that openshift-masters can read`,
     );
   });
   it("reads at most 64 files of a folder, and does not treat them as the complete list", async () => {
@@ -279,7 +279,7 @@ describe("the configuration files", () => {
     const { facts } = await probeBalancer({ config: host.at("conf.d") });
     assert.deepEqual(
       [facts.config.files, facts.filesOutput],
-      [[], "haproxy loads more than the supported 64 configuration files"],
+      [[], "haproxy loads more than 64 configuration files, which is the most that openshift-masters can read"],
     );
   });
   it("reports each file's modification time and the time of its newest copy", async () => {

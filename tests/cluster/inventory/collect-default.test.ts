@@ -29,14 +29,18 @@ describe("the default inventory", () => {
     [
       "several",
       "a, b",
-      /^\S+ansible\.cfg specifies several inventories .*`a, b`.* can edit only one .*Set `openshift-masters:inventory\.path`/,
+      /^\S+ansible\.cfg specifies several inventories .*`a, b`.* can edit only one .*Change the value to the full path of one inventory/,
     ],
     ["a list of one host", "m1,", /specifies a list of hosts/],
     ["a template", "{{ here }}/hosts", /contains a template/],
     ["an unset variable", "$SITE/hosts", /The path \$SITE\/hosts contains an environment variable that is not set/],
     ["another user's home", "~nobody-else/hosts", /another user's home/],
     ["quotes", "'hosts'", /treats quotes .* as part of the path\. Write the path on one line, without quotes/],
-    ["nothing", "", /ansible\.cfg sets `inventory` to an empty value\. Set `openshift-masters:inventory\.path`/],
+    [
+      "nothing",
+      "",
+      /ansible\.cfg sets `inventory` to an empty value\. Change the value to the full path of one inventory/,
+    ],
     ["two inventory settings", "a\ninventory = b", /sets `inventory` 2 times, with different values\.\n- a\n- b\n/],
     [
       "a line that Ansible does not understand",

@@ -57,7 +57,7 @@ describe("the search of a host's files", () => {
         ],
       );
       assert.deepEqual(unread, [
-        "a file has unprintable characters in its name",
+        "a configuration file was skipped, because its name has unprintable characters",
         "/etc/sysconfig/docker is larger than 4 MiB",
       ]);
       assert.equal(cut, "");

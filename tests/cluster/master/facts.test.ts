@@ -524,7 +524,7 @@ describe("parseBalancerFacts", () => {
   });
   for (const [state, problem] of [
     ["absent", "does not exist"],
-    ["large", "is larger than the supported 4 MiB"],
+    ["large", "is larger than 4 MiB, which is the most that openshift-masters can read"],
     ["unreadable", "is not a readable file"],
   ] as const)
     it(`reports a configuration that is ${state}`, () => {

@@ -172,7 +172,7 @@ describe("deciding whether the owner is gone", () => {
       { ...rebooted, bootedAt: 0 },
       link,
       false,
-      /another machine that has the same host name and machine id/,
+      /a clone of this machine, with the same host name and machine id/,
     ],
     [
       "an earlier version",
@@ -285,7 +285,10 @@ describe("inspecting the lock", () => {
     for (const answer of ["", "hello\x1b[2J", "state held\n", "state\n"])
       assert.throws(
         () => parseLockFacts(answer),
-        (error: Error) => /^Could not parse the lock status that the host printed: [^\x00-\x1f]*$/.test(error.message),
+        (error: Error) =>
+          /^The host's reply is incomplete or invalid, .* whether the lock is held\. .* The reply was: [^\x00-\x1f]*$/.test(
+            error.message,
+          ),
       );
   });
 });

@@ -163,10 +163,10 @@ describe("parsing the record", () => {
   });
   it("the table shows each run's user, machine, program version and result", () => {
     const [heads = "", row = ""] = formatRunTable([only(begin, stepBegins(1), command(2, "x"), runEnds)], () => false);
-    assert.match(heads, /^run +started \(UTC\) +user +program +change +steps +commands +result$/);
+    assert.match(heads, /^run +started \(UTC\) +user +program +planned change +steps +commands +result$/);
     assert.match(
       row,
-      /^095129-a1b2c3 {2}2026-11-30 09:51:29 {2}alice as root@admin from 10\.0\.0\.9 {2}570ef02c33c9\+changes {2}retired: master-3 +1 +1 +failed$/,
+      /^095129-a1b2c3 {2}2026-11-30 09:51:29 {2}alice as root@admin from 10\.0\.0\.9 {2}570ef02c33c9\+changes {2}to retire: master-3 +1 +1 +failed$/,
     );
   });
   it("a run is shown step by step with its commands, without terminal control characters", () => {

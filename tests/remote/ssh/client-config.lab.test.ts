@@ -182,7 +182,7 @@ it("an invalid line, a bastion loop and a name with shell characters are each re
     /ssh command rejects the OpenSSH configuration on this machine\..* failed: \S+config: line 2: Bad configuration option/,
   );
   configure("Host jump1\n ProxyJump jump2\nHost *\n ProxyJump jump1");
-  await assert.rejects(logIn(), /The route to the bastion \S+ is a loop/);
+  await assert.rejects(logIn(), /jump host settings for the bastion \S+ form a loop/);
   configure('Match exec "true %h"');
   await assert.rejects(logIn(["m0;>made"]), /"m0;>made" cannot be passed to ssh/);
   assert.ok(!existsSync("made"));

@@ -127,7 +127,7 @@ describe("host keys", () => {
     assert.doesNotMatch(known.message, /replace the entry/);
     assert.match(
       (await failure(withKnown(others))).message,
-      /has no host key for lb-0\.example\.com .*key is already in line 1 .*If that line is for another host, correct the configured address .*Compare this fingerprint/,
+      /has no host key for lb-0\.example\.com .*same key is listed under another name, in line 1 .*If that name belongs to a different machine, correct the address configured for lb-0\.example\.com, and do not add the key.*Compare this fingerprint/,
     );
   });
 
@@ -162,7 +162,7 @@ describe("a host that supports only group exchange", () => {
   test("is refused immediately if it needs the longest prime, which would block the process for a minute", async (t) =>
     assert.match(
       (await failure(runOn(t, "Ciphers aes256-ctr"))).message,
-      /curve25519-sha256.*KexAlgorithms.*group exchange/,
+      /the host offers no usable key exchange algorithm.*Add curve25519-sha256.*KexAlgorithms/,
     ));
 });
 
@@ -568,7 +568,7 @@ describe("streams", () => {
     assert.equal((await read(slow.stdout)).length, 10_000_000);
     const left = await host.stream("while :; do echo a; sleep 0.05; done", options);
     left.stdout.destroy();
-    await assert.rejects(left.done, /no longer read its output/);
+    await assert.rejects(left.done, /this machine stopped receiving the data, so the command on the host was stopped/);
   });
 });
 

@@ -230,7 +230,7 @@ export const caTitles: Readonly<Record<CaName, string>> = { openshift: "OpenShif
 /** What only the holder of a CA has. The certificate and the key of OpenShift's CA are on every master. */
 export const caHolderFiles: Readonly<Record<CaName, string>> = {
   openshift: "ca.serial.txt, the serial number file of OpenShift's CA",
-  etcd: "etcd's CA (/etc/etcd/ca)",
+  etcd: caDetails.etcd.what,
 };
 
 /** If the hosts have different certificates for this CA, returns one message that lists every copy of the CA. */

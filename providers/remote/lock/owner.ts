@@ -1,5 +1,5 @@
 /** Parses the lock file to find which run owns the lock, and decides whether that run has certainly exited. */
-import { lockTimeoutSeconds } from "./script.ts";
+import { type LockHolder, lockTimeoutSeconds } from "./script.ts";
 
 /** The ids that show whether two processes run on the same machine, since the same boot, in the same PID namespace. */
 export interface MachineIds {
@@ -28,13 +28,6 @@ export interface LockOwner {
   /** When the lock was taken, in ISO 8601 format. */
   readonly since: string;
   readonly origin?: OwnerProcess | undefined;
-}
-
-/** The shell process on a master that keeps the lock file locked for a run. */
-export interface LockHolder {
-  readonly pid: number;
-  /** The process's start time, in clock ticks since the master booted. */
-  readonly start: string;
 }
 
 export const describeOwner = ({ run, user, host, pid, since }: Omit<LockOwner, "origin">): string =>

@@ -1,6 +1,12 @@
 import { quote, sh } from "../../formats/text/quote.ts";
 import { runCacheShell } from "../../formats/text/run-cache.ts";
-import type { LockHolder } from "./owner.ts";
+
+/** The shell process on a master that keeps the lock file locked for a run. */
+export interface LockHolder {
+  readonly pid: number;
+  /** The process's start time, in clock ticks since the master booted. */
+  readonly start: string;
+}
 
 export const lockPath = "/run/lock/openshift-masters.lock";
 

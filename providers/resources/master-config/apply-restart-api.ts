@@ -51,7 +51,7 @@ export async function restartMaster(stepContext: StepContext, step: Step<"restar
   await putBackInAllPools(context, step.balancers, step.node);
 }
 
-function describeReadiness({ ready, seen }: { readonly ready: boolean; readonly seen: string }): string {
+function describeApiAnswer({ ready, seen }: { readonly ready: boolean; readonly seen: string }): string {
   return ready ? "ready" : `not ready (${seen})`;
 }
 
@@ -67,7 +67,7 @@ async function awaitOtherMasters(context: StepContext, node: HostIdentity): Prom
     const answers = await Promise.all(otherMasters.map((name) => queryReadiness(context, name, "api")));
     return answers.every((answer) => answer.ready)
       ? { done: true }
-      : { seen: answers.map((answer, n) => `${otherMasters[n] ?? ""} is ${describeReadiness(answer)}`).join("; ") };
+      : { seen: answers.map((answer, n) => `${otherMasters[n] ?? ""} is ${describeApiAnswer(answer)}`).join("; ") };
   });
 }
 
@@ -117,7 +117,7 @@ async function restartApi(
       }
       const answer = await queryReadiness(context, name, port);
       isAnswering = answer.isAnswering;
-      return answer.ready ? { done: answer.seen } : { seen: `the API server is ${describeReadiness(answer)}` };
+      return answer.ready ? { done: answer.seen } : { seen: `the API server is ${describeApiAnswer(answer)}` };
     },
     (pollCount) => (pollCount < 120 ? fastPollSeconds : 1),
   );

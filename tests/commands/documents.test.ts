@@ -94,7 +94,7 @@ describe("a plan", () => {
       planOf(world, { ...change, settings: { ...change.settings, acknowledge: ["authority-lost"] } }, mastersOf(4)),
       made,
     );
-    assert.deepEqual(planDifferences(document, other), ["new in the plan: acknowledged risk authority-lost"]);
+    assert.deepEqual(planDifferences(document, other), ["only in the current plan: acknowledged risk authority-lost"]);
     assert.deepEqual(changedFiles(document, world, change), []);
     assert.deepEqual(changedFiles(document, touched, change), ["lb-0.example.com: /etc/haproxy/haproxy.cfg"]);
   });

@@ -110,7 +110,7 @@ test("doctor reports the last drill that passed, and any failure since", () => {
   assert.match(doctor({}), /Last drill \(test boot of a backup\): - No backup has been tested/);
   assert.match(
     doctor({ damaged: "_drills.json was damaged" }),
-    /Last drill .*: - The result is unknown: _drills\.json was damaged/,
+    /Last drill .*: - It is not known whether a drill has passed\. _drills\.json was damaged/,
   );
   const notTried = drillSummaryOf({ ...common, set: "", result: "not tried", cause: "no set" });
   assert.match(

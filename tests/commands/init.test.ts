@@ -106,7 +106,7 @@ describe("how Ansible logs in", () => {
     ["ansible_ssh_common_args=-o ControlPath={{ canary }}", /is a Jinja template/, false],
     [
       "ansible_ssh_extra_args=-o CertificateFile=canary",
-      /^Could not import certificatefile in the SSH arguments/,
+      /^Could not import the SSH option `certificatefile` from Ansible/,
       false,
     ],
     [

@@ -131,7 +131,7 @@ describe("a lock that is held", () => {
     assert.match(
       output,
       new RegExp(
-        `was cleared, .* process ${run.child.pid ?? 0} no longer exists on this machine\n.* leftover process on this master was stopped`,
+        `was cleared, .* process ${run.child.pid ?? 0} no longer exists on this machine\n.* left a process on ${name}, which is now stopped`,
       ),
     );
     assert.equal(code, 0);
@@ -163,7 +163,7 @@ if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/n
       const { code, output } = await runLockCli("clear");
       assert.match(
         output,
-        /\(CLOSE-WAIT\)\n {2}The lock was cleared, .*: 127\.0\.0\.1:\d+ has closed the SSH connection that took the lock/,
+        /The lock was cleared, .*: 127\.0\.0\.1:\d+ has closed the SSH connection that took the lock[^]*Before it was cleared, the lock was held by run old .*\n.*\(CLOSE-WAIT\)$/m,
       );
       assert.equal(code, 0);
       assert.equal(await outputOnHost(sh`flock -n ${lockPath} echo free`), "free");

@@ -71,7 +71,7 @@ test("a preview that produces a different plan is refused, and the differences a
   });
   assert.equal(code, 255);
   assert.deepEqual(messages, [
-    "Differences from the approved plan:\n  new in the plan: acknowledged risk authority-lost",
+    "Differences from the approved plan:\n  only in the current plan: acknowledged risk authority-lost",
   ]);
   assert.ok(!existsSync(used) && readFileSync(file, "utf8") !== "");
 });

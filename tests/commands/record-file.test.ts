@@ -27,7 +27,7 @@ test("a retirement is found behind more nightly backups than fit into memory", (
     assert.equal(ran.status, 0, ran.stderr);
     return ran.stdout;
   };
-  assert.match(record("120000"), /^user +ops@vm[^]*^retired +m3$/m);
+  assert.match(record("120000"), /^user +ops@vm[^]*^to retire +m3$/m);
   assert.match(record("--html"), /<h1>Retirement of m3<\/h1>[^]*All checksums are valid/);
   assert.match(record(), /^Not shown: 449 earlier runs[^]* 1 +35 +done\n$/);
 });
@@ -65,7 +65,7 @@ test("a run without seals is reported as altered if its version wrote seals, and
   ])
     assert.match(
       verifyRecord(bare(begin)).lines.join("\n"),
-      /^ALTERED.*\n.* have no hashes, .* this run's release of openshift-masters always writes hashes/,
+      /^ALTERED.*\n.* have no hashes, although the version .* that wrote them always adds hashes, so they may have been edited/,
     );
   for (const program of ["version 0.1.0", commit("3785390"), "unknown"]) {
     const { good, sealed, lines } = verifyRecord(bare({ program }));

@@ -26,7 +26,7 @@ it("the nodes appear in the table, the step list and the page, and a run without
   const { runs } = parseRecord(lines);
   assert.match(formatRunTable(runs, () => false).join("\n"), /^old .* – .*\nnew .* n-1 /m);
   const [old, story] = runs.map((run) => [...formatRunDetails(run, false, false)].join("\n"));
-  assert.match(story ?? "", /^retired +n-1\nretired nodes +n-1$/m);
+  assert.match(story ?? "", /^to retire +n-1\nnodes to retire +n-1$/m);
   assert.doesNotMatch(`${old ?? ""}${pageOf(lines.slice(0, 1))}`, /node/i);
   assert.match(pageOf(lines), /<h1>Retirement of the node n-1<\/h1>/);
 });
@@ -49,7 +49,13 @@ it("every kind of change is listed in the table, the step list and the page", ()
   const subject = { leaves: ["m-1"], members: ["m-2"], returns: ["m-3"], joins: ["m-4"], adopts: ["m-5"] };
   const lines = [formatRecordLine({ ...begin("a"), ...subject })];
   const { runs } = parseRecord(lines);
-  const changes = ["retired: m-1", "removed from etcd: m-2", "restored: m-3", "rejoined etcd: m-4", "adopted: m-5"];
+  const changes = [
+    "to retire: m-1",
+    "to remove from etcd: m-2",
+    "to restore: m-3",
+    "to rejoin etcd: m-4",
+    "to adopt: m-5",
+  ];
   assert.ok(formatRunTable(runs, () => false)[1]?.includes(changes.join("; ")));
   const story = runs
     .flatMap((run) => [...formatRunDetails(run, false, false)])
@@ -60,7 +66,7 @@ it("every kind of change is listed in the table, the step list and the page", ()
     page,
     /<h1>Retirement of m-1, the etcd member of m-2; restoration of m-3; rejoining of the etcd member of m-4; adoption of m-5</,
   );
-  assert.match(page, /Rejoined etcd<\/th>\s*<td>m-4</);
+  assert.match(page, /To rejoin etcd<\/th>\s*<td>m-4</);
 });
 
 it("a journal's shortened line still has the members that rejoin and the masters that are adopted", () => {

@@ -76,7 +76,7 @@ describe("the record", () => {
     );
     assert.match(
       verificationText([], journals),
-      /^Audit lines were found in the journal of 1 host, but none of them is in the audit record on this machine/,
+      /^Audit lines were found in the journal of 1 host, but none of these lines is in the audit record on this machine/,
     );
   });
 
@@ -138,10 +138,10 @@ it("can be read from the journals if it is lost, but without the result of each 
   const page = recordHtml(
     evidenceOf({ lines: found, runs, archive: join(folder, "gone"), journals }, run, () => false),
   );
-  assert.match(page, /unknown \(found only in the hosts&#39; journals\)/);
+  assert.match(page, /unknown \(this run is in the hosts&#39; journals, but not in the local audit record\)/);
   assert.match(
     page,
-    /Audit lines were found in the journal of 1 host, but none of them is in the audit record on this machine/,
+    /Audit lines were found in the journal of 1 host, but none of these lines is in the audit record on this machine/,
   );
   assert.doesNotMatch(page, /ALTERED|All checksums are valid/);
 });

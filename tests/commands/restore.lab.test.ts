@@ -131,7 +131,7 @@ test("another machine is refused unless it is acknowledged", () => {
   writeFileSync(manifestPath(archive), manifest.replace(/"machineId":"[0-9a-f]*"/, `"machineId":"${"0".repeat(32)}"`));
   const refused = run();
   assert.equal(refused.status, 1);
-  assert.match(refused.output, /The backup was taken on master-1\.example\.com \(machine id 0+\)[^]*--other-machine/);
+  assert.match(refused.output, /Backed-up machine: master-1\.example\.com, machine id 0+\n[^]*--other-machine/);
   assert.doesNotMatch(refused.output, /at .*\.ts:\d+/);
   assert.equal(run("--other-machine").status, 0);
   writeFileSync(manifestPath(archive), manifest);

@@ -146,7 +146,7 @@ test("parses endpoint status of 3.4 without changing digits inside strings", () 
 test("accepts an empty endpoint status, and refuses an invalid one", () => {
   assert.deepEqual(etcdctl.parseEndpointStatus("null\n"), []);
   for (const wrong of ["", "{}", "[{}]", "[1", '[{"Endpoint":"x","Status":{"header":{}}}]', "Error: x"]) {
-    assert.throws(() => etcdctl.parseEndpointStatus(wrong), refusal(/endpoint status|member id/), wrong);
+    assert.throws(() => etcdctl.parseEndpointStatus(wrong), refusal(/endpoint status|printed the id ""/), wrong);
   }
 });
 
@@ -169,7 +169,11 @@ test("preserves every 64-bit id and revision in endpoint status", () => {
 test("formats member ids as hex", () => {
   assert.equal(etcdctl.formatMemberId("18446744073709551615"), "ffffffffffffffff");
   for (const wrong of ["", "-1", "1.5", "18446744073709551616", "0x1f", "ab"]) {
-    assert.throws(() => etcdctl.formatMemberId(wrong), refusal(/64-bit member id/), wrong);
+    assert.throws(
+      () => etcdctl.formatMemberId(wrong),
+      refusal(/printed the id ".*", but a decimal number of at most 64 bits/),
+      wrong,
+    );
   }
 });
 

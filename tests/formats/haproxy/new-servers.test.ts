@@ -68,9 +68,13 @@ describe("refuses when the new line cannot be derived with certainty", () => {
     [
       "options differ",
       pool((n) => `${stock(n)} weight ${n}`),
-      /line 4 \(listen api\)\. .* has different options from line 3/,
+      /line 4 \(listen api\)\. .* the line for m-1\.example\.com \(line 3\) have different options/,
     ],
-    ["an option of one server", pool((n) => `${stock(n)} cookie a`), /has an option that is specific to one server/],
+    [
+      "an option of one server",
+      pool((n) => `${stock(n)} cookie a`),
+      /has an option that cannot be copied to another server/,
+    ],
     ["a condition", `listen api\n${stock(1)}\n.if true\n${stock(2)}\n.endif\n`, /is between `\.if` and `\.endif`/],
     [
       "no pool has all other masters",

@@ -309,10 +309,10 @@ describe("restoring server lines", () => {
 
   it("refuses a recorded line that haproxy would not read as a single line", () => {
     const odd: RecordedLines = { [`${path} backend api`]: `${m(0)}\n${m(1)} \\` };
-    assert.throws(
-      () => restoreHostServers(configOf(backend(m(0))), odd, rememberedHost),
-      refusal(/backslash\. Location: the saved copy of \S+haproxy\.cfg, line 2 /),
-    );
+    assert.throws(() => restoreHostServers(configOf(backend(m(0))), odd, rememberedHost), {
+      ...refusal(/ended with a backslash.* add a server line for 192\.168\.55\.12:8443 to `backend api`/),
+      about: /the saved copy of \S+haproxy\.cfg, line 2\b/,
+    });
   });
 
   it("restores the fixtures to their original text", () => {

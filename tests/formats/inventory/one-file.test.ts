@@ -204,7 +204,7 @@ describe("invalid input is refused", () => {
     );
     assert.throws(
       () => dropFromInventory("m[1:2] ansible_host=192.168.55.12\n", leaving, "ini"),
-      refusal(/and m2 \(address set in line 1\)\. One setting gives the address to both/),
+      refusal(/and m2 \(address set in line 1\)\. Both get the address from the same `ansible_host` setting/),
     );
     assert.equal(dropFromInventory(text.replace("port=23", "port=22"), leaving, "ini").text, "");
   });
@@ -415,7 +415,7 @@ describe("a YAML inventory", () => {
     ["a:\n  hosts: &m m1\nb:\n  hosts: *m\n", /line 2 .*alias/],
     ["a:\n  hosts:\n    m1: 5\n", /line 3 .*variables/],
     ["a:\n  hosts: &h\nb:\n  hosts:\n    <<: *h\n    m1:\n", /line 4 .*merge key \(<<\) is not a mapping/],
-    ["a:\n  hosts:\n    12:\n", /line 3 .*key that is not a name/],
+    ["a:\n  hosts:\n    12:\n", /line 3 .*invalid key .* not read the key `12` as a string/],
     [
       "a:\n  hosts:\n    m1:\n    m1:\n",
       /line 2 has an error in the hosts of the group a\. The key m1 is listed twice/,

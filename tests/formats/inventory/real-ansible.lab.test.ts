@@ -88,7 +88,7 @@ function assertAgrees(ours: OurResult, seen: AnsibleReading): void {
     return;
   }
   // In this case Ansible makes the group a child of "ungrouped", and we refuse on purpose.
-  if (/has both an ungrouped host and a group named/.test(ours.why ?? "")) return;
+  if (/twice: for a group, and for a host that is not in any group/.test(ours.why ?? "")) return;
   assert.ok(ours.resolved, `we refuse, Ansible does not: ${ours.why ?? ""}\n${shown}`);
   const { resolved } = ours;
   const mine = toAnsibleReading(resolved, seen);

@@ -143,7 +143,7 @@ describe("merging variables", () => {
     );
     assert.throws(
       () => resolveIni("[all]\na\n[a]\n"),
-      /^Refusal: The inventory has both an ungrouped host and a group named a\./,
+      /^Refusal: The inventory uses the name a twice: for a group, and for a host that is not in any group\./,
     );
   });
 });

@@ -95,11 +95,11 @@ describe("a host is restored to a YAML inventory", () => {
   });
 
   const refused: [what: string, now: string, former: string, why: RegExp][] = [
-    ["its group is gone", "b:\n  hosts:\n    m0:\n", former, /Line 4 of the backup copy .* mapping that the current inventory no longer has\. Add the host manually .*: a \(line 4\)\.$/],
-    ["the file is indented differently", "a:\n   hosts:\n      m0: {x: 1}\n      m2:\n", former, /Line 4 .* indented differently in the current inventory/],
+    ["its group is gone", "b:\n  hosts:\n    m0:\n", former, /Old line 4 .* mapping that the current inventory no longer has\. .* in a backup copy .* Add the host manually .*: a \(old line 4\)\.$/],
+    ["the file is indented differently", "a:\n   hosts:\n      m0: {x: 1}\n      m2:\n", former, /Old line 4 .* indented differently in the current inventory/],
     ["its group is now in flow style", "a:\n  hosts: {m0: {x: 1}, m2: }\n", former, /Add the host manually/],
     ["its group is an alias now", "z: &z\n  hosts:\n    m0:\na: *z\n", former, /Add the host manually/],
-    ["its flow mapping was changed", "a:\n  hosts: {m0: , m3: }\n", "a:\n  hosts: {m0: , m1: {pw: canary}, m2: }\n", /line 2 of the backup copy .* "hosts" before the removal, and with "hosts" after it\. The current inventory has neither version/],
+    ["its flow mapping was changed", "a:\n  hosts: {m0: , m3: }\n", "a:\n  hosts: {m0: , m1: {pw: canary}, m2: }\n", /Old line 2 was edited to remove the host, and that entry has been changed again/],
     ["the anchor it needs is gone", "a:\n  hosts:\n    m0:\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /Add the host manually/],
     ["the anchor it needs has another value", "a:\n  hosts:\n    m0: &x {k: w}\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /m1 would get a different value for k than before/],
     ["the anchor it defined is now elsewhere", "a:\n  hosts:\n    m3: *x\n    m2: &x {k: v}\n", "a:\n  hosts:\n    m1: &x {k: v}\n    m2: *x\n    m3: *x\n", /Add the host manually|not valid YAML|not a valid host entry/],

@@ -63,7 +63,8 @@ await main(async () => {
     const olds = { masters: fourMasterHosts, nodes: manyNodes };
     const originalLog = console.log;
     // Print only the summary lines, because the plan for 200 hosts is very long.
-    console.log = (line: string) => (/\d hosts|postponed|verified;/.test(line) ? originalLog(line) : undefined);
+    console.log = (line: string) =>
+      /\d hosts|postponed|verified that the steps/.test(line) ? originalLog(line) : undefined;
     const shown = performance.now();
     const found = await provider.check?.(olds, { masters: stayingAddresses, nodes: manyNodes });
     const began = performance.now();

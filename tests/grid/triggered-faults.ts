@@ -67,7 +67,9 @@ const labelBefore = (text: string, type: string, number: string): string =>
  */
 function describeSymptom(rest: string, ended: WatchedRun | undefined, after: string): string {
   const message =
-    /(?:got no result from|reading the member list,|checking which (?:member is|pods are still on)) .*/.exec(rest)?.[0];
+    /(?:got no result from|`etcdctl member \w+` on \S+ gave no answer;|checking which (?:member is|pods are still on)) .*/.exec(
+      rest,
+    )?.[0];
   if (ended === undefined) return shorten(message ?? "nothing: the step went on");
   if (ended.code === -1) return "pulumi was killed";
   // The program's own failures have an `Error:` line. Pulumi reports a killed provider itself.

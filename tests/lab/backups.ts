@@ -200,13 +200,13 @@ export function backupTests(): void {
       };
       assert.equal(await flawOf(whole), undefined);
       assert.match((await flawOf(whole.subarray(0, -512))) ?? "", /the SHA-256 of its content is/);
-      assert.match((await flawOf(whole.subarray(0, -32))) ?? "", /whole database pages/);
-      assert.match((await flawOf(Buffer.alloc(0))) ?? "", /^its size \(0 bytes\)/);
+      assert.match((await flawOf(whole.subarray(0, -32))) ?? "", /not a possible size for a complete snapshot/);
+      assert.match((await flawOf(Buffer.alloc(0))) ?? "", /^The file has 0 bytes, /);
       const flipped = Buffer.from(whole);
       flipped.writeUInt8(flipped.readUInt8(4711) ^ 8, 4711);
       assert.match((await flawOf(flipped)) ?? "", /the SHA-256 of its content is/);
       truncateSync(copy, 100);
-      assert.match((await flawIn(copy)) ?? "", /^its size \(100 bytes\)/);
+      assert.match((await flawIn(copy)) ?? "", /^The file has 100 bytes, /);
     });
 
     const refused: [string, Partial<SnapshotOptions>, (s: string) => string, RegExp][] = [

@@ -341,7 +341,7 @@ test("a preview of retiring two masters lists every host's changes, and leaves e
   );
   assert.match(
     seen.output,
-    /note: A reference to master-3\.example\.com, master-4\.example\.com needs a manual fix in \/etc\/hosts:\d+, \d+ on master-0\.example\.com, /,
+    /note: This run does not remove the reference to master-3\.example\.com, master-4\.example\.com in \/etc\/hosts:\d+, \d+ on master-0\.example\.com, /,
   );
   for (const host of threeStaying)
     assert.match(seen.output, new RegExp(`${host}\\.example\\.com: /etc/etcd/etcd\\.conf: remove master-3`));
@@ -368,7 +368,8 @@ test("without --diff a preview ends with the whole change on one screen", onlyWi
     /^ +etcd will tolerate 1 failure \(now: 2\)$/m,
     /takes about .+ · to undo, put the entries back$/m,
     /^ +\d+ etcd +remove member [0-9a-f]+ \(master-[34]\),/m,
-    /^ +manual steps +Check \/etc\/hosts on /m,
+    // A full page cuts each item to one line.
+    /^ +manual steps +Fix the reference to master-3\.example\.com,\s+(?:master-4\.example\.com in \/etc\/hosts |…$)/m,
   ])
     assert.match(page, part);
   assert.doesNotMatch(seen.output, /\$ etcdctl member remove/);
@@ -520,7 +521,7 @@ test("… and showed each step once, followed by a summary and the manual follow
   for (const part of [
     // With --all, the earlier run took the backups.
     ...(onlyWithAll.skip === undefined ? [] : [/ backups +\//]),
-    / follow-up +destroy \d+ credentials; edit \/etc\/hosts on 6 hosts for details, run `npm run report`$/,
+    / follow-up +destroy \d+ credentials on the retired hosts; edit \/etc\/hosts on 6 hosts for details, run `npm run report`$/,
   ])
     assert.match(all, part);
 });

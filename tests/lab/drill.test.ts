@@ -362,7 +362,7 @@ test("with `backup.drill`, no member is removed before the encrypted set has boo
     /test boot of the backup cannot run on this machine\. .* \S+\/openshift is missing .*backup\.drill/,
   );
   const preview = await setBackupKey("programs", stackFiles.programs).previewInBrief();
-  assert.match(oneLine(preview.output), /back up etcd snapshot on .* then test-boot it locally with master-0's backup/);
+  assert.match(oneLine(preview.output), /back up etcd snapshot on .* test-boot a copy of master-0 on this machine/);
 
   const key = "/etc/origin/master/serviceaccounts.private.key";
   assertSucceeded(await runScriptOn("master-0", `mv ${key} /root/`));

@@ -198,7 +198,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
       const ran = await stack.meeting(interruptions.unheard, () => stack.watchedUp(cut));
       assert.ok(mend, "the host was cut off");
       assert.notEqual(ran.code, 0, ran.output.slice(-4000));
-      assert.match(ran.output, /reading the member list, because the result of `etcdctl member remove` is unknown/);
+      assert.match(ran.output, /`etcdctl member remove` on master-\d\S+ gave no answer; reading the member list/);
       assert.match(ran.output, /etcd\.yaml[^]*master-0\.example\.com/);
       const left = await memberIdsOn(newFirst);
       assert.equal(left.length, 3);
@@ -221,7 +221,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
     };
     await ended(
       interruptions.hanging,
-      /Replacing \/etc\/etcd\/etcd\.conf on master-\d\.example\.com failed after [\d.]+ s: the command timed out \(limit: 3 s\)[^]*afterwards found:\s+- .*the step has not taken effect[^]*repeats the step only if it is still needed/,
+      /Replacing \/etc\/etcd\/etcd\.conf on master-\d\.example\.com failed after [\d.]+ s: the command timed out \(limit: 3 s\)[^]*afterwards found:\s+- The step has not taken effect[^]*repeats the step only if it is still needed/,
     );
     await ended(interruptions.orphaned, /fault: kill-provider after EtcdMembership/);
     await ended(interruptions.failing, /Replacing \S+ on master-\d\.example\.com failed after [\d.]+ s: exit code 1/);

@@ -99,7 +99,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
       assert.notEqual(ran.code, 0);
       assert.match(
         ran.output,
-        /change on lb-0\.example\.com failed[^]*Reload failed[^]*The old files were then restored[^]*Reload failed[^]*haproxy is still running as it did before/,
+        /change on lb-0\.example\.com failed[^]*Reload failed[^]*The old configuration is back on disk[^]*Reload failed[^]*haproxy is still serving requests as it did before/,
       );
       assert.equal(await textOn("lb-0"), text);
       assert.deepEqual(await servers("lb-0"), allUp);
@@ -153,9 +153,10 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
           await textOn("lb-1", "/etc/haproxy/conf.d/20-api.cfg"),
           before.slice(at).replace(/.*192\.168\.55\.21.*\n/, ""),
         );
-        const cost = /LoadBalancerPool lb-1\.example\.com\] verified; commands sent: lb-1\.example\.com (\d+)/.exec(
-          ran.output,
-        )?.[1];
+        const cost =
+          /LoadBalancerPool lb-1\.example\.com\] verified .* Number of SSH commands: (\d+) on lb-1\.example\.com/.exec(
+            ran.output,
+          )?.[1];
         assert.ok(Number(cost) <= 6, `${cost ?? "?"} commands`);
         console.log(`lb-1: ${cost ?? "?"} commands`);
       },

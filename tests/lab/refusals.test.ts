@@ -187,7 +187,7 @@ test("the CA holder cannot leave while there are two different etcd CAs, and can
   try {
     await withStackConfig(first, () =>
       refused(
-        /etcd's CA \(\/etc\/etcd\/ca\) have different certificates\.[^]*- \/etc\/etcd\/ca on \S+ \(ca\.crt hash [0-9a-f]{12}\)[^]*- \/etc\/origin\/master\/etc\/etcd\/ca on \S+ \(ca\.crt hash [0-9a-f]{12}\)/,
+        /copies of etcd's CA have different certificates\.[^]*- \/etc\/etcd\/ca on \S+ \(ca\.crt hash [0-9a-f]{12}\)[^]*- \/etc\/origin\/master\/etc\/etcd\/ca on \S+ \(ca\.crt hash [0-9a-f]{12}\)/,
       ),
     );
   } finally {

@@ -65,7 +65,7 @@ test("the first master is restored from its archive in one run, and the other ma
   assertSucceeded(await runScriptOn("master-0", "mkdir /root/.kube; echo another cluster >/root/.kube/config"));
   await underClientLoad("the first master comes back on a new machine", stay, async () => {
     const { plan, ran } = await upAsPlanned(stack, others);
-    const end = ran.output.slice(ran.output.lastIndexOf("master-0.example.com is restored: ")).replace(/\s+/g, " ");
+    const end = ran.output.slice(ran.output.lastIndexOf("master-0.example.com is replaced: ")).replace(/\s+/g, " ");
     assert.match(
       end,
       / notes master-1\S+ cannot reach port 8053 of master-0\S+ which is needed for DNS .*?\. Open that port in the firewall/,

@@ -170,7 +170,7 @@ test(
 
     // The APIs keep using the retired members until they restart, which happens once the configuration asks for it.
     assert.deepEqual(await apis(), running);
-    assert.match((await stack.preview()).output, /Do not start etcd on master-/);
+    assert.match((await stack.preview()).output, /API servers is still pending\. .* Leave the removed etcd on master-/);
     assertSucceeded(await stack.edit((text) => text.replace("restart: later", "restart: now")).up());
     for (const [at, now] of (await apis()).entries()) assert.notEqual(now, running[at]);
     assert.match((await stack.up()).output, nothingToDo);

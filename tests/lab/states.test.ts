@@ -118,7 +118,7 @@ describe("a lost or outdated state", () => {
     );
     assert.match(
       message,
-      /the haproxy backend on lb-0\.example\.com \(the backup \/etc\/haproxy\/haproxy\.cfg\.before-\S+ still has its server line\)/,
+      /the haproxy backend on lb-0\.example\.com \(as a comparison with the backup \/etc\/haproxy\/haproxy\.cfg\.before-\S+ shows\)/,
     );
     assert.match(
       message,

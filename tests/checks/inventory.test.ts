@@ -31,7 +31,7 @@ describe("an ansible_host that is a template", () => {
       const [note, ...none] = templateNotes(text);
       assert.match(
         note ?? "",
-        /^Could not find master-3\.example\.com in the inventory by name or by address\. The inventory may use another name: the ansible_host of m3 is a template \(\{\{ … \}\}\)/,
+        /^Could not find master-3\.example\.com in the inventory by name or by address\. The inventory has a host named m3, .* ansible_host is a template \(\{\{ … \}\}\) .* If that is another name for a host being retired, remove it/,
       );
       assert.deepEqual(none, []);
       assert.doesNotMatch(note ?? "", /canary/);

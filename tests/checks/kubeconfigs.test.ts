@@ -84,7 +84,7 @@ describe("`oc` on the remaining masters", () => {
   const copied = { [admin]: kubeconfig(m0) };
   const wanted =
     "`oc` on a remaining master connects to a master being retired. This program runs `oc` on the remaining masters, so it would lose access to the cluster in the middle of the run. " +
-    `Fix the reference to the master being retired in ${admin}:5 on ${all}: On the host that has the file, run \`KUBECONFIG=${admin} oc config set-cluster ${clusterNameOf(m0)} --server=https://lb-0.example.com:8443\`.`;
+    `Update ${admin}:5 on ${all}: On the host that has the file, run \`KUBECONFIG=${admin} oc config set-cluster ${clusterNameOf(m0)} --server=https://lb-0.example.com:8443\`.`;
   it("is refused, with the command that fixes it, if it points to the leaving master", async () =>
     assert.deepEqual((await resultFor(copied)).refusals, [wanted]));
   it("gets only that refusal if the leaving master is dead and the cluster cannot be queried", async () => {
@@ -236,6 +236,6 @@ it("clients may keep using a master that only leaves etcd, and references to its
   });
   assert.deepEqual(refusals, []);
   assert.deepEqual(left, [
-    `Check /etc/calico/calicoctl.cfg on 3 hosts (line 1). Its reference to ${m0} is not removed automatically.`,
+    `Fix the reference to ${m0} in /etc/calico/calicoctl.cfg (line 1) on ${all}. A preview with \`--diff\` shows how.`,
   ]);
 });

@@ -30,11 +30,11 @@ describe("the note about a host that is gone", () => {
   it("lists the skipped steps and what to do if the machine comes back", () => {
     assert.deepEqual(notesOf(checkGoneHosts, without(3), acknowledged(3)), [
       "You acknowledged that master-3.example.com is permanently gone, so these steps are skipped: backing it up; draining it; " +
-        "copying its CAs (if any) to a remaining host; disabling its static pods (controller.yaml, apiserver.yaml and etcd.yaml); stopping and disabling its node service. " +
+        "copying any CAs from it; disabling its static pods (controller.yaml, apiserver.yaml and etcd.yaml); stopping and disabling its node service. " +
         "Do not start that machine on the cluster's network again. Its API server would serve requests " +
-        "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start the machine, first disconnect it from the network. " +
-        "Then move the static pod manifests out of /etc/origin/node/pods, and run `systemctl disable --now` for origin-node or atomic-openshift-node. " +
-        "See docs/how-to/finish-a-retirement.md#start-a-retired-host. The last attempt to reach master-3.example.com gave this result: master-3.example.com: Timed out while waiting for handshake",
+        "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start the machine, start it without a network connection. " +
+        "On its console, move the static pod manifests out of /etc/origin/node/pods, and run `systemctl disable --now` for origin-node or atomic-openshift-node. " +
+        "See docs/how-to/finish-a-retirement.md#start-a-retired-host. master-3.example.com: Timed out while waiting for handshake",
     ]);
   });
   it("shows the archive from which a CA is taken", () => {
@@ -44,11 +44,14 @@ describe("the note about a host that is gone", () => {
       { ...without(0), archives: { [master(0)]: [archive] } },
       acknowledged(0),
     );
-    for (const what of ["OpenShift's CA \\(ca\\.serial\\.txt\\)", "etcd's CA \\(/etc/etcd/ca\\)"])
+    for (const what of [
+      "the serial number file of OpenShift's CA \\(ca\\.serial\\.txt\\)",
+      "etcd's CA \\(/etc/etcd/ca\\)",
+    ])
       assert.match(
         note,
         new RegExp(
-          `${what} comes from the backup archive /srv/backups/2026-11-20\\.tar\\.gz, taken 2026-11-20T10:00:00\\.000Z`,
+          `The run copies ${what} from the backup archive /srv/backups/2026-11-20\\.tar\\.gz, taken 2026-11-20T10:00:00\\.000Z`,
         ),
       );
   });
@@ -119,12 +122,12 @@ describe("the note about the controllers' lease", () => {
   it("shows that the holder is unknown if none is recorded or the cluster cannot be queried", () => {
     assert.match(
       heldBy("")[0] ?? "",
-      /^Could not find out which master holds the controllers' leader lease\. No object in the cluster names a leader\. /,
+      /^Could not find out which master holds the controllers' leader lease\. .* No object in the cluster names a leader\.$/,
     );
     const silent: World = { ...world, cluster: { unreachable: "connection\x1b refused" } };
     assert.match(
       notesOf(checkControllersLease, silent, change)[0] ?? "",
-      /^Could not find out which master holds .* lease\. connection\\x1b refused\. /,
+      /^Could not find out which master holds .* lease\. .* connection\\x1b refused\.$/,
     );
   });
   it("does not appear if no host leaves", () =>

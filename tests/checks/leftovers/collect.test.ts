@@ -188,7 +188,7 @@ describe("the final report", () => {
     assert.deepEqual(lines, [`files ${m3}`, `files ${m3}`, `credentials ${m3}`]);
     assert.match(
       printed.join("\n"),
-      /The host's credentials were destroyed, except for .*:\n.*none of the known kinds of credentials/,
+      /The host's credentials were destroyed\. A search of the host found no remaining credentials of a known kind/,
     );
   });
   it("does not query a host that was already gone", async () => {

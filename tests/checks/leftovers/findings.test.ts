@@ -102,13 +102,13 @@ describe("a DNS name of the API that resolves to several masters", () => {
     const { refusals, left = [] } = resultFor("192.168.55.8", "192.168.55.12", "192.168.55.21");
     assert.deepEqual(refusals, []);
     assert.deepEqual(left, [
-      "Check DNS name api.example.com on 2 hosts. Its reference to master-3.example.com is not removed automatically.",
+      "Fix the reference to master-3.example.com in DNS name api.example.com (used by master-0.example.com, node-0.example.com). A preview with `--diff` shows how.",
     ]);
   });
   it("is refused if it resolves only to the leaving master, because every kubelet would lose the API", () =>
     assert.match(
       resultFor("192.168.55.21").refusals.join(),
-      /The kubelet of a remaining host connects to a master being retired\. .* DNS name api\.example\.com on .* resolves only to 192\.168\.55\.21 \(master-3\.example\.com\)\./,
+      /The kubelet of a remaining host connects to a master being retired\. .* DNS name api\.example\.com \(used by master-0\S+, node-0\S+\): .* resolves only to 192\.168\.55\.21 \(master-3\.example\.com\)\./,
     ));
   it("is not reported if it does not include the leaving master", () =>
     assert.deepEqual(resultFor("192.168.55.8").left, []));
@@ -141,7 +141,7 @@ describe("a retired master that remains a load balancer", () => {
   it("other references get the advice that they may still be valid", () =>
     assert.match(
       adviceOf(findingsOf({ named: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] }), "/etc/hosts"),
-      /^If the line refers to the load balancer, which keeps running on the retired host, keep the line/,
+      /^The retired host keeps running as a load balancer\. Keep the line if it belongs to that role/,
     ));
 });
 
@@ -255,7 +255,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     );
     assert.match(
       adviceOf(found, "/etc/haproxy/old.cfg"),
-      /only removes server lines, and only from the files that the running haproxy uses/,
+      /not removed automatically, because it is not a `server` line in a file that the running haproxy uses/,
     );
   });
   it("references are left if their resource cannot compute its plan", () => {
@@ -427,18 +427,19 @@ describe("formatting the findings", () => {
     };
     const expected = [
       `some files on ${m0}: timed out after 15 s`,
-      `${lb0}: /etc/x is larger than 4 MiB`,
+      `some files on ${lb0}: /etc/x is larger than 4 MiB`,
       `${node0}: no route`,
-      "some of the cluster's objects (leases -n kube-system: EOF)",
+      "some API objects, such as Endpoints and ConfigMaps, because a query failed (leases -n kube-system: EOF)",
     ];
     assert.deepEqual(unsearchedPlaces(state), expected);
     assert.ok(
       judge(state, change, mastersOf(4)).notes.includes(
-        `References to the hosts being retired may remain in these places, which could not be searched: ${expected.join("; ")}`,
+        "The search for references to the hosts being retired was incomplete, so check these places manually. " +
+          expected.map((place) => `Could not search ${place}.`).join(" "),
       ),
     );
     assert.deepEqual(unsearchedPlaces({ ...state, leftovers: { hosts: {}, cluster: { unreachable: "no master" } } }), [
-      "the cluster's objects: no master",
+      "the API objects, such as Endpoints and ConfigMaps: no master",
     ]);
   });
 });

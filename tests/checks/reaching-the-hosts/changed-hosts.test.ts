@@ -211,7 +211,7 @@ describe("an acknowledgement left from the last `up`", () => {
     const requested = withRisks(change, `machine-changed:${m3}`, `member-changed:${m3}`);
     assert.match(
       withRefusalMessages(checkChangedHosts(reinstalled(3), requested, lastUpWith(known))).refusals.join(),
-      /^master-3\S+ \(192\.168\.55\.21\) is a different machine .* does not retire the new master until you confirm the replacement\. Put the entry .* back .*:\n {2}master-3\S+: \{ address: 192\.168\.55\.21 \}\nThen add `machine-changed:master-3\.example\.com` .* To retire the replacement too, delete the entry again afterwards\.$/,
+      /^master-3\S+ \(192\.168\.55\.21\) is a different machine .* would retire the new master instead, so you must first confirm the replacement\. Put the entry .* back .*:\n {2}master-3\S+: \{ address: 192\.168\.55\.21 \}\nThen add `machine-changed:master-3\.example\.com` .* To retire the replacement too, delete the entry again afterwards\.$/,
     );
   });
   it("is not needed for a master that is declared again, because the stored identity is the retired one's", () => {

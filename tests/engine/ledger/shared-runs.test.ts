@@ -72,16 +72,16 @@ const remedies = {
     },
   },
   "retire the lost machine": {
-    words: /Retire each lost master first\. Delete (.*?) from `openshift-masters:masters` and run/,
+    words:
+      /Retire (.*?) first, and do the replacements? afterwards\. Delete \1 from `openshift-masters:masters` and run/,
     apply: (stack: Stack, name: string) => stack.deleteLine(name),
   },
   "delete the entry": {
-    words: /First finish the change that has already started\. .* temporarily delete the entry of (.*?) in `/,
+    words: /Postpone the restore of (.*?)\. To do that, temporarily delete the entry of \1 in `/,
     apply: (stack: Stack, name: string) => stack.deleteLine(name),
   },
   "remove the member": {
-    words:
-      /First finish the change that has already started\. .* temporarily add `etcd: false` to the entry of (.*?) in `/,
+    words: /Postpone the etcd rejoin of (.*?)\. To do that, temporarily add `etcd: false` to the entry of \1 in `/,
     apply: (stack: Stack, name: string) => stack.putLine(name, { etcd: false }),
   },
 };

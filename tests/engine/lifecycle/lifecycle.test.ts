@@ -318,6 +318,24 @@ describe("check", () => {
     );
     assert.deepEqual(printedMessages, ["[FlannelNetwork] note: a note"]);
   });
+  it("names the stack's file in a refusal, using the stack in the resource's URN", async () => {
+    const refusal = new Refusal("change-refused", { summary: "It is risky." }, { risks: ["even-members"] });
+    const urn =
+      "urn:pulumi:prod::openshift-masters::openshift:cluster:ControlPlane$pulumi-nodejs:dynamic/openshift:FlannelNetwork::flannel";
+    const refusedByCheck = { checkChange: () => ({ refusals: [refusal], transient: [], notes: [] }) };
+    const refusedByPlan = {
+      plan: (): never => {
+        throw refusal;
+      },
+    };
+    for (const kind of [refusedByCheck, refusedByPlan]) {
+      const pageFor = async (news: Inputs): Promise<string> =>
+        (await checkInputs(fakeProvider(new FakeSession(), kind), { masters: four }, news)).failures?.[0]?.reason ?? "";
+      // Pulumi passes the `urn` input with the prefix that hides it.
+      assert.match(await pageFor({ masters: three, __urn: urn }), /under `config:` in Pulumi\.prod\.yaml, /);
+      assert.match(await pageFor({ masters: three }), /under `config:` in Pulumi\.<stack>\.yaml, /);
+    }
+  });
   it("passes the masters of the last `up` to the checks, or undefined in the first run", async () => {
     const before: unknown[] = [];
     const fakeCheck: ResourceKind["checkChange"] = (_world, _change, hosts) => {
@@ -347,7 +365,7 @@ describe("check", () => {
     assert.deepEqual([failures, attempts], [undefined, 2]);
     assert.match(
       printedMessages[0] ?? "",
-      /^\[FlannelNetwork\] waiting up to \d+ s for this problem to clear: The API is restarting\.$/,
+      /^\[FlannelNetwork\] waiting up to \d+ s for this problem to clear \(no action is needed yet\): The API is restarting\.$/,
     );
   });
   it("does not wait if there is also a permanent refusal, and reports both", async () => {
@@ -401,7 +419,7 @@ describe("check", () => {
       assert.equal(found[0]?.failures?.[0]?.reason, refusedTwicePage("The API is restarting.", "A server is DOWN."));
       assert.deepEqual([hosts.asked.length, hosts.forgot, waited], [31, 30, 31]);
       assert.deepEqual(printedMessages, [
-        "[FlannelNetwork] waiting up to 60 s for this problem to clear: The API is restarting. A server is DOWN.",
+        "[FlannelNetwork] waiting up to 60 s for this problem to clear (no action is needed yet): The API is restarting. A server is DOWN.",
         "[FlannelNetwork] note: a note",
       ]);
     } finally {
@@ -560,7 +578,7 @@ describe("update", () => {
     assert.deepEqual(order, ["leave", m1, "leave", m0]);
     assert.equal(
       printedMessages.at(-1),
-      `[FlannelNetwork] verified; commands sent: ${m1} 3, ${m0} 3; SSH total so far: 2 connections, 7 commands`,
+      `[FlannelNetwork] verified that the steps took effect. Number of SSH commands: 3 on ${m1}, 3 on ${m0}. Total in this run so far: 7 commands over 2 connections`,
     );
     const { record, ...rest } = outs;
     assert.deepEqual(rest, { masters: three, etcd: "known", fact: "new", pending: [], unreachable: [] });
@@ -608,7 +626,7 @@ describe("update", () => {
       );
       const steps = (outs["record"] as Record<string, { steps: Inputs[] }>)[m3]?.steps ?? [];
       assert.deepEqual(
-        steps.map(({ host, took }) => [host, String(took).startsWith("unknown")]),
+        steps.map(({ host, took }) => [host, String(took).startsWith("an unknown time")]),
         [
           [m0, true],
           [m1, false],
@@ -626,7 +644,7 @@ describe("update", () => {
       );
       assert.match(
         message,
-        /A check of the hosts afterwards found:\n {2}- master-0\.example\.com: restart flanneld: the step has not taken effect\n.* Run `pulumi up` again\. .* repeats the step only if it is still needed\./s,
+        /A check of the hosts afterwards found:\n {2}- The step has not taken effect\. The step was "restart flanneld", on master-0\.example\.com\.\n.* Run `pulumi up` again\. .* repeats the step only if it is still needed\./s,
       );
       assert.deepEqual(restarts(hosts), [`${m0} systemctl restart flanneld.service`]);
       assert.deepEqual(properties?.["pending"], [label(m0), label(m1)]);
@@ -798,7 +816,7 @@ describe("update", () => {
     assert.deepEqual([outs["pending"], hosts.forgot, hosts.left], [[], 1, []]);
     assert.equal(
       printedMessages[0],
-      "[FlannelNetwork] waiting up to 60 s for this problem to clear: The API is restarting.",
+      "[FlannelNetwork] waiting up to 60 s for this problem to clear (no action is needed yet): The API is restarting.",
     );
   });
 

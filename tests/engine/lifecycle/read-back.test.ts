@@ -172,7 +172,7 @@ describe("conditions that the plan does not cover are checked too", () => {
     const due: Step[] = [];
     assert.equal(
       undoneReason(step, { world: unreachable(worldAfter(world, step), step.host), change, due }),
-      "the host is unreachable",
+      `${step.host} is unreachable`,
     );
   });
 });

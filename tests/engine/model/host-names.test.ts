@@ -231,7 +231,7 @@ describe("APIs and load balancers on port 443, with the controllers on the defau
     assert.deepEqual(messageFrom(443), []);
     assert.match(
       messageFrom(8443).join(),
-      /^The load balancer f5 .* told to use port 8443, .* listen on port 443\. Set `apiPort: 443`/,
+      /^The load balancer f5 .* `apiPort` setting is 8443, .* listen on port 443\. Set `apiPort: 443`/,
     );
   });
 });

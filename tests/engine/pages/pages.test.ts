@@ -49,8 +49,8 @@ describe("the plan", () => {
  10 endpoints     wait until the kubernetes service lists 3 masters     5 s
  11 node          master-3: stop the node service, delete the Node     10 s
  12 inventory     edit /srv/stack/hosts                                 5 s
- 13 verify        check cluster health; list the credentials on         5 s
-                  master-3 and leftover references
+ 13 verify        check cluster health; list what still refers to       5 s
+                  master-3, and its credentials
 
     manual steps  Check /etc/hosts on 6 hosts, which still refers to
                     master-3.example.com.
@@ -242,7 +242,7 @@ it("the summary at the end of a run", () => {
   );
 });
 
-it("the summary's follow-up has at most three lines, and points to the report", () => {
+it("the summary's follow-up has at most four lines of tasks, and points to the report", () => {
   const record = { at: "", reachable: true, stillNamed: [], notMended: [], notSwept: ["node-0"], destroy: [] };
   const credential = { path: "/root/.kube/config", what: "", rotation: "OpenShift's CA" } as const;
   const findings = ["/etc/hosts", "/etc/resolv.conf", "/etc/fstab"].flatMap((what) =>
@@ -272,8 +272,10 @@ it("the summary's follow-up has at most three lines, and points to the report", 
                     again. See docs/how-to/finish-a-retirement.md
     backups
       /srv/long/long/long/long/long/long/long/long/long/long/long/long/backups
-    follow-up     destroy 2 credentials; edit /etc/hosts on 2 hosts and 2
-                    more; check the places that could not be searched
+    follow-up     destroy 2 credentials on the retired host; edit
+                    /etc/hosts on 2 hosts and 2 more; look for references
+                    to the retired host (the automatic search was
+                    incomplete)
                   for details, run \`npm run report\``,
   );
 });

@@ -114,7 +114,7 @@ describe("the report on a reachable host", () => {
   it("groups credentials by kind, with the latest expiry, the commands, and one line for each rotation", () =>
     assert.equal(
       messageFrom(),
-      `${name} is retired. None of the searched places refers to it any more.
+      `${name} is retired. A search of the other hosts' configuration files and of the cluster's objects found no reference to it.
 Retiring the host did not invalidate its credentials. These credentials are still on the host:
   cluster administrator credentials (full access), valid until 2028-11-22 (CN=system:admin,O=system:masters): /etc/origin/master/admin.kubeconfig, /root/.kube/config
   node credentials (can register the Node again, and read what its pods can read): /etc/origin/node/certificates/it's.pem
@@ -129,7 +129,7 @@ These credentials still work. To destroy them, run these commands as root on ${n
 If someone may have copied these credentials, or the disk leaves your control without being wiped, also rotate them as follows (see docs/how-to/rotate-credentials.md):
   OpenShift's CA: Run \`ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml\`, then \`ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml\`. The cluster trusts the old CA until the second playbook has run.
   etcd's CA: Run \`ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml\`, then \`ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml\`.
-  All of it: Rotate every kind of credential above, and every Secret of the applications in the cluster.`,
+  All credentials and Secrets: This applies if a backup, etcd's data or an unidentified private key was exposed. Rotate every kind of credential, and every Secret of the applications in the cluster.`,
     ));
   it("highlights references that a resource missed, and lists the other references and the unsearched places", () => {
     const findings = [
@@ -149,7 +149,7 @@ If someone may have copied these credentials, or the disk leaves your control wi
   it("lists nothing to destroy or rotate if the host has no credentials", () =>
     assert.equal(
       messageFrom({ credentialFacts: { found: [], openssl: true, whole: true } }),
-      `${name} is retired. None of the searched places refers to it any more.\nRetiring the host did not invalidate its credentials. These credentials are still on the host:\n  none of the known kinds of credentials`,
+      `${name} is retired. A search of the other hosts' configuration files and of the cluster's objects found no reference to it.\nA search of the host found no remaining credentials of a known kind.`,
     ));
   it("reports that credentials were destroyed, and lists the rest", () => {
     const { destroyed, ...record } = retirementRecord(retiredHost({ destroyed: true }));
@@ -157,7 +157,7 @@ If someone may have copied these credentials, or the disk leaves your control wi
     assert.deepEqual(record, retirementRecord(retiredHost()));
     assert.match(
       messageFrom({ destroyed: true }),
-      /^The host's credentials were destroyed, except for backups, .* in no backup archive:\n {2}cluster/m,
+      /^The host's credentials were destroyed, except for backups, .* in no backup archive, .* still on the host:\n {2}cluster/m,
     );
   });
   it("puts at most 40 files on one command line", () => {
@@ -176,7 +176,7 @@ If someone may have copied these credentials, or the disk leaves your control wi
     assert.deepEqual([record.credentials[0]?.reason, record.destroy], ["it is on NFS", []]);
     assert.match(
       renderReport(name, record).join("\n"),
-      /all etcd data\) \(decide manually whether to destroy it: it is on NFS\): \/backup/,
+      /all etcd data\): \/backup\/master-3\.example\.com\. Decide manually whether to destroy it, because it is on NFS\./,
     );
   });
 });
@@ -200,14 +200,17 @@ describe("the report on a host that is gone", () => {
   });
   it("states that assumption, and lists every rotation", () => {
     const text = renderReport(name, gone).join("\n");
-    assert.match(text, /^Could not inspect the host: Timed out\nAssume that anyone who has its disks/m);
+    assert.match(
+      text,
+      /^Could not inspect the host: Timed out\nThese credentials are probably still on its disks, so anyone who gets the disks can use them/m,
+    );
     assert.match(
       text,
       /To destroy them, run these commands as root on master-3\S+ when you have access to the host again\./,
     );
     assert.equal(
       text.match(
-        /^ {2}(OpenShift's CA|The masters' certificates|etcd's CA|The service accounts' key|The bootstrap token|Passwords and other logins|All of it): /gm,
+        /^ {2}(OpenShift's CA|The masters' certificates|etcd's CA|The service accounts' key|The bootstrap token|Passwords and other logins|All credentials and Secrets): /gm,
       )?.length,
       7,
     );

@@ -80,7 +80,10 @@ const membersSeen = (world: World) => {
   return isReachable(facts) ? (facts.etcd?.members ?? []) : [];
 };
 /** One pattern for each CA. */
-const caPatterns = ["OpenShift's CA \\(ca\\.serial\\.txt\\)", "etcd's CA \\(\\/etc\\/etcd\\/ca\\)"];
+const caPatterns = [
+  "the serial number file of OpenShift's CA \\(ca\\.serial\\.txt\\)",
+  "etcd's CA \\(\\/etc\\/etcd\\/ca\\)",
+];
 /** The refusals for a leaving CA holder whose serials are not numbers. */
 const badSerials = (n: number): RegExp[] =>
   caPatterns.map(
@@ -90,10 +93,13 @@ const badSerials = (n: number): RegExp[] =>
       ),
   );
 const lostCaPatterns = (n: number): RegExp[] =>
-  caPatterns.map(
-    (what) =>
+  [
+    { what: "ca\\.serial\\.txt, the serial number file of OpenShift's CA", noun: "file" },
+    { what: "etcd's CA \\(/etc/etcd/ca\\)", noun: "CA" },
+  ].map(
+    ({ what, noun }) =>
       new RegExp(
-        `^Retiring the unreachable host master-${n}\\.example\\.com could lose ${what}\\. No remaining master has this CA\\. The local folder \\./backups/master-${n}\\.example\\.com has no verified backup archive with the CA either\\. .* reachable again, or copy a backup archive`,
+        `^Retiring the unreachable host master-${n}\\.example\\.com could lose ${what}\\. No remaining master has this ${noun}\\. The local folder \\./backups/master-${n}\\.example\\.com has no verified backup archive with the ${noun} either\\. .* reachable again, or copy a backup archive`,
       ),
   );
 const [serialPath, etcdPath] = ["/etc/origin/master/ca.serial.txt", "/etc/etcd/ca/serial"];
@@ -719,7 +725,7 @@ describe("adoption", () => {
       fifth,
     );
     assertRefusals(found, [
-      /^master-4\.example\.com is in the stack configuration, but is not an etcd member\. .* openshift-ansible's scale-up with an inventory that has no \[lb\] group\. Then run `pulumi up` .* docs\/how-to\/replace-a-master\.md\. If the member was removed on purpose, add `etcd: false`/,
+      /^master-4\.example\.com is in the stack configuration, but is not an etcd member\. .* openshift-ansible's playbooks\/openshift-etcd\/scaleup\.yml\. Use a copy of your inventory without the \[lb\] group, .* Then run `pulumi up` .* docs\/how-to\/replace-a-master\.md\. If the member was removed on purpose, add `etcd: false`/,
       /^Could not query etcd on master-4\.example\.com/,
       /master-4.*has no Node object/,
       /is not an endpoint of the kubernetes service\. Its configured address is 192\.168\.55\.22,/,
@@ -794,10 +800,10 @@ describe("the certificate authorities", () => {
     it("two different CAs on two hosts", () =>
       assertRefusals(refusals(held(holdsAll, [etcd({ certificate: [foreign] })]), change), [
         new RegExp(
-          `^The copies of etcd's CA .* have different certificates\\.\n- /etc/etcd/ca on master-0\\.example\\.com \\(ca\\.crt hash ${short(ca.etcd)}\\)\n- /etc/etcd/ca on master-2\\.example\\.com \\(ca\\.crt hash ${short(foreign)}\\)\n.* move the copies that differ from it`,
+          `^The copies of etcd's CA have different certificates\\.\n- /etc/etcd/ca on master-0\\.example\\.com \\(ca\\.crt hash ${short(ca.etcd)}\\)\n- /etc/etcd/ca on master-2\\.example\\.com \\(ca\\.crt hash ${short(foreign)}\\)\n.* which ca\\.crt signed /etc/etcd/peer\\.crt .* Move every other copy to another folder`,
         ),
         new RegExp(
-          `^The cluster does not trust the copy of etcd's CA .* from master-2\\.example\\.com\\. .*${short(foreign)}\\)\\. .* on these hosts:\n- master-1\\.example\\.com: hash ${short(ca.etcd)}\n- master-2`,
+          `^The cluster does not trust the copy of etcd's CA from master-2\\.example\\.com\\. .*${short(foreign)}\\)\\. .* on these hosts:\n- master-1\\.example\\.com: hash ${short(ca.etcd)}\n- master-2`,
         ),
       ]));
     it("two different CAs in the two locations on one host", () => {
@@ -813,9 +819,9 @@ describe("the certificate authorities", () => {
       const state = withMaster(world, master(3), { trust: { openshift: [foreign], etcd: [] } });
       assertRefusals(refusals(state, change), [
         new RegExp(
-          `does not trust the copy of OpenShift's CA .*ca\\.serial\\.txt on master-0\\S+ \\(ca\\.crt hash ${short(ca.openshift)}\\)\\. .* does not match /etc/origin/master/ca\\.crt on these hosts:\n- master-3\\.example\\.com: hash ${short(foreign)}\n.* move the wrong CA`,
+          `does not trust the copy of OpenShift's CA .*ca\\.serial\\.txt on master-0\\S+ \\(ca\\.crt hash ${short(ca.openshift)}\\)\\. .* does not match /etc/origin/master/ca\\.crt on these hosts:\n- master-3\\.example\\.com: hash ${short(foreign)}\n.* move it to another folder on master-0`,
         ),
-        /does not trust the copy of etcd's CA .* does not match \S+ on these hosts:\n- master-3\.example\.com: the file is missing\n.* move the wrong CA/,
+        /does not trust the copy of etcd's CA .* does not match \S+ on these hosts:\n- master-3\.example\.com: the file is missing\n.* move it to another folder on master-0/,
       ]);
     });
     it("a CA that is trusted as part of a bundle is accepted", () =>
@@ -828,7 +834,7 @@ describe("the certificate authorities", () => {
       ));
     it("a CA that lacks its key or certificate, and has no copy on another host", () => {
       assertRefusals(refusals(held([holdsAll[0] ?? assert.fail(), etcd({ key: false })], []), change), [
-        /^The CA on master-0\.example\.com is missing its ca\.key\. .* is being retired, and no other host has a complete copy of etcd's CA .* Restore the missing file/,
+        /^The CA on master-0\.example\.com is missing its ca\.key\. .* is being retired, and no other host has a complete copy of etcd's CA\. The incomplete copy is \/etc\/etcd\/ca on master-0.* Restore the missing file/,
       ]);
       assertRefusals(refusals(held([etcd({ certificate: [] })], []), change), [
         /is missing its ca\.crt\. .*\(no ca\.crt\)/,
@@ -878,7 +884,7 @@ describe("the certificate authorities", () => {
         /^etcd goes from 4 to 3 members/,
         /^The etcd member master-3.* will be removed/,
         /^Draining master-3\S+ evicts 1 pod /,
-        /^The newest copy of etcd's CA .* is on master-2\.example\.com\. .* the first host of \[etcd\], which is master-0\.example\.com\./,
+        /move master-2\.example\.com to the top of \[etcd\] .* first host of that group \(now master-0\.example\.com\), but master-2\.example\.com has the newest copy of etcd's CA/,
         /^The controllers' leader lease is held by master-0/,
       ]);
     });
@@ -965,7 +971,7 @@ describe("the certificate authorities", () => {
       it("uses an encrypted archive only if an identity is configured", () => {
         const state = withArchives({ ...archivedCaOf(holdsAll), stored });
         assertRefusals(refusals(state, acknowledged), [
-          /could lose OpenShift's CA .* archives in \.\/backups\/master-0\.example\.com may contain the CA, but they are encrypted\. .* Set `openshift-masters:backup\.identity`/,
+          /could lose ca\.serial\.txt, .* OpenShift's CA\. .* archives in \.\/backups\/master-0\.example\.com may contain the file, but they are encrypted\. .* Set `openshift-masters:backup\.identity`/,
           /could lose etcd's CA .* Set `openshift-masters:backup\.identity`/,
         ]);
         assert.deepEqual(refusals(state, opened), []);
@@ -1191,7 +1197,7 @@ describe("notes", () => {
       settings: { ...wanted.settings, loadBalancers: { ...wanted.settings.loadBalancers, f5 } },
     });
     const expected =
-      /^This program cannot take a master out of the load balancer f5 .* API server restarts\. Make sure that f5 has its own health check/m;
+      /^Masters stay in the pool of the load balancer f5 while their API servers restart, .* Make sure that f5 has its own health check/m;
     const refusalsAndNotes = judge(world, withF5(change), four);
     assert.match(refusalsAndNotes.notes.join("\n"), expected);
     assert.deepEqual([refusalsAndNotes.refusals, refusalsAndNotes.transient], [[], []]);

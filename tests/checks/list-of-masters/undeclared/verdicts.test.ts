@@ -206,8 +206,8 @@ describe("the preview", () => {
     );
     assert.equal(
       notes.find((note) => note.startsWith(m3)),
-      `${m3} (192.168.55.21) is not in the stack configuration and is partly retired. It was already removed from etcd; from the haproxy backend on ${lb0} (the backup ${config}.before-211501-ab12cd still has its server line); ` +
-        `from the haproxy backend on ${lb1} (the backup ${config}.before-211501-ab12cd still has its server line); from the endpoints of the kubernetes service. Its apiserver.yaml was moved to /etc/origin/node/pods/disabled. ` +
+      `${m3} (192.168.55.21) is not in the stack configuration and is partly retired. It was already removed from etcd; from the haproxy backend on ${lb0} (as a comparison with the backup ${config}.before-211501-ab12cd shows); ` +
+        `from the haproxy backend on ${lb1} (as a comparison with the backup ${config}.before-211501-ab12cd shows); from the endpoints of the kubernetes service. Its apiserver.yaml was moved to /etc/origin/node/pods/disabled. ` +
         "It still appears in the Node list; in the inventory under [masters], [etcd]; in etcdClientInfo.urls on master-0.example.com, master-1.example.com, master-2.example.com. " +
         "This run will finish retiring it.",
     );
@@ -351,7 +351,7 @@ describe("an undeclared master that is unreachable", () => {
       assert.equal(verdict.outcome, "refused");
       assert.match(
         verdict.text,
-        /is unreachable .*handshake\. Add this entry .* acknowledge `host-gone:master-3\.example\.com` instead/s,
+        /is unreachable .*handshake\. If the machine is permanently down .* acknowledge `host-gone:master-3\.example\.com`\. .* Add this entry /s,
       );
       const result = runUp(dead(done), gone);
       assert.deepEqual([result.refusals, addressesOf(leavingHosts(result.change))], [[], { [m3]: masterAddress(3) }]);
@@ -363,7 +363,7 @@ describe("an undeclared master that is unreachable", () => {
     assert.equal(verdict.outcome, "refused");
     assert.match(
       verdict.text,
-      /is running, .* Its Node is Ready, but the host is unreachable .*handshake\. Add this entry .* repair SSH access instead/s,
+      /is running, .* Its Node is Ready, but the host is unreachable .*handshake\. Add this entry .* repair SSH access and try again/s,
     );
     assert.doesNotMatch(verdict.text, /host-gone/);
   });
@@ -372,7 +372,7 @@ describe("an undeclared master that is unreachable", () => {
     assert.equal(verdict.outcome, "told");
     assert.match(
       verdict.text,
-      /The host appears in: the inventory under \[masters\], \[etcd\]\. .* This run will not change that host\.$/,
+      /this run will not change that host\. .* It is still listed in the inventory under \[masters\], \[etcd\]\. /,
     );
   });
   it("is not retired by host-gone if it turns out to be reachable", () =>
@@ -551,7 +551,7 @@ describe("a later run with an undeclared master", () => {
     const { notes, refusals } = judge(asFirstRun({ world, kept: {} }), adoption(), before);
     assert.ok(
       notes.some((note) =>
-        /^master-3\.example\.com \(192\.168\.55\.21\) is a master, but neither the stack configuration nor the Pulumi state lists it\. .*`pulumi destroy` instead, which only clears this stack's state .* appears in etcd's member list/.test(
+        /^master-3\.example\.com \(192\.168\.55\.21\) is a master, but neither the stack configuration nor the Pulumi state lists it\. .* clear the state with `pulumi destroy`, which changes no host, and then run `pulumi up`\. The master appears in etcd's member list/.test(
           note,
         ),
       ),

@@ -125,7 +125,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
     const found = completeArchivesOf(cluster, name).find(({ machineId }) => machineId === machine);
     return Promise.resolve(
       found === undefined
-        ? { unknown: `The host is missing ${path}. No backup archive of this machine contains these files.` }
+        ? { unknown: `The host is missing ${path}. No usable backup archive contains what is missing.` }
         : { archive: found.archive, paths: [path], masterConfig: fileFacts(path, textOf(found.content, path)) },
     );
   },

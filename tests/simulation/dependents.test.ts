@@ -338,7 +338,7 @@ describe("the egress IPs of a master that returns", () => {
     const { plan } = await stack.mustUp();
     assert.match(
       oneLineOf(plan),
-      /the former egress IP 192\.168\.55\.200 is not assigned back, because the node node-1\.example\.com now uses it/,
+      /does not get its former egress IP 192\.168\.55\.200 back, because the node node-1\.example\.com now uses that IP/,
     );
     assert.deepEqual(stack.cluster.node(master3).egress?.egressIPs, [second]);
   });

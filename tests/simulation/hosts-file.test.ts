@@ -38,7 +38,7 @@ describe("a retirement", () => {
     assert.equal(hostsOn(stack, m0), before.replace(entry, ""));
     assert.equal(hostsOn(stack, m3), before);
     assert.match(run.plan, /\/etc\/hosts +delete the entries for master-3 on 7 hosts/);
-    assert.doesNotMatch(run.plan, /Check\s+\/etc\/hosts/);
+    assert.doesNotMatch(run.plan.replaceAll(/\s+/g, " "), /Fix the reference to \S+ in \/etc\/hosts/);
     const lastRestart = run.actions.findLastIndex((action) => action.startsWith("restart-master"));
     assert.ok(lastRestart < run.actions.indexOf("edit master-0 hosts"));
     await assertIdle(stack);
@@ -160,7 +160,7 @@ describe("an entry is kept", () => {
     assert.ok(hostsOn(stack, m0).endsWith(lines) && !hostsOn(stack, m0).includes(entry));
     assert.match(
       run.plan.replaceAll(/\s+/g, " "),
-      /Check \/etc\/hosts on master-0.example.com \(.*\)\. Its reference to master-3.example.com is not removed/,
+      /manual steps Fix the reference to master-3.example.com in \/etc\/hosts \(line 10, 11\) on master-0.example.com/,
     );
   });
 
@@ -230,7 +230,10 @@ describe("a return", () => {
     await stack.deleteLine(m3).mustUp();
     append(stack, n0, "# This file is managed by Puppet\n");
     const { plan } = await stack.putLine(m3).mustUp();
-    assert.match(plan.replaceAll(/\s+/g, " "), /Add master-3.example.com back to \/etc\/hosts on node-0 manually/);
+    assert.match(
+      plan.replaceAll(/\s+/g, " "),
+      /Add master-3.example.com \(192\.168\.55\.21\) back to \/etc\/hosts on node-0 manually/,
+    );
     assert.ok(!hostsWithEntry(stack).includes(n0));
   });
 });

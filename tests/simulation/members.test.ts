@@ -173,7 +173,7 @@ describe("an etcd host whose line is deleted", () => {
     replaceMember(early.cluster);
     assert.match(
       await refusalOfUp(early),
-      /does not retire the new etcd host until you confirm the replacement\. Put .* back in `openshift-masters:etcd\.hosts`/,
+      /would retire the new etcd host instead, so you must first confirm the replacement\. Put .* back in `openshift-masters:etcd\.hosts`/,
     );
     await quickUp(stack);
     replaceMember(stack.cluster);
@@ -411,14 +411,14 @@ describe("a master with `etcd: false`", () => {
   });
 
   const unfit: Readonly<Record<string, (machine: Machine, cluster: Cluster) => unknown>> = {
-    "etcd.yaml was not found in": ({ manifests }) => delete manifests["etcd.yaml"],
+    "etcd.yaml is neither in /etc/origin/node/pods nor in": ({ manifests }) => delete manifests["etcd.yaml"],
     "it uses a different etcd CA": (machine) =>
       (machine.pki = { ...machine.pki, trust: { ...machine.pki.trust, etcd: ["0"] } }),
     [`peer.crt on ${m3} expired on`]: (machine) =>
       (machine.pki = { ...machine.pki, certificates: [{ path: "/etc/etcd/peer.crt", ends: 1 }] }),
     "peer URL in this file points to another host": (machine, cluster) =>
       cluster.edit(machine, masterPaths.etcdConf, (text) => text.replaceAll(machine.address, "192.0.2.1")),
-    "is not a valid name=URL entry": (_machine, cluster) =>
+    '"a;b" cannot be written to ETCD_INITIAL_CLUSTER': (_machine, cluster) =>
       (cluster.members = cluster.members.map((member) => ({ ...member, name: "a;b" }))),
   };
   for (const [words, spoil] of Object.entries(unfit))

@@ -254,7 +254,7 @@ describe("retiring a node is refused if it", () => {
     "has the last routers": [
       () => undefined,
       [infra0, infra1],
-      /the router default\/router\. After the retirement, none of its pods would be running.*no-host-left:router/,
+      /the router default\/router\. After the retirement, default\/router would have no running pod.*no-host-left:router/,
     ],
   };
   for (const [what, [change, leaves, message]] of Object.entries(cases))

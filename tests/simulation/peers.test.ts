@@ -153,7 +153,7 @@ it("a replacement is refused from an archive that is older than redeploy-certifi
   redeployCertificates(stack.cluster);
   assert.match(
     await refusalOfUp(replaced(stack.copy())),
-    /in the front-proxy CA .* its newest backup archive, which is older than this change/,
+    /in the front-proxy CA .* its newest backup archive\. The files on the other masters have changed since that backup/,
   );
   assert.match((await replaced(stack.nightlyBackup()).mustUp()).summary, /4 of 4 masters ready/);
 });
@@ -179,7 +179,7 @@ describe("doctor", () => {
     );
     assert.match(
       oneLineOf(diagnosisText(diagnosis)),
-      /in a container image \(\S+:v3\.11\.1 2{12} instead of \S+ 1{12}\)\. Look up .* on master-1\S+ and pull the image .* on master-0/,
+      /in a container image \(master-0\S+ has \S+:v3\.11\.1 with image ID 2{12}, but master-1\S+ has \S+ with image ID 1{12}\)\. Look up .* on master-1\S+ .* and pull the image .* on master-0/,
     );
     assert.ok(!JSON.stringify(diagnosis).includes(newHash.slice(0, 8)));
     assert.ok(diagnosis.masters.every(({ answer }) => answer === "yes"));
@@ -212,6 +212,6 @@ describe("doctor", () => {
 
   it("says which host it could not check", async () => {
     const { unchecked } = await powerOff(await adoptedStack(), nodeName(0)).doctor();
-    assert.match(unchecked.join("\n"), /^the certificates of node-0\S+: .*Timed out[^\n]*$/);
+    assert.match(unchecked.join("\n"), /^Could not check the certificates of node-0\S+\. .*Timed out[^\n]*$/);
   });
 });

@@ -140,7 +140,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     [
       "it has no archive",
       (_machine, cluster) => (cluster.archives = cluster.archives.filter(({ host }) => host !== m2)),
-      /There is no intact backup archive of this host\. Make a usable archive available.* Alternatively, delete the entry of master-2.* with openshift-ansible/,
+      /There is no intact backup archive of this host\. If this problem can be fixed, fix it and try again\. Alternatively, delete the entry of master-2.* with openshift-ansible/,
     ],
     [
       "packages and images are missing",

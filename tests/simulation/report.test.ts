@@ -85,7 +85,7 @@ it("three nodes share the same actions, which take three lines of the summary", 
   const { summary, notes } = await stack.mustUp();
   assert.ok(followUpLines(summary).length <= 3);
   assert.match(summary, /edit \/etc\/hosts on 6 hosts\n +for details, run `npm run report`/);
-  assert.equal(notes.filter((note) => note.includes("needs a manual fix in /etc/hosts")).length, 1);
+  assert.equal(notes.filter((note) => /does not remove the reference to .* in \/etc\/hosts/.test(note)).length, 1);
   const { actions } = await stack.report();
   assert.deepEqual(
     actions.map(({ kind, retired, on }) => [kind, retired, on.length]),
@@ -122,7 +122,7 @@ describe("no further command is run at an address", () => {
     const stack = await afterRetirement({ etcHosts: "clean" });
     const machine = () => Promise.resolve({ hasOtherHostKey: true } as const);
     const { hosts } = await stack.report([], (probes) => ({ ...probesForbiddenAt(address)?.(probes), machine }));
-    assert.equal(hosts[0]?.reason, "its SSH host key has changed");
+    assert.equal(hosts[0]?.reason, "the SSH host key at this address has changed");
   });
 
   it("that a new Node has", async () => {
@@ -192,7 +192,7 @@ it("a pending restart is listed first, and the /etc/hosts entries wait for it", 
   assert.deepEqual(kindsIn(report), ["restart-apis", "remove-references", "wipe-disk"]);
   assert.match(
     report.actions[1]?.title ?? "",
-    /^Do not delete .* yet, because the API servers may use these names until they restart/,
+    /^Keep .* in \/etc\/hosts for now, because the API servers may use these names until they restart/,
   );
   assert.deepEqual(report.actions[1]?.commands, []);
 });
@@ -216,7 +216,7 @@ it("a retired node that the stack has forgotten is still mentioned", async () =>
   const stack = await newStack();
   await stack.deleteLine(site.node(0).name).mustUp();
   await stack.configure({ retireNodes: false }).mustUp();
-  assert.match(reportText(await stack.report()), /leaves out node-0.example.com, which the stack no\s+longer\s+tracks/);
+  assert.match(reportText(await stack.report()), /Retired, but not checked: node-0\.example\.com\. /);
 });
 
 it("reads the states of earlier releases", async () => {

@@ -244,12 +244,12 @@ describe("a return is refused, and nothing is touched", async () => {
         Reflect.deleteProperty(files, masterPaths.masterConfig);
         cluster.archives = cluster.archives.filter(({ host }) => host !== m3);
       },
-      /cannot be restored, .* is missing \S+master-config\.yaml\. No backup archive/,
+      /cannot be restored, .* is missing \S+master-config\.yaml\. No usable backup archive/,
     ],
     [
       "the kept copies were deleted",
       (_machine, { balancers }) => balancers.map((balancer) => (balancer.keptCopies = [])),
-      /Cannot restore the server lines of master-3\S+ on the load balancer lb-0.* no record of where the server lines/,
+      /Cannot restore the server lines of master-3\S+ on the load balancer lb-0.* no saved copy of the haproxy server lines of master-3/,
     ],
     [
       "its etcd.conf is another host's",

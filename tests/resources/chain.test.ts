@@ -324,7 +324,7 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
       "a load balancer without its file",
       planBalancer(lb0),
       withBalancer(world, lb0, { config: new HaproxyConfig([]), filesOutput: "no response" }),
-      `Could not read /etc/haproxy/haproxy.cfg on the load balancer ${lb0}. No response. Make sure that \`config\` in \`openshift-masters:loadBalancers.${lb0}\` is the file that haproxy uses, and that the file is readable.`,
+      `Could not read /etc/haproxy/haproxy.cfg on the load balancer ${lb0}. No response. Make sure that \`config\` in \`openshift-masters:loadBalancers.${lb0}\` is the file that haproxy uses, and that the file is readable. If the configuration has more than 64 files, merge some of them. If a file is larger than 4 MiB, make it smaller.`,
     ],
     ["the cluster, for the drain", planDrain, silent, noCluster],
     ["the list of nodes, for the drain", planDrain, unknown, noNodes],

@@ -119,7 +119,7 @@ for (const version of versions)
       assert.equal(countCommands(etcd, removalTask(3)), 2);
       assert.match(
         etcd.said.join("\n"),
-        /reading the member list, because the result of `etcdctl member remove` is unknown/,
+        /`etcdctl member remove` on master-0\.example\.com gave no answer; reading the member list/,
       );
       assertRemoved(etcd, 4, [3]);
     });

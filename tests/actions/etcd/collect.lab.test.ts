@@ -182,7 +182,10 @@ describe("a survey of real etcd processes", { skip }, () => {
     installEtcdctlWrapper(`case "$url $*" in *11:2379*status*) echo '[{"Endpoint":"x","Status":{}}]'; exit 0 ;; esac`);
     const survey = await runSurvey();
     assert.equal(survey.members["master-1"]?.status, undefined);
-    assert.match(survey.members["master-1"]?.seen ?? "", /not a valid 64-bit member id|The unexpected output is/);
+    assert.match(
+      survey.members["master-1"]?.seen ?? "",
+      /a decimal number of at most 64 bits was expected|The unexpected output is/,
+    );
     assert.equal(survey.members["master-0"]?.seen, "");
   });
 

@@ -100,7 +100,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     { ...world, survey: { unknown: "master-0: connection lost\x1b[2J" } },
     [],
     [
-      /^Could not check whether the etcd members are in sync\. .* compared\. master-0: connection lost\\x1b\[2J\. Run the same command again\.$/,
+      /^Could not check whether the etcd members are in sync\. .* compared\. master-0: connection lost\\x1b\[2J\. Check that etcd responds on the remaining hosts, then run `pulumi up` again\.$/,
     ],
     [],
   ],
@@ -329,7 +329,7 @@ describe("every reason not to remove a member now", () => {
     assert.deepEqual(etcdRefusals(state, three, [master(5)]), []);
     const weak = withEtcd(removalPlanOf(5, [3, 4]).world, { healthy: false }, master(4));
     assertMessages(refusalTexts(checkedRefusals(etcdRefusals(weak, changeWithout(5, [3, 4]), [master(3)]))), [
-      /^It is not safe to remove master-3\.example\.com from etcd before master-4\.example\.com\. .* 3 of 4 members would be healthy, so one more failure would break quorum/,
+      /^It is not safe to remove master-3\.example\.com from etcd before master-4\.example\.com\. .* 3 of 4 members are healthy, and one more failure breaks quorum/,
     ]);
   });
 });

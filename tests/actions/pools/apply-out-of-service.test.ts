@@ -15,7 +15,7 @@ import { balancerParts, haproxyText, master, probeOutput, removalPlanOf } from "
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 const { change } = removalPlanOf(4, [3]);
 const configPath = "/etc/haproxy/haproxy.cfg";
-const sessionsOfMaster = "draining 192.168.55.8:8443";
+const sessionsOfMaster = "draining the haproxy connections to 192.168.55.8:8443";
 
 class FakeHaproxies {
   readonly files = new Map([lb0, lb1].map((name) => [name, haproxyText(4, name === lb1)]));
@@ -60,7 +60,7 @@ class FakeHaproxies {
   }
 }
 
-it("drains both load balancers, verifies the other servers and runs the extra work concurrently", async () => {
+it("drains both load balancers, verifies the other servers and runs the extra work concurrently", async (t) => {
   const haproxies = new FakeHaproxies();
   const together = new Set([
     "meanwhile",
@@ -69,6 +69,13 @@ it("drains both load balancers, verifies the other servers and runs the extra wo
     `${lb0} verifying haproxy`,
   ]);
   const { promise: allHaveBegun, resolve } = deferred<number>();
+  // A task that never starts, or whose description has changed, must fail the test instead of blocking it forever.
+  let notStarted: string[] = [];
+  const deadline = setTimeout(() => {
+    notStarted = [...together];
+    resolve(0);
+  }, 5000);
+  t.after(() => clearTimeout(deadline));
   const waits = (what: string): Promise<number> => {
     if (!together.delete(what)) return Promise.resolve(0);
     if (together.size === 0) resolve(0);
@@ -78,6 +85,7 @@ it("drains both load balancers, verifies the other servers and runs the extra wo
   await haproxies.takeOut(async () => {
     await waits("meanwhile");
   });
+  assert.deepEqual(notStarted, []);
   assert.equal(together.size, 0);
   assert.deepEqual(
     haproxies.told.filter(({ name }) => name === lb0).map(({ what }) => what.replace(/^replacing.*/, "replacing")),

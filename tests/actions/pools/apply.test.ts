@@ -20,6 +20,7 @@ import { balancerParts, master, probeOutput, removalPlanOf, withBalancer } from 
 const lb1 = "lb-1.example.com";
 const { world, change } = removalPlanOf(4, [3]);
 const probeTask = "reading the haproxy configuration and status";
+const drainTask = "draining the haproxy connections to 192.168.55.21:8443";
 
 /** Responds to every probe with the statistics in `stats`, and to every other command with success. */
 class RecordingBalancer {
@@ -120,12 +121,13 @@ describe("a pool is never left without a server", () => {
     );
     assert.deepEqual([...new Set(host.done)], [probeTask]);
   });
-  it("does not wait for servers that were DOWN at planning time and are UP now", async () => {
+  it("does not wait for servers that were DOWN at planning time and are UP now", { timeout: 10_000 }, async () => {
     const host = new RecordingBalancer();
     host.drains = true;
+    // The fake clock does not advance here, so any wait makes the test time out.
     mock.timers.enable({ apis: ["setTimeout"] });
     await editPools(host.context, planned(mastersDown(world, "master3")));
-    assert.deepEqual(host.done.slice(0, 2), [probeTask, "draining 192.168.55.21:8443"]);
+    assert.deepEqual(host.done.slice(0, 2), [probeTask, drainTask]);
   });
   it("does not wait for another server in a pool that may be emptied", async () => {
     const host = new RecordingBalancer();
@@ -134,7 +136,7 @@ describe("a pool is never left without a server", () => {
     await runWithMockTimers(() =>
       editPools(host.context, { ...step, emptied: step.gone.map(({ section }) => section) }),
     );
-    assert.deepEqual(host.done.slice(0, 2), [probeTask, "draining 192.168.55.21:8443"]);
+    assert.deepEqual(host.done.slice(0, 2), [probeTask, drainTask]);
   });
   it("does not wait for another server if the leaving one is DOWN anyway", async () => {
     const host = new RecordingBalancer();
@@ -143,7 +145,7 @@ describe("a pool is never left without a server", () => {
     const error = await runWithMockTimers(() => editPools(host.context, step));
     assert.match(String(error), /nothing was to be drained/);
     // The servers that the failed drain may have affected are put back.
-    assert.deepEqual(host.done, [probeTask, "draining 192.168.55.21:8443", "re-enabling the drained haproxy servers"]);
+    assert.deepEqual(host.done, [probeTask, drainTask, "re-enabling the drained haproxy servers"]);
   });
   it("does not take a master out for a restart while it is the last one that is UP", async () => {
     const host = new RecordingBalancer();
@@ -175,7 +177,7 @@ describe("if pulumi dies while a server is being drained", () => {
     host.drains = true;
     host.meanwhile = () => (host.dead = true);
     await assert.rejects(editPools(host.context, planned(world)), /pulumi is gone/);
-    assert.deepEqual(host.done, [probeTask, "draining 192.168.55.21:8443"]);
+    assert.deepEqual(host.done, [probeTask, drainTask]);
   });
   it("the file is edited as usual if pulumi is still running", async () => {
     const host = new RecordingBalancer();
@@ -183,7 +185,7 @@ describe("if pulumi dies while a server is being drained", () => {
     await editPools(host.context, planned(world));
     assert.deepEqual(
       [host.done[1], host.done.at(-1), host.done.filter((what) => what.startsWith("replacing")).length],
-      ["draining 192.168.55.21:8443", "reloading and verifying haproxy", 1],
+      [drainTask, "reloading and verifying haproxy", 1],
     );
   });
 });

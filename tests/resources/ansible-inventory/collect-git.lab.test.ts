@@ -248,7 +248,7 @@ describe("an inventory in a git work tree", () => {
       assert.deepEqual(await plans(), []);
       assert.match(
         (await notes()).join(),
-        new RegExp(`Cannot add ${master(3)} to \\[masters\\] .* has uncommitted changes`),
+        new RegExp(`This run cannot add ${master(3)} to \\[masters\\] .* has uncommitted changes`),
       );
     });
   });

@@ -305,7 +305,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     );
     assert.match(
       renderSteps(steps.slice(1, 2)),
-      /plain `ansible` command ignores this file\. It is edited anyway, because the openshift-ansible playbooks read it/,
+      /This file is edited because the openshift-ansible playbooks read it\. By default, Ansible skips it/,
     );
     await carryOut();
     assert.equal(readFileSync(join(folder, "more.txt"), "utf8"), "[nodes]\nnode-0.example.com\n");
@@ -522,7 +522,7 @@ describe("checking an edit with ansible-inventory", () => {
     const no = { ...world, inventory, ansible: { difference: "m1 would be removed from the group masters" } };
     assert.throws(
       () => planInventory(no, change),
-      /`ansible-inventory` checked the planned edit and found a problem: m1 would be removed/,
+      /`ansible-inventory` checked the automatic edit and found a problem: m1 would be removed/,
     );
     assert.equal(
       judge(no, change, stayingAs(change, "master")).refusals.filter((message) =>

@@ -66,12 +66,12 @@ it("a node that is not found in the inventory is reported if it has a Node, or i
   assert.equal(told(inventoryText(3), retiredNode), "");
   assert.match(
     told(withoutNode, retiredNode),
-    /Could not find node-0\.example\.com in the inventory by name or by address\. .* remove that line manually/,
+    /Could not find node-0\.example\.com in the inventory by name or by address\. .* remove it from the inventory manually/,
   );
   assert.equal(told(withoutNode, { gone: "192.0.2.8" }), "");
   assert.match(
     told(`${withoutNode}w ansible_host="{{ x }}"\n`, { gone: "192.0.2.8" }),
-    /Could not find gone in the inventory .* of w is a template/,
+    /Could not find gone in the inventory .* a host named w, whose address is unknown because ansible_host is a template/,
   );
 });
 

@@ -87,12 +87,12 @@ describe("a node leaves while a master is missing", () => {
 
   it("a difference in the removal is refused, but a difference in the return does not block the removal", async () => {
     const { asked: refused } = await askedWith({ difference: "x" });
-    assert.throws(() => ansibleInventory.plan(refused, retiring), /checked the planned edit and found a problem: x/);
+    assert.throws(() => ansibleInventory.plan(refused, retiring), /checked the automatic edit and found a problem: x/);
     const { asked } = await askedWith({ agrees: true }, { difference: "y" });
     assert.deepEqual(ansibleInventory.plan(asked, retiring), planInventory(state, retiring));
     assert.match(
       ansibleInventory.notes(asked, retiring).join(),
-      /Cannot add .* checked the planned edit and found a problem: y/,
+      /This run cannot add .* checked the automatic edit and found a problem: y/,
     );
   });
 
@@ -216,13 +216,13 @@ describe("a returning master and the [etcd] group", () => {
       "[etcd] has all masters as a child group",
       ini({ masters: two, "etcd:children": ["masters"] }),
       ini({ masters: three, "etcd:children": ["masters"] }),
-      /would also add it to \[etcd\]/,
+      /would also put it in \[etcd\]/,
     ],
     [
       "only its line in [etcd] has its login",
       ini({ masters: two, etcd: two }),
       ini({ masters: three, etcd: [...two, `${m2} ansible_user=ops`] }),
-      /the host's variable ansible_user\. Only the host's old line in \[etcd\] sets/,
+      /copy ansible_user from its \[etcd\] line in the backup copy \/h\.before-\S+ An automatic restore would lose ansible_user/,
     ],
   ] as const)
     it(`a master without an etcd member is reported if ${what}`, () => {

@@ -144,7 +144,7 @@ describe("a working master that is missing from the inventory", () => {
     assert.deepEqual(ansibleInventory.plan({ ...state, ansible: no }, change), []);
     assert.match(
       ansibleInventory.notes({ ...state, ansible: no }, change).join(),
-      /^Cannot add master-1.* checked the planned edit and found a problem: m9 would/,
+      /^This run cannot add master-1.* checked the automatic edit and found a problem: m9 would/,
     );
     // A difference that Ansible reports for a removal does not affect the return.
     assert.equal(ansibleInventory.plan({ ...state, ansible: { difference: "m9" } }, change).length, 1);
@@ -184,7 +184,7 @@ describe("a working master that is missing from the inventory", () => {
     [
       "a master in a YAML inventory that was reindented",
       inYaml(yaml([m0, m2]).replaceAll("  ", "   "), yaml([m0, m1, m2])),
-      /Add the host manually .* backup copy: masters \(line 4\)\. .* is indented differently in the current inventory\.$/,
+      /Add the host manually to these groups: masters \(old line 4\)\. .* is indented differently in the current inventory\. You can find the old lines in a backup copy/,
     ],
     ["a master in an inventory that cannot be parsed", worldWithCopies("[masters\n", [before]), undefined],
     ["a master in an inventory that cannot be read", { ...world, inventory: { unreachable: "no" } }, undefined],

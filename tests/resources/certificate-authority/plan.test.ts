@@ -86,13 +86,16 @@ describe("the first master leaves", () => {
     const [first, last] = [steps[0], steps[3]];
     assert.equal(
       first?.title,
-      "copy OpenShift's CA (ca.serial.txt) with serial 1F from master-0.example.com (/etc/origin/master/ca.serial.txt) to master-1.example.com, and sign a test certificate",
+      "copy the serial number counter of OpenShift's CA (ca.serial.txt), now at 1F, from master-0.example.com (/etc/origin/master/ca.serial.txt) to master-1.example.com, and sign a test certificate",
     );
     assert.equal(
       last?.title,
       "copy etcd's CA (/etc/etcd/ca) with serial 0A from master-0.example.com (/etc/etcd/ca) to master-1.example.com, and sign a test certificate",
     );
-    assert.match(last.commands?.join("\n") ?? "", /openssl ca .*\n.*mv .*generated_certs; mv .*\/etc\/etcd\/ca$/);
+    assert.match(
+      last.commands?.join("\n") ?? "",
+      /openssl ca .*\n.*mv .*generated_certs; mv .*\/etc\/etcd\/ca +# on the receiving host: .*$/,
+    );
   });
   it("each step identifies the copied files by their digest", () => {
     const last = steps[3];
@@ -442,7 +445,7 @@ describe("the notes that `read` reports", () => {
     assert.deepEqual(
       caDriftNotes(withMaster(world, master(0), { authority: [caFactsAt(etcdSerialPath, "0A")] }), change, recorded),
       [
-        `${master(0)} no longer has OpenShift's CA (ca.serial.txt). No other configured host has this CA, so restore it from a backup.`,
+        `${master(0)} no longer has ca.serial.txt, the serial number file of OpenShift's CA. No other configured host has a complete copy, so restore what is missing from a backup.`,
       ],
     ));
   it("reports a CA that was moved manually", () =>
@@ -452,7 +455,9 @@ describe("the notes that `read` reports", () => {
         change,
         recorded,
       ),
-      [`${master(0)} no longer has etcd's CA (/etc/etcd/ca). The newest copy of this CA is now on ${master(2)}.`],
+      [
+        `${master(0)} no longer has etcd's CA (/etc/etcd/ca). ${master(2)} now has the newest copy. Before you run an openshift-ansible playbook, make sure that the first host of [etcd] has that copy.`,
+      ],
     ));
   it("treats a CA without its key as lost", () =>
     assert.equal(
@@ -474,7 +479,7 @@ describe("the notes that `read` reports", () => {
     });
     assert.match(
       caDriftNotes(state, change, recorded).join("\n"),
-      /^The copies of etcd's CA .* have different certificates\. Find out which copy .* The copies are: \S+ on master-0.*; \S+ on master-2.*$/,
+      /^The copies of etcd's CA have different certificates\. The copies are: \S+ on master-0.*; \S+ on master-2.* find out which ca\.crt signed \/etc\/etcd\/peer\.crt .* Move every other copy to another folder\.$/,
     );
     assert.deepEqual(
       caDriftNotes(withMaster(world, master(2), { authority: [caFactsAt(etcdSerialPath, "01")] }), change, recorded),

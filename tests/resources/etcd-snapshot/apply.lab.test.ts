@@ -134,7 +134,7 @@ describe("a snapshot", { skip }, () => {
     compact(2);
     await assert.rejects(
       takeSnapshot(host, order("never")),
-      /Counting etcd's keys to verify the snapshot on master-1\.example\.com failed: .*compacted \(discarded\) the revision of the snapshot, in both attempts/,
+      /Verifying the etcd snapshot on master-1\.example\.com failed: .*compacted \(discarded\) the revision of the snapshot\. .* took a second snapshot, which had the same problem/,
     );
     assert.deepEqual(named("never"), []);
     assert.ok(!existsSync(compactions) || readFileSync(compactions, "utf8") === "");

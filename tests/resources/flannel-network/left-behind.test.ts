@@ -196,7 +196,10 @@ describe("flannel on many nodes", () => {
       "processed 20 of 25 hosts",
       "processed 25 of 25 hosts",
     ]);
-    assert.match(messages[4] ?? "", /^verified; commands sent: \d+ on 28 hosts; /);
+    assert.match(
+      messages[4] ?? "",
+      /^verified that the steps took effect\. Number of SSH commands: \d+ on 28 hosts\. /,
+    );
     const { steps } = (outs["record"] as Record<string, { steps: { host: string }[] }>)[m3] ?? assert.fail();
     assert.equal(steps.length, 2 * 28);
   });
@@ -219,8 +222,8 @@ describe("flannel on many nodes", () => {
     ]);
     assert.ok(linesOfFlannel.includes("processed 8 of 8 hosts, 2 postponed"), linesOfFlannel.join("\n"));
     assert.deepEqual(linesOfFlannel.slice(-2), [
-      `postponed the steps on ${node(1)} to the next run: restarting flanneld on ${node(1)} failed: exit 1`,
-      `postponed the steps on ${node(5)} to the next run: Resolving the path ${path} on ${node(5)} failed: no SSH connection.`,
+      `postponed the work on ${node(1)}. The next run tries again. Cause: restarting flanneld on ${node(1)} failed: exit 1`,
+      `postponed the work on ${node(5)}. The next run tries again. Cause: Resolving the path ${path} on ${node(5)} failed: no SSH connection.`,
     ]);
   });
 
@@ -268,16 +271,19 @@ describe("flannel on many nodes", () => {
     for (const again of [1, 2]) {
       assert.deepEqual(
         [state["left"], state["pending"]],
-        [left, [`${node(2)}: check which steps remain`]],
+        [left, [`${node(2)}: postponed steps, which are retried automatically`]],
         String(again),
       );
       state = await upOnHosts(hosts, state, newsOf(hosts));
     }
     const read = (await flannelProvider(hosts).read?.("id", state))?.props as Inputs;
-    assert.deepEqual([read["left"], read["pending"]], [left, [`${node(2)}: check which steps remain`]]);
+    assert.deepEqual(
+      [read["left"], read["pending"]],
+      [left, [`${node(2)}: postponed steps, which are retried automatically`]],
+    );
     assert.ok(
       linesOfFlannel.some((line) =>
-        line.startsWith(`An earlier run postponed the steps on ${node(2)}. The next run tries them again. Cause: `),
+        line.startsWith(`An earlier run postponed the work on ${node(2)}. The next run tries again. Cause: `),
       ),
     );
     hosts.world = { ...hosts.world, nodes: { ...hosts.world.nodes, [node(2)]: whole.nodes[node(2)] ?? assert.fail() } };
@@ -324,7 +330,7 @@ describe("flannel on many nodes", () => {
     };
     const outs = await upOnHosts(hosts, adopted(hosts), newsOf(hosts));
     assert.deepEqual(Object.keys(outs["left"] as object), [node(1)]);
-    assert.deepEqual(outs["pending"], [`${node(1)}: check which steps remain`]);
+    assert.deepEqual(outs["pending"], [`${node(1)}: postponed steps, which are retried automatically`]);
   });
 
   it("a node that is reachable again still shows its pending steps", async () => {
@@ -339,7 +345,10 @@ describe("flannel on many nodes", () => {
         };
     };
     const outs = await upOnHosts(hosts, adopted(hosts), newsOf(hosts));
-    assert.match((outs["left"] as Record<string, string>)[node(1)] ?? "", /^This step is still needed: /);
+    assert.match(
+      (outs["left"] as Record<string, string>)[node(1)] ?? "",
+      /^The final check found that the step "restart flanneld .*" had not taken effect/,
+    );
     assert.equal((outs["pending"] as string[]).length, 2);
   });
 });

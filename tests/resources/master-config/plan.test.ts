@@ -106,7 +106,10 @@ describe("retiring one of four masters", () => {
     assert.deepEqual(planMasterConfig(done, later), []);
     const next = withRetired(withLeaving(later, {}), addressesOf(leavingHosts(later)));
     assert.deepEqual(mastersAwaitingRestart(done, next), [1, 2, 0].map(master));
-    assert.match((judge(done, next, mastersOf(3)).left ?? []).join(), /Do not start etcd on master-/);
+    assert.match(
+      (judge(done, next, mastersOf(3)).left ?? []).join(),
+      /The restart of 3 API servers is still pending\. .* Leave the removed etcd on master-3 stopped/,
+    );
     assert.deepEqual(
       planMasterConfig(done, change).map((step) => step.do),
       ["restart-master", "restart-master", "restart-master"],

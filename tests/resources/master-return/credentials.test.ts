@@ -70,7 +70,7 @@ test("reports the reason if the archive is missing or altered", async () => {
   const name = master(4);
   assert.match(
     JSON.stringify(await missingOn(name)),
-    /is missing \S+master-config\.yaml.* No backup archive in \S+ contains what is missing\. Only archives with the current machine ID/,
+    /is missing \S+master-config\.yaml.* No usable backup archive in \S+ contains what is missing\. Backups that were taken before master-4\S+ was reinstalled or replaced cannot be used/,
   );
   appendFileSync(await archived(name, 2025), "altered");
   assert.match(JSON.stringify(await missingOn(name)), /2025\.tar is damaged or was modified/);

@@ -60,7 +60,7 @@ it("adds a note if no master lists its images", async () => {
     [
       [],
       [
-        "Could not check whether new has the pod and node images, because the list of these images must come from another master. Reason: no response",
+        "Could not check whether new has the container images that every node needs (such as ose-pod and ose-node). Make sure that it has them or can pull them. Their exact names could not be read from another master: no response",
       ],
     ],
   );

@@ -142,7 +142,7 @@ describe("the first start", () => {
 
 describe("ports and DNS", () => {
   const notesAfter = async (ports: string | Error, names: string[]): Promise<string> => {
-    const { context, notes } = fakeContextWith({ ports: [ports], DNS: names });
+    const { context, notes } = fakeContextWith({ "port test": [ports], DNS: names });
     await checkPortsAndDns(context, master(3), master(0));
     return notes.join("\n");
   };
@@ -156,7 +156,7 @@ describe("ports and DNS", () => {
   it("a check that fails causes a note", async () =>
     assert.match(
       await notesAfter(failure("unknown"), ["resolved"]),
-      /^Check manually that the firewall of master-3\S+ allows ports 10250, 8444, 8053\. .* failed: cut/,
+      /^The ports of master-3\S+ could not be tested\. Check manually that its firewall allows ports 10250, 8444, 8053\. .* failed: cut/,
     ));
 
   it("a DNS failure is reported only if the name resolves on the other master", async () => {

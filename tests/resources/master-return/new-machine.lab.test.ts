@@ -147,7 +147,7 @@ describe("the archive", () => {
     assert.ok(!withOwn.paths.includes("/etc/multipath.conf"));
     assert.match(
       String(withOwn.notes),
-      /^\/etc\/multipath\.conf will not be restored on f\. The new machine has a different version/,
+      /^\/etc\/multipath\.conf will not be restored on f\. The new machine already has this file, with other settings/,
     );
   });
 
@@ -166,7 +166,7 @@ describe("the archive", () => {
     [
       "linked",
       "ln etc/pki/entitlement/a.pem srv/audit/x",
-      /hard link \S*srv\/audit\/x\S* In the archive, this link points to a file that is not among the files to restore/,
+      /hard link \S*srv\/audit\/x\S* In the backup archive, this link points to \S*\/etc\/pki\/entitlement\/a\.pem\S* which this program does not restore/,
     ],
   ];
   for (const [name, more, message] of cases)
@@ -287,7 +287,10 @@ docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
   });
 
   it("rejects truncated output", () =>
-    assert.throws(() => parseMissingSoftware("", "", []), /incomplete list of its packages and images/));
+    assert.throws(
+      () => parseMissingSoftware("", "", []),
+      /response was cut off, so its installed packages and images are unknown/,
+    ));
 });
 
 it("distinguishes a port that accepts connections from a free port", async () => {

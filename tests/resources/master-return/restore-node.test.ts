@@ -42,7 +42,9 @@ it("waits for the HostSubnet, and puts back only the egress IPs that are still f
     "patch node",
   ]);
   assert.ok(
-    said.includes("the former egress IP 10.0.0.201 is not assigned back, because the node node-1 now uses it"),
+    said.includes(
+      "this master does not get its former egress IP 10.0.0.201 back, because the node node-1 now uses that IP. No action is needed",
+    ),
     String(said),
   );
 });

@@ -45,9 +45,9 @@ class FakeNodes {
     if (what === "querying the cluster" || what === "listing PodDisruptionBudgets") return ok(this.#cluster());
     this.told.push(what.startsWith("scaling") ? script.replace(/.* oc /, "") : what);
     const [node = ""] = /(?:node|infra)-\d/.exec(what) ?? [];
-    if (what.startsWith("cordoning")) this.cordoned.add(node);
-    if (what.startsWith("uncordoning")) this.cordoned.delete(node);
-    if (!what.startsWith("draining")) return ok();
+    if (what.includes("oc adm cordon")) this.cordoned.add(node);
+    if (what.includes("oc adm uncordon")) this.cordoned.delete(node);
+    if (!what.includes("oc adm drain")) return ok();
     const isBlocked = this.blocked.includes(node);
     await new Promise((resolve) => setTimeout(resolve, isBlocked ? 301_000 : 5000));
     if (isBlocked) return { code: 1, stdout: "global timeout reached" };
@@ -103,13 +103,14 @@ beforeEach(() => {
 });
 afterEach(() => mock.timers.reset());
 
-const drainCommands = (): string[] => played.told.filter((what) => what.startsWith("drain"));
+const drainCommands = (): string[] => played.told.filter((what) => what.includes("drain"));
+const drainTask = (node: string): string => `running \`oc adm drain ${node}\``;
 
 describe("the drains of several nodes", () => {
   it("run in parallel within a wave, and the next wave waits", async () => {
     assert.equal(await withFakeClock(() => played.retire(["node-1", "node-2", "node-3"], { atOnce: 3 })), undefined);
-    assert.deepEqual(drainCommands().slice(0, 2), ["draining node-1", "draining node-3"]);
-    assert.deepEqual(drainCommands().slice(4), ["draining node-2", "drained node-2"]);
+    assert.deepEqual(drainCommands().slice(0, 2), [drainTask("node-1"), drainTask("node-3")]);
+    assert.deepEqual(drainCommands().slice(4), [drainTask("node-2"), "drained node-2"]);
   });
 
   it("continue after a blocked drain, and then report which nodes are drained", async () => {
@@ -129,14 +130,14 @@ describe("the drains of several nodes", () => {
       await failureWithFakeClock(() => played.retire(["node-1", "node-3"], { blocked: "put-back" })),
       /node-1 is schedulable again/,
     );
-    assert.deepEqual(played.told.slice(-2), ["drained node-3", "uncordoning node-1"]);
+    assert.deepEqual(played.told.slice(-2), ["drained node-3", "running `oc adm uncordon node-1`"]);
   });
 
   it("do not evict an application's last pod until its previously evicted pod is ready", async () => {
     played.rows = () => ["demo&owner=ReplicationController+web&is=Ready+True+", "demo&owner=ReplicationController+web"];
     const message = await failureWithFakeClock(() => played.retire(["node-1", "node-2"]));
     assert.match(message, /^Could not drain node-2\. .*demo\/web has 1 of 2 pods ready/s);
-    assert.deepEqual(drainCommands(), ["draining node-1", "drained node-1"]);
+    assert.deepEqual(drainCommands(), [drainTask("node-1"), "drained node-1"]);
   });
 });
 

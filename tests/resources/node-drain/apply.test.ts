@@ -41,6 +41,7 @@ const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 const node = master(3);
 const { change } = removalPlanOf(4, [3]);
 const pods = { web1: podRowOf("demo/web-1", "ReplicaSet"), sdn: podRowOf("openshift-sdn/sdn-x7k2p", "DaemonSet") };
+const ocAdmTask = (verb: string): string => `${master(0)}: running \`oc adm ${verb} ${node}\``;
 const timedOut = `evicting pod demo/web-1
 error when evicting pods/"web-1" -n "demo" (will retry after 5s): Cannot evict pod as it would violate the pod's disruption budget.
 There are pending pods in node "${node}" when an error occurred: error when evicting pods/"web-1" -n "demo": global timeout reached: 300s
@@ -128,15 +129,15 @@ class FakeDrainCluster {
     if (what === "checking port 8444") return { code: 0, stdout: this.controllers.run ? "LISTEN\n" : "" };
     this.told.push(`${name}: ${what}`);
     if (what === "moving controller.yaml back to /etc/origin/node/pods") this.controllers.run = this.controllers.start;
-    if (what.startsWith("draining")) {
+    if (what.includes("oc adm drain")) {
       assert.ok(typeof options.stdin === "function", "its input must stay open");
       const alive = options.stdin();
       const ended = new Promise<void>((resolve) => alive.resume().once("end", resolve));
       return this.drains(ended);
     }
-    if (what.startsWith("cordoning")) this.cordoned = true;
-    if (what.startsWith("uncordoning")) this.cordoned = false;
-    if (what.startsWith("deleting")) this.left = this.deletes(script);
+    if (what.includes("oc adm cordon")) this.cordoned = true;
+    if (what.includes("oc adm uncordon")) this.cordoned = false;
+    if (what.includes("oc delete pod")) this.left = this.deletes(script);
     if (what.startsWith("reloading")) return this.reload(name);
     if (what.startsWith("replacing")) return this.#replace(name, script, options);
     return { code: 0, stdout: "" };
@@ -211,7 +212,7 @@ describe("a successful drain", () => {
       return Promise.resolve({ code: 0, stdout: "pod/web-1 evicted\n" });
     };
     assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
-    assert.deepEqual(fakeCluster.told, [`${master(0)}: cordoning ${node}`, `${master(0)}: draining ${node}`]);
+    assert.deepEqual(fakeCluster.told, [ocAdmTask("cordon"), ocAdmTask("drain")]);
     assert.deepEqual(planDrain(fakeCluster.world, change), []);
   });
   it("waits for pods that are still terminating after oc has exited", async () => {
@@ -259,8 +260,8 @@ describe("finished pods", () => {
         .filter((row) => !/&uid=u\d/.test(row) || !script.includes(row.replace(/.*&name=([^&]*).*&uid=/, "$1/")))
         .join("\n");
     assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
-    const deletion = `${master(0)}: deleting the finished pods of ${node}`;
-    assert.deepEqual(fakeCluster.told.slice(1), [deletion, deletion, `${master(0)}: draining ${node}`]);
+    const deletion = `${master(0)}: running \`oc delete pod\` (for the Completed or Failed pods of ${node})`;
+    assert.deepEqual(fakeCluster.told.slice(1), [deletion, deletion, ocAdmTask("drain")]);
     assert.doesNotMatch(fakeCluster.left, /u\d/);
   });
   it("are reported if they cannot be deleted, and the drain is still tried", async () => {
@@ -270,7 +271,7 @@ describe("finished pods", () => {
       fakeCluster.said.join("\n"),
       /^draining master-3\.example\.com anyway, .*\. Timed out after 6\d s waiting until the finished pods of master-3\.example\.com are deleted\. Last status: not yet deleted: demo\/job-1, shop\/old\.$/m,
     );
-    assert.equal(fakeCluster.told.at(-1), `${master(0)}: draining ${node}`);
+    assert.equal(fakeCluster.told.at(-1), ocAdmTask("drain"));
   });
   it("nothing is drained if Pulumi has exited", async () => {
     fakeCluster.left += ended;
@@ -292,7 +293,7 @@ describe("a blocked drain without a rollback", () => {
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
     assert.match(
       message,
-      /^The drain of master-3\.example\.com is still blocked after 30\d s\. Pods still on the node: demo\/web-1, whose PDB demo\/web \(minAvailable 2\) allows 0 disruptions, with 2 of 2 pods healthy and 2 required\. etcd was not changed, and no later step was run\./,
+      /^The drain of master-3\.example\.com is still blocked after 30\d s\. Pods still on the node: demo\/web-1, whose PDB demo\/web \(minAvailable 2\) allows 0 disruptions, with 2 of 2 pods healthy and 2 required\. `oc adm drain` failed with exit code 1\. etcd was not changed, and no later step was run\./,
     );
     assert.match(
       message,
@@ -303,7 +304,7 @@ describe("a blocked drain without a rollback", () => {
       /fix what blocks the drain and run `pulumi up` again\. To keep master-3\.example\.com, do these steps in order:\n- Run `oc adm uncordon master-3\.example\.com`\.\n- Restore the server lines of master-3\.example\.com on lb-0\.example\.com, lb-1\.example\.com .*\n- Add the entry of master-3\.example\.com back to `openshift-masters:masters`/,
     );
     assert.match(message, /^ {2}\| error when evicting pods\/"web-1" -n "demo" \(will retry after 5s\): Cannot evict/m);
-    assert.deepEqual(fakeCluster.told.slice(1), [`${master(0)}: draining ${node}`]);
+    assert.deepEqual(fakeCluster.told.slice(1), [ocAdmTask("drain")]);
   });
   it("lists only the remaining pods after a partial drain", async () => {
     fakeCluster.left = pods.web1 + podRowOf("demo/web-2", "ReplicaSet");
@@ -338,7 +339,7 @@ describe("a blocked drain without a rollback", () => {
       Promise.reject(
         new RemoteError({
           host: master(0),
-          what: `draining ${node}`,
+          what: `running \`oc adm drain ${node}\``,
           outcome: "unknown",
           seen: "the connection was lost (ECONNRESET)",
         }),
@@ -356,17 +357,17 @@ describe("a blocked drain without a rollback", () => {
       return Promise.reject(
         new RemoteError({
           host: master(0),
-          what: `draining ${node}`,
+          what: `running \`oc adm drain ${node}\``,
           outcome: "unknown",
           seen: "the connection was lost",
         }),
       );
     };
     assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, withBlockedDrain("put-back"))), undefined);
-    assert.deepEqual(fakeCluster.told, [`${master(0)}: cordoning ${node}`, `${master(0)}: draining ${node}`]);
+    assert.deepEqual(fakeCluster.told, [ocAdmTask("cordon"), ocAdmTask("drain")]);
     assert.match(
       fakeCluster.said.join("\n"),
-      /checking which pods are still on master-3\S+ because the result of the drain is unknown/,
+      /got no result from the drain; checking which pods are still on master-3\S+ Cause: .*the connection was lost/,
     );
   });
   it("stops the drain by closing its input if Pulumi has exited, and does nothing else", async () => {
@@ -384,7 +385,7 @@ describe("a blocked drain without a rollback", () => {
       "pulumi is gone",
     );
     assert.ok(endedAfter > 4000 && endedAfter < 10_000, `${endedAfter}`);
-    assert.deepEqual(fakeCluster.told, [`${master(0)}: draining ${node}`]);
+    assert.deepEqual(fakeCluster.told, [ocAdmTask("drain")]);
   });
 });
 
@@ -406,8 +407,8 @@ describe("a blocked drain with a rollback", () => {
     for (const lb of [lb0, lb1])
       assert.match(message, new RegExp(`^- ${node} is back in the pools of ${lb} \\(verified as UP\\)\\.$`, "m"));
     assert.deepEqual(
-      fakeCluster.told.filter((message) => /reloading|uncordoning/.test(message)),
-      [`${master(0)}: uncordoning ${node}`, ...[lb0, lb1].map((lb) => `${lb}: reloading and verifying haproxy`)],
+      fakeCluster.told.filter((message) => /reloading|uncordon/.test(message)),
+      [ocAdmTask("uncordon"), ...[lb0, lb1].map((lb) => `${lb}: reloading and verifying haproxy`)],
     );
     const next = [
       ...[lb0, lb1].flatMap((lb) => planBalancer(lb, fakeCluster.knownLines[lb])(fakeCluster.world, of)),
@@ -425,7 +426,7 @@ describe("a blocked drain with a rollback", () => {
       assert.match(
         named,
         new RegExp(
-          `${lb}: restore the server lines of ${node}: master3 \\(backend atomic-openshift-api\\); .*systemctl reload haproxy`,
+          `${lb}: restore the server lines of ${node}: master3 \\(backend atomic-openshift-api\\)\\n# +${lb}: .*systemctl reload haproxy`,
         ),
       );
     assert.match(named, /oc adm uncordon/);
@@ -435,7 +436,8 @@ describe("a blocked drain with a rollback", () => {
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.equal(fakeCluster.told.at(-1), `${node}: moving controller.yaml back to /etc/origin/node/pods`);
     assert.match(message, /^- The controllers on master-3\.example\.com are running again\.$/m);
-    assert.doesNotMatch(message, /manual/);
+    assert.match(message, /To keep master-3\.example\.com, add its entry back/);
+    assert.doesNotMatch(message, /manual|do these steps/);
   });
   it("does not report controllers as running if they fail to start", async () => {
     fakeCluster.controllers.start = false;
@@ -444,7 +446,10 @@ describe("a blocked drain with a rollback", () => {
       message,
       /^- The controllers on master-3\.example\.com could NOT be started again\. .*port 8444 on \S+ is open\. Last status: no process is listening/m,
     );
-    assert.match(message, /To keep master-3\.example\.com, do the manual steps listed above/);
+    assert.match(
+      message,
+      /To keep master-3\.example\.com, do these steps in order:\n- Log in to master-3\S+ .* If the controllers do not start, check the node service/,
+    );
   });
   it("does not uncordon a Node that was unschedulable before this run, and reports that", async () => {
     fakeCluster.cordoned = true;
@@ -456,13 +461,13 @@ describe("a blocked drain with a rollback", () => {
     fakeCluster.reload = (lb) =>
       lb === lb0 ? { code: 89, stdout: "atomic-openshift-api/master3 is DOWN" } : { code: 0, stdout: "" };
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
-    assert.match(
-      message,
-      /^- master-3\.example\.com may still be OUT of the pools of lb-0\.example\.com\. Check the server lines on lb-0/m,
-    );
+    assert.match(message, /^- master-3\.example\.com may still be OUT of the pools of lb-0\.example\.com\. /m);
     assert.match(message, /atomic-openshift-api\/master3 is DOWN/);
     assert.equal(fakeCluster.files.get(lb0), haproxyText(3, false));
-    assert.match(message, /To keep master-3\.example\.com, do the manual steps listed above, then add its entry back/);
+    assert.match(
+      message,
+      /To keep master-3\.example\.com, do these steps in order:\n- Check the haproxy configuration on lb-0\S+ .* Restore the server lines of master-3\S+ on lb-0.*\n- Add the entry of master-3\S+ back/,
+    );
     assert.match(
       message,
       /^- master-3\.example\.com is back in the pools of lb-1\.example\.com \(verified as UP\)\.$/m,
@@ -474,8 +479,9 @@ describe("a blocked drain with a rollback", () => {
     assert.equal(fakeCluster.files.get(lb0), haproxyText(3, false));
     assert.match(
       message,
-      /^- master-3\.example\.com is still OUT of the pools of lb-0\.example\.com, because its server lines could not be restored\. Restore them manually\. There is no record of where the server lines of master-3\.example\.com were/m,
+      /^- master-3\.example\.com is still OUT of the pools of lb-0\.example\.com, because its server lines could not be restored\. This program has no saved copy of the haproxy server lines of master-3\.example\.com/m,
     );
+    assert.match(message, /^- Restore the server lines of master-3\.example\.com on lb-0\.example\.com and reload/m);
   });
   it("does not restore a master whose API does not answer", async () => {
     fakeCluster.apiReady = false;
@@ -496,14 +502,13 @@ describe("a blocked drain with a rollback", () => {
     };
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.equal(fakeCluster.files.get(lb1), haproxyText(3, true));
-    assert.match(
-      message,
-      /may still be OUT of the pools of lb-1\.example\.com\. Check the server lines .*\. pulumi is gone/,
-    );
+    assert.match(message, /may still be OUT of the pools of lb-1\.example\.com\. pulumi is gone/);
+    assert.match(message, /^- Check the haproxy configuration on lb-1\S+ .* Restore the server lines/m);
     assert.equal(fakeCluster.controllers.run, false);
+    assert.match(message, /could NOT be started again\. pulumi is gone\.$/m);
     assert.match(
       message,
-      /could NOT be started again\. On that host, move controller\.yaml from \S+\/disabled back to \S+\/pods\. pulumi is gone$/m,
+      /^- Log in to master-3\S+ If controller\.yaml is still in \S+\/disabled, move it to \S+\/pods\./m,
     );
   });
 });
@@ -539,9 +544,9 @@ describe("a Node is deleted only after its etcd member is removed", () => {
 
   describe("after the deletion, the Node", () => {
     const withoutMember = healthyWorld(3);
-    it("is queried immediately if its node service was verified as stopped", async () => {
+    it("is queried immediately if its node service was verified as stopped", { timeout: 10_000 }, async () => {
       assert.equal(step.unstopped, undefined);
-      // The fake clock does not advance here, so any wait would hang the test.
+      // The fake clock does not advance here, so any wait makes the test time out.
       await assert.rejects(deleteNode(context(withoutMember), step), /registered again after it was deleted/);
     });
     it("gets time to register again if its host is acknowledged as gone", async () => {

@@ -289,7 +289,7 @@ describe("explaining why pods are still on the Node", () => {
       left(web, factsOf(web, exhaustedPdb, fakePdb("b"))),
       /^demo\/web-1, which can never be evicted, because more than one PDB selects it \(demo\/web and demo\/b\)/,
     );
-    assert.equal(left([pod("x")], factsOf([pod("x")])), "demo/x, which no PDB protects");
+    assert.equal(left([pod("x")], factsOf([pod("x")])), "demo/x, which is not evicted yet, although no PDB blocks it");
     const ends: PdbFacts = {
       budgets: [exhaustedPdb],
       pods: new Map([[node, new Map([["demo/x", { labels: new Map(), ending: true }]])]]),
@@ -329,7 +329,7 @@ describe("the plan of a drain", () => {
     assert.deepEqual(step.commands, [
       "# 2 of these pods are covered by a PDB: demo/web (minAvailable 3) allows 1 disruption, with 4 of 4 pods healthy and 3 required",
       "oc adm drain master-3.example.com --ignore-daemonsets --timeout=60s",
-      "# if the drain is still blocked after 60 s, the run stops without changing etcd, and then:",
+      "# if the drain is still blocked after 60 s, the run stops without changing etcd, and rolls nothing back:",
       "#   master-3.example.com stays cordoned and out of the pools, with its controllers stopped (openshift-masters:drain.blocked is leave)",
     ]);
   });
@@ -379,15 +379,17 @@ describe("the plan of a drain", () => {
       rest.map((step) => step.title),
     );
   });
+  const restoreCommands = (lb: string): string[] => [
+    `#   ${lb}: restore the server lines of ${node}: master3 (backend atomic-openshift-api)`,
+    `#   ${lb}: /usr/sbin/haproxy -c -f /etc/haproxy/haproxy.cfg; systemctl reload haproxy`,
+    `#   ${lb}: verify that the restored server lines are UP`,
+  ];
   it("with put-back, lists every rollback command on every host, and the server lines to restore", () => {
     const step = drainStepOf(withStoredLines(world), withPutBack(change));
     assert.deepEqual(step.commands?.slice(1), [
-      "# if the drain is still blocked after 300 s, the run stops without changing etcd, and then:",
+      "# if the drain is still blocked after 300 s, the run stops without changing etcd, and rolls back automatically:",
       "#   oc adm uncordon master-3.example.com",
-      ...[lb0, lb1].map(
-        (lb) =>
-          `#   ${lb}: restore the server lines of ${node}: master3 (backend atomic-openshift-api); /usr/sbin/haproxy -c -f /etc/haproxy/haproxy.cfg; systemctl reload haproxy; verify that they are UP`,
-      ),
+      ...[lb0, lb1].flatMap(restoreCommands),
       `#   ${node}: start the controllers (move controller.yaml back from disabled/)`,
     ]);
     assert.deepEqual([step.back?.hosts, step.back?.uncordon], [{ [node]: "192.168.55.21" }, true]);
@@ -399,15 +401,11 @@ describe("the plan of a drain", () => {
     );
     const step = drainStepOf(out, withPutBack(change));
     assert.equal(step.back?.uncordon, false);
-    assert.deepEqual(
-      step.commands?.slice(2).map((command) => command.replace(/; .*/, "")),
-      [
-        `#   ${node} stays cordoned, as it is now`,
-        `#   ${lb0}: restore the server lines of ${node}: master3 (backend atomic-openshift-api)`,
-        `#   ${lb1}: restore the server lines of ${node}: master3 (backend atomic-openshift-api)`,
-        `#   ${node}: start the controllers (move controller.yaml back from disabled/)`,
-      ],
-    );
+    assert.deepEqual(step.commands?.slice(2), [
+      `#   ${node} stays cordoned, as it is now`,
+      ...[lb0, lb1].flatMap(restoreCommands),
+      `#   ${node}: start the controllers (move controller.yaml back from disabled/)`,
+    ]);
   });
   it("reports in advance what cannot be rolled back", () => {
     const commands = (state: World, of = withPutBack(change)) => (drainStepOf(state, of).commands ?? []).join("\n");
@@ -498,7 +496,7 @@ describe("restoring server lines", () => {
       "the position of its lines was not recorded",
       out,
       {},
-      /^There is no record of where the server lines of master-3\.example\.com were/,
+      /^This program has no saved copy of the haproxy server lines of master-3\.example\.com/,
     ],
     [
       "its API is not ready",
@@ -510,7 +508,7 @@ describe("restoring server lines", () => {
       "it cannot be queried",
       unreachable(out, node),
       knownLines,
-      /^master-3\.example\.com could not be queried, so it is not known whether its API server is ready\.$/,
+      /^master-3\.example\.com could not be queried, and its server lines are restored only if its API server is known to be ready\.$/,
     ],
     ["the load balancer cannot be queried", unreachable(out, lb1), knownLines, /handshake/],
     [

@@ -265,7 +265,7 @@ describe("nothing is destroyed", () => {
     await assert.rejects(destroy(world, more), ({ name: kind, message }: Error) => {
       assert.equal(kind, "Refusal");
       assert.match(message, why);
-      assert.match(message, /run `pulumi up` again\. Alternatively, set `openshift-masters:credentials` to `keep`/);
+      assert.match(message, /run `pulumi up` again\. If you cannot, set `openshift-masters:credentials` to `keep`/);
       return true;
     });
     assert.deepEqual(there(saved), Object.keys(saved));
@@ -378,8 +378,8 @@ describe("the plan", () => {
     const commands = first?.commands?.join("\n") ?? "";
     assert.match(commands, /^shred -u -- \/etc\/origin\/master\/admin\.kubeconfig /);
     assert.match(commands, /^find \/etc\/etcd\/generated_certs -xdev -type f -exec shred -u -- \{\} \+$/m);
-    assert.match(commands, /^shred -u -- ~\/\.kube\/config\* .*in every home folder$/m);
-    assert.match(commands, /^shred -u -- \/etc\/origin\/\*\* \/etc\/etcd\/\*\* +# only private keys$/m);
+    assert.match(commands, /^shred -u -- ~\/\.kube\/config\* +# .* in every home folder and shreds only kubeconfigs /m);
+    assert.match(commands, /^shred -u -- \/etc\/origin\/\*\* \/etc\/etcd\/\*\* +# .* shreds only private keys$/m);
     assert.doesNotMatch(commands, /\.ssh|\/backup|\/tmp|\/var\/lib\/etcd/);
   });
   it("only reports with `credentials: keep`, or if the host is unreachable", () => {
@@ -399,8 +399,11 @@ describe("the plan", () => {
   });
   it("the plan's summary line mentions the destruction", () => {
     const line = (of: Change) => retirementReport.summarize(planReport(before.world, of), before.world, of).on;
-    assert.equal(line(keeps), "check cluster health; list the credentials on master-3 and leftover references");
-    assert.equal(line(change), "destroy the credentials on master-3; check cluster health; list leftover references");
+    assert.equal(line(keeps), "check cluster health; list what still refers to master-3, and its credentials");
+    assert.equal(
+      line(change),
+      "destroy the credentials on master-3; check cluster health; list references to master-3",
+    );
   });
   it("the setting is not an input of any resource, so changing it alone causes no update", () => {
     const inputs = (settings: Change["settings"]) =>

@@ -274,7 +274,9 @@ const ownCommandHelp = {
       "--programs <folder>":
         "A folder that contains oc, openshift, etcd and etcdctl. Defaults to `backup.programs`. If one of the four is a wrapper script, put the programs that the script runs in the subfolder libexec/, and make the script call them as /programs/libexec/<name>.",
       ...formatHelp,
-      ...stackHelp("Print only failures, and a warning if newer sets were skipped."),
+      ...stackHelp(
+        "Print only failures. Also warn if an older backup set was tested because the newest set is incomplete or dated in the future.",
+      ),
     },
     exitStatus: { 0: "The backup set booted.", 1: "The backup set did not boot, or the drill could not run." },
     example: "--html --output drill.html",

@@ -90,9 +90,10 @@ export function verifyRecord(lines: Iterable<string>, journals?: JournalLines): 
   const { problems, unsealedRunIds, sealedRunCount } = checkSeals(lines);
   const { same, others } =
     journals === undefined ? { same: 0, others: [] } : compareWithJournals(lines, journals.lines);
+  const good = problems.length === 0 && others.length === 0;
   return {
     sealed: sealedRunCount > 0 && unsealedRunIds.length === 0,
-    good: problems.length === 0 && others.length === 0,
+    good,
     lines: [
       ...limitedList(
         "ALTERED: lines of the audit record were changed, removed or added after it was written",
@@ -103,7 +104,7 @@ export function verifyRecord(lines: Iterable<string>, journals?: JournalLines): 
         others,
       ),
       ...(unsealedRunIds.length === 0 ? [] : [describeUnsealed(unsealedRunIds)]),
-      ...(journals === undefined ? [] : [describeMatches(same, journals)]),
+      ...(journals === undefined ? [] : [describeMatches(same, journals, good)]),
       ...Object.entries(journals?.silent ?? {}).map(
         ([host, reason]) =>
           `The journal of ${host} was not compared with the audit record: ${escapeAsOneLine(withoutQuotedOutput(reason))}`,
@@ -120,14 +121,14 @@ export const describeUnreadLines = (unread: number): string[] =>
     ? []
     : [`The audit record has ${pluralize(unread, "invalid line")} (truncated, or not written by this program).`];
 
-function describeMatches(same: number, { lines }: JournalLines): string {
+function describeMatches(same: number, { lines }: JournalLines, isGood: boolean): string {
   const hostCount = Object.values(lines).filter((journal) => journal.length > 0).length;
   if (hostCount === 0)
     return "Nothing was compared, because no lines of this audit record were found in the hosts' journals.";
   const journals = hostCount === 1 ? "the journal of 1 host" : `the journals of ${hostCount} hosts`;
   return same === 0
     ? `Audit lines were found in ${journals}, but none of these lines is in the audit record on this machine. This is expected if the runs were started on another machine, or if the local record was lost. If you have the record of those runs, pass its folder with --archive.`
-    : `${pluralize(same, "line")} in ${journals} ${same === 1 ? "matches" : "match"} the audit record.`;
+    : `${isGood ? "No differences were found: " : ""}${pluralize(same, "line")} in ${journals} ${same === 1 ? "matches" : "match"} the audit record.`;
 }
 
 function limitedList(head: string, all: readonly string[]): string[] {

@@ -31,7 +31,9 @@ function statusOf({ state, reason }: ReportedHost): string {
 
 function headlineOf({ hosts, actions, done, forgotten }: FollowUpReport): string {
   if (hosts.length === 0)
-    return forgotten ? "No retired host was checked, for the reason below." : "This stack has no retired hosts.";
+    return forgotten
+      ? "The retired hosts can no longer be checked for remaining manual steps."
+      : "This stack has no retired hosts.";
   if (actions.length === 0) return "No manual steps remain.";
   return done
     ? "The only remaining manual step is the disk wipe described below."
@@ -42,7 +44,7 @@ const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
   forgotten === undefined
     ? []
     : [
-        `Retired, but not checked: ${truncatedList(forgotten, 10)}. A retired host cannot be checked once another host has replaced it, or its address is no longer in the Pulumi state (for example, after \`retireNodes\` was turned off). The report from the time of the retirement is still saved. To see it, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
+        `Retired, but not checked: ${truncatedList(forgotten, 10)}. This is normal after another host has replaced a retired host, or after the Pulumi state has dropped its address (for example, because \`retireNodes\` was turned off). In both cases, use the report that was saved at the retirement: run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
       ];
 
 /** Lists the retired hosts that an action concerns, and the hosts on which it must be performed. */

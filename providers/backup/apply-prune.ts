@@ -20,7 +20,7 @@ export async function pruneBackups(request: PruneRequest): Promise<void> {
       request.log("keeping all old backups, because this run's backup set has not passed a drill (test boot) yet");
     else if (readProblem !== undefined)
       request.warn(
-        `Old backups were not deleted, because the last backup that passed a drill (test boot) must be kept, and it is not known which one that is. ${readProblem}`,
+        `Old backups were not deleted. The last backup that passed a drill (test boot) must be kept, but it cannot be identified. ${readProblem}`,
       );
     else await removeExpiredBackups({ ...request, keptSets: passedDrill === undefined ? [] : [passedDrill.set] });
   } catch (error) {

@@ -21,7 +21,7 @@ export function findReasonNotToDestroy(name: string, context: DestructionFacts):
   const facts = context.world.hosts[name];
   if (!isReachable(facts))
     return facts === undefined
-      ? "this run did not connect to the host, so its current state is unknown"
+      ? "this run did not try to connect to the host, so it could not verify that this is the retired machine. Destroy the credentials manually"
       : `the host is unreachable: ${facts.unreachable}`;
   return (
     machineProblem(name, facts, context) ??

@@ -30,19 +30,21 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
       const facts = world.hosts[name];
       const reason = isReachable(facts)
         ? ""
-        : escapeAsOneLine(facts?.unreachable ?? "No facts were collected from the host, so it counts as unreachable.");
-      const formatNote = (steps: readonly string[], warning: string): string =>
+        : `As expected, ${name} is unreachable: ${escapeAsOneLine(facts?.unreachable ?? "no facts were collected from it.")}`;
+      const formatNote = (steps: readonly string[], ifStarted: string, ...warnings: string[]): string =>
         [
-          `You acknowledged that ${name} is permanently gone, so these steps are skipped: ${steps.join("; ")}.`,
+          `You acknowledged that ${name} is permanently gone.`,
+          ...warnings,
+          `These steps are skipped: ${steps.join("; ")}.`,
           ...describeArchivedCas(world, change, name),
-          warning,
+          ifStarted,
           reason,
         ].join(" ");
       const caStep = "copying any CAs from it";
       if (!leavesAs(name, change, "master"))
         return formatNote(
           [`backing up its ${masterPaths.etcdFolder}`, caStep, "stopping its etcd"],
-          `If the machine ever starts again, the other members will reject its etcd. In that case, run \`systemctl disable --now ${etcdUnit}\` on ${name}.`,
+          `If ${name} ever starts again, the other members will reject its etcd. In that case, run \`systemctl disable --now ${etcdUnit}\` on ${name}.`,
         );
       const skippedSteps = [
         "backing it up",
@@ -52,12 +54,12 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
         ...(change.settings.etcd.purge ? [`renaming ${masterPaths.etcdData}`] : []),
         "stopping and disabling its node service",
       ];
-      return formatNote(skippedSteps, goneHostWarning);
+      return formatNote(skippedSteps, describeGoneMasterStart(name), "Do not start it on the cluster's network again.");
     }),
 });
 
-const goneHostWarning =
-  "Do not start that machine on the cluster's network again. Its API server would serve requests with the old etcd endpoints, " +
+const describeGoneMasterStart = (name: string): string =>
+  `If ${name} started on the cluster's network, its API server would serve requests with the old etcd endpoints, ` +
   "and its controllers would compete for the leader lease. If you must start the machine, start it without a network connection. " +
   `On its console, move the static pod manifests out of ${masterPaths.pods}, and run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}.`;
 

@@ -247,7 +247,7 @@ export const settingsSchema = z.strictObject({
         .union([z.boolean(), testRestoreHost])
         .default(true)
         .describe(
-          "If true, each etcd snapshot is verified by a test restore on this machine. Set `{ host, address }` to use another host.",
+          "Where each etcd snapshot is verified by a test restore: `true` (on this machine), `{ host, address }` (on that host) or `false` (no test restore).",
         ),
       drill: z
         .boolean()

@@ -108,7 +108,7 @@ describe("a lock that is held", () => {
     );
     assert.equal(
       why,
-      `  cannot be cleared: The run's process ${pid} is still running on this machine. Wait until it exits, or stop it.`,
+      `  the lock cannot be cleared: The run's process ${pid} is still running on this machine. Wait until it exits, or stop it.`,
     );
     const cleared = await runLockCli("clear");
     assert.deepEqual(

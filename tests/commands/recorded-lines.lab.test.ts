@@ -65,7 +65,7 @@ describe("the record", () => {
     assert.equal(verifyRecord(lines, journals).good, true);
     assert.match(
       verificationText(lines, journals),
-      /^7 lines in the journal of 1 host match the audit record\.\nThe journal of node-2 was not compared with the audit record: .*REFUSED/,
+      /^No differences were found: 7 lines in the journal of 1 host match the audit record\.\nThe journal of node-2 was not compared with the audit record: .*REFUSED/,
     );
   });
 

@@ -727,7 +727,10 @@ test("… the record shows the run, its user and every step, both next to the ba
   }
   const compared = await stack.own("record", run.run, "--journals");
   assertSucceeded(compared);
-  assert.match(compared.output, /^\d+ lines in the journals of 6 hosts match the audit record\.$/m);
+  assert.match(
+    compared.output,
+    /^No differences were found: \d+ lines in the journals of 6 hosts match the audit record\.$/m,
+  );
 });
 
 test("… independent steps ran concurrently, and steps that safety requires in order did not", () => {

@@ -69,7 +69,7 @@ export function secondOperatorTests(): void {
     assert.ok(shown.includes(`master-0.example.com: held by ${holders[0] ?? ""}`), shown);
     assert.match(
       shown,
-      /SSH connection from [\d.]+:\d+ \(established\)\n {2}cannot be cleared: The run's process \d+ is still running on this machine/,
+      /SSH connection from [\d.]+:\d+ \(established\)\n {2}the lock cannot be cleared: The run's process \d+ is still running on this machine/,
     );
     // Each master has one set, from the winning run. The other runs have not started a local set either.
     for (const host of fourMasters) {

@@ -87,7 +87,7 @@ describe("a node that was unreachable is updated when it is reachable again", ()
     addNode(stack.cluster, fourth);
     assert.match(
       (await assertNoAction(stack)).notes.join("\n"),
-      /^master-3\S+ .* now belongs to the ordinary Node master-3.* The remaining hosts still list master-3/m,
+      /^master-3\S+ .* now belongs to the ordinary Node master-3.* The remaining hosts still list the former master as an etcd member\. Remove master-3/m,
     );
   });
 });

@@ -15,7 +15,10 @@ export const verifySeconds = 30;
 
 export const haproxySettings = (context: StepContext, name: string) => {
   const entry = context.change.settings.loadBalancers[name];
-  if (entry?.kind !== "haproxy") throw new Error(`${name} is not a haproxy load balancer`);
+  if (entry?.kind !== "haproxy")
+    throw new Error(
+      `A haproxy step was planned for ${name}, which is not configured as a haproxy load balancer. This is a bug in openshift-masters. Please report it.`,
+    );
   return entry;
 };
 

@@ -71,6 +71,6 @@ function reasonLinesMissing(
     return `${host.name} could not be queried, and its server lines are restored only if its API server is known to be ready.`;
   const { ready, asked, seen } = facts.readiness;
   return ready
-    ? `This program has no saved copy of the haproxy server lines of ${host.name}, so they can only be added manually.`
+    ? `This program has no record of the haproxy server lines of ${host.name}, so they can only be added manually.`
     : `The API server on ${host.name} is not ready: a request to ${asked} got ${seen}.`;
 }

@@ -106,7 +106,7 @@ async function runOrFail(sandbox: Sandbox, script: string, command: SandboxComma
   throw new Refusal("drill-failed", {
     summary: `The drill failed while ${command.what}.`,
     details: describeFailure({ code, output }),
-    fix: "The cause may be in the backup or on this machine. To find out which, take a new backup and run the drill again.",
+    fix: "If the cause is on this machine (for example, a full disk), fix it and run the drill again. Otherwise, take a new backup and test that one.",
   });
 }
 

@@ -24,7 +24,7 @@ export async function lastDrillsIn(archive: string): Promise<LastDrills> {
   const { data } = lastDrillsSchema.safeParse(await readManifest(drillsPath(archive)));
   return (
     data ?? {
-      damaged: `The results of earlier drills are lost, because ${path} was damaged or unreadable. Run \`${cliCommand("drill")}\`: a drill that passes replaces that file. If you delete the file instead, the last tested backup may be deleted like any other old backup.`,
+      damaged: `The results of earlier drills are lost, because ${path} was damaged or unreadable. Run \`${cliCommand("drill")}\`. A drill that passes repairs _drills.json. You may also delete _drills.json, but then the last tested backup is no longer protected from deletion.`,
     }
   );
 }

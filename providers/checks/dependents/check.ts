@@ -119,9 +119,12 @@ export const checkReturningEgress: PreflightCheck = (world, change) =>
       if (master.egress === undefined || !master.wasOut || world.egress === undefined) return {};
       if ("unknown" in world.egress) {
         const explanation = {
-          summary: `Could not check whether the former egress IPs of ${name} are still free.`,
-          details: capitalizeReason(world.egress.unknown),
-          fix: "Make sure that `oc get hostsubnets,netnamespaces` works on the masters, then try again.",
+          summary: `Could not check whether ${name} can get its egress IPs back.`,
+          details: [
+            `${name} had egress IPs before it was retired, and another node may use them now.`,
+            capitalizeReason(world.egress.unknown),
+          ],
+          fix: "Try again. If the error repeats, check that `oc get hostsubnets,netnamespaces` prints a complete list on the masters.",
         };
         return { transient: [new Refusal("egress-query-failed", explanation, { about: name })] };
       }

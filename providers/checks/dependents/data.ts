@@ -48,7 +48,7 @@ const volumeName = ({ name, claim }: PersistentVolume): string => (claim === "" 
 const describeVolumes = (kind: string, names: readonly string[]): string =>
   names.length === 1
     ? `the ${kind} volume ${names.join()}`
-    : `${names.length} ${kind} volumes: ${listFirstFive(names.map((name) => `the volume ${name}`))}`;
+    : `${names.length} ${kind} volumes: ${listFirstFive(names.map((name) => name.replace(/^of the pod /, "the volume $&")))}`;
 
 const podsOf = ({ room }: World): readonly CapacityPod[] => ifKnown(room)?.pods ?? [];
 

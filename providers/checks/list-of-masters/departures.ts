@@ -218,9 +218,10 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   const otherNode = findSuccessorNode(trace, world, address);
   if (otherNode !== undefined) {
     const manualStepText = isInMemberLists(name, world, change)
-      ? ` The remaining hosts still list ${name} as an etcd member. Remove it manually from master-config.yaml on the masters, from ${masterPaths.etcdConf} on the etcd hosts, and from /etc/sysconfig/flanneld on hosts that use flannel.`
+      ? ` The remaining hosts still list the former master as an etcd member. Remove ${name} manually from master-config.yaml on the masters, from ${masterPaths.etcdConf} on the etcd hosts, and from /etc/sysconfig/flanneld on hosts that use flannel.`
       : "";
-    const why = `${name} (${address}) is no longer a master, so this run does not retire it. Its name or address now belongs to the ordinary Node ${escapeControls(otherNode.name)}, which stays as it is.${manualStepText}`;
+    const reused = canonicalAddress(otherNode.address ?? "") === canonicalAddress(address) ? "address" : "name";
+    const why = `${name} (${address}) used to be a master, but its ${reused} now belongs to the ordinary Node ${escapeControls(otherNode.name)}. This run does not retire or change that Node.${manualStepText}`;
     return { is: "over", why };
   }
   const references = findMasterReferences(name, world, change);

@@ -106,7 +106,7 @@ export function unprobedShredCommands(table: readonly Credential[]): string[] {
 
 const contentDescriptions = {
   secret: "files that contain a cloud key or a password",
-  kubeconfig: "kubeconfigs that are for this cluster alone",
+  kubeconfig: "kubeconfigs in which every entry is for this cluster",
   key: "private keys",
 } as const;
 
@@ -117,13 +117,14 @@ export function plannedShredCommands(table: readonly Credential[]): string[] {
     if (content === undefined) return [];
     const paths = [...files, ...searchFolders.map((folder) => `${folder}/**`)];
     const homeFolderNote = paths.some((path) => path.startsWith("~")) ? " in every home folder" : "";
-    return `shred -u -- ${paths.join(" ")}   # not run as written: the step searches these paths${homeFolderNote} and shreds only ${contentDescriptions[content]}`;
+    return `shred -u -- ${paths.join(" ")}   # searches these paths${homeFolderNote} and shreds only ${contentDescriptions[content]}`;
   });
   return [
     `shred -u -- ${pathEntries.flatMap(({ files = [] }) => files).join(" ")}`,
     ...pathEntries
       .flatMap(({ folders = [] }) => folders)
       .map((folder) => `find ${folder} -xdev -type f ${findShredAction}`),
+    "# Each line below stands for a search and is not run as written. Only the files that its comment describes are destroyed.",
     ...contentMatchCommands,
   ];
 }

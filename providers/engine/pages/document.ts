@@ -85,9 +85,14 @@ export const planSchema = z
 export type PlanDocument = z.infer<typeof planSchema>;
 export type StepDocument = z.infer<typeof stepSchema>;
 
-/** Returns a suffix such as `; to undo, put the entry back`, or an empty string. */
-export const formatUndoHint = ({ goingBack }: PlanDocument): string =>
-  goingBack === undefined ? "" : `; ${goingBack}`;
+/** Returns a suffix such as `; to undo, …`, or an empty string. Unlike the terminal page, it says where an entry is. */
+export function formatUndoHint({ goingBack }: PlanDocument): string {
+  if (goingBack === undefined) return "";
+  const list = "`openshift-masters:masters` in the stack configuration";
+  return `; ${goingBack}`
+    .replace(/the (entry|entries) back$/, `the deleted $1 back into ${list}`)
+    .replace(/the (entry|entries) again$/, `the added $1 from ${list}`);
+}
 
 export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
   const outline = outlineOf(plan);

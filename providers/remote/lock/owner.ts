@@ -123,7 +123,7 @@ export function checkOwnerGone(
     );
   if (!local.addresses.includes(peerAddress(sshConnection.peer)))
     return unsureVerdict(
-      `The lock was taken from ${sshConnection.peer}, which is not an address of this machine. Behind a bastion or NAT, this command cannot verify that the run has exited. ${waitForRelease}`,
+      `This command cannot tell whether the run is still active. The run connected from ${sshConnection.peer}, which is not an address of this machine. The run may have connected through a bastion or NAT. ${waitForRelease}`,
     );
   return origin.boot === local.boot ? checkOwnerProcess(owner, origin, local) : checkRebootedSince(owner, local);
 }

@@ -86,8 +86,8 @@ export function formatLock(facts: LockFacts, local: LocalMachine): string[] {
     `held by ${ownerText}`,
     `  process on the master: ${processes || "unknown"}${connection === undefined ? "" : `, SSH connection from ${connection.peer} (${describeTcpState(connection)})`}`,
     verdict.gone
-      ? `  can be cleared, because the run has exited: ${verdict.proof}`
-      : `  cannot be cleared: ${verdict.why}`,
+      ? `  the lock can be cleared, because the run has exited: ${verdict.proof}`
+      : `  the lock cannot be cleared: ${verdict.why}`,
   ].map((text) => escapeControls(text));
 }
 

@@ -70,7 +70,7 @@ const describeCause = (error: unknown): string =>
     .join(" ");
 
 export const restoreServerLinesAdvice = (hostList: string, balancerList: string): string =>
-  `Restore the server lines of ${hostList} on ${balancerList} and reload haproxy. The old version of each edited file is saved next to it, as <file>.before-<run>.`;
+  `Restore the server lines of ${hostList} on ${balancerList} and reload haproxy. Look for the lines in the old version of each edited file, which is next to it as <file>.before-<run>.`;
 
 async function returnToBalancer(
   context: StepContext,

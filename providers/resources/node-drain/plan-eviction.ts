@@ -60,7 +60,7 @@ export function commonDrainFields(
     pinned: pinnedControllers(node, world),
     ...(awaitedPods.length > 0 && {
       notes: [
-        `Earlier drains evict pods of ${listFirstFive(awaitedPods.map(describeController))}. This drain starts only when those pods are ready again on other nodes.`,
+        `Earlier drains in this plan evict pods of ${listFirstFive(awaitedPods.map(describeController))}. This drain starts only when the replacements for the evicted pods are ready on other nodes.`,
       ],
     }),
     title: `drain ${node}: ${describeEvictions(podsToMove(node, world))}`,

@@ -92,7 +92,7 @@ describe("data on a leaving host", () => {
     const stack = await stackWith("forms");
     const expected = [
       /serves the iSCSI volume iscsi\. \S+ serves the Ceph volume rbd\. \S+ serves the NFS volume by-alias\./,
-      /only copy of 2 local volumes: the volume by-field, the volume by-annotation\. \S+ has the only copy of the hostPath volume by-provisioner\./,
+      /only copy of 2 local volumes: by-field, by-annotation\. \S+ has the only copy of the hostPath volume by-provisioner\./,
       /has the hostPath data of shop\/importer-1-aaaaa \(\/srv\/my data\)\. /,
       /serves the NFS volume of the pod shop\/importer-1-aaaaa\./,
     ];

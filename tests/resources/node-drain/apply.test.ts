@@ -479,7 +479,7 @@ describe("a blocked drain with a rollback", () => {
     assert.equal(fakeCluster.files.get(lb0), haproxyText(3, false));
     assert.match(
       message,
-      /^- master-3\.example\.com is still OUT of the pools of lb-0\.example\.com, because its server lines could not be restored\. This program has no saved copy of the haproxy server lines of master-3\.example\.com/m,
+      /^- master-3\.example\.com is still OUT of the pools of lb-0\.example\.com, because its server lines could not be restored\. This program has no record of the haproxy server lines of master-3\.example\.com/m,
     );
     assert.match(message, /^- Restore the server lines of master-3\.example\.com on lb-0\.example\.com and reload/m);
   });

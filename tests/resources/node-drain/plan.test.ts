@@ -496,7 +496,7 @@ describe("restoring server lines", () => {
       "the position of its lines was not recorded",
       out,
       {},
-      /^This program has no saved copy of the haproxy server lines of master-3\.example\.com/,
+      /^This program has no record of the haproxy server lines of master-3\.example\.com/,
     ],
     [
       "its API is not ready",

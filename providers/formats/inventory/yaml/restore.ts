@@ -179,7 +179,7 @@ function verifyRestored(text: string, lostPairs: readonly MissingPair[]): { text
           ? `would end up outside the group ${group}`
           : `would get a different value for ${key ?? "ansible_port"} than before`;
       throw new Refusal("lines-not-restorable", {
-        summary: `They no longer fit the current inventory: if they were copied unchanged, ${name} ${result}.`,
+        summary: `If the old lines were copied into the current inventory, ${name} ${result}.`,
       });
     }),
   );
@@ -192,7 +192,7 @@ function readRestoredText(text: string): YamlInventory {
   } catch (error) {
     if (error instanceof Refusal)
       throw new Refusal("lines-not-restorable", {
-        summary: "They no longer fit the current inventory, which was left unchanged.",
+        summary: "The old lines no longer fit the current inventory, which was left unchanged.",
         details: `Copying them would cause this error: ${linesOfParagraphs([error.explanation.summary, error.explanation.details ?? []].flat()).join(" ")}`,
       });
     throw error;

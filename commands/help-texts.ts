@@ -91,7 +91,8 @@ export const pulumiCommandHelp = {
   "stack history": {
     what: "List the stack's updates: who changed what, and when",
     description: [
-      'Each update has a message that describes the change, such as "adopt …" (start managing existing hosts), "retire …", "bring back …" (restore a retired master) or "keep the masters, with a new machine for …" (replace a master\'s machine). If no host was added or removed, the message is "keep the masters as they are".',
+      'Each update has a message that describes the change. "adopt …" means that the stack started to manage existing hosts. "retire …" means that hosts were retired. "bring back …" means that a retired master was restored.',
+      '"keep the masters, with a new machine for …" means that a new machine replaced a master under the same name. "keep the masters as they are" means that no host was added or removed.',
       "If you run Pulumi directly instead of through this program, the message is the subject of the last git commit.",
     ],
     usage: "[--json] [--stack <name>]",
@@ -138,9 +139,11 @@ const ownCommandHelp = {
   init: {
     what: "Create a project from an Ansible inventory",
     description: [
-      "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore, but never overwrites a file. If any host is missing from your known_hosts files, the SSH host keys of all hosts are saved in ./known_hosts. Unless you are logged in to a Pulumi backend, the folder state/ is created for the Pulumi state.",
-      "The SSH settings are imported from the inventory, host_vars and group_vars, or else from the ANSIBLE_* environment variables and ansible.cfg. A single bastion is imported from ProxyJump, -J or `ProxyCommand ssh -W` in Ansible's SSH arguments. `ssh.config` is set if the connection needs ~/.ssh/config or a file given with `ssh -F`.",
-      "Each host is configured with the first of these addresses that is available: its address in the `kubernetes` Service, its openshift_ip, the address of its Node, or another address of the host. If there are several, the address that shares the longest network prefix with the first master is used.",
+      "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore. Existing files are never overwritten. If you are not logged in to a Pulumi backend, the folder state/ is created for the Pulumi state.",
+      "If any host is missing from your known_hosts files, the SSH host keys of all hosts are saved in ./known_hosts.",
+      "The SSH settings are imported from the inventory, host_vars and group_vars. Missing settings come from the ANSIBLE_* environment variables and ansible.cfg.",
+      "A single bastion is imported from ProxyJump, -J or `ProxyCommand ssh -W` in Ansible's SSH arguments. `ssh.config` is set if the connection needs ~/.ssh/config or a file given with `ssh -F`.",
+      "Each host's address comes from the first source that has one: the `kubernetes` Service, openshift_ip, the Node object, or the host itself. Among several addresses, the one that shares the longest network prefix with the first master is used.",
     ],
     usage: "[--inventory <path>] [--stack <name>]\n    [--user <name>] [--key <file>] [--yes] [--cwd <folder>]",
     options: {
@@ -157,7 +160,8 @@ const ownCommandHelp = {
   migrate: {
     what: "Switch a stack from this tool's source code to its npm package",
     description: [
-      "You need this command only if you created the stack in a git clone of openshift-masters itself, and now use the npm package instead. It rewrites the Pulumi state to use the installed package. The previous state is saved as state-before-migration-<time>.json. Nothing is changed on the hosts.",
+      "Use this command only if you created the stack in a git clone of openshift-masters itself, and now use the npm package.",
+      "Rewrites the Pulumi state to use the installed package. The previous state is saved as state-before-migration-<time>.json. Nothing is changed on the hosts.",
     ],
     usage: "[--stack <name>] [--cwd <folder>]",
     options: { ...pulumiStackHelp, ...cwdHelp },
@@ -189,8 +193,7 @@ const ownCommandHelp = {
       "--html":
         "Print a self-contained HTML page. If you send the page to a printer, its collapsed sections are printed too.",
       "--markdown": "Print Markdown, for example for a ticket. This is the default.",
-      "--json":
-        "Print JSON. The field `goingBack` explains how to undo the change. `restoreFrom` is the number of the plan's row that removes an etcd member: after that row, an undo must add the member to etcd again. `cluster.mastersReturn` lists the masters that the plan restores.",
+      "--json": "Print JSON. To see what each field means, use --schema.",
       "--schema": "Print the JSON Schema of the --json output, without running a preview.",
       ...outputHelp,
       ...pulumiStackHelp,
@@ -272,7 +275,7 @@ const ownCommandHelp = {
         "The master whose backed-up files are used for the test's API server. The real master is not changed. Defaults to the host on which the snapshot was taken, or else to the first master.",
       "--identity <file>": "The private key that decrypts an encrypted set. Defaults to `backup.identity`.",
       "--programs <folder>":
-        "A folder that contains oc, openshift, etcd and etcdctl. Defaults to `backup.programs`. If one of the four is a wrapper script, put the programs that the script runs in the subfolder libexec/, and make the script call them as /programs/libexec/<name>.",
+        "A folder that contains oc, openshift, etcd and etcdctl. Defaults to `backup.programs`. Only for wrapper scripts: put the programs that a script runs in the subfolder libexec/. The script must call them as /programs/libexec/<name>.",
       ...formatHelp,
       ...stackHelp(
         "Print only failures. Also warn if an older backup set was tested because the newest set is incomplete or dated in the future.",
@@ -312,7 +315,7 @@ const ownCommandHelp = {
     options: {
       show: "For each master, show whether the lock is free. If it is held, show the run, user, machine, process and SSH connection that hold it.",
       clear:
-        "Release the lock, but only if the run that holds it has certainly exited. This is certain if the computer that started the run has closed its SSH connection to the master. If you run `lock clear` on that computer, it is also certain if the run's process no longer exists, or the computer has rebooted.",
+        "Release the lock if the run that holds it has certainly exited. From any computer, this works once the run's SSH connection to the master is closed. From the computer that started the run, it also works once the run's process is gone, for example after a reboot.",
       ...stackHelp("Do not print the stack's name on stderr."),
     },
     exitStatus: {

@@ -107,7 +107,7 @@ export function verifyRecord(lines: Iterable<string>, journals?: JournalLines): 
       ...(journals === undefined ? [] : [describeMatches(same, journals, good)]),
       ...Object.entries(journals?.silent ?? {}).map(
         ([host, reason]) =>
-          `The journal of ${host} was not compared with the audit record: ${escapeAsOneLine(withoutQuotedOutput(reason))}`,
+          `The journal of ${host} was not compared with the audit record. Cause: ${escapeAsOneLine(withoutQuotedOutput(reason))}`,
       ),
     ],
   };
@@ -119,7 +119,9 @@ const describeUnsealed = (runs: readonly string[]): string =>
 export const describeUnreadLines = (unread: number): string[] =>
   unread === 0
     ? []
-    : [`The audit record has ${pluralize(unread, "invalid line")} (truncated, or not written by this program).`];
+    : [
+        `The audit record has ${pluralize(unread, "invalid line")}. Invalid lines are ignored. A crash or a full disk can cause them, but so can an edit. To compare the record with the copies on the hosts, run \`${cliCommand("record", "--journals")}\`.`,
+      ];
 
 function describeMatches(same: number, { lines }: JournalLines, isGood: boolean): string {
   const hostCount = Object.values(lines).filter((journal) => journal.length > 0).length;
@@ -127,7 +129,7 @@ function describeMatches(same: number, { lines }: JournalLines, isGood: boolean)
     return "Nothing was compared, because no lines of this audit record were found in the hosts' journals.";
   const journals = hostCount === 1 ? "the journal of 1 host" : `the journals of ${hostCount} hosts`;
   return same === 0
-    ? `Audit lines were found in ${journals}, but none of these lines is in the audit record on this machine. This is expected if the runs were started on another machine, or if the local record was lost. If you have the record of those runs, pass its folder with --archive.`
+    ? `The audit record on this machine has none of the audit lines found in ${journals}. This is normal if the runs were started on another machine, or if the local record was lost. To compare another copy of the record, pass its folder with --archive.`
     : `${isGood ? "No differences were found: " : ""}${pluralize(same, "line")} in ${journals} ${same === 1 ? "matches" : "match"} the audit record.`;
 }
 

@@ -150,7 +150,7 @@ function requireSameMachine(host: RemoteHost, backup: VerifiedBackup, machineId:
     details: [
       `- Backed-up machine: ${escapeControls(origin)}`,
       `- Current machine: ${host.name}, ${machineId === "" ? "no machine id" : `machine id ${machineId}`}`,
-      "Even with the same name, these may be different machines. Certificates and etcd.conf are specific to each host. Nothing was changed.",
+      "A host name can be reused for a different machine. Certificates and etcd.conf are specific to each machine. Nothing was changed.",
     ],
     fix: "If the current machine replaces the backed-up machine, add --other-machine. Otherwise, use a backup that was taken on the current machine.",
   });

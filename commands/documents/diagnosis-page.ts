@@ -74,9 +74,9 @@ function ageOf(made: string, at: string | undefined): string {
 function drillLines({ made, drills }: Diagnosis): string[] {
   if (drills === undefined) return [];
   const { passed, failed, notTried, damaged } = drills;
-  const describe = ({ at, set, says: message }: DrillSummary): string => {
+  const describe = ({ at, set }: DrillSummary): string => {
     const ago = daysBetween(at, made) === 0 ? "" : `, ${pluralize(daysBetween(at, made), "day")} ago`;
-    return `${formatUtcMinute(at)}${ago}${set === "" ? "" : `, backup set ${set}`}: ${message}`;
+    return `${formatUtcMinute(at)}${ago}${set === "" ? "" : `, backup set ${set}`}`;
   };
   const never =
     failed === undefined
@@ -84,9 +84,9 @@ function drillLines({ made, drills }: Diagnosis): string[] {
       : [];
   const withoutPass = damaged === undefined ? never : [`It is not known whether a drill has passed. ${damaged}`];
   return [
-    ...(notTried === undefined ? [] : [`COULD NOT RUN on ${describe(notTried)}`]),
-    ...(failed === undefined ? [] : [`FAILED on ${describe(failed)}`]),
-    ...(passed === undefined ? withoutPass : [`Passed on ${describe(passed)}`]),
+    ...(notTried === undefined ? [] : [`COULD NOT RUN on ${describe(notTried)}. Cause: ${notTried.says}`]),
+    ...(failed === undefined ? [] : [`FAILED on ${describe(failed)}. Cause: ${failed.says}`]),
+    ...(passed === undefined ? withoutPass : [`Passed on ${describe(passed)}: ${passed.says}`]),
   ];
 }
 

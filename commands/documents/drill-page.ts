@@ -26,7 +26,8 @@ function titleOf({ set, result, booted }: DrillReport): string {
 }
 
 function describeAge(from: string, to: string): string {
-  if (isInFuture(Date.parse(from), Date.parse(to))) return "which is in the future";
+  if (isInFuture(Date.parse(from), Date.parse(to)))
+    return "which is in the future. This does not affect the test result. Check the clocks of this machine and of the machine that ran the backup.";
   const hours = Math.floor((Date.parse(to) - Date.parse(from)) / 3_600_000);
   if (hours < 1) return "less than an hour ago";
   return `${hours < 48 ? pluralize(hours, "hour") : `${Math.floor(hours / 24)} days`} ago`;
@@ -46,7 +47,7 @@ function factsOf({ made, cause, passedOver, files, booted }: DrillReport): Label
     newer,
     [
       "not compared",
-      todayUnknown === undefined ? [] : [`the live cluster's object counts are unknown: ${todayUnknown}`],
+      todayUnknown === undefined ? [] : [`the live cluster's object counts are unknown. Cause: ${todayUnknown}`],
     ],
   ];
 }

@@ -44,7 +44,7 @@ const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
   forgotten === undefined
     ? []
     : [
-        `Retired, but not checked: ${truncatedList(forgotten, 10)}. This is normal after another host has replaced a retired host, or after the Pulumi state has dropped its address (for example, because \`retireNodes\` was turned off). In both cases, use the report that was saved at the retirement: run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
+        `Retired, but not checked: ${truncatedList(forgotten, 10)}. The Pulumi state no longer tracks ${forgotten.length === 1 ? "this host" : "these hosts"}. This is normal after you replace a host or turn off \`retireNodes\`. To see the report from the time of the retirement, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
       ];
 
 /** Lists the retired hosts that an action concerns, and the hosts on which it must be performed. */

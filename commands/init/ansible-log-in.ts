@@ -81,7 +81,11 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
       "Only sudo is supported, so allow the SSH user to run sudo without a password.",
       /^(?:ansible\.builtin\.)?sudo$/,
     );
-  read("connection", "Only SSH connections are supported.", /^(?:ansible\.builtin\.)?(?:ssh|smart|paramiko(?:_ssh)?)$/);
+  read(
+    "connection",
+    "This program always connects with SSH. Make sure that you can log in with SSH.",
+    /^(?:ansible\.builtin\.)?(?:ssh|smart|paramiko(?:_ssh)?)$/,
+  );
   const others = ssh === undefined ? [] : unhandledSshOptions(ssh, importedOptions);
   if (ssh === undefined) skip("the SSH arguments", "they have an unclosed quote", "Correct the quoting.");
   if (others.length > 0)

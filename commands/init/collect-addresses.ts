@@ -83,7 +83,7 @@ export async function collectHostAddresses(routed: readonly RoutedHost[], settin
         guess:
           unreachable === undefined
             ? guess
-            : `Verify the host's address in the stack configuration, because the host could not be queried: ${unreachable}`,
+            : `The host could not be queried for its IP addresses. Verify the host's address in the stack configuration. Cause: ${unreachable}`,
       }));
     });
     return lines.flat();
@@ -105,7 +105,7 @@ async function hasSameRoute(host: RoutedHost, address: string, routes: SshRoutes
 
 async function queryAddresses(host: RoutedHost, connections: ConnectionPool): Promise<HostWithAddresses> {
   if (host.route === undefined)
-    return { ...host, addresses: [], unreachable: "its SSH proxy settings were not imported from Ansible." };
+    return { ...host, addresses: [], unreachable: "The host's SSH proxy settings were not imported from Ansible." };
   const options = { what: "listing the IP addresses", deadline: 30, limit: 2 ** 22 };
   const parse = (stdout: string) => ({ addresses: stdout.split(/\s+/).filter(isIpLiteral) });
   const answer = await queryHost(connections.host(ansibleSshTarget(host)), "hostname -I", options, parse);

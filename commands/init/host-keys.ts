@@ -90,7 +90,10 @@ async function confirm(scanned: readonly ScannedKey[], yes: boolean): Promise<vo
         ({ route, verdict }) =>
           `- The key of ${describeHop(route)} ${verdict === "revoked" ? "is marked as revoked" : "differs from the key"} in known_hosts.`,
       ),
-      fix: "Find out why before you continue: the host may have been reinstalled, or another machine may be using its address. If a changed key is genuine, remove the old key from known_hosts, then run this command again.",
+      fix: [
+        "Find out why before you continue. The host may have been reinstalled, or another machine may be using its address.",
+        "If a changed key is genuine, remove the old key from known_hosts. Then run this command again.",
+      ],
     });
   const unknownKeys = scanned.filter(({ verdict }) => verdict === "unknown");
   if (unknownKeys.length === 0) return;

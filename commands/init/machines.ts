@@ -67,13 +67,13 @@ export function renamingNotes(listed: readonly RoutedHost[], lines: readonly Hos
           : "both names refer to the same machine";
         const note = `${listedAs} is called ${line.name} in the stack configuration, because ${reason}.`;
         if (!canLeave || [listedAs, ansibleHost].some((word) => isAddressOf(identity, word))) return note;
-        const problem = `When you retire ${line.name}, this program searches the inventory for that name or for ${line.address}, so it might miss the entry ${listedAs}.`;
+        const problem = `Retiring ${line.name} might leave ${listedAs} in the inventory. A retirement looks for ${line.name} or ${line.address}.`;
         const fix = `In the inventory, set ansible_host of ${listedAs} to ${line.address}, or rename the host to ${line.name}.`;
         if (!isMain) return `${note} ${problem} ${fix}`;
         throw new Refusal("usage", {
           summary: escapeControls(`The inventory entry ${listedAs} needs a different name or an IP address.`),
           details: [note, problem].map((text) => escapeControls(text)),
-          fix: escapeControls(fix),
+          fix: [escapeControls(fix), "Then run this command again."],
         });
       });
   });

@@ -81,7 +81,7 @@ async function listHosts(path: string, report: (notes: readonly string[]) => voi
     defaults = defaultLoginSettings(path);
   } catch (error) {
     report([
-      `Review \`openshift-masters:ssh\` in the stack configuration, because the SSH settings in ansible.cfg could not be imported: ${messageOf(error)}`,
+      `Could not import the SSH settings from ansible.cfg. Review \`openshift-masters:ssh\` in the stack configuration. Cause: ${messageOf(error)}`,
     ]);
   }
   const hosts = hostsOfInventory(all, defaults);

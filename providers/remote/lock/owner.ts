@@ -110,7 +110,7 @@ export function checkOwnerGone(
   const { origin } = owner;
   if (origin === undefined)
     return unsureVerdict(
-      `An earlier release of openshift-masters wrote the lock file, without the data needed to verify that the run has exited. Check on ${owner.host} whether process ${owner.pid} is still running. If it is not, release the lock manually: on the master, \`kill\` the process that holds the lock.`,
+      `This command cannot check a lock from an earlier release of openshift-masters. Check on ${owner.host} whether process ${owner.pid} is still running. If it has exited, log in to the master and \`kill\` the process that holds the lock.`,
     );
   const otherMachineVerdict = unsureVerdict(
     `The run was started on ${owner.host}, and only that machine can check whether the run's process ${owner.pid} is still running. Run this command on ${owner.host}.`,
@@ -119,11 +119,11 @@ export function checkOwnerGone(
     return otherMachineVerdict;
   if (sshConnection === undefined)
     return unsureVerdict(
-      `The SSH connection that took the lock was not found on the master, so it is unknown whether the run has exited. ${waitForRelease}`,
+      `This command cannot tell whether the run is still active. The run's SSH connection was not found on the master. ${waitForRelease}`,
     );
   if (!local.addresses.includes(peerAddress(sshConnection.peer)))
     return unsureVerdict(
-      `This command cannot tell whether the run is still active. The run connected from ${sshConnection.peer}, which is not an address of this machine. The run may have connected through a bastion or NAT. ${waitForRelease}`,
+      `This command cannot tell whether the run is still active. The run connected from ${sshConnection.peer}, which is not this machine (perhaps a bastion or NAT). ${waitForRelease}`,
     );
   return origin.boot === local.boot ? checkOwnerProcess(owner, origin, local) : checkRebootedSince(owner, local);
 }
@@ -154,7 +154,7 @@ function checkRebootedSince(owner: LockOwner, local: LocalMachine): OwnerGoneVer
   if (local.bootedAt > Date.parse(owner.since))
     return goneVerdict(`the run was started on this machine, which has rebooted since then, at ${bootTime}`);
   return unsureVerdict(
-    `The run was started on a clone of this machine, with the same host name and machine id. The lock file has a different boot id, although this machine has been up since ${bootTime}. Run this command on the clone, if you know which machine it is. Otherwise, wait: the master releases the lock within ${lockTimeoutSeconds} s after the run exits.`,
+    `The run was started on a clone of this machine, with the same host name and machine id. Run this command on the clone, or wait: the master releases the lock within ${lockTimeoutSeconds} s after the run exits. (This machine has been up since ${bootTime}.)`,
   );
 }
 

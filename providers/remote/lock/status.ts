@@ -32,7 +32,7 @@ export function parseLockFacts(stdout: string): LockFacts {
   const [line] = linesWithKey(stdout, "line");
   if (state !== "held" || line === undefined)
     throw new Error(
-      `The host's reply is incomplete or invalid, so it is unknown whether the lock is held. Run this command again. The reply was: ${escapeAsOneLine(stdout.slice(0, 200).trim())}`,
+      `The host's reply is incomplete or invalid. The lock may be held or free. Run this command again, and report a bug if the error repeats. The reply was: ${escapeAsOneLine(stdout.slice(0, 200).trim())}`,
     );
   const lockLine = parseLockLine(line);
   const holders = parseHolders(stdout, lockLine?.holder);

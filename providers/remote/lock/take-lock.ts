@@ -106,10 +106,10 @@ export class Lock {
       throw new ExplainedError({
         summary: "This run lost its lock on the masters.",
         details: [
-          "The lock prevents two runs from changing the cluster at once, so this run makes no further changes.",
-          this.#lost instanceof ExplainedError ? this.#lost.explanation.summary : this.#lost.message,
+          "Without the lock, this run makes no further changes.",
+          `Cause: ${this.#lost instanceof ExplainedError ? this.#lost.explanation.summary : this.#lost.message}`,
         ],
-        fix: "Check the SSH connection to the masters, then run the command again.",
+        fix: "Check the SSH connection to the masters, then start a new run.",
       });
     this.#mayBeLost = false;
   }

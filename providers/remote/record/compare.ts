@@ -52,7 +52,7 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
     .map(({ first }) => first);
   for (const { run } of unhashedRunStarts.filter(writesHashes))
     problems.push(
-      `run ${escapeControls(run)}: the lines have no hashes, although the version of openshift-masters that wrote them always adds hashes, so they may have been edited`,
+      `run ${escapeControls(run)}: the lines may have been edited, because their hashes are missing (the version of openshift-masters that wrote these lines always adds hashes)`,
     );
   return {
     problems,

@@ -204,8 +204,8 @@ class LogInAttempt {
       };
     if (certificate !== undefined)
       return {
-        seen: `the host rejected the SSH key for ${user}, and the key's certificate ${certificate} cannot be used because SSH certificates are not supported`,
-        remedy: `Add the public key itself to ${authorizedKeys}.`,
+        seen: `the host rejected the SSH key for ${user}`,
+        remedy: `openshift-masters does not support SSH certificates, such as ${certificate}. Add the public key itself to ${authorizedKeys}.`,
       };
     const publicKey = keys.length > 0 ? "your public key" : "one of the public keys that `ssh-add -L` lists";
     return {

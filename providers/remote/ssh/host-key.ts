@@ -90,7 +90,7 @@ function hostKeyRefusal(
   const presentedText = `The host presented ${keyType(key) ?? "the key"} ${keyFingerprint(key)}.`;
   const entryName = port === 22 ? (names[0] ?? "") : `[${names[0] ?? ""}]:${String(port)}`;
   const otherHost = known.describeOtherOwner(key);
-  const compareHint = `${presentedText} Compare this fingerprint with the output of \`ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub\` on the host's console.`;
+  const compareHint = `${presentedText} On the host's console, run \`cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -\`.`;
   switch (verdict) {
     case "revoked":
       return {
@@ -105,7 +105,7 @@ function hostKeyRefusal(
         };
       return {
         seen: `the host key does not match ${file} line ${known.lineNumbers.join(", ")}`,
-        remedy: `This may be a different machine. ${compareHint} Only if the fingerprints match, replace the entry for ${entryName} in ${file}.`,
+        remedy: `This may be a different machine. ${compareHint} Only if the output has the same fingerprint, replace the entry for ${entryName} in ${file}.`,
       };
     case "unknown": {
       const caNote = known.hasOnlyCaEntry ? " (only an @cert-authority line, which is not supported)" : "";
@@ -113,10 +113,10 @@ function hostKeyRefusal(
       const otherHostNote =
         otherHost === undefined
           ? ""
-          : `The same key is listed under another name, in ${escapeControls(otherHost)} of ${file}. If that name belongs to a different machine, correct the address configured for ${name}, and do not add the key. If both names belong to the same machine, verify the key as follows. `;
+          : `The file lists this host's key under another name, in ${escapeControls(otherHost)}. If that is a different machine, correct the address configured for ${name}, and do not add the key. If it is the same machine, verify the key as follows. `;
       return {
         seen: `${file} has no host key for ${names.join(" or ")} on port ${String(port)}${caNote}`,
-        remedy: `${otherHostNote}${compareHint} If the fingerprints match, add the key to ${file} under the name ${entryName}.`,
+        remedy: `${otherHostNote}${compareHint} If the output has the same fingerprint, add the key to ${file} under the name ${entryName}.`,
       };
     }
   }

@@ -57,7 +57,7 @@ export function planRestoreAfterRemovals(
   const dirtyFileRefusal = refuseDirtyFiles(inventory, edits, pendingEdits, change);
   const problem =
     ansible?.back !== undefined && "difference" in ansible
-      ? `\`ansible-inventory\` checked the automatic edit and found a problem: ${ansible.difference}. Add ${back.join(", ")} manually, in the same groups as before.`
+      ? `Add ${back.join(", ")} manually, in the same groups as before. According to \`ansible-inventory\`, the automatic edit would give a wrong result: ${ansible.difference}.`
       : dirtyFileRefusal && `${dirtyFileRefusal.message} The next run then makes the edit for you.`;
   if (problem === undefined || entries[0] === undefined)
     return { stepsBefore: planHostVarsRestore(inventory, absentHosts, change), edits, stepsAfter: [], notes };

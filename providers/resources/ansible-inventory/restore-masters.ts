@@ -68,17 +68,16 @@ function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Ch
   const candidate = withEditedFiles(texts, editedFiles);
   if (isListedIn(candidate, "etcd", host) && !isListedIn(texts, "etcd", host))
     throw new Refusal("group-shared", {
-      summary:
-        "It has no etcd member, but adding it would also put it in [etcd], which takes its hosts from another group (for example, through [etcd:children]).",
-      fix: `List the etcd hosts directly under [etcd] instead. The next run then tries again to add ${host.name}.`,
+      summary: "Adding the host would also put it in [etcd], but the host has no etcd member.",
+      fix: `List the etcd hosts directly under [etcd], not through another group (as in [etcd:children]). The next run then tries again to add ${host.name}.`,
     });
   const fullRestore = undefinedIfRefused(() => restoreFromCopies(texts, host));
   const fullInventory = fullRestore && undefinedIfRefused(() => withEditedFiles(texts, fullRestore).read());
   const variable = fullInventory && findLostVariable(fullInventory, candidate.read(), host);
   if (variable !== undefined)
     throw new Refusal("lines-not-restorable", {
-      summary: `An automatic restore would lose ${variable}, because it skips [etcd] for a host that has no etcd member.`,
-      fix: `Add the host to the inventory manually, and copy ${variable} from its [etcd] line in the backup copy ${fullRestore?.flatMap(({ copy }) => copy ?? []).join(" or ") ?? ""}.`,
+      summary: "An automatic edit would skip that [etcd] line, because the host has no etcd member.",
+      fix: `Add the host to the inventory manually. Copy the value of ${variable} from the host's [etcd] line in the backup copy ${fullRestore?.flatMap(({ copy }) => copy ?? []).join(" or ") ?? ""}.`,
     });
   return editedFiles;
 }

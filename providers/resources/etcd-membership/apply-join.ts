@@ -66,7 +66,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
 async function enablePodAndAddMember(context: StepContext, { host, joining, through }: JoinStep): Promise<string> {
   await enableEtcdPod(context, host);
   const args = ["add", joining.name, `--peer-urls=${joining.peerURLs.join()}`];
-  const output = await requestMemberChange(context, through, args, `adding the etcd member of ${host}`);
+  const output = await requestMemberChange(context, through, args, `adding ${host} to etcd with etcdctl`);
   if (output.includes(memberAddedText) || /already exists/i.test(output) || retryableEtcdErrors.test(output))
     return output;
   throw new ExplainedError({

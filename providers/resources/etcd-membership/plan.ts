@@ -170,7 +170,7 @@ function stopLeaderStep(host: string, facts: MasterFacts, member: string, oldVer
     : ["stop the etcd pod (move etcd.yaml to disabled/)", disableManifestCommands(etcdPod.manifest)];
   const title = `${action} and wait until port 2379 is closed and another member is the leader`;
   const notes = [
-    `API requests may be delayed by up to 10 s. This member is the etcd leader, and ${oldVersion} cannot transfer leadership, so the member is stopped before it is removed.`,
+    `API requests may be delayed by up to 10 s. This member is the etcd leader. It is stopped before its removal, because ${oldVersion} cannot transfer leadership.`,
   ];
   return { do: "stop-leader", host, member, title, commands, notes };
 }

@@ -97,7 +97,7 @@ function testRestoreRemedy(runner: ScriptRunner, code: number, version: string, 
   const isOtherVersion = version.split(".")[1] !== liveVersion.split(".")[1];
   return isOtherVersion
     ? `etcd ${version} could not restore a snapshot from etcd ${liveVersion}. Install etcd ${liveVersion.split(".").slice(0, 2).join(".")} on ${runner.name}, or set \`backup.rehearsal\` to \`false\` to skip the test restore.`
-    : `etcd ${version} could not restore a snapshot from etcd ${liveVersion}, so the snapshot may be damaged. Run the same command again to take a new snapshot. If the error repeats, check the disk of the etcd host on which the snapshot was taken.`;
+    : `etcd ${version} could not restore a snapshot from etcd ${liveVersion}. The snapshot may be damaged. Run the same command again to take a new snapshot. If the error repeats, check the disk of the etcd host on which the snapshot was taken.`;
 }
 
 function readRestoreResult(runner: ScriptRunner, { stdout }: CommandResult): ReturnType<typeof parseTestRestoreOutput> {

@@ -157,9 +157,9 @@ async function saveSnapshotAgain(
     outcome: "failed",
     seen: "etcd has already compacted (discarded) the revision of the snapshot",
     details:
-      "Without that revision, the snapshot cannot be compared with the live etcd. This run took a second snapshot, which had the same problem.",
+      "Without that revision, the snapshot cannot be compared with the live etcd. This happened twice in this run.",
     remedy:
-      "Wait a few minutes, then run the same command again. If the error repeats, check whether something compacts etcd constantly, and pause it. If nothing has written to etcd since its last compaction, wait until a write creates a new revision.",
+      "Wait a few minutes, so that etcd has a newer revision. Then run the same command again. If the error repeats, look for a job that compacts etcd constantly, and pause that job.",
   });
 }
 

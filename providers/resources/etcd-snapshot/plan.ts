@@ -112,7 +112,7 @@ function planBackupDrill(world: World, change: Change): Step[] {
       host: "this machine",
       master,
       after: planBackups(world, change),
-      title: `back up the masters, if this run has not done that yet; then test the backups in an isolated sandbox on this machine, by starting a copy of etcd and a copy of the API server of ${master}`,
+      title: `back up the masters (unless already done in this run), then test the backups: start a copy of etcd and of ${master}'s API server in an isolated sandbox`,
       commands: [
         `# the binaries ${drillProgramNames.join(", ")} are ${programSource}`,
         "etcdctl snapshot restore …; etcd; openshift start master api; oc get …",

@@ -107,8 +107,13 @@ export function refuseUnrecordedNodes(storedNodes: HostAddresses, settings: Sett
     new Refusal("node-not-recorded", {
       summary: `${truncatedList(deletedNodes, 5)} cannot be retired yet.`,
       details:
-        "To avoid retiring the wrong machine, a run must first record each node's identity (its Node object and machine id) in the Pulumi state. No run has done that yet.",
-      fix: `Add the deleted ${entries} back to \`openshift-masters:nodes\` and run \`${pulumiCli("up")}\` to record the identity. Then delete the ${entries} again.`,
+        "No run has recorded the node's machine id and Node object yet. Without that record, the wrong machine could be retired.",
+      fix: [
+        "Do these steps in order:",
+        `- Add the deleted ${entries} back to \`openshift-masters:nodes\`.`,
+        `- Run \`${pulumiCli("up")}\`. That run creates the record.`,
+        `- Delete the ${entries} again.`,
+      ],
     }),
   ];
 }

@@ -41,7 +41,7 @@ export const planPoolsReturn: Planner = (world, change) => {
           {
             summary: `Cannot restore the server lines of ${name} on the load balancer ${balancer}.`,
             details: reason,
-            fix: `Add the server lines of ${name} to the haproxy configuration on ${balancer} yourself. Give each line the \`check\` option, so that haproxy sends no requests to ${name} until its API server runs. Then run the same command again.`,
+            fix: `Add the server lines of ${name} to the haproxy configuration on ${balancer} manually. Give each line the \`check\` option, so that haproxy waits until the API server runs. Then run the same command again.`,
           },
           { about: `${name} ${balancer}` },
         );

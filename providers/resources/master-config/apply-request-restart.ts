@@ -42,10 +42,12 @@ export async function requestRestart(
   const host = remoteHostOf(context, name);
   context.log(`${name}: restarting the API server`);
   const editFailure =
-    manifest === undefined ? "the file is missing" : await annotateManifest(context, host, manifest, hostTime);
+    manifest === undefined
+      ? "That file is missing. Check the static pod manifests on that host."
+      : await annotateManifest(context, host, manifest, hostTime);
   if (editFailure === undefined) return { method: "new pod", time: hostTime, restartOutput: "" };
   context.session.pages.addFinding(
-    `The API server on ${name} was restarted with master-restart. The usual method is to edit ${apiManifestPath}, but that failed: ${editFailure}`,
+    `This run restarts the API server on ${name} with master-restart. The faster method needs an edit of ${apiManifestPath}. ${editFailure}`,
   );
   const { code, stderr } = await host.run(restartApiCommand, {
     what: "restarting the API server",
@@ -64,7 +66,7 @@ export async function requestRestart(
 /**
  * Changes an annotation in the API's manifest, so that the kubelet replaces the pod. The temporary file and the old
  * copy are written outside the manifest folder, because the kubelet starts a pod for every file in that folder.
- * @returns the reason why the manifest is unchanged, or undefined if it was replaced
+ * @returns sentences that explain why the manifest is unchanged, or undefined if it was replaced
  * @throws RemoteError if it is unknown whether the manifest was replaced
  */
 async function annotateManifest(
@@ -74,7 +76,7 @@ async function annotateManifest(
   hostTime: number,
 ): Promise<string | undefined> {
   const text = withRestartAnnotation(manifest.text, restartAnnotationValue(hostTime, session.run));
-  if (text === undefined) return "the file is not block-style YAML";
+  if (text === undefined) return "This program cannot safely edit that file's YAML layout. No action is needed.";
   try {
     await replaceFile(host, {
       path: manifest.path,
@@ -90,6 +92,6 @@ async function annotateManifest(
     if (!(error instanceof RemoteError) || error.outcome === "unknown") throw error;
     // If someone else has changed the manifest, the kubelet is already replacing the pod.
     if ((await readFile(host, apiManifestPath))?.sha256 !== manifest.sha256) throw error;
-    return withoutQuotedOutput(messageOf(error)).replace(/\n[^]*/, "");
+    return `That edit failed. Cause: ${withoutQuotedOutput(messageOf(error)).replace(/\n[^]*/, "")}`;
   }
 }

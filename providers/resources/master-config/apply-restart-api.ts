@@ -185,7 +185,7 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
       const elapsedSeconds = Math.round((now - startedAt) / 1000);
       const retryText = backOff === undefined ? "" : ` The kubelet starts the API server again within ${backOff} s.`;
       await log.print(
-        `${name}: the API server was restarted ${elapsedSeconds} s ago, but is not listening on port ${port}. Its log ends with: ${lastLog}\n  Fix this problem on ${name} now.${retryText} This run waits up to ${apiRestartSeconds} s in total, and continues automatically once the API server is ready.`,
+        `${name}: the API server is not listening on port ${port}, ${elapsedSeconds} s after its restart. Its log ends with: ${lastLog}\n  Fix this problem on ${name} now.${retryText} This run continues when the API server is ready. It waits up to ${apiRestartSeconds} s in total.`,
       );
     }
     return lastLog;

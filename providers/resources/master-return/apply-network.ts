@@ -16,10 +16,10 @@ const networkTimeoutSeconds = 300;
 /** Like `pollUntilDone`, but polls every 2 s. */
 export const pollCluster = <T>(
   context: StepContext,
-  what: string,
+  condition: Parameters<typeof pollUntilDone>[1],
   seconds: number,
   poll: () => Promise<{ done: T } | { seen: string }>,
-): Promise<T> => pollUntilDone(context, what, seconds, poll, 2);
+): Promise<T> => pollUntilDone(context, condition, seconds, poll, 2);
 
 /**
  * Deletes the stale CNI file, unless the Node still has its `sdn` pod or the cluster has no `sdn` pods at all. The file

@@ -92,11 +92,16 @@ const awaitNode = (
   });
 
 /** Waits until the Node has a HostSubnet, unless the cluster has none at all and so no longer uses the SDN. */
-const awaitSubnet = (context: StepContext, host: string, node: string): Promise<EgressFacts> =>
-  pollCluster(context, `the Node ${node} has a HostSubnet`, nodeReadySeconds, async () => {
+function awaitSubnet(context: StepContext, host: string, node: string): Promise<EgressFacts> {
+  const condition = {
+    what: `the controllers have created a HostSubnet for the Node ${node}`,
+    fix: `To find the cause, run \`${masterLogsCommand("controllers")}\` on each master, and look for SDN errors. Fix the problem, then run \`${pulumiCli("up")}\` again.`,
+  };
+  return pollCluster(context, condition, nodeReadySeconds, async () => {
     const facts = await probeEgress(remoteHostOf(context, host));
     if ("unknown" in facts) return { seen: facts.unknown };
     return facts.subnets.length === 0 || facts.subnets.some(({ name }) => name === node)
       ? { done: facts }
-      : { seen: "the Node has no HostSubnet" };
+      : { seen: "`oc get hostsubnets` does not list the Node" };
   });
+}

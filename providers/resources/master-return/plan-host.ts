@@ -175,7 +175,7 @@ function startServiceSteps(
     unitCommand("start", unit),
   ];
   const titlePrefix = first
-    ? `apply the restored settings, verify that ${first.from} can reach ${host} on ${first.ports.length === 1 ? "port" : "ports"} ${first.ports.join(", ")}, then `
+    ? `load the restored system settings, and restart the network services and the container runtime; verify that ${first.from} can reach ${host} on ${first.ports.length === 1 ? "port" : "ports"} ${first.ports.join(", ")}; then `
     : "";
   const title = `${titlePrefix}enable and start ${unit}`;
   return [{ do: "start-node-service", host, unit, title, commands, ...(first && { first }), ...(sdn && { sdn }) }];

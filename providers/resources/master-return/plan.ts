@@ -56,7 +56,7 @@ export function summarizeReturn(steps: readonly Step[], _world: World, change: C
     node: `${formatHosts(nodes, change)}: restore labels, uncordon when Ready`,
     "config files": `add ${restoredHosts} back on ${hosts}; no restart`,
     flannel: summarizeFlannel(steps),
-    "restart API": `${hosts}: restart the API server, so that it uses every etcd member (now too few for failover)`,
+    "restart API": `${hosts}: restart the API server, so that it can fail over to any etcd member`,
     "load balancer": `${hosts}: restore the server lines of ${restoredHosts} and verify that they are UP`,
   };
   return { what, on: textByLabel[what] ?? hosts };

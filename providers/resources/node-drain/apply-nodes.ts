@@ -24,19 +24,18 @@ const schedulerWaitSeconds = 60;
 export async function scaleWorkload(context: StepContext, step: Step<"scale">): Promise<void> {
   const { host, workload, from } = step;
   const name = namespacedName(workload);
-  const waitOptions = { host, seconds: schedulerWaitSeconds, namespaces: [workload.namespace] };
+  const fix = `Check the pods of ${name} with \`oc get pods -n ${workload.namespace} -o wide\`. Fix the problem, then run \`${pulumiCli("up")}\` again.`;
+  const waitOptions = { host, fix, seconds: schedulerWaitSeconds, namespaces: [workload.namespace] };
   const podsOfWorkload = (pods: readonly CapacityPod[]): CapacityPod[] =>
     pods.filter((pod) => workloadKey(infraWorkloadOf(pod)) === workloadKey(workload));
   const pods = await awaitPods(
     context,
-    { ...waitOptions, what: `the scheduler has tried to place every pod of ${name}` },
+    { ...waitOptions, what: `the scheduler has checked which pods of ${name} fit on the remaining nodes` },
     (all) => {
       const triedPodCount = podsOfWorkload(all).filter(
         ({ node, isUnschedulable }) => node !== "" || isUnschedulable,
       ).length;
-      return triedPodCount === from
-        ? undefined
-        : `the scheduler has tried to place ${triedPodCount} of ${pluralize(from, "pod")}`;
+      return triedPodCount === from ? undefined : `${triedPodCount} of ${pluralize(from, "pod")} checked`;
     },
   );
   const leavingNodes = Object.keys(leavingHosts(mergeLeavingNodes(context.change))).map((node) =>
@@ -86,14 +85,14 @@ export async function endBlockedDrains(
     ...(cordonedNodes.length === 0
       ? []
       : [`- ${formatNames(cordonedNodes)} ${cordonedNodes.length === 1 ? "stays" : "stay"} cordoned.`]),
-    "- Every node being retired stays out of the load balancer pools.",
+    "- Every node being retired stays out of the load balancer pools, even if it is schedulable.",
   ];
   const fix = [
     `To finish the retirement, fix what blocks the drain and run ${up} again.`,
     ...(drainedNodes.length === 0
       ? []
       : [
-          `To retire only the drained nodes for now, add ${formatNames(blockedNodes)} back to \`openshift-masters:nodes\` and run ${up}.`,
+          `To retire only the drained nodes for now, add ${formatNames(blockedNodes)} back to \`openshift-masters:nodes\` and run ${up}. That run does not put nodes back into the load balancer pools. Do that manually.`,
         ]),
   ];
   return { summary: `Could not drain ${formatNames(blockedNodes)}.`, details, fix };

@@ -65,12 +65,12 @@ export async function returnToService(
 
 /** Quotes an error without its fix, which would compete with the manual steps. */
 const describeCause = (error: unknown): string =>
-  explanationsOf(error)
+  `Cause: ${explanationsOf(error)
     .map((cause) => explanationText({ ...cause, fix: undefined }))
-    .join(" ");
+    .join(" ")}`;
 
 export const restoreServerLinesAdvice = (hostList: string, balancerList: string): string =>
-  `Restore the server lines of ${hostList} on ${balancerList} and reload haproxy. Look for the lines in the old version of each edited file, which is next to it as <file>.before-<run>.`;
+  `Restore the server lines of ${hostList} on ${balancerList} and reload haproxy. Copy the lines from <file>.before-<run>, the saved copy next to each edited file.`;
 
 async function returnToBalancer(
   context: StepContext,
@@ -104,7 +104,7 @@ async function returnToBalancer(
       const reason = failureByHost[name];
       if (reason !== undefined)
         return {
-          message: `${name} is still OUT of the pools of ${balancer}, because its server lines could not be restored. ${reason}`,
+          message: `${name} is still OUT of the pools of ${balancer}. Its server lines could not be restored. Cause: ${reason}`,
           manualStep: restoreServerLinesAdvice(name, balancer),
         };
       return {
@@ -119,7 +119,7 @@ async function returnToBalancer(
     return [
       {
         message: `${hostList} may still be OUT of the pools of ${balancer}. ${describeCause(error)}`,
-        manualStep: `Check the haproxy configuration on ${balancer}, and skip this step if no server line is missing. ${restoreServerLinesAdvice(hostList, balancer)}`,
+        manualStep: `Check the haproxy configuration on ${balancer}. If a server line is missing, do the following. ${restoreServerLinesAdvice(hostList, balancer)}`,
       },
     ];
   }

@@ -21,6 +21,7 @@ export function awaitPods(
   options: {
     readonly host: string;
     readonly what: string;
+    readonly fix: string;
     readonly seconds: number;
     readonly namespaces: readonly string[];
   },
@@ -34,16 +35,17 @@ export function awaitPods(
     const problem = findProblem(pods);
     return problem === undefined ? { done: pods } : { seen: problem };
   };
-  return pollUntilDone(context, options.what, options.seconds, check, podPollSeconds);
+  return pollUntilDone(context, options, options.seconds, check, podPollSeconds);
 }
 
 /** Waits until earlier evicted pods are ready again. Without a PDB, two drains could otherwise stop an application. */
 export async function awaitEvictedPods(context: StepContext, step: Step<"drain" | "drain-node">): Promise<void> {
   const { host, node, awaits, timeout } = step;
-  const what = `the pods that earlier drains evicted are ready again, so that ${node} can be drained`;
+  const what = "the pods evicted from other nodes have ready replacements";
+  const fix = `Find out why the replacement pods are not ready. The drain of ${node} cannot start before that is fixed.`;
   const namespaces = awaits.map(({ namespace }) => namespace);
   if (awaits.length > 0)
-    await awaitPods(context, { host, what, seconds: timeout, namespaces }, (pods) => {
+    await awaitPods(context, { host, what, fix, seconds: timeout, namespaces }, (pods) => {
       const readyPods = pods.filter((pod) => pod.ready);
       const podsByController = groupBy(readyPods, controllerKey);
       const problems = awaits.flatMap((controller) => {

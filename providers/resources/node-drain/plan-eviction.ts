@@ -60,7 +60,7 @@ export function commonDrainFields(
     pinned: pinnedControllers(node, world),
     ...(awaitedPods.length > 0 && {
       notes: [
-        `Earlier drains in this plan evict pods of ${listFirstFive(awaitedPods.map(describeController))}. This drain starts only when the replacements for the evicted pods are ready on other nodes.`,
+        `This plan first drains other nodes that run pods of ${listFirstFive(awaitedPods.map(describeController))}. The drain of ${node} starts only when those pods have ready replacements.`,
       ],
     }),
     title: `drain ${node}: ${describeEvictions(podsToMove(node, world))}`,

@@ -50,7 +50,9 @@ function summarizeDrain(steps: readonly Step[], world: World, change: Change): R
   );
   const clauses = [
     ...(drains.length === 0 ? [] : [describeDrains(drains, world, change)]),
-    ...(goneHosts.length === 0 ? [] : [`${formatHosts(goneHosts, change)}: cordon only, no drain (host-gone)`]),
+    ...(goneHosts.length === 0
+      ? []
+      : [`${formatHosts(goneHosts, change)}: cordon only, no drain (unreachable, and you acknowledged host-gone)`]),
   ];
   return { what: "drain", on: clauses.join("; ") };
 }

@@ -138,8 +138,11 @@ export const refuseUnconfirmedOperations = (ledger: Ledger): Refusal[] =>
     const action = role === "etcd" ? `add ${name} to etcd` : `restore ${name}`;
     const explanation = {
       summary: `An earlier attempt to ${action} may not have finished.`,
-      details: `An older version of this program began that attempt, and did not record whether it finished. ${name} is not fully in service, and no service will be started there without your confirmation.`,
-      fix: `If the attempt was interrupted and you want to finish it, acknowledge \`${resumeRiskName(name)}\`.`,
+      details: `An older version of this program did not record the result. ${name} is not fully in service now. This program cannot tell whether that is intended.`,
+      fix: [
+        `To finish the attempt and start the services on ${name}, acknowledge \`${resumeRiskName(name)}\`.`,
+        `If someone stopped those services on purpose, see "Operations from an older state" in ${manualPathInProject("docs/reference/state.md")}.`,
+      ],
     };
     return new Refusal("operation-unclear", explanation, { about: name, risks: [resumeRiskName(name)] });
   });

@@ -45,8 +45,7 @@ export async function destroyCredentials(
   const machine = await requireSafeToDestroy(context, name);
   const folder = join(session.archive, name);
   const savedIds = await findArchivedFiles(folder, { name, machine }, new Set(foundFiles.flatMap(archivedFileIdsOf)));
-  if (savedIds === undefined)
-    throw shredRefusal(name, `${folder} has no intact backup archive from which they could be restored`);
+  if (savedIds === undefined) throw shredRefusal(name, `${folder} has no intact backup archive of these credentials`);
   const savedFiles = foundFiles
     .filter((file) => archivedFileIdsOf(file).some((key) => savedIds.has(key)))
     .toSorted((a, b) => shredOrderOf(a) - shredOrderOf(b));
@@ -92,7 +91,7 @@ async function requireSafeToDestroy(
   if (reason !== undefined || machine === undefined)
     throw shredRefusal(
       name,
-      reason ?? "no earlier run recorded its machine id, so there is no way to verify that it is the retired machine",
+      reason ?? "no earlier run recorded the host's machine id. Without that id, this could be the wrong machine",
     );
   return machine;
 }
@@ -110,12 +109,12 @@ const archivedFileIdsOf = ({ path, listedAs = path, sha256 }: HashedFile): strin
   [path, listedAs].map((name) => archivedFileId(name, sha256));
 
 const keepCredentialsAdvice = (): string =>
-  `set \`openshift-masters:credentials\` to \`keep\` and run \`${pulumiCli("up")}\`. That run lists the commands that destroy the credentials. Run them manually, and only on the machine that was retired.`;
+  `set \`openshift-masters:credentials\` to \`keep\` and run \`${pulumiCli("up")}\`. That run prints the commands that destroy the credentials. Run those commands manually, and only on the retired machine.`;
 
 const shredRefusal = (name: string, reason: string): Refusal =>
   new Refusal("credentials-kept", {
     summary: `The credentials on ${name} were not destroyed.`,
-    details: `It is not safe to destroy the credentials on this host, because ${reason}`,
+    details: `It is not safe to destroy the credentials on this host. Cause: ${reason}`,
     fix: [
       `If you can fix this cause, fix it and run \`${pulumiCli("up")}\` again.`,
       `If you cannot, ${keepCredentialsAdvice()}`,

@@ -42,7 +42,8 @@ export const planReport: Planner = (world, change) => {
     const facts = world.hosts[host];
     const unreachableReason = isReachable(facts)
       ? undefined
-      : (facts?.unreachable ?? "this run did not try to connect to it");
+      : (facts?.unreachable ??
+        "this run did not try to connect to the host. Check the host manually, and report this as a bug.");
     const retiredRole = retiredAs(host, change);
     // Nodes are not backed up, so their credentials are never destroyed.
     const canShred = retiredRole !== "node" && !keepsAnotherRole(host, world, change);
@@ -72,10 +73,11 @@ function destroyStep(host: string, change: Change): Step {
   return {
     do: "destroy-credentials",
     host,
-    title: `destroy each credential file on this host that has a copy in a verified archive in ${archive}/${host}/ on the local machine; keep the host's backups (${directory}/${host}), etcd data (${masterPaths.etcdHome}) and SSH keys`,
+    title: `destroy the credential files on this host, but only those that have a verified backup in ${archive}/${host}/ on the local machine`,
     commands: plannedShredCommands(destroyableCredentials(host, directory, retiredAs(host, change))),
     notes: [
-      "The step searches for the files when it runs. It first verifies that the host is the retired machine, and it never destroys a file on a network mount.",
+      `The step keeps the host's backups (${directory}/${host}), etcd data (${masterPaths.etcdHome}), SSH keys and all files on network mounts.`,
+      "The step first verifies that the host is the retired machine. Then it searches for the files.",
     ],
   };
 }

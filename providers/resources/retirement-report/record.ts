@@ -30,7 +30,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
   const describeOutcome = (outcome: Finding["outcome"]) =>
     needsManualFix(outcome)
       ? outcome.left
-      : `The ${outcome.fixedBy} step should have removed this reference. Run \`${cliCommand("report")}\` to see what to do.`;
+      : `This run should have removed this reference (in its ${outcome.fixedBy} resource). Run \`${cliCommand("report")}\` to see what to do.`;
   const describeReferences = (isManual: boolean) =>
     describeFindings(
       findings.filter(({ outcome }) => needsManualFix(outcome) === isManual),
@@ -103,7 +103,7 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   if (!record.reachable)
     lines.push(
       `Could not inspect the host: ${record.seen ?? "it did not answer"}`,
-      "These credentials are probably still on its disks, so anyone who gets the disks can use them (~ is any user's home folder):",
+      "The following credentials are probably still on the host's disks. Anyone who gets the disks can use them (~ is any user's home folder):",
     );
   else if (credentialsLeft.length > 0) lines.push(`${credentialsHeading(record)}${seenText}:`);
   else
@@ -114,13 +114,13 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   lines.push(...renderByKind(credentialsLeft));
   if (record.destroy.length > 0)
     lines.push(
-      `These credentials still work. To destroy them, run these commands as root on ${name}${record.reachable ? "" : " when you have access to the host again"}. Run the commands for the backups and etcd data last, and only when you no longer need to restore the host:`,
+      `These credentials still work. To destroy them, run these commands as root on ${name}${record.reachable ? "" : " when you have access to the host again"}${credentialsLeft.some(({ handling }) => handling === "wipe") ? ". Destroy backups and etcd data last, and only when you no longer need to restore the host" : ""}:`,
       ...indentLines(record.destroy.map((command) => `$ ${command}`)),
     );
   return [
     ...lines,
     record.reachable
-      ? `If someone may have copied these credentials, or the disk leaves your control without being wiped, also rotate them as follows (see ${manualPathInProject("docs/how-to/rotate-credentials.md")}):`
+      ? `Also rotate these credentials if someone may have copied them, or if you give away the disk without wiping it (see ${manualPathInProject("docs/how-to/rotate-credentials.md")}):`
       : `To make these credentials invalid, rotate them as follows (see ${manualPathInProject("docs/how-to/rotate-credentials.md")}):`,
     ...indentLines(
       [...new Set(credentialsLeft.map(({ rotation }) => rotation))].map(
@@ -133,7 +133,7 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
 
 const credentialsHeading = ({ destroyed }: RetirementRecord): string =>
   destroyed === true
-    ? "The host's credentials were destroyed, except for backups, etcd data, files that are in no backup archive, and files that need your decision. These credentials are still on the host"
+    ? "The host's credentials were destroyed, with some exceptions. This program keeps backups, etcd data, files without a backup, and files that need your decision. These credentials are still on the host"
     : "Retiring the host did not invalidate its credentials. These credentials are still on the host";
 
 const indentLines = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);

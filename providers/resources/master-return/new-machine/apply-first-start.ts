@@ -24,7 +24,7 @@ export async function prepareFirstStart(context: StepContext, name: string, firs
   await host.run(reloadUnitsCommand, { what: "reloading the systemd units", deadline: 120 });
   if (firstStart.restartsNetworkManager) await restartNetworkManager(context, name);
   await requireChangeAllowed(context);
-  const options = { what: "applying the restored settings", deadline: 600 };
+  const options = { what: "loading the restored system settings and restarting system services", deadline: 600 };
   const { stdout } = await host.run(firstStartScript(firstStart.commands), options);
   const notes = stdout.split("\n").filter((line) => line.startsWith(notePrefix));
   for (const note of notes.slice(0, firstStart.commands.length))
@@ -135,7 +135,7 @@ export async function checkPortsAndDns(context: StepContext, name: string, sourc
   const portStates = await checkPorts(context, name, sourceHost, ports).catch(messageOf);
   if (typeof portStates === "string")
     context.session.pages.addFinding(
-      `The ports of ${name} could not be tested. Check manually that its firewall allows ports ${ports.join(", ")}. ${portStates}`,
+      `Could not test the ports of ${name}. Check manually that its firewall allows ports ${ports.join(", ")}. Cause: ${portStates}`,
     );
   else
     for (const { port, use } of optionalPorts.filter((each) => portStates.includes(`${each.port} shut`)))

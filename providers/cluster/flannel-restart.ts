@@ -67,7 +67,7 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
     return {
       harm: {
         details: `flannel changed this host's subnet from ${escapeControls(oldSubnet)} to ${escapeControls(newSubnet)}. Other hosts cannot reach the containers on this host until docker is restarted.`,
-        fix: `Find out why the subnet changed. Restart docker on this host manually, which stops all of its containers. ${continueAdvice}`,
+        fix: `Find out why the subnet changed. Restart docker on this host manually. Restarting docker stops all containers on the host. ${continueAdvice}`,
       },
     };
   const restartResult = sections.get("restart");
@@ -76,7 +76,7 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
     return {
       failed: {
         details:
-          "To keep docker running, the restart needs the temporary setting Restart=no on flanneld's systemd unit. That setting could not be applied, so flanneld was left as it was.",
+          "A temporary setting (Restart=no) could not be added to flanneld's systemd unit. The setting keeps docker running during the restart. flanneld was not touched.",
         output: outputOf("once"),
         fix: `Check that /run/systemd/system on this host is writable and that \`systemctl daemon-reload\` works. Then run \`${pulumiCli("up")}\` again.`,
       },
@@ -87,16 +87,16 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
   if (flannelState === "active")
     return {
       failed: {
-        details: `flanneld is running, but systemd did not confirm the restart, so flanneld may still use its old settings. ${unaffectedText}`,
+        details: `flanneld is running, but systemd did not confirm the restart. flanneld may still use its old settings. ${unaffectedText}`,
         output: outputOf("restart"),
-        fix: `Check \`journalctl -u flanneld\` on this host for errors, and fix any that you find. Do not restart docker until then, because docker needs a working flanneld to start. Then run \`${pulumiCli("up")}\` again.`,
+        fix: `Run \`journalctl -u flanneld\` on this host, and fix any errors that it shows. Do not restart docker until those errors are fixed. Then run \`${pulumiCli("up")}\` again.`,
       },
     };
   return {
     failed: {
       details: `The state of flanneld is now "${escapeControls(flannelState)}". ${unaffectedText}`,
       output: outputOf("restart"),
-      fix: `Do not restart docker on this host yet, because docker cannot start without flanneld. Find the cause with \`journalctl -u flanneld\`, repair flanneld, then run \`${pulumiCli("up")}\` again.`,
+      fix: `Do not restart docker on this host yet: docker cannot start without flanneld. Find the cause with \`journalctl -u flanneld\`, and repair flanneld. Then run \`${pulumiCli("up")}\` again.`,
     },
   };
 }

@@ -80,7 +80,7 @@ const kubeconfigSchema = z.object({
 const unusableFileRefusal = ({ host }: ArchivedFiles, path: string, problem: string): Refusal =>
   new Refusal("drill-failed", {
     summary: `${escapeControls(path)} in the archive of ${host} ${problem}.`,
-    details: "The drill needs this file to start the control plane from the backup.",
+    details: "The drill (a test boot of the backup) needs this file to start the control plane.",
     fix: `Check this file on ${host}, then take a new backup.`,
   });
 

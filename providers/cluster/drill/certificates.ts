@@ -62,7 +62,10 @@ function requireSigned(file: CertificateFile, caFile: CertificateFile, now: numb
   if (signingCas.length === 0)
     throw new Refusal("backup-wrong-ca", {
       summary: `${file.location} is signed by the wrong CA.`,
-      details: `The CA that signed it, "${commonName(leafCert.issuer)}", is not in the CA file ${caFile.location}. The first CA in that file is "${commonName(caFile.certs[0]?.subject)}". Note that two different CAs can have the same name.`,
+      details: [
+        `The certificate is signed by "${commonName(leafCert.issuer)}". That CA is missing from the CA file ${caFile.location}.`,
+        `The CA file starts with a different CA, "${commonName(caFile.certs[0]?.subject)}". Two different CAs can have the same name.`,
+      ],
       fix: "Find out whether the certificate or the CA file is wrong. Replace the wrong file on its host, then take a new backup.",
     });
   requireUnexpired(file, [leafCert], now);
@@ -114,7 +117,10 @@ export function requireSameCluster(master: ApiSettings, caConfigMap: string, sna
     return;
   throw new Refusal("backup-other-cluster", {
     summary: `The etcd snapshot is from a different cluster than the archive of ${master.files.host}.`,
-    details: `The cluster in the snapshot ${snapshot} trusts the CA "${commonName(snapshotCas[0]?.subject)}", but the archive of ${master.files.host} does not contain that CA.`,
-    fix: "Two clusters may be saving their backups in the same folder. Set `backup.archive` to a different folder in the stack configuration of each cluster, then take a new backup.",
+    details: [
+      `The snapshot's cluster trusts the CA "${commonName(snapshotCas[0]?.subject)}". The archive does not contain that CA. Two clusters may be saving their backups in the same folder.`,
+      `The snapshot is ${snapshot}.`,
+    ],
+    fix: "Set `backup.archive` to a different folder in the stack configuration of each cluster. Then take a new backup.",
   });
 }

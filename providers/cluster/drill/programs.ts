@@ -46,6 +46,7 @@ export function requireProgramSize(name: DrillProgram, bytes: number): void {
   if (bytes > maxProgramBytes)
     throw new Refusal("output-unparsable", {
       summary: `The ${name} binary is too large to copy for the drill (test boot).`,
-      details: `The binary has ${bytes} bytes, and the limit is 1 GiB.`,
+      details: `The binary has ${bytes} bytes. The limit is 1 GiB, and cannot be raised.`,
+      fix: "Check that the host runs the standard binary, which is much smaller. If it does, report a bug in openshift-masters.",
     });
 }

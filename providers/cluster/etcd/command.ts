@@ -48,8 +48,8 @@ export function etcdctlCommand(
       if (!/^[a-z0-9][a-z0-9.-]*$/.test(pod))
         throw new Refusal("command-unsafe", {
           summary: "Cannot run etcdctl through `oc exec`.",
-          details: `\`oc exec\` needs the name of a running etcd pod, but "${pod}" is not a valid pod name.`,
-          fix: "Install etcdctl on the etcd host, so that `oc exec` is not needed.",
+          details: `The etcd pod is named after its host, but the resulting name "${pod}" is not a valid pod name.`,
+          fix: "Install etcdctl on the host whose name appears in that pod name. `oc exec` is then not needed.",
         });
       return `${adminEnvironment} oc exec ${quote(pod)} -n kube-system -c etcd -- env ${command}`;
   }

@@ -115,7 +115,8 @@ function verifyResponder<T extends { readonly memberId: string }>(
   const [first] = replies;
   if (first !== undefined && first.memberId !== id)
     throw new Refusal("output-unparsable", {
-      summary: `The response came from etcd member ${first.memberId} instead of ${id}.`,
+      summary: `The wrong etcd member responds at this address: its ID is ${first.memberId} instead of ${id}.`,
+      fix: "Find the host of each ID with `etcdctl member list`, and check their addresses in the stack configuration.",
     });
   return first;
 }

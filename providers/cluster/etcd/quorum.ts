@@ -168,7 +168,7 @@ function healthRefusals(member: ObservedMember): Refusal[] {
       {
         summary: `etcd member ${memberLabel(member)} ${state}.`,
         details:
-          "This member stays in the cluster. Another member can only be removed while all remaining members are healthy and can vote.",
+          "This blocks the planned removal of a different member. Every remaining member must be healthy and able to vote.",
         fix,
       },
       { about: member.id },
@@ -178,7 +178,11 @@ function healthRefusals(member: ObservedMember): Refusal[] {
   if (!member.started) return refusalFor("survivor-unstarted", "has not started", repairAdvice);
   if (!member.healthy && member.down !== true) return refusalFor("survivor-unhealthy", "is not healthy", repairAdvice);
   return member.learner
-    ? refusalFor("survivor-learner", "is a non-voting learner", "Promote the learner to a voting member, or remove it.")
+    ? refusalFor(
+        "survivor-learner",
+        "is a non-voting learner",
+        "Promote the learner to a voting member. If you do not need the learner, remove it from etcd instead.",
+      )
     : [];
 }
 
@@ -192,7 +196,7 @@ function lagRefusals(members: readonly ObservedMember[], staying: readonly Obser
       "survivor-behind",
       {
         summary: `etcd member ${memberLabel(member)} is ${lag} revisions behind.`,
-        details: `It is at revision ${member.revision}, but the newest revision is ${newestRevision}. This member stays in the cluster, so it must be up to date before another member is removed.`,
+        details: `It is at revision ${member.revision}, but the newest revision is ${newestRevision}. This blocks the planned removal of a different member. Every remaining member must be up to date.`,
         fix: "Wait until this member has caught up, or repair it.",
       },
       { about: member.id },

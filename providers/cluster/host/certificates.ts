@@ -70,7 +70,8 @@ value complete yes`);
 /** Parses the output of `hostCertificatesProbe` or `secretCertificatesProbe`. */
 export function parseCertificateList(stdout: string): CertificateList | Unknown {
   const sections = parseFramesInOrder(stdout);
-  if (!sections.some(([name]) => name === "complete")) return { unknown: "the command output was truncated" };
+  if (!sections.some(([name]) => name === "complete"))
+    return { unknown: "the host's response was cut off. Try again, and report a bug if this persists" };
   const parts = sections.flatMap(([name, part]) => (name === "certificates" ? part : []));
   const failedSection = parts.find(({ state }) => state !== 0);
   if (failedSection !== undefined) return { unknown: summarizePart(failedSection) };

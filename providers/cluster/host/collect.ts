@@ -32,10 +32,10 @@ import { identityProbe } from "./probe.ts";
 
 export async function probeMachine(host: RemoteHost): Promise<MachineProbeResult> {
   try {
-    const options = { what: "reading the machine ID", deadline: 30, limit: 2 ** 16, ok: "any" } as const;
+    const options = { what: "identifying the machine", deadline: 30, limit: 2 ** 16, ok: "any" } as const;
     const parts = parseFramedOutput((await host.ask(withFramedOutput(identityProbe), options)).stdout);
     return parts.size === 0
-      ? { unreachable: "the command output was truncated" }
+      ? { unreachable: "the host's response was cut off. Try again, and report a bug if this persists" }
       : { machineId: parseIdentity(parts).machineId };
   } catch (error) {
     const hasOtherHostKey = error instanceof Error && error.cause instanceof HostKeyMismatch;

@@ -80,7 +80,7 @@ export function findManagerComment(text: string): string | undefined {
 export function parseHostsFileFacts(stdout: string, localMachineId = ""): HostsFileFacts | Unreachable {
   const sections = parseFramedOutput(stdout);
   const [hostsSection, resolvedPath] = [sections.get("hosts"), trimmedText(sections.get("path"))];
-  if (hostsSection === undefined || !sections.has("owner")) return { unreachable: "the command output was truncated" };
+  if (hostsSection === undefined || !sections.has("owner")) return { unreachable: "the host's response was cut off" };
   const path = /^\/[\x21-\x7e]{1,400}$/.test(resolvedPath) ? resolvedPath : hostsFilePath;
   const file = fileFromPart(hostsSection, path) ?? { path, text: "", sha256: "" };
   const readError = hostsSection.state === "large" ? "/etc/hosts is larger than 4 MiB" : "/etc/hosts cannot be read";

@@ -151,7 +151,9 @@ export function parseInventoryFacts(
   const isFolder = parts.has("folder");
   const count = Number(partUtf8(parts.get("count")));
   if (!(count >= 0) || !parts.has("count"))
-    return { unreachable: `Could not parse the output of the command that reads ${path}` };
+    return {
+      unreachable: `Reading ${path} returned an incomplete result. The inventory itself may be fine. Try again, and report a bug if this persists`,
+    };
   if (count > maxFiles)
     return { unreachable: `The folder ${path} has more than ${maxFiles} files, which is the limit. ${useFileAdvice}` };
   const valuesOf = (name: string): string[] => sections.filter(([of]) => of === name).map(([, part]) => partUtf8(part));
@@ -250,7 +252,7 @@ function findFileProblem(path: string, part: OutputPart | undefined): string | u
   if (part.state === "large")
     return `${path} is too large. The limits are ${maxFileBytes / 2 ** 20} MiB for one inventory file and ${maxTotalBytes / 2 ** 20} MiB for an inventory folder`;
   if (part.state === "script")
-    return `${path} is a dynamic inventory script, which this program does not run and cannot edit. ${dynamicInventoryAdvice}`;
+    return `${path} is a dynamic inventory script. This program does not run or edit such scripts. ${dynamicInventoryAdvice}`;
   if (part.state !== 0) return `${path} is not a readable file`;
   if (part.bytes.includes(0))
     return `${path} contains NUL bytes, so Ansible cannot read it. The file may have been saved as UTF-16 on Windows. Save the file as UTF-8`;

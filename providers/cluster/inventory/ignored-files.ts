@@ -48,7 +48,7 @@ export function editInventoryFolder(
     throw ignoredFilesRefusal(
       ignoredFiles,
       leaving,
-      "After the edit, plain Ansible and the playbooks would see the hosts of a group in a different order. The order matters, because the playbooks expect the CA on the first host.",
+      "After the edit, plain Ansible and the playbooks would list a group's hosts in different orders. The playbooks expect the CA on the first host.",
     );
   return { edits, after: regularResult.after };
 }
@@ -70,13 +70,10 @@ const ignoredFilesRefusal = (
   return new Refusal("inventory-backup-files", {
     summary: `${extraFiles} in the inventory folder would still list ${names}.`,
     details: [
-      `Plain Ansible ignores ${escapedPaths(paths)}, but the openshift-ansible playbooks read ${pronoun}, and would reinstall ${names}.`,
+      `The openshift-ansible playbooks read ${escapedPaths(paths)}, although plain Ansible ignores ${pronoun}. The playbooks would reinstall ${names}.`,
       ...(reasons.length === 0
         ? []
-        : [
-            `This program cannot edit ${paths.length === 1 ? "this file" : "these files"} for you, for the following reason:`,
-            ...reasons,
-          ]),
+        : [`${paths.length === 1 ? "This file" : "These files"} cannot be edited automatically. Cause:`, ...reasons]),
     ],
     fix: [
       `Rename the ${paths.length === 1 ? "file" : "files"}, so that both Ansible and openshift-ansible ignore ${pronoun}:`,

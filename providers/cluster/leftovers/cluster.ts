@@ -151,6 +151,6 @@ export function parseClusterLeftovers(stdout: string, leaving: readonly string[]
     items.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   return {
     named: sortByJson(mentions.slice(0, 200)),
-    unknown: [...sortByJson(errors), ...(lines.includes("end") ? [] : ["the command output was truncated"])],
+    unknown: [...sortByJson(errors), ...(lines.includes("end") ? [] : ["the master's response was cut off"])],
   };
 }

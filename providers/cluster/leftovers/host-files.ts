@@ -125,7 +125,7 @@ export function parseHostLeftovers(stdout: string, leaving: readonly string[]): 
   const lines = sectionText("leftovers").split("\n").slice(0, 2000);
   const mentions = new Map<string, FileMention>();
   const unreadFiles = new Set<string>();
-  let stopReason = lines.includes("end") ? "" : "the command output was truncated";
+  let stopReason = lines.includes("end") ? "" : "the host's response was cut off";
   let findingsLeft = maxFindings;
   for (const line of lines) {
     const [, n = "", lineList = "", path = ""] = /^named (\d{1,4}) ((?:\d{1,9},)+) (\/.{0,400})$/.exec(line) ?? [];

@@ -28,7 +28,7 @@ interface KnownFile {
 }
 
 const restartMasterAdvice = (commands: string): string =>
-  `Then run ${commands}. Do this on one master at a time, and wait until that master is ready before you continue.`;
+  `Then run ${commands}, on one master at a time. Wait until each master is ready before you continue.`;
 const restartBothAdvice = restartMasterAdvice("`master-restart api` and `master-restart controllers`");
 
 const editLineAdvice = "Edit the line so that it no longer refers to the retired host.";
@@ -43,7 +43,7 @@ function kubeconfigAdvice({ path, api, kubeconfig }: AdviceContext, ...reloadAdv
     `run \`${sh`KUBECONFIG=${path} oc config set-cluster ${cluster} --server=${api.url}`}\`${api.placeholderHelp}.`;
   const editAdvice =
     kubeconfig === undefined
-      ? `The kubeconfig could not be parsed. On the host that has the file, find the name of the current cluster with \`${sh`KUBECONFIG=${path} oc config view --minify`}\`. Then ${setAdvice("<cluster name>")}`
+      ? `On the host that has the file, run \`${sh`KUBECONFIG=${path} oc config view --minify`}\` to find the cluster's name. Then ${setAdvice("<cluster name>")}`
       : `On the host that has the file, ${setAdvice(kubeconfig.cluster)}`;
   return [editAdvice, ...reloadAdvice].join(" ");
 }
@@ -53,7 +53,7 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/origin/master/master-config.yaml", "/etc/origin/master/*.env"],
     advice: ({ api }) =>
-      `${editLineAdvice} If the line has a public URL, change that URL to ${api.url}${api.placeholderHelp}. ${restartBothAdvice} In this file, only etcdClientInfo.urls, masterCount and NO_PROXY are updated automatically.`,
+      `${editLineAdvice} If the line has a public URL, change that URL to ${api.url}${api.placeholderHelp}. ${restartBothAdvice}`,
   },
   {
     globs: ["/etc/origin/master/*.yaml"],
@@ -95,7 +95,7 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/sysconfig/flanneld"],
     advice: () =>
-      `${editLineAdvice} Then run \`systemctl --job-mode=ignore-dependencies restart flanneld\`. A plain restart would also restart docker and every container. In this file, only FLANNEL_ETCD and FLANNEL_ETCD_ENDPOINTS are updated automatically.`,
+      `${editLineAdvice} Then run \`systemctl --job-mode=ignore-dependencies restart flanneld\`. A plain restart would also restart docker and every container.`,
   },
   {
     globs: ["/etc/sysconfig/docker", "/etc/sysconfig/docker-*"],
@@ -108,13 +108,12 @@ const knownFiles: readonly KnownFile[] = [
   },
   {
     globs: [masterPaths.etcdConf],
-    advice: () =>
-      `${editLineAdvice} You do not need to restart etcd. In this file, only ETCD_INITIAL_CLUSTER is updated automatically.`,
+    advice: () => `${editLineAdvice} You do not need to restart etcd.`,
   },
   {
     globs: ["/etc/cni/net.d/*"],
     advice: () =>
-      "If you use Calico, remove the retired host with `oc edit configmap calico-config -n kube-system`, because Calico generates this file from that ConfigMap. Then delete the calico-node pod on the node that has the file. Without Calico, edit the file manually.",
+      "With Calico, this file is generated from a ConfigMap. Remove the retired host with `oc edit configmap calico-config -n kube-system`. Then delete the calico-node pod on the node that has the file. If you do not use Calico, edit the file manually instead.",
   },
   {
     globs: ["/etc/calico/*"],
@@ -138,7 +137,7 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/haproxy/*.cfg", "/etc/haproxy/conf.d/*"],
     advice: () =>
-      `${editLineAdvice} Check the result with \`haproxy -c -f <file>\`, then reload haproxy. This line is not removed automatically, because it is not a \`server\` line in a file that the running haproxy uses.`,
+      "Manually edit the line so that it no longer refers to the retired host. Check the result with `haproxy -c -f <file>`. Then reload haproxy.",
   },
   {
     globs: ["/etc/keepalived/*"],

@@ -21,7 +21,7 @@ const namespaceMatcher =
 
 const publicUrlPhrase = "the public URL of the remaining masters (masterPublicURL in their master-config.yaml)";
 const consoleAdvice = (namespace: string): string =>
-  `replace the URL with ${publicUrlPhrase}. Otherwise nobody can log in to this console. Then run \`oc delete pods --all -n ${namespace}\`, so that new pods load the change.`;
+  `replace the URL with ${publicUrlPhrase}. Then run \`oc delete pods --all -n ${namespace}\` to load the change. Without this change, nobody can log in to this console.`;
 
 /** The objects that have specific advice. If several entries match an object, the first is used. */
 const knownObjects: readonly KnownObject[] = [

@@ -258,7 +258,10 @@ const parseTrustedHashes = (part: OutputPart | undefined, path: string): string[
 function parseEtcdFacts(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | undefined; seen: string } {
   const via = trimmedText(parts.get("via"));
   if (via !== "host" && via !== "master-exec" && via !== "oc-exec")
-    return { etcd: undefined, seen: "none of etcdctl, master-exec and oc is installed" };
+    return {
+      etcd: undefined,
+      seen: "the host has no tool to query etcd with (etcdctl, master-exec or oc). Install etcdctl on the host",
+    };
   const [list, status, health, alarms] = ["members", "status", "health", "alarms"].map((name) => parts.get(name));
   // master-exec exits with 0 even if the pod is missing, so the output is checked too.
   if (list === undefined) return { etcd: undefined, seen: "nothing listens on port 2379" };

@@ -60,7 +60,8 @@ part package timeout 30 rpm -q --qf '%{NAME}-%{VERSION}-%{RELEASE}\\n' atomic-op
 
 export function parseProfile(stdout: string, query: ComparisonQuery): ProfileFacts | Unknown {
   const parts = parseFramedOutput(stdout);
-  if (!parts.has("package")) return { unknown: "the command output was truncated" };
+  if (!parts.has("package"))
+    return { unknown: "the host's response was cut off. Try again, and report a bug if this persists" };
   const parseSections = <T>(
     kind: string,
     names: readonly string[],

@@ -6,7 +6,7 @@ import { type Ledger, type Removal, ledgerSchema, ledgerVersion, removalsOn } fr
 import { type DeclaredAddresses, legacyKeysSchema, migrateToLedger } from "./migrate.ts";
 
 const startOverAdvice = (): string =>
-  `Or start with a new state: run \`${pulumiCli("destroy")}\`, which changes no host, and then \`${pulumiCli("up")}\`.`;
+  `Or start with a new state: run \`${pulumiCli("destroy")}\`, and then \`${pulumiCli("up")}\`. The first command changes no host. With a new state, a master that was retired earlier can no longer be restored from its own disk.`;
 
 function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, pathPrefix: readonly string[]): T {
   const { data, error } = schema.safeParse(value);
@@ -16,7 +16,10 @@ function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, pathPrefix: read
   throw new Refusal("state-invalid", {
     summary: "The Pulumi state of this stack is damaged.",
     details: `The state's field ${location} is invalid: ${escapeControls(message)}`,
-    fix: [`Import an earlier state with \`${pulumiCli("stack", "import")}\`.`, startOverAdvice()],
+    fix: [
+      `If you have an earlier export or backup of the state, import it with \`${pulumiCli("stack", "import")}\`.`,
+      startOverAdvice(),
+    ],
   });
 }
 
@@ -32,7 +35,10 @@ export function parseLedger(properties: Readonly<Record<string, unknown>>, addre
     throw new Refusal("state-newer", {
       summary: "The Pulumi state was written by a newer release of openshift-masters.",
       details: `The state has format ${rawLedger.version}, but this release can only read formats up to ${ledgerVersion}.`,
-      fix: ["Install the release that wrote the state.", startOverAdvice()],
+      fix: [
+        `Upgrade openshift-masters to a release that can read format ${rawLedger.version}, such as the latest one.`,
+        startOverAdvice(),
+      ],
     });
   return parseOrRefuse(ledgerSchema, rawLedger, ["ledger"]);
 }

@@ -55,12 +55,8 @@ async function awaitStepEffects(
     if (clock.now() >= deadline)
       throw new ExplainedError(
         {
-          summary: "A command returned no result, and its step could not be verified.",
-          details: [
-            messageOf(error),
-            "A check of the hosts afterwards found:",
-            ...problems.map((problem) => `- ${problem}`),
-          ],
+          summary: "A command returned no result, and a later check did not show its step as done.",
+          details: ["The check found:", ...problems.map((problem) => `- ${problem}`), `Cause: ${messageOf(error)}`],
           fix: `Run \`${pulumiCli("up")}\` again. The new run checks the hosts, and repeats the step only if it is still needed.`,
         },
         { cause: error },

@@ -287,7 +287,8 @@ export class FactCache {
       this.#nodeEntries.set(name, { at, facts });
     });
     const outdated = {
-      unreachable: "the host counts as unreachable only because a step ran on it while it was being checked",
+      unreachable:
+        "this run has no current information about the host. Run the command again, and report a bug if this persists",
     };
     return Object.fromEntries(hosts.map(([name]) => [name, this.#nodeEntries.get(name)?.facts ?? outdated]));
   }
@@ -323,7 +324,10 @@ export class FactCache {
 
   /** Queries the cluster through each remaining master in turn, until one returns complete facts. */
   async #probeCluster(change: Change): Promise<ClusterFacts | Unreachable> {
-    let lastResult: ClusterFacts | Unreachable = { unreachable: "no master is available to query" };
+    let lastResult: ClusterFacts | Unreachable = {
+      unreachable:
+        "no query was sent, because no master would remain after this change. Check the entries in `openshift-masters:masters`",
+    };
     const leavingNames = Object.keys(leavingAs(mergeLeavingNodes(change), "node"));
     const stayingAddresses = stayingAs(change, "master");
     // If no master counts as staying, because the only one is provisionally marked as returning, query that one.

@@ -17,7 +17,10 @@ import type { StepContext } from "./session.ts";
 export function remoteHostOf(context: StepContext, name: string): RemoteHost {
   const { inventory } = context.change.settings;
   const address = addressInChange(name, context.change) ?? (inventory.host === name ? inventory.address : undefined);
-  if (address === undefined) throw new Error(`The host ${name} is not in the stack configuration.`);
+  if (address === undefined)
+    throw new Error(
+      `This run has a step on ${name}, but no address for that host. Run the command again, and report a bug if this persists.`,
+    );
   return context.session.host(name, address);
 }
 
@@ -120,12 +123,13 @@ export async function disableService(context: StepContext, name: string, unit: s
   await host.run(`${unitCommand("disable --now", unit)} 2>&1`, { what: `stopping ${unit}`, deadline: 120 });
   const options = { what: `checking the state of ${unit}`, deadline: 20, ok: "any" } as const;
   const { stdout } = await host.ask(`${unitCommand("is-active", unit)}; ${unitCommand("is-enabled", unit)}`, options);
-  if (/^(active|activating|enabled)$/m.test(stdout))
-    throw new ExplainedError({
-      summary: `Could not stop and disable ${unit} on ${name}.`,
-      details: `After \`systemctl disable --now\`, systemd reports the unit as ${stdout.trim().replace("\n", " and ")}.`,
-      fix: `Run \`systemctl status ${unit}\` on ${name} to find out why.`,
-    });
+  if (!/^(active|activating|enabled)$/m.test(stdout)) return;
+  const state = /^(active|activating)$/m.test(stdout) ? "running" : "enabled";
+  throw new ExplainedError({
+    summary: `${unit} on ${name} is still ${state} after \`systemctl disable --now\`.`,
+    details: `systemd reports the unit as ${stdout.trim().replace("\n", " and ")}.`,
+    fix: `Run \`systemctl status ${unit}\` on ${name} to find out why.`,
+  });
 }
 
 /** Returns the stdout of a read-only script, whatever its exit status. @param deadline the timeout in seconds */

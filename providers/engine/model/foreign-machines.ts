@@ -29,21 +29,22 @@ function whyForeignMachine(name: string, world: World, change: Change, knownIds:
   if (isLeavingNode(name, change)) return whyForeignNode(name, facts, world, change);
   const address = leavingHosts(change)[name]?.address ?? name;
   const idMismatch = describeMachineChange(facts.identity.machineId, knownIds[name]?.machine);
-  if (idMismatch !== undefined) return `A different machine now responds at ${address}: ${idMismatch}.`;
+  if (idMismatch !== undefined)
+    return `${name} no longer responds at ${address}. A different machine now responds there: ${idMismatch}.`;
   if (!leavesAs(name, change, "master")) {
     // A removed etcd member is never healthy, so a healthy etcd on this host may belong to another cluster.
     const isOtherCluster =
       facts.etcd?.healthy === true && hasMember(name, world, change) === false && !isOurEtcd(facts, world, change);
     return isOtherCluster
-      ? `${name} counts as unreachable, because the machine at its address (${address}) now runs etcd for a different cluster. Do not stop etcd on that machine.`
+      ? `The machine at the address of ${name} (${address}) now runs etcd for a different cluster. Do not stop etcd on that machine.`
       : undefined;
   }
   // An equal machine id does not prove that this is the same machine, because clones of one image share their id.
   if (isFreshInstall(facts) && facts.listeners.length > 0)
-    return `The machine at ${address} is no longer the master ${name}. It has no master configuration, and other services use the control plane ports.`;
+    return `The machine at ${address} responds, but it is no longer the master ${name}. It has no master configuration, and other services use the control plane ports. The original master may be permanently gone.`;
   return areServicesStopped(facts) || isKnownToCluster(name, world, change)
     ? undefined
-    : `${name} counts as unreachable, because the machine at its address (${address}) is not part of this cluster, although it runs OpenShift or etcd services.`;
+    : `The machine at the address of ${name} (${address}) runs OpenShift or etcd services, but is not part of this cluster. ${name} therefore counts as unreachable.`;
 }
 
 const isOurEtcd = ({ etcd }: MasterFacts, world: World, change: Change): boolean =>
@@ -61,7 +62,7 @@ function isKnownToCluster(name: string, world: World, change: Change): boolean {
 
 /** Explains why the machine at a leaving node's address is not that node: its machine id or host name differs. */
 function whyForeignNode(name: string, { identity }: MasterFacts, world: World, change: Change): string | undefined {
-  const prefix = `A different machine now responds at ${leavingNodes(change)[name]?.address ?? name}`;
+  const prefix = `${name} no longer responds at ${leavingNodes(change)[name]?.address ?? name}. A different machine now responds there`;
   const idMismatch = describeMachineChange(identity.machineId, retiredNodeBindings(change)[name]?.machine);
   if (idMismatch !== undefined) return `${prefix}: ${idMismatch}.`;
   // Clones of one image share their machine id, so the host name is compared too.

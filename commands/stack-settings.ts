@@ -74,29 +74,31 @@ export async function openStack(options: StackOptions, environment = process.env
   // The audit record reads the names from these variables, as it does under the engine.
   Object.assign(process.env, { PULUMI_STACK: name, PULUMI_NODEJS_PROJECT: project.name });
   if (config["openshift-masters:masters"] !== undefined) return settingsFromConfig(config, environment);
-  const refusal = (details: string, fix: string): Refusal =>
-    new Refusal("settings", { summary: `\`openshift-masters:masters\` is not set in ${file}.`, details, fix });
-  const addMasters = "Add `openshift-masters:masters` to that file, with an entry for each master.";
-  const ifSetInCode = "If your Pulumi program sets the masters in code,";
+  const refusal = (details: string, fixIfSetInCode: string): Refusal =>
+    new Refusal("settings", {
+      summary: `\`openshift-masters:masters\` is not set in ${file}.`,
+      details,
+      fix: [
+        "Add `openshift-masters:masters` to that file, with an entry for each master.",
+        `If your Pulumi program sets the masters in code, ${fixIfSetInCode} instead.`,
+      ],
+    });
   // Without a name, pulumi would export the selected stack.
   if (name === "")
     throw refusal(
       "The masters cannot be read from the Pulumi state either, because no stack name was given.",
-      `${addMasters} ${ifSetInCode} add --stack <name> instead.`,
+      "add --stack <name>",
     );
   const args = ["stack", "export", "--show-secrets", "--stack", name];
   const state = await queryPulumi(args).catch((error: unknown) => {
     throw refusal(
-      `The masters could not be read from the Pulumi state either: ${messageOf(error)}`,
-      `${addMasters} ${ifSetInCode} fix the access to the Pulumi state instead.`,
+      `The masters could not be read from the Pulumi state either. Cause: ${messageOf(error)}`,
+      "fix the access to the Pulumi state",
     );
   });
   const settings = settingsInState(state);
   if (settings === undefined)
-    throw refusal(
-      "The masters are not stored in the Pulumi state either.",
-      `${addMasters} ${ifSetInCode} run \`${pulumiCli("up")}\` once instead, which stores the masters in the Pulumi state.`,
-    );
+    throw refusal("The masters are not stored in the Pulumi state either.", `run \`${pulumiCli("up")}\` once`);
   return settings;
 }
 

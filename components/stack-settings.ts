@@ -42,11 +42,9 @@ export function stackSettings(given: ControlPlaneSettings): {
   if (missing?.cannotDownload === true)
     throw asRunError(
       new Refusal("settings", {
-        summary: 'The Pulumi plugin "command" is not installed.',
-        details: [
-          "Pulumi cannot download it, because PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION is set.",
-          missing.message,
-        ],
+        summary: 'Pulumi is not allowed to download the missing plugin "command".',
+        details: "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION is set.",
+        fix: missing.message,
       }),
       "docs/how-to/use-another-load-balancer.md#install-the-command-plugin",
     );

@@ -41,15 +41,16 @@ export async function recordOnMasters(
     throw new ExplainedError({
       summary: "Could not record on any master that the change is finished.",
       details: [
-        `The next run reads ${masterPaths.finished} to find out what is finished, but writing this file failed on every master.`,
+        `Writing ${masterPaths.finished} failed on every master. The next run needs this file to know what is finished.`,
         ...errors,
       ],
-      fix: `Fix the cause, then run \`${pulumiCli("up")}\` again.`,
+      fix: `Fix the error on at least one master, then run \`${pulumiCli("up")}\` again.`,
     });
-  for (const error of errors)
-    log(
-      `one master could not record that the change is finished. No action is needed, because another master has recorded it. ${error}`,
-    );
+  for (const [index, result] of results.entries())
+    if (result.status === "rejected")
+      log(
+        `${masters[index] ?? ""} could not record that the change is finished. Another master has recorded it, so no action is needed. Cause: ${messageOf(result.reason)}`,
+      );
 }
 
 export function recordEndWithWriter(

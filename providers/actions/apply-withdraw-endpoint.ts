@@ -28,7 +28,7 @@ export async function withdrawEndpoint(context: StepContext, masterName: string)
     await run(apiHost, etcdMaster === undefined ? endpointScript : `${leaseScript}\n${endpointScript}`);
   } catch (error) {
     context.log(
-      `could not remove ${masterName} (${address}) from the kubernetes Service, so requests from pods may fail for up to 25 s after its API server stops. The run continues, and no action is needed. The error was: ${messageOf(error)}`,
+      `could not remove ${masterName} (${address}) from the kubernetes Service. Requests from pods may fail for up to 25 s after its API server stops. The run continues, and no action is needed. Cause: ${messageOf(error)}`,
     );
   }
 }

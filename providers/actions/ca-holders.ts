@@ -244,7 +244,7 @@ export function describeCaConflicts(holders: CaHolders): string[] {
 export function caConflictFix(name: CaName): string {
   const certificate =
     name === "etcd" ? `${masterPaths.etcdFolder}/peer.crt` : `${masterPaths.masterFolder}/master.server.crt`;
-  return `Use \`openssl verify\` to find out which ca.crt signed ${certificate} on the remaining hosts. Keep the copies with that ca.crt. Move every other copy to another folder.`;
+  return `Find the right ca.crt: on a remaining host, run \`openssl verify -CAfile <ca.crt> ${certificate}\` with the ca.crt of each copy. Keep the copies that pass. Move the other copies to another folder.`;
 }
 
 export function findCaConflict({ name, liveCopies }: CaHolders): { summary: string; copies: string[] } | undefined {
@@ -268,8 +268,8 @@ export function caDriftNotes(world: World, change: Change, storedHolders: unknow
     const lostFile = incompleteCopy && `the ${incompleteCopy.key ? "ca.crt" : "ca.key"} of ${caTitles[name]}`;
     const advice =
       holders.holder === undefined
-        ? "No other configured host has a complete copy, so restore what is missing from a backup."
-        : `${holders.holder.host} now has the newest copy. Before you run an openshift-ansible playbook, make sure that the first host of [${caDetails[name].group}] has that copy.`;
+        ? "No other configured host has a complete copy. Restore what is missing from a backup."
+        : `${holders.holder.host} has the newest copy. openshift-ansible needs it on the first host of [${caDetails[name].group}]. Make sure that it is there before you run a playbook.`;
     return [
       ...(isLost ? [`${host} no longer has ${lostFile ?? caHolderFiles[name]}. ${advice}`] : []),
       ...describeCaConflicts(holders),

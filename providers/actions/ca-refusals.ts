@@ -82,17 +82,21 @@ export function refuseUntrustedCa(
     if (hostsWithOtherCa.length === 0) return [];
     const removal =
       copy.archive === undefined
-        ? `move it to another folder on ${copy.host}`
-        : "move the whole backup archive and its .json manifest out of the backup folder";
+        ? `move the copy to another folder on ${copy.host}`
+        : "move the whole archive and its .json manifest out of the backup folder";
     return new Refusal(
       "ca-untrusted",
       {
         summary: `The cluster does not trust the copy of ${caTitles[name]} from ${copy.host}.`,
         details: [
-          `The copy is ${describeCaCopy(copy)}. It probably belongs to another cluster, because its certificate does not match ${trust} on these hosts:`,
+          `The copy is ${describeCaCopy(copy)}.`,
+          `Its certificate does not match ${trust} on these hosts:`,
           ...hostsWithOtherCa,
         ],
-        fix: `If this copy does belong to another cluster, ${removal}. Otherwise, correct ${trust} on the hosts listed above.`,
+        fix: [
+          `The copy probably belongs to another cluster. In that case, ${removal}.`,
+          `If you know that the copy is the right CA, correct ${trust} on the listed hosts instead.`,
+        ],
       },
       { about: describeCaCopy(copy) },
     );
@@ -104,7 +108,10 @@ const refuseInvalidSerial = ({ name }: CaHolders, { host, path, serial }: CaCopy
     "ca-serial",
     {
       summary: `The CA serial number on ${host} is not a hexadecimal number.`,
-      details: `${path} on ${host} contains "${serial}". ${host} is being retired, so the newest copy of ${caDetails[name].what} must be kept on a remaining host. The serial number shows which copy is the newest.`,
+      details: [
+        `${path} contains "${serial}".`,
+        `Before ${host} is retired, a remaining host must get the newest copy of ${caTitles[name]}. The serial number is needed to find the newest copy.`,
+      ],
       fix: `Correct the serial number in ${path}. If this copy of the CA is obsolete, move it to another folder instead.`,
     },
     { about: `${host} ${path}` },
@@ -124,7 +131,7 @@ const refuseIncompleteCa = ({ name }: CaHolders, copy: CaCopy): Refusal =>
 function refuseUncopyableCa({ name }: CaHolders, copy: CaCopy): Refusal {
   const reason =
     copy.digest === "links"
-      ? "contains links or special files, and only regular files and folders are copied"
+      ? "contains links or special files, which this program does not copy"
       : copy.digest === "large"
         ? "exceeds the limit of 64 MiB or 5000 files"
         : "could not be read completely";
@@ -132,8 +139,8 @@ function refuseUncopyableCa({ name }: CaHolders, copy: CaCopy): Refusal {
     "ca-not-copyable",
     {
       summary: `Cannot copy ${caDetails[name].what} from ${copy.host} automatically.`,
-      details: `The CA must be copied to a remaining host, but ${describeCaCopy(copy)} ${reason}.`,
-      fix: `Copy ${caDetails[name].copiedPaths} manually to the first remaining host in the [${caDetails[name].group}] group of the Ansible inventory, then run \`${pulumiCli("up")}\` again.`,
+      details: `${describeCaCopy(copy)} ${reason}.`,
+      fix: `A remaining host needs this CA. Copy ${caDetails[name].copiedPaths} manually to the first remaining host of [${caDetails[name].group}] in the Ansible inventory. Then run \`${pulumiCli("up")}\` again.`,
     },
     { about: describeCaCopy(copy) },
   );

@@ -39,7 +39,10 @@ export async function collectPdbs(session: FactSource, world: World, change: Cha
   );
   const needsJobs = nodes.some((name) => cluster.pods[name]?.some((pod) => isFinished(pod) && pod.owner === "Job"));
   if (nodes.length === 0) return {};
-  let pdbs: PdbFacts | Unknown = { unknown: "There is no remaining master to query." };
+  let pdbs: PdbFacts | Unknown = {
+    unknown:
+      "The stack configuration lists no remaining master to query. Keep at least one running master in `openshift-masters:masters`.",
+  };
   for (const [name, address] of Object.entries(stayingAs(change, "master"))) {
     pdbs = await session.driver.probes.budgets(session.host(name, address), nodes, change, needsJobs);
     if (!("unknown" in pdbs)) break;

@@ -168,7 +168,7 @@ function listWhileStreaming(isCompressed: boolean) {
       what: `creating the backup ${place.path}`,
       outcome: "failed",
       seen: `the copy that was downloaded to the local machine is incomplete or damaged (${parseError instanceof Error ? parseError.message : "unreadable"})`,
-      remedy: `Run the same command again. If the error repeats, check ${host.name} for disk or network problems.`,
+      remedy: `Start the backup again. If the error repeats, check ${host.name} for disk or network problems.`,
       cause: parseError,
     });
   };

@@ -20,11 +20,11 @@ export async function pruneBackups(request: PruneRequest): Promise<void> {
       request.log("keeping all old backups, because this run's backup set has not passed a drill (test boot) yet");
     else if (readProblem !== undefined)
       request.warn(
-        `Old backups were not deleted. The last backup that passed a drill (test boot) must be kept, but it cannot be identified. ${readProblem}`,
+        `Old backups were not deleted, to protect the last backup that passed a drill (test boot). ${readProblem}`,
       );
     else await removeExpiredBackups({ ...request, keptSets: passedDrill === undefined ? [] : [passedDrill.set] });
   } catch (error) {
-    request.warn(`Could not delete the old backups. The next backup run tries again. ${messageOf(error)}`);
+    request.warn(`Could not delete the old backups. The next backup run tries again. Cause: ${messageOf(error)}`);
   }
 }
 

@@ -57,7 +57,7 @@ export async function collectCredentials(
   const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
   const missingPaths = await selectOnHost(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
   if (typeof missingPaths === "string") return { unknown: missingPaths };
-  let problem = `No usable backup archive in ${folder} contains what is missing. Backups that were taken before ${name} was reinstalled or replaced cannot be used. If you have another archive from the current installation, copy it and its .json manifest into that folder.`;
+  let problem = `No usable backup archive in ${folder} has what is missing. An archive is usable only if it is from the current installation of ${name}. If you have one elsewhere, copy it and its .json manifest to ${folder}.`;
   for (const { archive, listed } of archives) {
     const paths = listed.filter((path) => missingPaths.includes(path));
     if (paths.length === 0) break;
@@ -67,7 +67,7 @@ export async function collectCredentials(
       if (restorableFiles.paths.length === 0) break;
       return restorableFiles;
     } catch (error) {
-      problem = `The backup archive ${archive} has files that the host lacks, but preparing to restore them failed: ${messageOf(error)}`;
+      problem = `Could not prepare the restore from the backup archive ${archive}. Cause: ${messageOf(error)}`;
     }
   }
   const missingRequiredPaths = await findMissing(host, requiredPaths, root);

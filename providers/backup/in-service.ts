@@ -15,6 +15,18 @@ const runsRole = (role: Role, facts: MasterFacts): boolean =>
     ? facts.files.masterConfig !== undefined && facts.pods.includes(apiPod.manifest)
     : role === "etcd" && facts.files.etcdConf !== undefined && runsEtcd(facts);
 
+function reasonNotBackedUp(role: "master" | "etcd", facts: World["hosts"][string] | undefined): string {
+  if (!isReachable(facts))
+    return (
+      facts?.unreachable ?? "this run unexpectedly skipped it. Run the backup again, and report a bug if this repeats."
+    );
+  if (role === "etcd")
+    return facts.files.etcdConf === undefined ? "its etcd.conf is missing or unreadable." : "it does not run etcd.";
+  return facts.files.masterConfig === undefined
+    ? "its master-config.yaml is missing or unreadable."
+    : "it has no static pod for the API server.";
+}
+
 /** Lists reachable leaving hosts that are out of service. They may have lost keys, so their old archives are kept. */
 export const inactiveLeavingHosts = (world: World, change: Change): string[] =>
   Object.keys(leavingAs(change, "master", "etcd")).filter((name) => {
@@ -39,14 +51,8 @@ export function hostsInService(world: World, change: Change): { change: Change; 
     if (!(name in declaredHosts)) return undefined;
     const roles = isReachable(facts) ? host.roles.filter((role) => runsRole(role, facts)) : [];
     const mainRole = host.roles.includes("master") ? "master" : "etcd";
-    const reason =
-      mainRole === "master"
-        ? "it has no master-config.yaml, or no static pod for the API server."
-        : "it has no etcd.conf, or does not run etcd.";
     if (!roles.includes(mainRole))
-      skipMessages.push(
-        `${name} was not backed up: ${isReachable(facts) ? reason : (facts?.unreachable ?? "it was not queried.")}`,
-      );
+      skipMessages.push(`${name} was not backed up: ${reasonNotBackedUp(mainRole, facts)}`);
     return roles.length === 0 ? undefined : { ...host, roles };
   });
   const clusterIds = Object.entries(

@@ -113,7 +113,7 @@ export function describeRemainingPods(node: string, pods: readonly PodFacts[], f
   if ("unknown" in facts) {
     const names = pods.filter(isEvictable).map(namespacedName);
     if (names.length === 0) return "";
-    return `${listFirstFive(names)}. Could not check whether a PDB blocks the eviction: ${facts.unknown}`;
+    return `${listFirstFive(names)}. Could not check whether a PDB blocks the eviction. Cause: ${facts.unknown}`;
   }
   const { moves } = dryRunDrain(node, pods, facts);
   const shownPods = moves.slice(0, 5).map((move) => `${namespacedName(move.pod)}, ${reasonPodRemains(move)}`);
@@ -127,5 +127,5 @@ function reasonPodRemains({ budgets, ending }: MovingPod): string {
   if (budgets.length > 1)
     return `which can never be evicted, because more than one PDB selects it (${budgets.map(namespacedName).join(" and ")})`;
   const [pdb] = budgets;
-  return pdb === undefined ? "which is not evicted yet, although no PDB blocks it" : `whose PDB ${describePdb(pdb)}`;
+  return pdb === undefined ? "which is waiting to be evicted (no PDB blocks it)" : `whose PDB ${describePdb(pdb)}`;
 }

@@ -47,6 +47,8 @@ export function describeNodeStatus({ out, unanswered, unschedulable }: NodeServi
     ...(out.length > 0 ? [`out of the pools of ${out.join(", ")}`] : []),
   ].join(" and ");
   if (unanswered.length === 0) return text;
-  const unknownText = `possibly out of the pools of ${unanswered.join(", ")}, which could not be queried`;
-  return text === "" ? unknownText : `${text}, and ${unknownText}`;
+  const balancers = unanswered.join(", ");
+  return text === ""
+    ? `possibly out of the pools of ${balancers}, which could not be queried`
+    : `${text} (the pools of ${balancers} could not be checked)`;
 }

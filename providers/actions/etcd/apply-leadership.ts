@@ -98,7 +98,7 @@ async function requestLeaderMove(context: StepContext, host: string, to: string)
   } catch (error) {
     if (!(error instanceof RemoteError)) throw error;
     context.log(
-      `checking which member is the etcd leader, because the result of the transfer is unknown. ${error.message}`,
+      `\`etcdctl move-leader\` on ${host} gave no answer; checking which member is the leader now. Cause: ${error.message}`,
     );
     return "no answer";
   }

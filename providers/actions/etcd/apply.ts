@@ -114,7 +114,7 @@ export async function requestMemberChange(
   } catch (error) {
     if (!(error instanceof RemoteError) || error.outcome === "failed") throw error;
     context.log(
-      `\`etcdctl member ${args[0] ?? ""}\` on ${host} gave no answer; reading the member list to see whether it worked. The error was: ${error.message}`,
+      `\`etcdctl member ${args[0] ?? ""}\` on ${host} gave no answer; reading the member list to see whether it worked. Cause: ${error.message}`,
     );
     return "no answer";
   }
@@ -174,8 +174,8 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
       throw new ExplainedError({
         summary: `The etcd data folder on ${host} was not renamed.`,
         details: [
-          `The folder is renamed only if ${host} is no longer an etcd member. That could not be verified, because ${peer} did not return the member list.`,
-          seen,
+          `This run must first verify that ${host} is no longer an etcd member. ${peer} did not return the member list.`,
+          `Cause: ${seen}`,
         ],
         fix: `Check etcd on ${peer}, then run \`${pulumiCli("up")}\` again.`,
       });

@@ -41,10 +41,7 @@ export const checkEtcdHealth: PreflightCheck = (world, change) => {
   if (!hasSurveyResult(survey)) {
     const refusal = new Refusal("member-query-failed", {
       summary: "Could not check whether the etcd members are in sync.",
-      details: [
-        "A member is removed only after the members' revisions and data have been compared.",
-        escapeAsOneLine(survey.unknown),
-      ],
+      details: ["No etcd member is removed without this check.", `Cause: ${escapeAsOneLine(survey.unknown)}`],
       fix: `Check that etcd responds on the remaining hosts, then run \`${pulumiCli("up")}\` again.`,
     });
     return { refusals, transient: [refusal], notes, routine: [] };
@@ -206,10 +203,10 @@ const refuseUnresponsive = (survey: MemberSurvey, { hosts }: World, change: Chan
           {
             summary: `Could not query the etcd member of ${name}.`,
             details: [
-              `The query from ${survey.through} to ${url} failed: ${seen}`,
-              "It is therefore unknown whether this member is up to date and holds the same data as the others.",
+              "This member may be out of date, or may hold different data than the other members.",
+              `The query from ${survey.through} to ${url} failed. Cause: ${seen}`,
             ],
-            fix: `Make sure that etcd on ${name} is reachable at ${url} from ${survey.through}.`,
+            fix: `Make sure that the etcd member of ${name} responds at ${url} when it is queried from ${survey.through}.`,
           },
           { about: name },
         ),
@@ -225,7 +222,7 @@ function noteMissingHashes(survey: MemberSurvey): string[] {
   const subject =
     unhashedHosts.length === all.length ? "this etcd version" : `etcd on ${truncatedList(unhashedHosts, 4)}`;
   return [
-    `Could not verify that all etcd members hold the same data: ${subject} cannot compute a data hash, which needs etcd 3.3 or later. No action is needed.`,
+    `Could not verify that all etcd members hold the same data: ${subject} cannot compute a data hash (etcd 3.3 or later can). No action is needed.`,
   ];
 }
 
@@ -233,15 +230,16 @@ function noteUncomparedData(survey: MemberSurvey): string[] {
   const hashFailures = respondingMembers(survey)
     .filter(([, { hash }]) => hash === undefined)
     .map(([name, { seen }]) => `${name} (${seen})`);
+  const nextStep = "This does not block the run. To repeat the check, run a preview again.";
   return [
     ...(hashFailures.length === 0
       ? []
       : [
-          `Could not verify that all etcd members hold the same data, because no data hash was returned by ${truncatedList(hashFailures, 4)}.`,
+          `Could not verify that all etcd members hold the same data. ${nextStep} No data hash was returned by ${truncatedList(hashFailures, 4)}.`,
         ]),
     ...(compactRevisionsOf(survey.members).length > 1
       ? [
-          `Could not verify that all etcd members hold the same data. Their data hashes are not comparable, because the members had compacted their history at different revisions in all ${survey.looks} checks.`,
+          `Could not verify that all etcd members hold the same data. ${nextStep} In all ${survey.looks} attempts, the members had compacted their history at different revisions.`,
         ]
       : []),
   ];

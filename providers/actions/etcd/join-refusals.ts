@@ -28,8 +28,11 @@ export function memberJoinRefusals(host: string, world: World, change: Change): 
       const { name, id } = member;
       const explanation = {
         summary: `${host} cannot join etcd while the member ${name} ${describeMemberFault(member)}.`,
-        details: "A new member is added only if all current members are running, are healthy and have no alarms.",
-        fix: `Repair the etcd member ${name} (id ${id}) first. Or, to keep ${host} out of etcd, set \`etcd: false\` for ${host} in \`openshift-masters:masters\`.`,
+        details: "All current members must be healthy and free of alarms before a member is added.",
+        fix: [
+          `Repair the etcd member ${name} (id ${id}).`,
+          `Or, to keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`.`,
+        ],
       };
       return new Refusal("join-unsafe", explanation, { about: name });
     });
@@ -37,7 +40,7 @@ export function memberJoinRefusals(host: string, world: World, change: Change): 
   const explanation = {
     summary: `Adding ${host} as the second etcd member interrupts all writes.`,
     details:
-      "With two members, quorum needs both. So etcd accepts no writes from the moment the new member is added until that member is running. If the new member never starts, you must restore etcd from a backup.",
+      "With two members, quorum needs both. etcd accepts no writes until the new member is running. If the new member never starts, you must restore etcd from a backup.",
     fix: `To continue anyway, acknowledge \`${secondMemberRisk}\`.`,
   };
   return [...healthRefusals, new Refusal(secondMemberRisk, explanation, { risks: [secondMemberRisk] })];
@@ -49,7 +52,10 @@ export function* hostJoinRefusals(host: string, world: World, change: Change): G
   if (facts === undefined) return;
   const refusal = (code: RefusalCode, explanation: Explanation): Refusal =>
     new Refusal(code, explanation, { about: host });
-  const fix = `Add ${host} to etcd with the openshift-ansible playbook playbooks/openshift-etcd/scaleup.yml. Or, to keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`.`;
+  const fix = [
+    `Add ${host} to etcd with the openshift-ansible playbook playbooks/openshift-etcd/scaleup.yml.`,
+    `Or, to keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`.`,
+  ];
   if (!hasEtcdManifest(facts))
     yield refusal("join-no-manifest", {
       summary: `${host} cannot join etcd, because it has no etcd pod manifest.`,
@@ -66,7 +72,7 @@ export function* hostJoinRefusals(host: string, world: World, change: Change): G
   if (clusterCas.length > 0 && !facts.trust.etcd.some((hash) => clusterCas.includes(hash)))
     yield refusal("join-wrong-ca", {
       summary: `${host} cannot join etcd, because it uses a different etcd CA.`,
-      details: `${masterPaths.etcdCa} on ${host} differs from the same file on the current etcd members, so those members would reject the certificates of ${host}.`,
+      details: `${masterPaths.etcdCa} on ${host} differs from the same file on the current etcd members. The members would reject the certificates of ${host}.`,
       fix,
     });
   yield* refuseExpiringCerts(host, facts);

@@ -55,15 +55,15 @@ const fullyRemovedHosts = (inventories: Inventories, change: KnownHosts): Leavin
 const describeGroupsToLeave = ({ onlyEtcd, keeps: keptGroups }: LeavingIdentity): string =>
   onlyEtcd ? "[etcd]" : keptGroups ? `every group except ${formatGroups(keptGroups)}` : "every group";
 
-/** Returns a title such as `remove a from every group and b from [etcd]`. */
+/** Returns a title such as `remove a from every group; remove b from [etcd]`. */
 export function describeGroupRemoval(hosts: readonly LeavingIdentity[]): string {
   const rank = ({ onlyEtcd, keeps: keptGroups = [] }: LeavingIdentity): number => (onlyEtcd ? 3 : keptGroups.length);
   const sortedHosts = hosts.toSorted((a, b) => rank(a) - rank(b));
   const phrases = [...groupBy(sortedHosts, describeGroupsToLeave)].map(([groupsText, members]) => {
     const names = members.map(({ name }) => name);
-    return `${truncatedList(names, maxNamesInTitle)} from ${groupsText}`;
+    return `remove ${truncatedList(names, maxNamesInTitle)} from ${groupsText}`;
   });
-  return `remove ${phrases.join(" and ")}`;
+  return phrases.join("; ");
 }
 
 /** Returns the CA hosts to list first in their inventory groups. Empty unless a master or an etcd member leaves. */

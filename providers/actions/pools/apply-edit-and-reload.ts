@@ -75,7 +75,7 @@ export async function editAndReload(
     context.log(`${name}: the haproxy change failed, so the old configuration will now be restored. ${reason}`);
     const rollback = await restoreOldFiles(context, name, facts, appliedEdits, removal);
     const savedPaths = appliedEdits.map(({ before }) => savedCopyPath(context, before.path)).join(", ");
-    const details = [reason, ...rollback.details, `A copy of the old configuration is in ${savedPaths} on ${name}.`];
+    const details = [...rollback.details, reason, `A copy of the old configuration is in ${savedPaths} on ${name}.`];
     throw new ExplainedError({ ...rollback, details }, { cause: error });
   }
 }
@@ -153,7 +153,9 @@ async function restoreOldFiles(
       await undrainServers(context, name, facts, drained);
       return {
         summary: `The haproxy change on ${name} failed, and was not rolled back.`,
-        details: [`${path} was not restored, because someone else has changed it since this run edited it.`],
+        details: [
+          `Someone else changed ${path} after this run edited it. The rollback would have overwritten their change.`,
+        ],
         fix: `Review ${path} on ${name}, then run \`${pulumiCli("up")}\` again.`,
       };
     }
@@ -168,19 +170,23 @@ async function restoreOldFiles(
     await undrainServers(context, name, facts, drained); // A reload may keep the servers drained.
     return {
       summary: `The haproxy change on ${name} failed, and was rolled back.`,
-      details: ["The old configuration was reloaded and verified."],
-      fix: `Fix the cause, then run \`${pulumiCli("up")}\` again.`,
+      details: ["haproxy is running with the old configuration again, and passed its verification."],
+      fix: `Fix the error that occurred during the change, then run \`${pulumiCli("up")}\` again.`,
     };
   } catch (error) {
     const reason = reasonOf(error);
     await undrainServers(context, name, facts, drained);
-    const liveState = await loadAndVerify(context, name, facts, wanted, "look").then(
-      () => "A final check shows that haproxy is still serving requests as it did before the change.",
-      (cause: unknown) => `haproxy may not be serving requests now. Error during the final check: ${reasonOf(cause)}`,
-    );
+    const checkError = await loadAndVerify(context, name, facts, wanted, "look").then(() => undefined, reasonOf);
     return {
       summary: `The haproxy change on ${name} failed, and reloading the old configuration failed too.`,
-      details: [`The old configuration is back on disk. Error while reloading it: ${reason}`, liveState],
+      details: [
+        checkError === undefined
+          ? "haproxy is still serving requests, as it did before the change."
+          : "haproxy may not be serving requests now.",
+        "The old configuration is back on disk.",
+        ...(checkError === undefined ? [] : [`Error during the final check of haproxy: ${checkError}`]),
+        `Error while reloading the old configuration: ${reason}`,
+      ],
       fix: `Check haproxy on ${name}, then run \`${pulumiCli("up")}\` again.`,
     };
   }

@@ -81,7 +81,7 @@ async function tryPutBack(context: StepContext, name: string, node: HostIdentity
   } catch (error) {
     const reason = messageOf(error);
     context.log(
-      `${name}: could not put ${node.name} back into the load balancer pools. Wait until this run has ended, then run \`${pulumiCli("up")}\` again to put it back. The error was: ${reason}`,
+      `${name}: could not put ${node.name} back into the load balancer pools. After this run has ended, run \`${pulumiCli("up")}\` again to put it back. Cause: ${reason}`,
     );
   }
 }

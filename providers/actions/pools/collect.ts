@@ -38,7 +38,7 @@ export async function queryBalancer(context: StepContext, name: string): Promise
   if (facts.config.files.length === 0)
     throw new ExplainedError({
       summary: `Could not read the haproxy configuration on ${name}.`,
-      details: `Reason: ${facts.filesOutput}`,
+      details: `Cause: ${facts.filesOutput}`,
       fix: `Check the haproxy configuration files on ${name}, then run \`${pulumiCli("up")}\` again.`,
     });
   return facts;

@@ -32,7 +32,10 @@ export function planBalancerReturn(
   });
   const facts = world.balancers[balancer];
   if (!isReachable(facts))
-    return cannotRestore(facts?.unreachable ?? `This run has not read the haproxy configuration on ${balancer}.`);
+    return cannotRestore(
+      facts?.unreachable ??
+        `This run unexpectedly skipped ${balancer}. Run \`${pulumiCli("up")}\` again, and report a bug if this repeats.`,
+    );
   if (facts.config.files.length === 0)
     return cannotRestore(`Could not read the haproxy configuration on ${balancer}: ${facts.filesOutput}`);
   // Restore only the lines of these hosts. The step still verifies that the other masters' servers are UP.
@@ -68,9 +71,9 @@ function reasonLinesMissing(
     throw error;
   }
   if (!isReachable(facts))
-    return `${host.name} could not be queried, and its server lines are restored only if its API server is known to be ready.`;
+    return `${host.name} could not be queried. Its server lines are restored only when its API server is known to be ready.`;
   const { ready, asked, seen } = facts.readiness;
   return ready
-    ? `This program has no record of the haproxy server lines of ${host.name}, so they can only be added manually.`
+    ? `This program has no saved copy of the haproxy server lines of ${host.name}.`
     : `The API server on ${host.name} is not ready: a request to ${asked} got ${seen}.`;
 }

@@ -95,7 +95,7 @@ function refuseUnresolvedNames(facts: BalancerFacts, change: Change): void {
         "server-name-unresolved",
         {
           summary: `The haproxy server address ${entry.address} does not resolve on the load balancer.`,
-          details: `Line ${entry.line} of ${entry.file} uses this address in ${entry.section}. If the address belongs to ${name}, which is being retired, the line must be removed. That cannot be checked until the address resolves.`,
+          details: `Line ${entry.line} of ${entry.file} uses this address in ${entry.section}. This run must remove the server lines of ${name}, and cannot tell whether this line is one of them.`,
           fix: "Make the host name resolve on the load balancer, or replace it with an IP address in that line.",
         },
         { about: `${entry.file} line ${entry.line}` },
@@ -116,8 +116,14 @@ function refuseSharedNames(facts: BalancerFacts, change: Change): void {
         "server-name-shared",
         {
           summary: `The haproxy server address ${written} refers to ${name} and to other hosts.`,
-          details: `Line ${line} of ${file} uses this address in ${section}. The load balancer resolves it to ${ips.join(" and ")}. Removing the line would also remove the other hosts, and keeping the line would still send traffic to ${name}, which is being retired.`,
-          fix: `Replace the line with one server line for each IP address. Or remove the IP address of ${name} from the DNS record of ${addressPart(written)}.`,
+          details: [
+            `Line ${line} of ${file} uses this address in ${section}. The address resolves to ${ips.join(" and ")}.`,
+            `This run must remove ${name} from the pool. Removing the line would remove the other hosts too.`,
+          ],
+          fix: [
+            "Replace the line with one server line for each IP address.",
+            `Or remove the IP address of ${name} from the DNS record of ${addressPart(written)}.`,
+          ],
         },
         { about: `${file} line ${line}` },
       );

@@ -106,7 +106,7 @@ async function runOrFail(sandbox: Sandbox, script: string, command: SandboxComma
   throw new Refusal("drill-failed", {
     summary: `The drill failed while ${command.what}.`,
     details: describeFailure({ code, output }),
-    fix: "If the cause is on this machine (for example, a full disk), fix it and run the drill again. Otherwise, take a new backup and test that one.",
+    fix: "Check that this machine has free memory and disk space, then run the drill again. If it fails again, take a new backup and test that backup.",
   });
 }
 
@@ -128,7 +128,10 @@ async function checkPrograms(sandbox: Sandbox, { origin }: FoundPrograms): Promi
       throw new Refusal("drill-impossible", {
         summary: `The drill cannot run the ${name} binary on this machine.`,
         details: [describeFailure({ code, output }), `The binaries are from ${origin}.`],
-        fix: "If the error is about missing libraries, install them. Otherwise, set `--programs` or `backup.programs` to a folder with binaries that run on this machine.",
+        fix: [
+          "If the error names missing libraries, install them.",
+          "Otherwise, set `--programs` or `backup.programs` to a folder with binaries that run on this machine.",
+        ],
       });
     if (name === "openshift" || name === "etcd")
       versions.push(`${name} ${escapeControls(/v?\d+\.\d+\S{0,40}/.exec(output)?.[0] ?? "of unknown version")}`);
@@ -171,7 +174,7 @@ async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> 
     throw new Refusal("backup-other-cluster", {
       summary: "The etcd snapshot is empty, or belongs to another cluster.",
       details: `${master.backup.host} stores its objects in etcd under ${escapeControls(master.prefix)}, but ${snapshot.archive} has no key with that prefix.`,
-      fix: `Check that ${snapshot.host}, where the snapshot was taken, is in the etcd cluster that ${master.backup.host} uses. Then take a new backup.`,
+      fix: `The snapshot was taken on ${snapshot.host}. Check that ${snapshot.host} is in the etcd cluster that ${master.backup.host} uses. Then take a new backup.`,
     });
   const command = { what: "reading the CA certificates in the snapshot", deadline };
   requireSameCluster(
@@ -181,6 +184,10 @@ async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> 
   );
   return revision;
 }
+
+/** A backup is a copy of the host's files, so a program that fails in the drill probably has a fault on that host. */
+const bootFailureFix = (program: string, host: string): string =>
+  `The backup is a copy of the files on ${host}. Check the configuration and certificates of ${program} on ${host}. Then take a new backup and run the drill again.`;
 
 /** Starts a program in the sandbox and returns its first response. @throws Refusal if it does not become ready */
 async function startProgram(
@@ -196,9 +203,9 @@ async function startProgram(
   const failure = code === startExitCodes.late ? `was not ready after ${seconds} s` : "did not start";
   const lastError = lastErrorIn(output);
   throw new Refusal("drill-failed", {
-    summary: `In the test boot, ${program} from the backup of ${host} ${failure}.`,
+    summary: `In the drill (test boot), ${program} from the backup of ${host} ${failure}.`,
     details: lastError === "" ? "Its log is empty." : `The last error in its log was: ${lastError}`,
-    fix: "Find and fix the cause, then take a new backup and run the drill again.",
+    fix: bootFailureFix(program, host),
   });
 }
 
@@ -215,12 +222,12 @@ async function readObjects(sandbox: Sandbox, { master, liveCounts }: BootInput):
     if (unreadKinds.length === 0 && "counts" in objects) return objects;
     if (attempt === maxReadAttempts)
       throw new Refusal("drill-failed", {
-        summary: `In the test boot, the API server from the backup of ${master.backup.host} started, but could not list its objects.`,
+        summary: `In the drill (test boot), the API server from the backup of ${master.backup.host} started, but could not list its objects.`,
         details:
           "unreachable" in objects
-            ? `The first query failed: ${objects.unreachable}`
+            ? `The first query to that API server failed: ${objects.unreachable}`
             : `These kinds of object could not be listed: ${truncatedList(unreadKinds, 3)}.`,
-        fix: "Find and fix the cause, then take a new backup and run the drill again.",
+        fix: bootFailureFix("the API server", master.backup.host),
       });
     await waitSeconds(5);
   }

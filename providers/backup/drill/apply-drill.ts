@@ -65,7 +65,7 @@ export async function drillBackups(drill: DrillRequest): Promise<DrillOutcome> {
   if (!isMistyped && existsSync(drill.archive))
     await saveDrillResult(drill.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
       drill.warn(
-        `Could not save the result of this drill (test boot), so \`${cliCommand("doctor")}\` and the cleanup of old backups will not know about it: ${messageOf(error)}`,
+        `Could not save the result of this drill (test boot). \`${cliCommand("doctor")}\` and the cleanup of old backups will not see the result. Cause: ${messageOf(error)}`,
       ),
     );
   return outcome;
@@ -184,7 +184,7 @@ async function chooseHosts(
   throw new Refusal("backup-other-cluster", {
     summary: `The etcd backups in backup set ${set.name} belong to another cluster.`,
     details: `They come from ${members.map(({ host }) => host).join(", ")}. But ${backup.host} uses only the etcd at ${master.etcd.urls.join(", ")} (etcdClientInfo.urls in its master-config.yaml).`,
-    fix: `Correct the stack configuration, so that it lists only the etcd hosts that ${backup.host} uses. Then take a new backup.`,
+    fix: `In the stack configuration, list only the etcd hosts that ${backup.host} uses. Then take a new backup.`,
   });
 }
 

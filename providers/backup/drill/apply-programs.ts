@@ -94,13 +94,13 @@ async function fetchProgram(name: DrillProgram, { archive, hosts, log }: Program
         for (const file of [path, manifestPath(path)]) await rm(file, { force: true });
       return program;
     } catch (error) {
-      failures.push(`Attempt ${failures.length + 1} (${host.name}): ${messageOf(error)}`);
+      failures.push(`- Attempt ${failures.length + 1} (${host.name}): ${escapeAsOneLine(messageOf(error))}`);
     }
   if (cachedPrograms[0] !== undefined) return cachedPrograms[0];
   throw new Refusal("drill-impossible", {
     summary: `Could not copy the ${name} binary from any host for the drill (test boot).`,
-    details: [`No earlier download is cached in ${folder} either.`, ...failures],
-    fix: `Run the drill again. If the hosts still cannot provide the binary, set \`--programs\` or \`backup.programs\` to a local folder that contains these binaries: ${drillProgramNames.join(", ")}.`,
+    details: [`No earlier download is cached in ${folder}.`, ...failures],
+    fix: `Run the drill again. If it fails again, put these binaries in a local folder: ${drillProgramNames.join(", ")}. Then set \`--programs\` or \`backup.programs\` to that folder.`,
   });
 }
 

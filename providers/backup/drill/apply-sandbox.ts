@@ -70,10 +70,10 @@ async function requireTools(): Promise<void> {
 const isolationRefusal = (details: string): Refusal =>
   new Refusal("drill-impossible", {
     summary: "Could not create an isolated sandbox for the drill (test boot) on this machine.",
-    details: `The sandbox uses Linux user namespaces. Setting it up as the current user failed: ${escapeControls(lastLines(details, 2).join(" / "))}`,
+    details: `The sandbox needs Linux user namespaces for the current user. Error during the setup: ${escapeControls(lastLines(details, 2).join(" / "))}`,
     fix: [
       "Allow user namespaces, or run the drill on another machine.",
-      "User namespaces can be blocked by the sysctl settings user.max_user_namespaces, kernel.unprivileged_userns_clone and kernel.apparmor_restrict_unprivileged_userns, or by a container's seccomp profile.",
+      "Check the sysctl settings user.max_user_namespaces, kernel.unprivileged_userns_clone and kernel.apparmor_restrict_unprivileged_userns. In a container, also check the seccomp profile.",
     ],
   });
 

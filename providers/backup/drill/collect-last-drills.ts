@@ -24,7 +24,7 @@ export async function lastDrillsIn(archive: string): Promise<LastDrills> {
   const { data } = lastDrillsSchema.safeParse(await readManifest(drillsPath(archive)));
   return (
     data ?? {
-      damaged: `The results of earlier drills are lost, because ${path} was damaged or unreadable. Run \`${cliCommand("drill")}\`. A drill that passes repairs _drills.json. You may also delete _drills.json, but then the last tested backup is no longer protected from deletion.`,
+      damaged: `${path}, the list of drill results, was damaged or unreadable. Run \`${cliCommand("drill")}\` to test-boot a backup. If the drill passes, it writes a new list. If you cannot run a drill, delete _drills.json. The last tested backup then expires like any other.`,
     }
   );
 }

@@ -31,7 +31,7 @@ export async function collectPrerequisites(
   );
   if (!isReachable(missingSoftware))
     throw new Error(
-      `The archive is intact, but it cannot be used until ${host.name} has been checked for the required packages and images. That check failed: ${missingSoftware.unreachable}`,
+      `Could not check whether ${host.name} has the packages and images that the restore needs. The archive itself is intact. Cause: ${missingSoftware.unreachable}`,
     );
   const { tool, images, ...packages } = missingSoftware;
   const digests = await probeDigests(peers, images);
@@ -44,7 +44,7 @@ export async function collectPrerequisites(
     notes:
       "unknown" in nodeImages
         ? [
-            `Could not check whether ${host.name} has the container images that every node needs (such as ose-pod and ose-node). Make sure that it has them or can pull them. Their exact names could not be read from another master: ${nodeImages.unknown}`,
+            `Make sure that ${host.name} has, or can pull, the container images that every node needs (such as ose-pod and ose-node). This run could not check them. Reading their names from another master failed. Cause: ${nodeImages.unknown}`,
           ]
         : [],
   };

@@ -60,7 +60,7 @@ export async function collectNewMachine(
       );
     if (keepsMultipath)
       notes.push(
-        `${multipathConf} will not be restored on ${host.name}. The new machine already has this file, with other settings, and may need those settings to boot.`,
+        `${multipathConf} will not be restored on ${host.name}. The new machine has its own settings in this file, and may need them to boot. No action is needed.`,
       );
     return {
       archive: { archive, takenAt, paths, passedOver: skipReasons, lacks, notes },
@@ -98,7 +98,7 @@ async function newestIntactArchive({ archive: all, settings }: ProbeContext, nam
   throw new Refusal("restore-no-archive", {
     summary: `There is no intact backup archive of ${name} in ${folder}.`,
     details: firstReason,
-    fix: "If you have an intact archive elsewhere, copy it and its .json manifest into that folder.",
+    fix: `If you have an intact archive elsewhere, copy it and its .json manifest to ${folder}.`,
   });
 }
 

@@ -119,7 +119,8 @@ function describeIssue(issue: Issue, rawConfig: unknown): string[] {
     const unionIssues = issue.errors[kind === "command" ? 0 : issue.errors.length - 1] ?? [];
     return unionIssues.flatMap((inner) => describeIssue({ ...inner, path: [...issue.path, ...inner.path] }, rawConfig));
   }
-  const location = ["openshift-masters:" + String(issue.path[0] ?? ""), ...issue.path.slice(1).map(String)].join(".");
+  const subkeys = issue.path.slice(1).map((key) => (typeof key === "number" ? `[${key}]` : `.${String(key)}`));
+  const location = `openshift-masters:${String(issue.path[0] ?? "")}${subkeys.join("")}`;
   if (issue.code === "unrecognized_keys")
     return issue.keys.map((key) => `${location}${location.endsWith(":") ? "" : "."}${maskedKey(key)}: unknown key`);
   if (issue.code === "invalid_key")

@@ -103,7 +103,7 @@ const haproxyEntry = z.strictObject({
     .max(3600)
     .optional()
     .describe(
-      "Seconds to wait for a server's open connections to close. By default, the wait ends after 60 seconds, or when no connection has closed for 5 seconds.",
+      "The most seconds to wait for a server's open connections to close. If this key is not set, the limit is 60 seconds. Only in that case, the wait also ends after 5 seconds in which no connection closes.",
     ),
   restart: z.boolean().default(false).describe("If true, haproxy is restarted instead of reloaded."),
   api: z
@@ -147,6 +147,32 @@ const testRestoreHost = z.strictObject(
       issue.code === "invalid_type" ? "expected true, false, or a mapping with the keys host and address" : undefined,
   },
 );
+
+const riskForms = [
+  "below-three-masters",
+  "even-members",
+  "authority-lost",
+  "second-member",
+  "host-gone:<name>",
+  "member-down:<name>",
+  "evict-bare-pods:<name>",
+  "local-data:<name>",
+  "lost-replicas:<name>",
+  "egress-lost:<name>",
+  "no-host-left:<workload>",
+  "machine-changed:<name>[:<id>]",
+  "member-changed:<name>[:<id>]",
+  "balancer-forgotten:<name>",
+  "resume:<name>",
+  "lone-server:<pool>",
+];
+
+/** Describes what an invalid `acknowledge` item should be. For a known risk, only the form of that risk is shown. */
+function describeExpectedRisk(item: unknown): string {
+  const riskOf = (text: string) => text.split(":")[0];
+  const form = riskForms.find((candidate) => riskOf(candidate) === riskOf(String(item)));
+  return form === undefined ? `expected the name of a risk (${riskForms.join(", ")})` : `expected the form ${form}`;
+}
 
 /** All keys under `openshift-masters:`, with their defaults. The JSON Schema for editors is generated from this. */
 export const settingsSchema = z.strictObject({
@@ -226,7 +252,9 @@ export const settingsSchema = z.strictObject({
       directory: absolutePath.default("/backup").describe("The absolute path of the backup folder on each master."),
       archive: oneLineText
         .default("./backups")
-        .describe("The folder on this machine for the copies of the backups, and for the audit record."),
+        .describe(
+          "The folder on this machine for the copies of the backups. It also holds the audit record, which is the log of the changes that openshift-masters made.",
+        ),
       keep: z
         .int()
         .min(1)
@@ -238,7 +266,9 @@ export const settingsSchema = z.strictObject({
         .string()
         .max(200)
         .default("")
-        .describe("Any text. If you change it, the next run takes a new backup set."),
+        .describe(
+          "Change this value to make the next run take new backups. The value can be any text, such as today's date.",
+        ),
       encrypt: oneLineText
         .optional()
         .describe("A file with the age public key that encrypts the copies of the backups on this machine."),
@@ -271,7 +301,7 @@ export const settingsSchema = z.strictObject({
         .max(20)
         .default(1)
         .describe(
-          "How many nodes may be drained at once, provided that they share no PodDisruptionBudget and no application.",
+          "How many nodes may be drained at once. openshift-masters never drains two nodes together if their pods share a controller, a DeploymentConfig, a Service or a PodDisruptionBudget.",
         ),
       blocked: z
         .enum(["leave", "put-back"])
@@ -292,7 +322,7 @@ export const settingsSchema = z.strictObject({
         .boolean()
         .default(false)
         .describe(
-          "If true, a removed member's data is renamed to `/var/lib/etcd/member.removed-<run>`, so that etcd cannot start from it again. The data is never deleted.",
+          "If true, a removed member's data folder is renamed to `/var/lib/etcd/member.removed-<run>`. etcd then cannot start from that data. If false, the folder keeps its name. Neither value deletes the data.",
         ),
     })
     .prefault({})
@@ -312,7 +342,7 @@ export const settingsSchema = z.strictObject({
     .enum(["now", "later"])
     .default("now")
     .describe(
-      "When to restart the API servers after master-config.yaml is edited. With `now`, the same run restarts them. With `later`, the run only edits the file.",
+      "When to restart the API servers after master-config.yaml is edited. With `now`, the same run restarts them. With `later`, the restarts wait until you set `now` and start another run.",
     ),
   credentials: z
     .enum(["keep", "destroy"])
@@ -330,10 +360,7 @@ export const settingsSchema = z.strictObject({
         .string()
         .regex(
           /^(below-three-masters|even-members|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|lost-replicas|egress-lost|no-host-left|balancer-forgotten|resume):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64})?)$/,
-          {
-            error:
-              "expected the name of a risk (below-three-masters, even-members, authority-lost, second-member, host-gone:<name>, member-down:<name>, evict-bare-pods:<name>, local-data:<name>, lost-replicas:<name>, egress-lost:<name>, no-host-left:<workload>, machine-changed:<name>[:<id>], member-changed:<name>[:<id>], balancer-forgotten:<name>, resume:<name> or lone-server:<pool>)",
-          },
+          { error: ({ input }) => describeExpectedRisk(input) },
         ),
     )
     .default([])

@@ -89,6 +89,8 @@ export const describeListEdit = ({ added, dropped }: Omit<EditedList, "edit">, l
     ...(dropped.length === 0 ? [] : [`remove ${dropped.join(", ")}${added.length === 0 ? ` from ${listName}` : ""}`]),
   ].join(" and ");
 
+const retryOrReport = "Run the command again. If the error repeats, report it as a bug in openshift-masters.";
+
 /** @throws FactsUnavailable if the host could not be queried, so that no plan is based on a guess */
 function requireFacts<T extends object>(name: string, facts: T | Unreachable | undefined): T {
   if (isReachable(facts)) return facts;
@@ -96,7 +98,7 @@ function requireFacts<T extends object>(name: string, facts: T | Unreachable | u
     {
       summary: `Could not query ${name}.`,
       details: facts && capitalizeReason(facts.unreachable),
-      fix: `Make sure that ${name} is reachable over SSH, then try again.`,
+      fix: facts === undefined ? retryOrReport : `Make sure that ${name} is reachable over SSH, then try again.`,
     },
     { about: name },
   );
@@ -129,6 +131,13 @@ export function requireClusterFacts({ cluster }: World): ClusterFacts {
   return cluster;
 }
 
+/** Picks the fix for the reason that `parseConfigFiles` gave for returning no haproxy configuration files. */
+function unreadConfigFix(reason: string, balancer: string): string {
+  if (reason.includes("4 MiB")) return "Make that file smaller.";
+  if (reason.includes("loads more than")) return "Merge some of the configuration files.";
+  return `Set \`config\` in \`openshift-masters:loadBalancers.${balancer}\` to the file that haproxy uses. Make sure that the file is readable.`;
+}
+
 export function requireBalancerFacts(world: World, change: Change, balancer: string): BalancerFacts {
   const facts = requireFacts<BalancerFacts>(balancer, world.balancers[balancer]);
   const settings = change.settings.loadBalancers[balancer];
@@ -138,10 +147,7 @@ export function requireBalancerFacts(world: World, change: Change, balancer: str
       {
         summary: `Could not read ${path} on the load balancer ${balancer}.`,
         details: capitalizeReason(facts.filesOutput),
-        fix: [
-          `Make sure that \`config\` in \`openshift-masters:loadBalancers.${balancer}\` is the file that haproxy uses, and that the file is readable.`,
-          "If the configuration has more than 64 files, merge some of them. If a file is larger than 4 MiB, make it smaller.",
-        ],
+        fix: unreadConfigFix(facts.filesOutput, balancer),
       },
       { about: balancer },
     );

@@ -63,7 +63,7 @@ export const planSchema = z
       .int()
       .optional()
       .describe(
-        "The position in `parts` (counting from 1) of the item that removes an etcd member. After that removal, the member's data cannot be used again, so the host can rejoin etcd only as a new member",
+        "The position in `parts` (counting from 1) of the item that removes an etcd member. That member's data cannot be used after the removal. To undo the removal, the host must rejoin etcd as a new member",
       ),
     goingBack: textSchema.optional().describe("How to undo the change"),
     cluster: z.object({

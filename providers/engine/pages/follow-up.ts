@@ -29,6 +29,7 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
   const goneCount = records.filter(({ reachable }) => !reachable).length;
   const hasDisk = records.some(({ as }) => as !== "staying master");
   const formerHosts = `the ${hasDisk ? "retired" : "former etcd"} ${records.length === 1 ? "host" : "hosts"}`;
+  const goneLabel = hasDisk && goneCount === records.length ? "retired" : "unreachable";
   const tasks = [
     ...[...credentialsByAction].map(
       ([verb, group]) => `${verb} ${pluralize(group.length, "credential")} on ${formerHosts}`,
@@ -37,8 +38,8 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
       ? []
       : [
           goneCount === 1
-            ? "wipe the lost host's disk, or rotate its credentials"
-            : "wipe the lost hosts' disks, or rotate their credentials",
+            ? `wipe the ${goneLabel} host's disk, or rotate its credentials`
+            : `wipe the ${goneLabel} hosts' disks, or rotate their credentials`,
         ]),
     ...(places.length === 0 ? [] : [`edit ${truncatedList(places, 1)}`]),
     ...(records.some(({ notSwept }) => notSwept.length > 0)

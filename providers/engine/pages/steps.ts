@@ -67,7 +67,7 @@ export function describeStepDrift(step: Step): string {
   const difference = describeDifference(step);
   return difference === undefined
     ? `Work on ${step.host} is unfinished. The next run will continue it with the step "${step.title}".`
-    : `${difference}. The next run will repair this with the step: ${step.title}`;
+    : `${difference}. The next run will repair this with the step "${step.title}".`;
 }
 
 /** Describes the drift that a step repairs. Undefined for the steps of an unfinished retirement. */

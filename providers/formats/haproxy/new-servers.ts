@@ -36,8 +36,8 @@ export function addHostServers(
     throw new Refusal("server-line-missing", {
       summary: `Could not find the haproxy backend to add ${host.name} to.`,
       details:
-        "The new server line belongs in a backend that sends API traffic to all the other masters, but haproxy has no such backend.",
-      fix: manualFix(host),
+        "A server line is added automatically only to an API backend that lists all the other masters. No backend lists all of them.",
+      fix: `Manually add a server line for ${host.name} to each backend that serves the API. Then reload haproxy.`,
     });
   return config.withTexts((file) => {
     const lines = config.lines.filter((line) => line.file === file);
@@ -49,8 +49,6 @@ export function addHostServers(
     return joinLines(addMissingLineEnds(editedLines));
   });
 }
-
-const manualFix = ({ name }: HostIdentity): string => `Add a server line for ${name} manually, and reload haproxy.`;
 
 /** Another master's server line, copied to create the new master's line. `of` is the other master. */
 interface ModelLine {
@@ -71,14 +69,14 @@ function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: Mo
   const refusal = (reason: string): Refusal =>
     lineRefusal("server-line-missing", server.line, {
       summary: `Cannot generate a haproxy server line for ${host.name}.`,
-      details: `The new line would be a copy of this line, which is for ${of.name}. But this line ${reason}.`,
-      fix: manualFix(host),
+      details: `The new line would be a copy of this line, which is for ${of.name}. ${reason}`,
+      fix: `Manually add a server line for ${host.name} to \`${server.section.title}\`. Then reload haproxy.`,
     });
   const options = serverOptions(server);
   const other = poolModels.find((model) => serverOptions(model.server).join("\n") !== options.join("\n"));
   if (other !== undefined)
     throw refusal(
-      `and the line for ${other.of.name} (line ${other.server.line.number}) have different options, so it is not clear which options to copy`,
+      `But the line for ${other.of.name} (line ${other.server.line.number}) has other options. openshift-masters cannot tell which options the new line needs.`,
     );
   if (
     options.some(
@@ -86,14 +84,14 @@ function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: Mo
     )
   )
     throw refusal(
-      "has an option that cannot be copied to another server, such as `id`, `cookie` or the host's own name",
+      "But this line has an option that is only valid for one server, such as `id`, `cookie` or the host's own name.",
     );
   if (server.line.isConditional)
-    throw refusal("is between `.if` and `.endif`, where lines are not edited automatically");
+    throw refusal("But this line is between `.if` and `.endif`. Conditional blocks are not edited automatically.");
   if (hostApiPort(host) !== hostApiPort(of))
-    throw refusal(`is for API port ${hostApiPort(of)}, and ${host.name} uses port ${hostApiPort(host)}`);
+    throw refusal(`But this line is for API port ${hostApiPort(of)}, and ${host.name} uses port ${hostApiPort(host)}.`);
   if (isIpLiteral(server.bareHost) && canonicalAddress(server.bareHost) !== canonicalAddress(of.addresses[0] ?? ""))
-    throw refusal(`does not use the address that ${of.name} has in the stack configuration`);
+    throw refusal(`But this line does not use the address that ${of.name} has in the stack configuration.`);
 }
 
 /** Builds the host's server line by copying another line's spacing, port and options. It uses an address, not DNS. */

@@ -45,7 +45,7 @@ export function refuseEmptyPool(
       {
         summary: `${host.name} is the last active server of haproxy's \`${section.title}\`.`,
         details: [
-          `Its server line must be removed from ${lineLocation(line)}. That backend would then have no active server to receive traffic.`,
+          `This run would remove the host's server line from ${lineLocation(line)}. That backend would then have no active server to receive traffic.`,
           ...(inactive.length > 0 ? [`Not active in that backend: ${inactive.join(", ")}.`] : []),
         ],
         fix: [

@@ -134,9 +134,9 @@ export function editInventories(
           summary: `Cannot make ${host.name} the first host of [${group}] in the inventory.`,
           details: [
             firstHostReason(host.name),
-            `After the automatic edit, ${current} would be first instead, because [${group}] shares its host lines with another group.`,
+            `[${group}] and another group use the same list of hosts, through a child group or a YAML alias. The automatic edit would put ${current} first instead.`,
           ],
-          fix: `Edit the inventory manually, so that [${group}] has its own host lines.`,
+          fix: `Manually give each of these groups its own list of hosts. Put ${host.name} first in [${group}].`,
         },
         { about: group },
       );
@@ -226,8 +226,11 @@ export function restoreHostNames(
       .map(({ group, line }) => `${group} (old line ${line})`);
     throw new Refusal("lines-not-restorable", {
       summary: "The host's old lines cannot be copied back automatically.",
-      details: [error.message, "You can find the old lines in a backup copy (`.before-*`) next to the inventory file."],
-      fix: `Add the host manually to these groups: ${formerPlaces.join(", ")}.`,
+      details: `Cause: ${error.message}`,
+      fix: [
+        `Add the host manually to these groups: ${formerPlaces.join(", ")}.`,
+        "The old lines are in a backup copy (`.before-*`) next to the inventory file.",
+      ],
     });
   }
 }

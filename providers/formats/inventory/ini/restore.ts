@@ -125,7 +125,7 @@ function refuseMissingGroup({ section, number, body }: IniLine): never {
   const host = body.trim().split(/\s/)[0] ?? "";
   throw new Refusal("lines-not-restorable", {
     summary: `The old line of ${host} cannot be restored automatically.`,
-    details: `The inventory's backup copy has it in the section [${section.group}] (line ${number}), but the current inventory no longer has that section.`,
-    fix: "Add the host to the inventory manually.",
+    details: `That line was in the section [${section.group}]. The inventory no longer has that section.`,
+    fix: `Add the host to the inventory manually. Its old line is line ${number} of a backup copy (\`.before-*\`) next to the inventory file.`,
   });
 }

@@ -14,18 +14,22 @@ export function namesOfHost(
   resolved: ResolvedInventory,
   host: HostIdentity,
 ): Set<string> {
-  const aliases: { name: string; port: string; line: number; file: string | undefined }[] = [];
+  const aliases: { name: string; address: string; port: string; line: number; file: string | undefined }[] = [];
   const exactNames: string[] = [];
   const isHost = addressMatcher(host);
   for (const { name, each } of findMatchingHosts(resolved, host)) {
     if (isHost(name)) exactNames.push(name);
-    if (!addressTexts(each).some((address) => isHost(unquotePython(address)))) continue;
+    const address = addressTexts(each)
+      .map(unquotePython)
+      .find((text) => isHost(text));
+    if (address === undefined) continue;
     const declaration = declarationsOfName(inventory, name).findLast(
       ({ variables }) => variables.has("ansible_host") || variables.has("ansible_ssh_host"),
     );
     const isFromHostVars = declaration === undefined && !isHost(ansibleHostValue(each.inherited));
     aliases.push({
       name,
+      address,
       port: unquotePython(variableText(each, "ansible_port", "ansible_ssh_port") ?? "22"),
       line: declaration?.line ?? 0,
       file: isFromHostVars ? `host_vars/${name}` : declaration?.file,
@@ -43,12 +47,15 @@ export function namesOfHost(
       {
         summary: `Could not determine which inventory host is ${host.name}.`,
         details: [
-          `Two inventory hosts have the address of ${host.name}: ${first.name} (address set in ${locationOf(first)}) and ${conflictingAlias.name} (address set in ${locationOf(conflictingAlias)}).`,
+          `Two inventory hosts point to ${host.name}:`,
+          ...[first, conflictingAlias].map(
+            (alias) => `- ${alias.name} (address ${alias.address}, set in ${locationOf(alias)})`,
+          ),
           first.port === conflictingAlias.port
-            ? "Both get the address from the same `ansible_host` setting. They may be two different machines behind one address."
-            : "They use different SSH ports, so they may be two different machines behind one address.",
+            ? "Both get the address from the same `ansible_host` setting. They may be two machines behind one address."
+            : "They use different SSH ports. They may be two machines behind one address.",
         ],
-        fix: `Edit the inventory manually, so that only the entry for ${host.name} has that address.`,
+        fix: `Manually change the address of the inventory host that is not ${host.name}.`,
       },
       { about: locationOf(conflictingAlias) },
     );

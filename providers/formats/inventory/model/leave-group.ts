@@ -50,7 +50,7 @@ export function verifyLeftEtcd(before: ParsedInventory, after: ResolvedInventory
   const lostGroup = keptGroups.find((group) => newHost?.groups.includes(group) !== true);
   if (lostGroup !== undefined)
     refuse(
-      `The host would also be removed from [${lostGroup}], because one line puts it in both groups.`,
+      `[etcd] and [${lostGroup}] share one line for this host, for example through a YAML alias. Removing that line would remove the host from both groups.`,
       `Give the host one line for [etcd], and a separate line for [${lostGroup}].`,
     );
   const key = oldHost && newHost && findDifferingKey(oldHost.ownVariables, newHost.ownVariables);
@@ -104,7 +104,7 @@ export function verifyKeptGroups(
   const lostGroups = keptGroups.filter((group) => newHost?.groups.includes(group) !== true);
   if (oldHost === undefined || newHost === undefined || lostGroups.length > 0)
     throw refusal(
-      `The host would also be removed from ${formatGroups(lostGroups)}, because the same line puts it in a group that it must leave.`,
+      `${formatGroups(lostGroups)} and another group share one line for this host, for example through a YAML alias. Removing that line would remove the host from both groups.`,
       `Give the host a separate line in ${formatGroups(lostGroups)}.`,
     );
   const extraRole = [...otherRoleGroups, "etcd"].find(
@@ -112,8 +112,8 @@ export function verifyKeptGroups(
   );
   if (extraRole !== undefined)
     throw refusal(
-      `The host's line in ${groupList} also makes it a member of [${extraRole}].`,
-      `List the hosts of ${groupList} separately from the hosts of [${extraRole}].`,
+      `The host would still be in [${extraRole}]. The inventory's child groups (\`children\`) link [${extraRole}] with ${groupList}.`,
+      `Remove that link. List the hosts of ${groupList} separately from the hosts of [${extraRole}].`,
     );
   const key = findDifferingKey(neededVariables(oldHost, keptGroups), neededVariables(newHost, keptGroups));
   if (key !== undefined)

@@ -13,7 +13,7 @@ export interface MoveToFront {
 
 /** Tells the user why a host must be the first of its group. */
 export const firstHostReason = (name: string): string =>
-  `${name} must be first, because it has the CA and openshift-ansible looks for the CA on the group's first host.`;
+  `${name} has the CA. openshift-ansible looks for the CA on the group's first host.`;
 
 /**
  * Plans the move of a host to the front of a group. Returns undefined if it is already first or not in the group.
@@ -34,15 +34,20 @@ export function findMoveToFront(
   );
   const isInGroup = inventory.hosts.some((each) => each.group === ownerGroup && each.name === name);
   if (ownerGroup !== undefined && isInGroup) return { ownerGroup, name };
+  const isListedDirectly = ownerGroup === group;
   throw new Refusal(
     "first-in-other-group",
     {
       summary: `Cannot make ${name} the first host of [${group}] in the inventory.`,
       details: [
         firstHostReason(name),
-        `Ansible takes that first host from the hosts listed directly in [${ownerGroup ?? ""}], and ${name} is not one of them.`,
+        isListedDirectly
+          ? `Ansible puts the hosts that are listed directly in [${group}] first. ${name} is only in a child group.`
+          : `The first hosts of [${group}] come from its child group [${ownerGroup ?? ""}]. ${name} is not listed in that child group.`,
       ],
-      fix: `Manually add ${name} at the top of [${ownerGroup ?? ""}].${ownerGroup === group ? "" : ` Alternatively, make the group that lists ${name} the first child of [${group}].`}`,
+      fix: isListedDirectly
+        ? `Manually add ${name} at the top of [${group}].`
+        : `Manually make the group that lists ${name} the first child of [${group}]. If ${name} also belongs in [${ownerGroup ?? ""}], you can add it at the top of that group instead.`,
     },
     { about: group },
   );

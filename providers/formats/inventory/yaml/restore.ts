@@ -92,7 +92,7 @@ function planInsertion(hunk: Hunk, texts: InventoryVersions): Insertion {
   if (first !== undefined && rest.every(({ body }, n) => texts.lines[first + n]?.body === body))
     return { index: first, deleteCount: rest.length, lines };
   throw new Refusal("lines-not-restorable", {
-    summary: `Old line ${hunk.from + 1} was edited to remove the host, and that entry has been changed again since then.`,
+    summary: `The entry on old line ${hunk.from + 1} has been changed since the host was removed.`,
   });
 }
 
@@ -179,7 +179,7 @@ function verifyRestored(text: string, lostPairs: readonly MissingPair[]): { text
           ? `would end up outside the group ${group}`
           : `would get a different value for ${key ?? "ansible_port"} than before`;
       throw new Refusal("lines-not-restorable", {
-        summary: `If the old lines were copied into the current inventory, ${name} ${result}.`,
+        summary: `With a plain copy of the old lines, ${name} ${result}.`,
       });
     }),
   );
@@ -192,8 +192,8 @@ function readRestoredText(text: string): YamlInventory {
   } catch (error) {
     if (error instanceof Refusal)
       throw new Refusal("lines-not-restorable", {
-        summary: "The old lines no longer fit the current inventory, which was left unchanged.",
-        details: `Copying them would cause this error: ${linesOfParagraphs([error.explanation.summary, error.explanation.details ?? []].flat()).join(" ")}`,
+        summary: "A plain copy of the old lines would make the inventory invalid. The file was not changed.",
+        details: `The error would be: ${linesOfParagraphs([error.explanation.summary, error.explanation.details ?? []].flat()).join(" ")}`,
       });
     throw error;
   }

@@ -21,7 +21,7 @@ export function moveToFrontInYaml(file: YamlInventory, { ownerGroup: listingGrou
       {
         details: [
           firstHostReason(name),
-          `It cannot be moved automatically, because ${name} and the current first host are in different YAML mappings.`,
+          `${name} and the current first host are in different YAML mappings. Hosts are moved automatically only within one mapping.`,
         ],
         fix: `Make ${name} the first host of the group manually.`,
       },

@@ -74,7 +74,7 @@ const commandPoolNotes = (change: Change): string[] =>
         .filter(([, entry]) => entry.kind === "command")
         .map(
           ([name]) =>
-            `Masters stay in the pool of the load balancer ${name} while their API servers restart, because it has \`kind: command\`. Make sure that ${name} has its own health check, so that it sends no requests to a restarting API server.`,
+            `Make sure that the load balancer ${name} has its own health check for the API servers. With \`kind: command\`, a master stays in the pool while its API server restarts.`,
         );
 
 /** Checks one haproxy. DOWN servers of `brokenMasters` are not reported, since their API is known to be down. */
@@ -97,15 +97,23 @@ function checkLoadBalancer(
     });
   if (!/(?:^|\/)haproxy$/.test(facts.program))
     return refusal("not-haproxy", {
-      summary: `The service ${service} on the load balancer ${name} is not haproxy.`,
-      details: `The systemd unit runs ${escapeControls(facts.program)} instead of running haproxy directly.`,
-      fix: `In \`openshift-masters:loadBalancers.${name}\`, set \`service\` to the unit that runs haproxy, or configure this load balancer with \`kind: command\`.`,
+      summary: `The service ${service} on the load balancer ${name} does not run haproxy directly.`,
+      details: `The systemd unit runs ${escapeControls(facts.program)}. This program can only manage a haproxy that the unit runs directly.`,
+      fix: [
+        `If another unit runs haproxy directly, set \`service\` to that unit in \`openshift-masters:loadBalancers.${name}\`.`,
+        `If haproxy runs in a container, use \`kind: command\` in that entry. You then provide the commands that add and remove a master. See ${manualPathInProject("docs/how-to/use-another-load-balancer.md")}.`,
+      ],
     });
   if (facts.config.files.length === 0)
     return refusal("haproxy-config-unreadable", {
-      summary: `Could not read ${config} on the load balancer ${name}.`,
-      details: capitalizeReason(facts.filesOutput),
-      fix: `Make sure that \`config\` in \`openshift-masters:loadBalancers.${name}\` is the file that haproxy uses, and that the file is readable. This program reads at most 64 haproxy files of 4 MiB each. If yours exceed that limit, merge or shrink them.`,
+      summary: `Could not use the haproxy configuration on the load balancer ${name}.`,
+      details: `Cause: ${facts.filesOutput}`,
+      fix: [
+        "Check the following, then try again:",
+        `- \`config\` in \`openshift-masters:loadBalancers.${name}\` must be a file that haproxy loads. It is now ${config}.`,
+        "- Every file that haproxy loads must be readable.",
+        "- haproxy must load at most 64 files, of at most 4 MiB each.",
+      ],
     });
   const identities = stayingMasters(change).map((host) => identityAtBalancer(facts, host, change));
   const serverLinesOf = (hosts: readonly HostIdentity[]) =>

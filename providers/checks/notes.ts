@@ -30,14 +30,13 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
       const facts = world.hosts[name];
       const reason = isReachable(facts)
         ? ""
-        : `As expected, ${name} is unreachable: ${escapeAsOneLine(facts?.unreachable ?? "no facts were collected from it.")}`;
-      const formatNote = (steps: readonly string[], ifStarted: string, ...warnings: string[]): string =>
+        : `As expected, the host is unreachable. Cause: ${escapeAsOneLine(facts?.unreachable ?? noFactsReason)}`;
+      const formatNote = (steps: readonly string[], ifStarted: string): string =>
         [
           `You acknowledged that ${name} is permanently gone.`,
-          ...warnings,
+          ifStarted,
           `These steps are skipped: ${steps.join("; ")}.`,
           ...describeArchivedCas(world, change, name),
-          ifStarted,
           reason,
         ].join(" ");
       const caStep = "copying any CAs from it";
@@ -54,14 +53,13 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
         ...(change.settings.etcd.purge ? [`renaming ${masterPaths.etcdData}`] : []),
         "stopping and disabling its node service",
       ];
-      return formatNote(skippedSteps, describeGoneMasterStart(name), "Do not start it on the cluster's network again.");
+      return formatNote(skippedSteps, describeGoneMasterStart());
     }),
 });
 
-const describeGoneMasterStart = (name: string): string =>
-  `If ${name} started on the cluster's network, its API server would serve requests with the old etcd endpoints, ` +
-  "and its controllers would compete for the leader lease. If you must start the machine, start it without a network connection. " +
-  `On its console, move the static pod manifests out of ${masterPaths.pods}, and run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}.`;
+const describeGoneMasterStart = (): string =>
+  "Do not start it on the cluster's network again. Its API server would use the old etcd endpoints, and its controllers would compete for the leader lease. " +
+  `To start it safely, see ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}.`;
 
 function describeArchivedCas(world: World, change: Change, name: string): string[] {
   return (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
@@ -88,7 +86,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
       : escapeAsOneLine(cluster.unreachable);
     return {
       notes: [
-        `Could not find out which master holds the controllers' leader lease. Check that the controllers are running on the remaining masters. The retirement waits for one of those masters to hold the lease, and times out if none does. ${linesOfParagraphs(capitalizeReason(reason)).join(" ")}`,
+        `Could not find out which master holds the controllers' leader lease. Before you apply this plan, check that the controllers are running on the remaining masters. The retirement times out if none of those masters takes the lease. Cause: ${linesOfParagraphs(capitalizeReason(reason)).join(" ")}`,
       ],
     };
   }
@@ -118,7 +116,7 @@ export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   const apiCountText = pluralize(hosts.length, "API server");
   return {
     left: [
-      `The restart of ${apiCountText} is still pending. To do it, set \`openshift-masters:restart\` to \`now\`. Leave the removed etcd on ${formatHosts(formerHosts, change)} stopped, because an API server that has not been restarted would still connect to it.`,
+      `The restart of ${apiCountText} is still pending. To do it, set \`openshift-masters:restart\` to \`now\` and run \`${pulumiCli("up")}\`. Leave the removed etcd on ${formatHosts(formerHosts, change)} stopped. An API server that has not been restarted would still connect to that etcd.`,
     ],
   };
 };

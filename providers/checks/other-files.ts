@@ -20,7 +20,7 @@ export const checkUnreachableNodes: PreflightCheck = (world) => ({
     isReachable(facts)
       ? []
       : [
-          `The node ${name} is unreachable, so this run does not update the etcd endpoints in its flannel configuration. The next run tries again. ${capitalizeReason(facts.unreachable)}`,
+          `This run does not update the etcd endpoints in the flannel configuration of ${name}. The next run tries again. The node is unreachable. Cause: ${capitalizeReason(facts.unreachable)}`,
         ],
   ),
 });
@@ -42,7 +42,7 @@ export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
   const nodes = `${pluralize(undeclaredNodes.length, "node")} (${truncatedList(undeclaredNodes, 3)})`;
   return {
     left: [
-      `flannel on ${nodes} will keep ${formatHosts(removedHosts, change)} as an etcd endpoint, because only nodes in \`openshift-masters:nodes\` are edited. Add each node to that list before you apply this change, or edit ${masterPaths.flanneld} on each node manually.`,
+      `flannel on ${nodes} will keep ${formatHosts(removedHosts, change)} as an etcd endpoint. This run only edits the nodes in \`openshift-masters:nodes\`. Add each node to that list before you apply this change, or edit ${masterPaths.flanneld} on each node manually.`,
     ],
   };
 };

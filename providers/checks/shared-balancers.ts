@@ -45,7 +45,7 @@ function apiPortProblems(name: string, { api }: HaproxySettings, facts: Balancer
     return [
       {
         summary: `haproxy and the API server on ${name} use the same port.`,
-        details: `haproxy binds ${describeBind(bind)}. openshift-masters finds the API server by its port, so it cannot tell the API server from haproxy.`,
+        details: `haproxy binds ${describeBind(bind)}. This program finds the API server by its port alone. It cannot tell the API server from haproxy, even if haproxy binds another address.`,
         fix: "Configure haproxy to listen on another port.",
       },
     ];

@@ -24,6 +24,10 @@ export const scaleUpAdvice = (name: string): string => `Delete the entry of ${na
 export const scaleUpAlternative = (name: string): string =>
   `Alternatively, delete the entry of ${name} ${scaleUpSteps}`;
 
+/** Replaces the reason why a host is unreachable if the run has no facts about the host at all. */
+export const noFactsReason =
+  "This run did not try to connect to the host. Run the command again, and report a bug if this message persists.";
+
 /** Formats an explanation on a single line, for a problem that does not stop the run. */
 export const explanationAsNote = ({ summary, details, fix }: Explanation): string =>
   [summary, details, fix]

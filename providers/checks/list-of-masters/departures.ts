@@ -154,8 +154,8 @@ export function refuseOutdatedState(
       {
         summary: "The Pulumi state is older than the cluster.",
         details: [
-          `The Pulumi state still lists ${departedMasters.join(", ")}, which the cluster no longer has. If the state is an old copy, the stack configuration may be an old copy too.`,
-          `The stack configuration has no entry for ${truncatedList(workingHosts, 10)}. A missing entry normally starts a retirement, but here the entry may be missing by mistake.`,
+          `The Pulumi state still lists ${departedMasters.join(", ")}, which the cluster no longer has. The stack configuration may be outdated too.`,
+          `The stack configuration has no entry for ${truncatedList(workingHosts, 10)}. A missing entry normally starts a retirement. Here, the entry may be missing by mistake.`,
         ],
         fix: [
           `Put ${workingHosts.length === 1 ? "this entry" : "these entries"} back in \`openshift-masters:${list}\`:`,
@@ -218,7 +218,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   const otherNode = findSuccessorNode(trace, world, address);
   if (otherNode !== undefined) {
     const manualStepText = isInMemberLists(name, world, change)
-      ? ` The remaining hosts still list the former master as an etcd member. Remove ${name} manually from master-config.yaml on the masters, from ${masterPaths.etcdConf} on the etcd hosts, and from /etc/sysconfig/flanneld on hosts that use flannel.`
+      ? ` Files on the remaining hosts still list ${name} as an etcd member. Remove ${name} manually from master-config.yaml, ${masterPaths.etcdConf} and /etc/sysconfig/flanneld, on each host that has these files.`
       : "";
     const reused = canonicalAddress(otherNode.address ?? "") === canonicalAddress(address) ? "address" : "name";
     const why = `${name} (${address}) used to be a master, but its ${reused} now belongs to the ordinary Node ${escapeControls(otherNode.name)}. This run does not retire or change that Node.${manualStepText}`;
@@ -325,12 +325,15 @@ const refuseMoved = (name: string, successor: Successor): Refusal =>
       details: `It is now configured in \`openshift-masters:${successor.role}\`${successor.name === name ? "" : `, as ${successor.name}`}. Moving an entry does not change the role of a host.`,
       fix: [
         `Put the entry of ${name} back in \`openshift-masters:masters\`, and remove ${successor.name} from \`openshift-masters:${successor.role}\`.`,
-        `To give the host another role after that, first retire it: delete its entry and run \`${pulumiCli("up")}\`. Then set it up for the new role with openshift-ansible, and add its new entry.`,
         ...(successor.role === "loadBalancers"
           ? [
-              `There is a shorter way if haproxy already runs on the host. List the host as both a master and a load balancer, and run \`${pulumiCli("up")}\`. Then delete only the master's entry.`,
+              "After that, you can turn the master into a load balancer:",
+              `- If haproxy already runs on the host, list the host as both a master and a load balancer. Run \`${pulumiCli("up")}\`. Then delete only the master's entry.`,
+              `- Otherwise, delete its entry and run \`${pulumiCli("up")}\` to retire the master. Then set up haproxy with openshift-ansible, and add its new entry.`,
             ]
-          : []),
+          : [
+              `After that, you can give the host another role. First delete its entry and run \`${pulumiCli("up")}\` to retire the master. Then set the host up with openshift-ansible, and add its new entry.`,
+            ]),
       ],
     },
     { about: name },

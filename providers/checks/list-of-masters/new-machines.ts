@@ -84,7 +84,10 @@ export function refuseFreshMachines(world: World, change: Change, before?: HostA
             `The new machine at ${address} needs the master's files from a backup archive, but there is a problem:`,
             escapeControls(archive.unknown, true),
           ],
-          fix: ["If this problem can be fixed, fix it and try again.", scaleUpAlternative(name)],
+          fix: [
+            "If you can provide a usable archive, do that and try again.",
+            `If you cannot, you must reinstall the master. ${scaleUpAdvice(name)}`,
+          ],
         },
         { about: name },
       );
@@ -142,7 +145,10 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
     withoutDigest.length === 0
       ? []
       : [
-          `The other masters normally have ${escapeControls(withoutDigest.join(", "))}, but they reported no registry digest. The pull therefore uses a tag, which may point to a different image by now. To get an exact copy instead, run \`docker save -o image.tar <image>\` on a master that has the image. Then copy image.tar to the new machine, and run \`docker load -i image.tar\` there.`,
+          `No other master reported a registry digest for ${escapeControls(withoutDigest.join(", "))}. The command above uses the tag instead, and a tag may point to a different image by now.`,
+          "If you need exactly the image that the other masters use, copy it instead of pulling it:",
+          "- On a master that has the image, run `docker save -o image.tar <image>`.",
+          "- Copy image.tar to the new machine, and run `docker load -i image.tar` there.",
         ];
   const stillRunning = {
     summary: `The old machine of ${name} may still be running.`,

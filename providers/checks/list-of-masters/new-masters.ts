@@ -129,11 +129,10 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
   const urlCount = undefinedIfRefused(() => clientUrls(config.text))?.length;
   const expectedCount = stayingMasters(change).length;
   const memberCount = Object.keys(stayingEtcdHosts(change)).length;
-  const advice = "If this plan does not edit that file, correct it manually.";
   if (masterCount !== undefined && masterCount !== expectedCount)
-    yield `masterCount is ${masterCount} in master-config.yaml on ${name}, but the stack configuration has ${pluralize(expectedCount, "master")}. ${advice}`;
+    yield `masterCount is ${masterCount} in master-config.yaml on ${name}, but the stack configuration has ${pluralize(expectedCount, "master")}. Check the file after this run. If masterCount is still ${masterCount}, set it to ${expectedCount} manually.`;
   if (urlCount !== undefined && urlCount !== memberCount)
-    yield `etcdClientInfo.urls has ${pluralize(urlCount, "URL")} in master-config.yaml on ${name}, but the stack configuration has ${pluralize(memberCount, hasSeparateEtcd(stayingHosts(change)) ? "etcd host" : "master")}. ${advice}`;
+    yield `etcdClientInfo.urls has ${pluralize(urlCount, "URL")} in master-config.yaml on ${name}, but the stack configuration has ${pluralize(memberCount, hasSeparateEtcd(stayingHosts(change)) ? "etcd host" : "master")}. Check the file after this run. If it does not have one URL for each etcd member, correct it manually.`;
 }
 
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {

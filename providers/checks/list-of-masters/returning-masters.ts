@@ -41,10 +41,7 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
         "restore-unreachable",
         {
           summary: `${name} cannot be restored, because it is unreachable.`,
-          details: [
-            context,
-            facts?.unreachable ?? "No facts were collected from the host, so it counts as unreachable.",
-          ],
+          details: [context, facts?.unreachable ?? noFactsReason],
           fix: `Make ${name} reachable over SSH. If you do not want to restore it, delete the entry of ${name} from \`openshift-masters:masters\` instead.`,
         },
         { about: name },
@@ -60,7 +57,7 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
         details: [
           context,
           `The machine at ${address} is not the expected one: ${other}.`,
-          "That machine is not freshly installed, so it cannot be set up from the master's backup either.",
+          "That machine is not freshly installed, so it cannot be set up from the master's backup.",
         ],
         fix: [`If the original machine still exists, give it the address ${address} again.`, scaleUpAlternative(name)],
       },
@@ -117,13 +114,16 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
       .filter((manifest) => ![...facts.pods, ...facts.disabledPods].includes(manifest))
       .map((manifest) => `${masterPaths.disabled}/${manifest}`),
     ...(needsEtcd && facts.files.etcdConf === undefined ? [masterPaths.etcdConf] : []),
-    ...(facts.nodeService === undefined ? ["the node service"] : []),
+    ...(facts.nodeService === undefined ? ["the node service's systemd unit"] : []),
   ];
   if (missingItems.length > 0)
     yield refusal("restore-incomplete", missingItems.join(", "), {
       summary: `${name} cannot be restored, because required files are missing.`,
       details: ["The host is missing:", ...missingItems.map((item) => `- ${item}`)],
-      fix: ["Copy what is missing from the master's backup to the host.", scaleUpAlternative(name)],
+      fix: [
+        `Copy the missing files to ${name} from its backup archive. Look for the archive in ${change.settings.backup.archive}/${name}/ on the local machine.`,
+        scaleUpAlternative(name),
+      ],
     });
   for (const reason of facts.unreadable)
     yield refusal("file-unreadable", reason, {

@@ -35,8 +35,8 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
       const explanation = {
         summary: "The cluster changed while the plan was being made.",
         details: [
-          `The cluster was checked twice. Only the second check found that the retirement of ${escapeControls(host.name)} is unfinished, so the plan lacks the steps that finish it.`,
-          `The second check found that ${text}`,
+          `The retirement of ${escapeControls(host.name)} is unfinished. This run noticed that too late, so the plan lacks the steps that finish it.`,
+          text,
         ],
         fix: `Run the same command again, to get a plan that finishes retiring ${escapeControls(host.name)}.`,
       };
@@ -46,7 +46,9 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
     refusals: [...verdicts.flatMap(({ refusal }) => refusal ?? []), ...unplannedRefusals],
     notes: verdicts
       .filter((verdict) => verdict.outcome === "told" || (verdict.outcome === "leaves" && isPlanned(verdict)))
-      .map(({ outcome, text }) => (outcome === "leaves" ? `${text} This run will finish retiring it.` : text)),
+      .map(({ host, outcome, text }) =>
+        outcome === "leaves" ? `This run will finish retiring ${escapeControls(host.name)}. ${text}` : text,
+      ),
   };
 };
 
@@ -105,8 +107,10 @@ function checkUnknownMasters(world: World, change: Change, before: HostAddresses
 
 const unknownMasterNote = (host: UndeclaredHost): string =>
   `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, but neither the stack configuration nor the Pulumi state lists it. To keep it, add it to \`openshift-masters:masters\`. ` +
-  `If instead someone began to retire it with another copy of the Pulumi state, its apiserver.yaml may already be in ${masterPaths.disabled}. Only a run with an empty state can finish such a retirement. In that case, clear the state with \`${pulumiCli("destroy")}\`, which changes no host, and then run \`${pulumiCli("up")}\`. ` +
-  `The master appears in ${describeSightings(host.sightings)}. See ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old")}`;
+  `The master appears in ${describeSightings(host.sightings)}. ` +
+  `There is one exception: someone may have begun to retire it with another copy of the Pulumi state. One sign is an apiserver.yaml in ${masterPaths.disabled}. ` +
+  `Only in that case, clear this state with \`${pulumiCli("destroy")}\`, which changes no host. The next run then finishes the retirement. ` +
+  `See ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old")}`;
 
 function explainActiveAgain({ sightings }: UndeclaredHost, name: string, address: string): Explanation {
   const places = sightings.filter(({ place }) => place === "member" || place === "node");
@@ -125,8 +129,10 @@ function reappearanceNote(undeclared: UndeclaredHost, name: string, address: str
   if (!isActiveInCluster(undeclared))
     return `${finding} If it is a master again, add it to \`openshift-masters:masters\`. Otherwise, remove these references manually.`;
   return (
-    `${finding} If you reinstalled it as a master, add it to \`openshift-masters:masters\`. If instead the old machine was powered on again, stop it manually, because its API server is running with an outdated configuration. ` +
-    `On ${name}, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}, and wait until the ports of these pods are closed. Next, run \`systemctl disable --now\` for ` +
-    `${nodeServiceUnits.join(" or ")}. Finally, run \`oc delete node ${name}\`. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`
+    `${finding} If you reinstalled it as a master, add it to \`openshift-masters:masters\`. ` +
+    "If not, the old machine is running again, and its API server has an outdated configuration. Take it out of service in three steps. " +
+    `(1) On ${name}, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}. Wait until their ports are closed. ` +
+    `(2) Run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. ` +
+    `(3) Run \`oc delete node ${name}\`. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`
   );
 }

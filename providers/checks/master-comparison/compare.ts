@@ -151,9 +151,9 @@ export const compareWithPeers = (
 export function formatDifference(difference: MasterDifference): string {
   const { item, masters, peers, details, isHarmful } = difference;
   const itemInfo = comparedItems[item];
-  const harmText = isHarmful && "harm" in itemInfo ? `, so there is a risk that ${itemInfo.harm}` : "";
+  const harmText = isHarmful && "harm" in itemInfo ? `. The risk is that ${itemInfo.harm}` : "";
   const verb = masters.length === 1 ? "differs" : "differ";
-  return `${masters.join(", ")} ${verb} from ${peers.join(", ")} in ${itemInfo.title} (${truncatedList(details, 3)})${harmText}`;
+  return `${masters.join(", ")} ${verb} in ${itemInfo.title} (${truncatedList(details, 3)}), compared with ${peers.join(", ")}${harmText}`;
 }
 
 export function formatDifferenceFix({ item, masters, peers: [peer = ""], files }: MasterDifference): string {

@@ -31,13 +31,7 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
     const node = cluster.nodes.find((candidate) => candidate.name === name);
     if (node === undefined) return checkMissingNode(name, world);
     const facts = world.hosts[name];
-    if (!isReachable(facts))
-      return checkUnreachableNode(
-        name,
-        facts?.unreachable ?? "No facts were collected from the host, so it counts as unreachable.",
-        world,
-        change,
-      );
+    if (!isReachable(facts)) return checkUnreachableNode(name, facts?.unreachable ?? noFactsReason, world, change);
     const hasPodsToEvict = (cluster.pods[name] ?? []).some(isEvictable);
     return mergeCheckResults([
       hasPodsToEvict && !node.ready ? refuseNotReadyNode(name, facts) : {},
@@ -73,7 +67,7 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
   if (isAcknowledgedGone(name, world, change))
     return {
       notes: [
-        `You acknowledged that ${name} is permanently gone, so ${cannotBeDrained(name, world, change) ? "it is not drained and " : ""}its node service is not disabled. If the machine ever starts again, it rejoins the cluster as a Node. ${escapeAsOneLine(reason)}`,
+        `You acknowledged that ${name} is permanently gone, so ${cannotBeDrained(name, world, change) ? "it is not drained and " : ""}its node service is not disabled. If the machine ever starts again, it rejoins the cluster as a Node. As expected, the host is unreachable. Cause: ${escapeAsOneLine(reason)}`,
       ],
     };
   const explanation = {
@@ -81,7 +75,7 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
     details: capitalizeReason(reason),
     fix: [
       `Make ${name} reachable, then try again.`,
-      `If the machine is permanently gone, acknowledge \`${risk}\`. The run then skips every step that needs SSH access to ${name}. The node is drained only if the cluster still reports it as Ready, which means that it is in fact running.`,
+      `If the machine is permanently gone, acknowledge \`${risk}\`. The run then skips every step that needs SSH access to ${name}. It also skips the drain, unless the Node is still Ready.`,
     ],
   };
   return { refusals: [new Refusal("leaving-unreachable", explanation, { about: name, risks: [risk] })] };
@@ -132,8 +126,9 @@ export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
       .filter(({ section }) => !emptiedPools.some((pool) => pool.balancer === balancer && pool.section === section))
       .map(({ section }) => {
         const explanation = {
-          summary: `No remaining server is UP in ${escapeControls(section)} on ${balancer}.`,
-          details: "Only hosts being retired are UP in this haproxy backend, so it would stop serving traffic.",
+          summary: `This change would leave ${escapeControls(section)} on ${balancer} without a server that is UP.`,
+          details:
+            "Only the hosts being retired are UP in this haproxy backend. Without them, it would stop serving traffic.",
           fix: "Run a router on a remaining host, and make sure that this backend has a server line for that host.",
         };
         return new Refusal("pool-unserved", explanation, { about: `${balancer} ${section}` });

@@ -45,8 +45,11 @@ export interface NodeDecision {
 type NodeVerdict =
   | { readonly is: "out"; readonly node: NodeBinding; readonly isPresent: boolean }
   /** `superseded` means that another host has the address. The node's record is kept in case it is declared again. */
-  | { readonly is: "forgotten" | "superseded"; readonly why: string }
+  | { readonly is: "forgotten" | "superseded"; readonly why: string; readonly advice: string }
   | { readonly is: "refused"; readonly why: Refusal };
+
+const noActionAdvice = "If you intended that, no action is needed.";
+const cleanUpAdvice = "Remove the old node from the load balancers and the inventory manually, if they still list it.";
 
 export function decideNodes(input: DecisionInput): NodeDecision {
   const { ledger, world, change, newId } = input;
@@ -59,7 +62,11 @@ export function decideNodes(input: DecisionInput): NodeDecision {
   const etcdHosts = declaredHostsIn(ledger, "etcd");
   const verdicts = mapValues(candidates, (node, name): NodeVerdict => {
     if (!change.settings.retireNodes)
-      return { is: "forgotten", why: "`openshift-masters:retireNodes` is not set to true" };
+      return {
+        is: "forgotten",
+        why: "`openshift-masters:retireNodes` is not set to true",
+        advice: "To retire deleted nodes, set it to true before you apply this plan.",
+      };
     // A node has not moved to `etcd.hosts` or `loadBalancers` if it was already listed there before.
     const wasDeclaredIn = (role: string): boolean =>
       role === "etcd.hosts" ? name in etcdHosts : role === "loadBalancers" && keepsBalancer(name, change);
@@ -72,7 +79,8 @@ export function decideNodes(input: DecisionInput): NodeDecision {
       successor.name === name
         ? `the host is now ${listedText}`
         : `its name or address now belongs to ${successor.name}, which is ${listedText}`;
-    return { is: index?.byName.has(node.node ?? name) === false ? "superseded" : "forgotten", why: reason };
+    const is = index?.byName.has(node.node ?? name) === false ? "superseded" : "forgotten";
+    return { is, why: reason, advice: noActionAdvice };
   });
   const operations = mapValues(undeclaredNodes, ({ address }, name): Operation<"node"> | undefined => {
     const verdict = verdicts[name];
@@ -121,11 +129,11 @@ export function decideNodes(input: DecisionInput): NodeDecision {
 
 function forgottenNodeNotes(verdicts: Readonly<Record<string, NodeVerdict>>): string[] {
   const forgottenNodes = Object.entries(verdicts).flatMap(([name, verdict]) =>
-    verdict.is === "forgotten" || verdict.is === "superseded" ? [{ name, why: verdict.why }] : [],
+    verdict.is === "forgotten" || verdict.is === "superseded" ? [{ name, ...verdict }] : [],
   );
   return [...groupBy(forgottenNodes, ({ why: reason }) => reason)].map(([reason, group]) => {
     const names = group.map(({ name }) => name);
-    return `${truncatedList(names, 5)} ${names.length === 1 ? "was" : "were"} deleted from \`openshift-masters:nodes\`, but will not be retired, because ${reason}.`;
+    return `${truncatedList(names, 5)} ${names.length === 1 ? "was" : "were"} deleted from \`openshift-masters:nodes\`, but will not be retired, because ${reason}. ${group[0].advice}`;
   });
 }
 
@@ -154,7 +162,8 @@ function decideNode(
   if (index === undefined) return { is: "out", node: storedNode, isPresent: wasDeclared };
   const node = index.byName.get(storedNode.node ?? name);
   const replacedVerdict = (reason: string): NodeVerdict => {
-    if (!wasDeclared) return { is: "forgotten", why: reason };
+    const advice = `To retire such a node, put its entry back and run \`${pulumiCli("up")}\`. Then delete the entry again.`;
+    if (!wasDeclared) return { is: "forgotten", why: reason, advice };
     const explanation = {
       summary: `The node ${name} has changed since the last run.`,
       details: `You deleted the entry of ${name} (${storedNode.address}) to retire the node, but ${reason}. The retirement could therefore affect the wrong machine.`,
@@ -165,7 +174,7 @@ function decideNode(
   const otherNode = index.nodesAtAddress(storedNode.address).find((candidate) => candidate !== node);
   if (otherNode !== undefined) {
     const reason = `its address now belongs to the Node ${escapeControls(realNodeName(otherNode))}`;
-    return node === undefined ? { is: "superseded", why: reason } : replacedVerdict(reason);
+    return node === undefined ? { is: "superseded", why: reason, advice: cleanUpAdvice } : replacedVerdict(reason);
   }
   if (node === undefined) {
     const machine = describeMachineChange(ifReachable(world.hosts[name])?.identity.machineId ?? "", storedNode.machine);
@@ -174,10 +183,15 @@ function decideNode(
     const reason =
       machine === undefined
         ? `its Node no longer exists, and the inventory now lists the host in [${group ?? ""}] instead of [nodes]`
-        : `its Node no longer exists, and a different machine now has the address ${storedNode.address}. Remove the old node from the load balancers and the inventory manually`;
-    return { is: "superseded", why: reason };
+        : `its Node no longer exists, and a different machine now has the address ${storedNode.address}`;
+    return { is: "superseded", why: reason, advice: machine === undefined ? noActionAdvice : cleanUpAdvice };
   }
-  if (node.master === true) return { is: "forgotten", why: "its Node is labelled as a master" };
+  if (node.master === true)
+    return {
+      is: "forgotten",
+      why: "its Node is labelled as a master",
+      advice: "A master belongs in `openshift-masters:masters`, and can only be retired from that list.",
+    };
   if ((node.created ?? 0) === storedNode.created) return { is: "out", node: storedNode, isPresent: true };
   const isSameMachine = wasDeclared && storedNode.machine !== undefined && node.machine === storedNode.machine;
   if (isSameMachine) return { is: "out", node: { ...storedNode, ...storedNodeFields(node, index) }, isPresent: true };

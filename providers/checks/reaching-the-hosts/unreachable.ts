@@ -58,7 +58,7 @@ function* refuseBrokenHost(name: string, world: World, change: Change, before?: 
         summary: `${name} is unreachable.`,
         details: [
           `Every remaining ${isMaster ? "master" : "etcd host"} must be reachable over SSH.`,
-          facts?.unreachable ?? "No facts were collected from the host, so it counts as unreachable.",
+          facts?.unreachable ?? noFactsReason,
         ],
         fix: [`Make ${name} reachable and try again.`, retireInsteadAdvice(world, change, before), text],
       },
@@ -128,11 +128,11 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
       refusals.push(new Refusal("leaving-unreachable", explanation, { about: name, risks: [`host-gone:${name}`] }));
     } else if (name in (before ?? {}))
       notes.push(
-        `${name} could not be checked, but no action is needed, because it has already left the cluster. The Pulumi state still lists the host, and this run corrects that. ${reason}`,
+        `${name} has already left the cluster. This run updates the Pulumi state, which still lists the host. No action is needed, although the host could not be checked. Cause: ${reason}`,
       );
     else if (!leavesAs(name, change, "master"))
       notes.push(
-        `${name} is no longer an etcd member. If etcd is still enabled on that host, run \`systemctl disable --now ${etcdUnit}\` there. This run cannot check that. ${reason}`,
+        `${name} is no longer an etcd member. This run could not check whether its etcd is disabled. Cause: ${linesOfParagraphs(reason).join(" ")} If the machine is still that former etcd host, run \`systemctl disable --now ${etcdUnit}\` on it.`,
       );
   }
   return {
@@ -157,8 +157,9 @@ function refuseGoneButRunning(name: string, world: World, change: Change): Refus
         summary: `${name} is acknowledged as gone, but it is still running.`,
         details: `The host is unreachable over SSH, and \`host-gone:${name}\` is acknowledged. However, its Node is Ready, and its API server is still an endpoint of the kubernetes service.`,
         fix: [
-          `Either repair SSH access to ${name}, or power the machine off and wait a minute. Then try again.`,
+          `Repair SSH access to ${name}, and try again.`,
           balancerWarning(name, change),
+          "If you cannot repair SSH access, power the machine off. Wait a minute, and try again.",
         ],
       },
       { about: name },

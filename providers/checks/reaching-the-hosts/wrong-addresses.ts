@@ -102,8 +102,8 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
       "address-of-other-host",
       {
         summary: `The configured address of ${name} belongs to ${otherHost.name}.`,
-        details: `The stack configuration has ${declared} for ${name}, but its Node has the address ${nodeAddress}.`,
-        fix: `Correct the address in the entry of ${name}.`,
+        details: `The stack configuration has ${declared} for ${name}. In the cluster, ${name} has the address ${nodeAddress}.`,
+        fix: `Set \`address\` to ${nodeAddress} in the entry of ${name}.`,
       },
       { about: name },
     );

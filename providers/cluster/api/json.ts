@@ -31,7 +31,7 @@ export function parseJsonPart<T>(section: OutputPart | undefined, schema: z.ZodT
   // Warnings may come before or after the JSON. `oc` indents everything but the outermost braces.
   const lines = partUtf8(section).split("\n");
   const [first, last] = [lines.indexOf("{"), lines.lastIndexOf("}")];
-  if (last < 0) return { unknown: "the command output was truncated" };
+  if (last < 0) return { unknown: "the output of oc was cut off" };
   return (
     parseJsonAs(lines.slice(first, last + 1).join("\n"), schema) ?? { unknown: "the output of oc could not be parsed" }
   );

@@ -54,7 +54,7 @@ function rowLines(part: OutputPart | undefined): string[] | Unknown {
   // Other lines are dropped, because the warnings of `oc` are mixed into the output.
   return lines.includes("end")
     ? lines.filter((line) => line.startsWith("row&"))
-    : { unknown: "the command output was truncated" };
+    : { unknown: "the output of oc was cut off" };
 }
 
 /** Parses each row in one section of a probe's output. Returns `unknown` if the query failed or was truncated. */

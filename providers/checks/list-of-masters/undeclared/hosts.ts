@@ -80,7 +80,9 @@ const sightingDescriptions = (sightings: readonly Sighting[]): string[] =>
 
 /** Lists the places in one sentence, for a note. Semicolons separate them, because a place may contain commas. */
 export const describeSightings = (sightings: readonly Sighting[]): string =>
-  sightingDescriptions(sightings).join("; in ");
+  sightingDescriptions(sightings)
+    .map((place, at, places) => (at === 0 ? place : `; ${at === places.length - 1 ? "and " : ""}in ${place}`))
+    .join("");
 
 /** Lists the places as list items, for an error. */
 export const sightingListItems = (sightings: readonly Sighting[]): string[] =>

@@ -133,7 +133,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     });
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   if (!isReachable(host)) {
-    const reason = host?.unreachable ?? "No facts were collected from the host, so it counts as unreachable.";
+    const reason = host === undefined ? noFactsReason : `Cause: ${host.unreachable}`;
     // The kubelet still reports to the cluster, so the machine is not gone.
     if (nodeOf(undeclared, world)?.ready === true)
       return refuseIfActive("undeclared-running", {
@@ -153,7 +153,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
         "leaves",
         explanationAsNote({
           summary: describeHalfRetired(undeclared, world, change, "is acknowledged as gone"),
-          details: reason,
+          details: ["The host is unreachable.", reason],
         }),
       );
     if (!isActive) return verdict("told", unreachableHostNote(undeclared, risk, reason));
@@ -161,7 +161,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
       "undeclared-unreachable",
       {
         summary: `The master ${label} is unreachable and is not in the stack configuration.`,
-        details: [...placesList, "This program cannot tell whether the master is still running.", reason],
+        details: [reason, "This program cannot tell whether the master is still running.", ...placesList],
         fix: [
           `If the machine is permanently down or was already being retired, acknowledge \`${risk}\`. The next run then removes it from the cluster.`,
           "In any other case, the master needs an entry.",
@@ -176,7 +176,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   if (!isActive)
     return verdict(
       "told",
-      `${staleReferenceNote(undeclared)} It is not retired automatically, because there is no sign that a retirement was started, such as an apiserver.yaml in ${masterPaths.disabled}.`,
+      `${staleReferenceNote(undeclared)} This run does not retire the host. There is no sign of an unfinished retirement, such as an apiserver.yaml in ${masterPaths.disabled}.`,
     );
   const maintenanceSigns = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
   // Do not advise declaring a master that has lost its etcd member, because the next run would refuse it.
@@ -237,10 +237,10 @@ function adviceToIdentify(host: UndeclaredHost, change: Change): string[] {
 
 const unreachableHostNote = (host: UndeclaredHost, risk: string, reason: string): string =>
   explanationAsNote({
-    summary: `${describeHost(host)} is unreachable and is not in the stack configuration. You can continue, because this run will not change that host.`,
+    summary: `${describeHost(host)} is unreachable and is not in the stack configuration. This run does not change that host.`,
     details: [
-      `If the machine is permanently down or was already being retired, acknowledge \`${risk}\` to have it removed from the cluster.`,
       `If it is still a master, add \`${hostEntryYaml(escapeControls(host.name), firstAddressOf(host)).trim()}\` to \`openshift-masters:masters\`.`,
+      `If it is permanently down or was already being retired, add \`${risk}\` to \`openshift-masters:acknowledge\` to remove it from the cluster.`,
       `It is still listed in ${describePlaces(host)}.`,
       reason,
     ],
@@ -249,9 +249,9 @@ const unreachableHostNote = (host: UndeclaredHost, risk: string, reason: string)
 function staleReferenceNote(host: UndeclaredHost): string {
   const outlook =
     isFormerMember(host) && !isListedAsMaster(host)
-      ? `This first run records the hosts in the Pulumi state: it only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards. The plan of that second run shows which of these references it will remove for you.`
+      ? `This first run only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards. That second plan shows which of these references it removes for you.`
       : "Remove these references manually if the host is gone.";
-  return `${describeHost(host)} is not in the stack configuration and is not an active master or etcd member, but is still listed in ${describePlaces(host)}. ${outlook}`;
+  return `${describeHost(host)} is not in the stack configuration, and is not an active master or etcd member. It is still listed in ${describePlaces(host)}. ${outlook}`;
 }
 
 /** Checks whether only a haproxy pool lists the host as a master, and the host is declared in another role. */
@@ -279,7 +279,7 @@ function runsDeclaredBalancer(host: UndeclaredHost, { settings }: Change): boole
 function whyNotRetirable(host: UndeclaredHost, change: Change): string | undefined {
   const other = findOtherRole(host, change);
   if (other !== undefined && !runsDeclaredBalancer(host, change))
-    return `The host's name or address belongs to ${other}, which is in the stack configuration, but not as a master.`;
+    return `The stack configuration already lists this host as ${other}, but not as a master.`;
   const reasons = findContradictions(host).map((reason) => escapeControls(reason));
   if (reasons.length > 0) return reasons.join("\n");
   if (host.name === "") return "Only the host's address is known, because none of these places has its name.";
@@ -309,10 +309,7 @@ function signsOfMaintenance(host: UndeclaredHost, world: World, change: Change, 
 
 function describeHalfRetired(undeclared: UndeclaredHost, world: World, change: Change, state: string): string {
   const evidence = findRemovalEvidence(undeclared, world, change);
-  const pools = balancersLackingHost(undeclared, world, change).map(
-    (name) =>
-      `the haproxy backend on ${name}${evidence[name] === undefined ? "" : ` (as a comparison with the backup ${evidence[name]} shows)`}`,
-  );
+  const pools = balancersLackingHost(undeclared, world, change).map((name) => `the haproxy backend on ${name}`);
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   const clearedPlaces = [
     ...(isSeenIn(undeclared, "member") ? [] : ["etcd"]),
@@ -325,7 +322,10 @@ function describeHalfRetired(undeclared: UndeclaredHost, world: World, change: C
     `${describeHost(undeclared)} is not in the stack configuration and ${state}.`,
     clearedPlaces.length === 0
       ? "It has not been removed from the cluster yet."
-      : `It was already removed from ${clearedPlaces.join("; from ")}.`,
+      : `It was already removed from ${new Intl.ListFormat("en-GB").format(clearedPlaces)}.`,
+    ...Object.entries(evidence).map(
+      ([name, path]) => `The backup ${path} on ${name} shows that a retirement removed its server line.`,
+    ),
     ...(isReachable(host) && isApiDisabled(host) ? [`Its apiserver.yaml was moved to ${masterPaths.disabled}.`] : []),
     `It still appears in ${describePlaces(undeclared)}.`,
   ].join(" ");

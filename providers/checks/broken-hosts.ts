@@ -60,25 +60,25 @@ export function retireInsteadAdvice(world: World, change: Change, previousMaster
     risks.length === 0
       ? ""
       : ` You will then be asked to accept the ${risks.length === 1 ? "risk" : "risks"} ${risks.join(" and ")}.`;
-  const condition =
+  const opening =
     hostGoneRisks.length === 0
-      ? ""
-      : `if the ${brokenNames.length === 1 ? "machine is" : "machines are"} permanently lost, `;
-  return `Alternatively, ${condition}retire ${brokenNames.join(" and ")} by deleting ${brokenNames.length === 1 ? "its entry" : "their entries"} from \`openshift-masters:masters\`.${riskHint}`;
+      ? "You can"
+      : `If the ${brokenNames.length === 1 ? "machine is" : "machines are"} permanently lost,`;
+  return `${opening} retire ${brokenNames.join(" and ")} by deleting ${brokenNames.length === 1 ? "its entry" : "their entries"} from \`openshift-masters:masters\`.${riskHint}`;
 }
 
-/** Returns advice on how to continue without a host's etcd member. The text is empty if the host has no member. */
+/** Returns the ways to continue without a host's etcd member, one per line. Empty if the host has no member. */
 export function memberDownAdvice(name: string, world: World, change: Change): { text: string; risks: string[] } {
   if (hasMember(name, world, change) !== true) return { text: "", risks: [] };
   const hostGoneHint = isReachable(world.hosts[name])
     ? ""
     : ` You will then be asked to accept the risk \`host-gone:${name}\`.`;
   const removalHint = staysAs(name, change, "master")
-    ? `To remove the etcd member instead and keep the master, add \`etcd: false\` to the entry of ${name} in \`openshift-masters:masters\`.`
+    ? `To keep the master but remove its etcd member, add \`etcd: false\` to the entry of ${name} in \`openshift-masters:masters\`.`
     : `To retire ${name} instead, delete its entry from \`openshift-masters:etcd.hosts\`.${hostGoneHint}`;
   const risk = memberDownRisk(name);
   return {
-    text: `To continue while the etcd member on ${name} is down, acknowledge \`${risk}\`. ${removalHint}`,
+    text: `To continue while the etcd member on ${name} is down, acknowledge \`${risk}\`.\n${removalHint}`,
     risks: [risk],
   };
 }

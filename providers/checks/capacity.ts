@@ -17,7 +17,7 @@ export const checkCapacity: PreflightCheck = (world, change) => {
   if ("unknown" in facts) {
     const summary = "Could not check whether the evicted pods fit on the remaining nodes.";
     const details = capitalizeReason(facts.unknown);
-    if (leavingNodeNames(change).length === 0) return { notes: [`${summary} ${details}`] };
+    if (leavingNodeNames(change).length === 0) return { notes: [`${summary} Cause: ${details}`] };
     const fix = "Make sure that `oc get pods --all-namespaces` works on the masters, then try again.";
     return { transient: [new Refusal("capacity-query-failed", { summary, details, fix })] };
   }

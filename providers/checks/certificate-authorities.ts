@@ -109,12 +109,12 @@ function caHolderNotes(world: World, change: Change, holders: CaHolders): string
   if (holder === undefined) return notes;
   if (holder.host in eligibleHosts && !isLeaving(firstHost, change) && holder.host !== firstStayingHost)
     notes.push(
-      `Before you run an openshift-ansible playbook, move ${holder.host} to the top of [${group}] in the inventory. The playbooks issue certificates on the first host of that group (now ${firstStayingHost ?? "missing"}), but ${holder.host} has the newest copy of ${caHolderFiles[name]}.`,
+      `Before you run an openshift-ansible playbook, move ${holder.host} to the top of [${group}] in the inventory. That host has the newest copy of ${caHolderFiles[name]}. The playbooks use the copy on the group's first host (now ${firstStayingHost ?? "missing"}).`,
     );
   const isCaOnHost = holder.made === undefined && holder.archive === undefined;
   if (deadFirstHost !== undefined && isCaOnHost && isStillInCluster(deadFirstHost, world, change, undefined))
     notes.push(
-      `${deadFirstHost} is unreachable, so the copy of ${what} on ${holder.host} is used (serial number ${holder.serial}). If the copy on ${deadFirstHost} was newer, new certificates may reuse serial numbers.`,
+      `${deadFirstHost} is unreachable, so the copy of ${what} on ${holder.host} is used (serial number ${holder.serial}). ${deadFirstHost} may have issued higher serial numbers. New certificates may then reuse those numbers. This does not block the change.`,
     );
   return notes;
 }

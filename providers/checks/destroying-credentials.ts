@@ -21,8 +21,8 @@ export function findReasonNotToDestroy(name: string, context: DestructionFacts):
   const facts = context.world.hosts[name];
   if (!isReachable(facts))
     return facts === undefined
-      ? "this run did not try to connect to the host, so it could not verify that this is the retired machine. Destroy the credentials manually"
-      : `the host is unreachable: ${facts.unreachable}`;
+      ? "this run did not connect to the host to verify its identity. Run the same command again. If this persists, report a bug in openshift-masters"
+      : `the host is unreachable. Cause: ${facts.unreachable}`;
   return (
     machineProblem(name, facts, context) ??
     clusterProblem(name, context) ??
@@ -35,7 +35,7 @@ export function findReasonNotToDestroy(name: string, context: DestructionFacts):
 function balancerProblem(name: string, { world }: DestructionFacts): string | undefined {
   const facts = world.balancers[name];
   if (facts === undefined) return undefined;
-  if (!isReachable(facts)) return `the load balancer on the host could not be checked: ${facts.unreachable}`;
+  if (!isReachable(facts)) return `the load balancer on the host could not be checked. Cause: ${facts.unreachable}`;
   const file = facts.config.files.find(({ text }) => /^[^#\n]*\/etc\/(?:origin|etcd)\b/m.test(text));
   return file && `haproxy on the host still uses files in /etc/origin or ${masterPaths.etcdFolder} (see ${file.path})`;
 }
@@ -47,11 +47,11 @@ function machineProblem(
 ): string | undefined {
   const storedId = known[name]?.machine;
   if (storedId === undefined)
-    return "its machine id was never recorded, so there is no way to verify that this machine is the retired master. The credentials can only be destroyed manually";
+    return "its machine id was never recorded. Without that id, this program cannot recognize the retired machine. You can only destroy the credentials manually";
   if (identity.machineId !== storedId)
     return `a different machine has its address now (machine id ${escapeControls(identity.machineId)} instead of ${storedId}). If the old machine still exists, destroy the credentials there manually`;
   if (storedId === localMachineId)
-    return "pulumi is running on the retired host itself, so no other machine has the backup archive with its credentials. Copy the backup folder to another machine, and run pulumi there";
+    return "pulumi is running on the retired host itself. The backup of the credentials must be on another machine. Copy the backup folder to another machine, and run pulumi there";
   const successor = successorOf(name, change);
   if (successor !== undefined)
     return `${successor.sharedText} now belongs to ${successor.name}, which is listed in \`openshift-masters:${successor.role}\``;

@@ -91,7 +91,7 @@ function refuseRiskyPods(name: string, evictable: readonly PodFacts[], acceptedR
 
 /** Checks a dry run of the drain. A block by a PDB counts as temporary, because it may clear once pods are ready. */
 function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World, change: Change): PreflightResult {
-  const facts = world.budgets ?? { unknown: "The PDBs were not queried." };
+  const facts = world.budgets ?? { unknown: "This run did not query the PDBs." };
   const note = `Draining ${name} ${describeDrain(pods, podsToMove(name, world))}.`;
   const cordonNote = describeCordonState(name, world, change);
   const refusals: Refusal[] = [];
@@ -102,7 +102,10 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
     const explanation = {
       summary: `Could not check whether a PodDisruptionBudget (PDB) blocks the drain of ${name}.`,
       details: [capitalizeReason(facts.unknown), ...cordonNote],
-      fix: "Make sure that `oc get poddisruptionbudget --all-namespaces` works on the masters, then try again.",
+      fix:
+        world.budgets === undefined
+          ? "Run the same command again. If the error repeats, report a bug in openshift-masters."
+          : "Make sure that `oc get poddisruptionbudget --all-namespaces` works on the masters, then try again.",
     };
     if (pods.some((pod) => isEvictable(pod) || (isFinished(pod) && pod.owner === "Job")))
       transient.push(new Refusal("pdb-query-failed", explanation, { about: name }));
@@ -214,8 +217,8 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
         details: `Without ${facts.nodeService.unit} (the kubelet), the pods on this host cannot be stopped, so the host cannot be retired.`,
         fix: [
           `Run \`systemctl start ${facts.nodeService.unit}\` on ${name}.`,
-          `If the service can no longer run, power the machine off and try again. You will then be asked to accept the risk \`host-gone:${name}\`.`,
           balancerWarning(name, change),
+          `If the service can no longer run, power the machine off and try again. You will then be asked to accept the risk \`host-gone:${name}\`.`,
         ],
       },
       { about: name },

@@ -34,7 +34,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
         new Refusal("inventory-unreadable", {
           summary: `Could not read ${inventoryName}.`,
           details: capitalizeReason(world.inventory.unreachable),
-          fix: "When this is fixed, try again. To use another inventory, set `openshift-masters:inventory.path`.",
+          fix: "To use another inventory, set `openshift-masters:inventory.path`.",
         }),
       ],
     };
@@ -190,8 +190,11 @@ function hiddenHostNotes(inventories: Inventories, world: World, change: Change,
   const formatNote = (names: readonly string[], reason: string): string =>
     `Could not find ${truncatedList(names, 10)} in the inventory by name or by address. ${reason}`;
   const templateHosts = hostsWithTemplatedAddress(inventories.resolved);
-  const [templated, candidate] = templateHosts.length === 1 ? ["a host named", "that"] : ["hosts named", "one of them"];
-  const templateReason = `The inventory has ${templated} ${truncatedList(templateHosts, 10)}, whose address is unknown because ansible_host is a template ({{ … }}) or is encrypted. If ${candidate} is another name for a host being retired, remove it from the inventory manually.`;
+  const templated = truncatedList(templateHosts, 10);
+  const templateReason =
+    templateHosts.length === 1
+      ? `The inventory host ${templated} may be the same machine. Its address is unknown, because its ansible_host is a template ({{ … }}) or is encrypted. If ${templated} is being retired, remove it from the inventory manually.`
+      : `One of these inventory hosts may be the same machine: ${templated}. Their addresses are unknown, because ansible_host is a template ({{ … }}) or is encrypted. If one of them is being retired, remove it from the inventory manually.`;
   const reasons = [
     ...(templateHosts.length === 0 ? [] : [templateReason]),
     ...unreadVariableNotes(inventories.varsFiles),

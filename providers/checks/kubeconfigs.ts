@@ -39,11 +39,14 @@ const describeWithAdvice = (findings: readonly Finding[]): string[] =>
   describeFindings(findings, (outcome) => (needsManualFix(outcome) ? outcome.left : ""));
 
 const refuseClients = (allFindings: readonly Finding[]): Refusal[] =>
-  Object.entries(refusalByClient).flatMap(([client, { code, summary, effect }]) =>
-    describeWithAdvice(allFindings.filter(({ asks }) => asks === client)).map(
-      (places) => new Refusal(code, { summary, details: effect, fix: `Update ${places}` }, { about: places }),
-    ),
-  );
+  Object.entries(refusalByClient).flatMap(([client, { code, summary, effect }]) => {
+    const findings = allFindings.filter(({ asks }) => asks === client);
+    const masters = [...new Set(findings.map(({ leaving }) => leaving))];
+    const details = `This change retires ${truncatedList(masters, 3)}. ${effect}`;
+    return describeWithAdvice(findings).map(
+      (places) => new Refusal(code, { summary, details, fix: `Update ${places}` }, { about: places }),
+    );
+  });
 
 /** Refuses if cluster queries fail because `oc` points to a leaving master. Any other error would follow from this. */
 export function refuseOcOnLeavingMaster(world: World, change: Change): Refusal[] {

@@ -137,10 +137,12 @@ export function compareFiles(chosen: readonly ArchiveEntry[], seen: readonly Fil
 }
 
 function typeConflict(entry: ArchiveEntry, seen: FileOnHost): string[] {
-  if (seen.is === "other")
+  if (seen.is === "other") {
+    const obstacle = seen.what.includes("link") ? "the link" : "the special file";
     return [
-      `On the host, ${displayPath(entry)} ${seen.what}. Find out why. If that link or special file is not needed, move it away and try again.`,
+      `On the host, ${displayPath(entry)} ${seen.what}. Find out why. If ${obstacle} is needed, restore this path manually. If not, move ${obstacle} away and try again.`,
     ];
+  }
   if (seen.is === "absent" || seen.is === entry.type) return [];
   return [
     `${displayPath(entry)} is a ${entry.type} in the archive, but a ${seen.is} on the host. Move that ${seen.is} away, and try again.`,

@@ -65,9 +65,9 @@ function parseFileOnHost(answer: string): FileOnHost {
     /^(folder|file) ([0-7]{1,4}) (\d{1,10}) (\d{1,10})(?: ([0-9a-f]{64}))?$/.exec(answer) ?? [];
   const modeAndOwner = { mode, uid: Number(uid), gid: Number(gid) };
   if (answer === "absent") return { is: "absent" };
-  if (answer === "through") return { is: "other", what: "has a symbolic link in its parent path" };
+  if (answer === "through") return { is: "other", what: "has a parent folder that is a symbolic link" };
   if (answer === "link") return { is: "other", what: "is a symbolic link" };
-  if (answer === "special") return { is: "other", what: "is neither a regular file nor a folder" };
+  if (answer === "special") return { is: "other", what: "is a special file, such as a device or a pipe" };
   if (fileType === "folder" && sha256 === "") return { is: fileType, ...modeAndOwner };
   if (fileType === "file" && sha256 !== "") return { is: fileType, ...modeAndOwner, sha256 };
   throw new Refusal("output-unparsable", {

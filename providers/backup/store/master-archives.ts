@@ -104,9 +104,19 @@ export async function readVerifiedFiles(
   return wantedFiles.map(({ path, source }): ArchivedFile => {
     const bytes = contents.get(source?.path ?? "");
     if (source === undefined || bytes === undefined || sha256Hex(bytes) !== source.sha256)
-      throw new Refusal("backup-altered", { summary: `Could not read an intact copy of /${path} from ${archive}.` });
+      throw new Refusal("backup-altered", {
+        summary: `Could not read an intact copy of /${path} from ${archive}.`,
+        ...explainUnreadFile(source, maxBytes),
+      });
     return { entry: { ...source, path }, bytes };
   });
+}
+
+function explainUnreadFile(source: ArchiveEntry | undefined, maxBytes: number): { details: string; fix: string } {
+  const fix = "To use an older archive instead, move this archive and its .json manifest out of the backup folder.";
+  if (source === undefined) return { details: "The archive does not contain that file.", fix };
+  if (source.size > maxBytes) return { details: `That file is larger than the limit of ${maxBytes} bytes.`, fix };
+  return { details: "The archive changed after this run verified it.", fix: "Run the same command again." };
 }
 
 export function packAsTar(files: readonly ArchivedFile[]): Promise<Buffer> {

@@ -115,7 +115,7 @@ async function listHostCopies(
   const options = { what: `listing ${folder}`, deadline: 60 };
   const sizes = await queryHost(host, listBackupsScript(folder), options, parseSizes);
   if ("unreachable" in sizes) {
-    warn(`Old backups on ${host.name} were not deleted. The next backup run tries again. ${sizes.unreachable}`);
+    warn(`Old backups on ${host.name} were not deleted. The next backup run tries again. Cause: ${sizes.unreachable}`);
     return [];
   }
   const localCopies = new Map(copies.map((file) => [posix.basename(file.archive, ".age"), file]));
@@ -146,6 +146,8 @@ async function removeHostCopies(
       for (const path of batch) options.log(`${host.name}: deleted the old backup ${path}`);
     }
   } catch (error) {
-    options.warn(`Old backups on ${host.name} were not deleted. The next backup run tries again. ${messageOf(error)}`);
+    options.warn(
+      `Old backups on ${host.name} were not deleted. The next backup run tries again. Cause: ${messageOf(error)}`,
+    );
   }
 }

@@ -35,7 +35,9 @@ export async function readEntries(tarStream: Readable, listener: EntryListener):
     for await (const entry of extractor) {
       if ((count += 1) > maxEntries)
         throw new Refusal("backup-altered", {
-          summary: `The archive exceeds the limit of ${maxEntries} files and folders.`,
+          summary: `The backup archive exceeds the limit of ${maxEntries} files and folders.`,
+          details: "A normal master has far fewer files. The limit cannot be raised.",
+          fix: "If you are taking a backup, remove unneeded files from the folders that are backed up. Otherwise, use another archive.",
         });
       listener.each(await readTarEntry(entry.header, entry as AsyncIterable<Buffer>, listener));
     }

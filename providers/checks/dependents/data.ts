@@ -23,14 +23,14 @@ export function findStoredData(name: string, world: World, change: Change): Depe
   const podDependents = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
   const nonVolumeResults = [...podDependents, findStorageGroups(name, world, change)].map((found) => ({ found }));
   const podListErrors = (room !== undefined && "unknown" in room ? [room.unknown] : []).map((reason) => ({
-    text: `Could not check whether ${name} has hostPath data or runs the last router or registry pod: ${reason}`,
+    text: `Could not check whether ${name} has hostPath data or runs the last router or registry pod. Try again, or check its pods manually. Cause: ${reason}`,
   }));
   if ("unknown" in storage) {
     const loss = {
       ...dataLoss(name, "Make sure that `oc get persistentvolumes` works on the masters, then try again."),
       code: "volume-query-failed",
     } as const;
-    const text = `Could not check whether ${name} stores the data of a persistent volume: ${storage.unknown}`;
+    const text = `Could not check whether ${name} stores the data of a persistent volume. Cause: ${storage.unknown}`;
     return joinDependents([...nonVolumeResults, { unchecked: [{ text, loss }, ...podListErrors] }]);
   }
   const volumes = [findServedVolumes, findLocalVolumes].map((find) => find(name, storage, world, change));
@@ -111,7 +111,8 @@ function findLocalVolumes(name: string, { volumes }: StorageFacts, world: World,
     relation: `has the only copy of ${describeVolumes(kind, group.map(volumeName))}`,
     loss: dataLoss(name, "Move the data to another host, and delete the volume."),
   }));
-  const text = `${name} may store the data of ${possible.length === 1 ? "the volume" : "the volumes"} ${listFirstFive(possible.map(volumeName))}. No running pod uses that data, so its location is unknown. Check before you wipe the disks of ${name}.`;
+  const paths = [...new Set(possible.flatMap(({ hostVolume }) => hostVolume?.path ?? []))];
+  const text = `${name} is one of several nodes that may store the data of ${possible.length === 1 ? "the volume" : "the volumes"} ${listFirstFive(possible.map(volumeName))}. No running pod shows which node has the data. Before you wipe ${name}, look for the data there in ${listFirstFive(paths)}.`;
   return { found, unchecked: possible.length === 0 ? [] : [{ text }] };
 }
 

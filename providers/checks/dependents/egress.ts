@@ -27,7 +27,10 @@ export function findEgressProjects(name: string, world: World, change: Change): 
     };
     return {
       unchecked: [
-        { text: `Could not check whether ${name} hosts egress IPs, which would stop working: ${egress.unknown}`, loss },
+        {
+          text: `Could not check whether ${name} hosts egress IPs, which would stop working. Cause: ${egress.unknown}`,
+          loss,
+        },
       ],
     };
   }
@@ -49,7 +52,7 @@ export function findEgressProjects(name: string, world: World, change: Change): 
     const targetText = "another node in the same subnet";
     const placeholderHint = target
       ? ""
-      : " Replace OTHER-NODE with that node's name, and add any egress IPs that it already has to the list in the command.";
+      : " Replace OTHER-NODE with that node's name. If that node already has egress IPs, add them to the list in its command.";
     dependents.push({
       relation: `hosts the egress IP ${describeIps(lostProjects)}. Without that IP, the project's outgoing traffic is dropped`,
       loss: {

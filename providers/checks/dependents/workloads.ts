@@ -57,14 +57,14 @@ function findLostRouterOrRegistry(pod: CapacityPod, facts: CapacityFacts, change
     unplacedReplicas[0]?.why ??
     (staysOnNode(pod)
       ? "DaemonSet and static pods are not rescheduled, and no remaining node runs a ready replica"
-      : "its pod has no controller that would recreate it");
+      : "the pod has no controller that would recreate it on another node");
   const remedy =
     unplacedReplicas.length > 0
       ? `Make sure that ${workloadOf(pod)} can be scheduled on a remaining node.`
       : `Start a pod of ${workloadOf(pod)} on a remaining node, and wait until that pod is ready.`;
   return [
     {
-      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}. After the retirement, ${workloadOf(pod)} would have no running pod, because ${reason}`,
+      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}. After the retirement, ${workloadOf(pod)} would have no running pod. Cause: ${reason}`,
       loss: { code: "no-host-left", risk: `no-host-left:${workloadNameOf(pod)}`, remedy },
     },
   ];

@@ -46,7 +46,7 @@ export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
     const reason = isReachable(facts)
       ? (facts.etcd?.detail ?? facts.etcdOutput)
       : escapeAsOneLine(facts?.unreachable ?? "");
-    return `The etcd member on ${name} is down, as you acknowledged, and counts as failed for the quorum. Until the member recovers, ${masterPaths.etcdFolder} on that host is not backed up or edited. The health check failed: ${reason}`;
+    return `The etcd member on ${name} is down, as you acknowledged. It counts as failed for the quorum. ${masterPaths.etcdFolder} on that host is not backed up or edited until the member recovers. The health check failed: ${reason}`;
   });
   const neededRisks = membersDown(change).map((name) => memberDownRisk(name));
   const unneededRiskNotes = change.settings.acknowledge

@@ -73,10 +73,10 @@ export function* refuseUnhealthyMember(
   const isMaster = staysAs(name, change, "master");
   const apiNotes =
     isMaster && !readiness.ready ? [`The API server on ${name} is not ready either: ${describeReadiness(facts)}`] : [];
-  const requirementText = `Every remaining ${isMaster ? "master" : "etcd host"} must run a healthy etcd member.`;
+  const requirementText = `By default, every remaining ${isMaster ? "master" : "etcd host"} must run a healthy etcd member.`;
   const etcdHostsHints =
     !hasSeparateEtcd(stayingHosts(change)) && etcd === undefined && files.etcdConf === undefined
-      ? ["If etcd also runs on hosts that are not masters, list those hosts in `openshift-masters:etcd.hosts`."]
+      ? [`If ${name} is not meant to run etcd, list the hosts that do in \`openshift-masters:etcd.hosts\` instead.`]
       : [];
   const skipAdvice = files.etcdConf === undefined ? { text: "", risks: [] } : memberDownAdvice(name, world, change);
   if (etcd?.healthy !== true && !isReported)
@@ -90,9 +90,8 @@ export function* refuseUnhealthyMember(
           requirementText,
         ],
         fix: [
-          `Repair etcd on ${name}.`,
-          retireInsteadAdvice(world, change, previousMasters),
-          skipAdvice.text,
+          etcd === undefined ? `Make sure that etcd on ${name} runs and can be queried.` : `Repair etcd on ${name}.`,
+          ...listAlternatives([retireInsteadAdvice(world, change, previousMasters), skipAdvice.text]),
           ...etcdHostsHints,
         ],
       },
@@ -107,6 +106,13 @@ export function* refuseUnhealthyMember(
       },
       { about: name },
     );
+}
+
+function listAlternatives(advice: readonly string[]): string[] {
+  const options = linesOfParagraphs(advice);
+  return options.length < 2
+    ? options
+    : ["If you cannot, choose one of these options:", ...options.map((option) => `- ${option}`)];
 }
 
 export const checkMembers: PreflightCheck = (world, change, previousMasters) => ({
@@ -161,7 +167,10 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
         {
           summary: `${name} is in the stack configuration, but is not an etcd member.`,
           fix: [
-            `To add it to etcd, run openshift-ansible's playbooks/openshift-etcd/scaleup.yml. Use a copy of your inventory without the [lb] group, so that the scale-up cannot overwrite haproxy.cfg. Then run \`${pulumiCli("up")}\` again. See ${manualPathInProject("docs/how-to/replace-a-master.md")}.`,
+            `To add ${name} to etcd, follow these steps (see ${manualPathInProject("docs/how-to/replace-a-master.md")}):`,
+            "- Make a copy of your inventory without the [lb] group. This protects haproxy.cfg from being overwritten.",
+            "- Run openshift-ansible's playbooks/openshift-etcd/scaleup.yml with that copy.",
+            `- Run \`${pulumiCli("up")}\` again.`,
             noMemberAdvice(name, world, change),
           ],
         },

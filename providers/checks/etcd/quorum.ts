@@ -96,9 +96,10 @@ function refuseCountIfGone(
 ): Refusal[] {
   if (goneMemberIds.length === 0) return [];
   const left = allMembers.filter(({ id, name }) => !goneMemberIds.includes(id) && !isLeaving(name, change));
+  const goneNames = allMembers.filter(({ id }) => goneMemberIds.includes(id)).map(({ id, name }) => name || id);
   return refuseRiskyCount(left.length, change.settings.acknowledge).map(({ code, explanation, risks }) => {
     const details = [
-      "This count assumes that the unreachable hosts are permanently gone (`host-gone`) and are retired too.",
+      `This count leaves out etcd members that are unreachable and not in the stack configuration: ${escapeControls(goneNames.join(", "))}. Such a member is removed only after you accept the risk \`host-gone\` for its host.`,
       ...linesOfParagraphs(explanation.details),
     ];
     return new Refusal(code, { ...explanation, details }, { risks });

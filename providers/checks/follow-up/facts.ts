@@ -9,7 +9,7 @@ export type FormerHostState =
   /** The retirement was interrupted. */
   | { readonly is: "unfinished" }
   /** The retired machine is a Node or an etcd member again, although it is not declared. */
-  | { readonly is: "rejoined" }
+  | { readonly is: "rejoined"; readonly as: "a Node" | "an etcd member" | "a Node and an etcd member" }
   /** Another host of the cluster now has the retired host's name or address, so nothing was checked. */
   | { readonly is: "reused"; readonly why: string }
   /** A different machine answers at the retired host's address. */

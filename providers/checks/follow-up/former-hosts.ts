@@ -66,6 +66,8 @@ export function stateInCluster(
   const isMember = leavesAs(name, change, "etcd") && hasMember(name, world, change) === true;
   if (node === undefined && !isMember) return undefined;
   if (removal.state === "open" || removal.state === "waiting") return { is: "unfinished" };
-  if (node === undefined || node.machine === undefined || node.machine === machine) return { is: "rejoined" };
+  if (node === undefined) return { is: "rejoined", as: "an etcd member" };
+  if (node.machine === undefined || node.machine === machine)
+    return { is: "rejoined", as: isMember ? "a Node and an etcd member" : "a Node" };
   return { is: "reused", why: `its name or address is now used by Node ${escapeControls(node.name)}` };
 }

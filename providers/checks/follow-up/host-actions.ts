@@ -14,7 +14,7 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   if (state.is === "unfinished") return [finishRetirementAction(name)];
   if (state.is === "rejoined") {
     const details = [
-      `${name} was retired, but it is a Node or an etcd member again. To keep it, add it to the stack configuration. Otherwise, see ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
+      `${name} was retired, but it is ${state.as} again. To keep it, add it to the stack configuration. Otherwise, see ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
     ];
     return [
       newAction("finish-retirement", "Find out why a retired host is in the cluster again", { retired, details }),
@@ -40,7 +40,7 @@ const recheckAction = (name: string, reason: string): FollowUpAction =>
   newAction("check-again", "Check the retired host again", {
     retired: [name],
     details: [
-      `Could not check which credentials remain on ${name}: ${escapeAsOneLine(reason)}`,
+      `Could not check which credentials remain on ${name}. Cause: ${escapeAsOneLine(reason)}`,
       "Fix the cause and run this report again. If a retired host is permanently powered off, wipe its disk instead, and add `host-gone:<host name>` to `openshift-masters:acknowledge`.",
     ],
   });
@@ -97,7 +97,10 @@ function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescrip
   if (keepsRole) {
     const commands = wipeCommands(filesToWipe);
     const title = "Destroy the backups and the etcd data when you no longer need them";
-    const details = [`${name} still has another role in the cluster, so do not wipe its disk.`];
+    const details = [
+      `Do not wipe the whole disk of ${name}. The host still has another role in the cluster, for example as a load balancer.`,
+      "Run the commands below instead. They destroy only the backups and the old etcd data.",
+    ];
     return filesToWipe.length === 0 ? [] : [newAction("wipe-disk", title, { ...scope, details, commands })];
   }
   const pastDependents = (removal.dependents ?? []).filter(
@@ -114,7 +117,9 @@ function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescrip
       (line) => `Before you wipe the disk, check whether this finding from the retirement still applies: ${line}`,
     ),
     ...(state.is === "off" && retiredRole === "master"
-      ? [`Before you power on a retired master, read ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`]
+      ? [
+          `${name} is unreachable, and probably powered off. If it was retired with \`host-gone\`, its control plane starts again at boot. In that case, disconnect it from the cluster's network before you power it on. See ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
+        ]
       : []),
     ...(state.is === "checked" ? [] : [rotateAdvice]),
   ];

@@ -20,16 +20,14 @@ export function referenceActions(search: ReferenceSearch, context: ReferenceCont
   const hostsInUse = new Set(context.hosts.flatMap(({ name, keepsRole }) => (keepsRole ? [name] : [])));
   const findings = search.findings.filter(({ isHarmless }) => !isHarmless);
   const hostsFileFindings = findings.filter(({ what, leaving }) => what === hostsFilePath && !hostsInUse.has(leaving));
-  const uncheckedPlaces = search.uncheckedPlaces.map((place) => escapeAsOneLine(place));
+  const searchGaps = search.uncheckedPlaces.map((place) => `Could not search ${escapeAsOneLine(place)}`);
   return [
-    ...(uncheckedPlaces.length === 0
+    ...(searchGaps.length === 0
       ? []
       : [
-          newAction(
-            "check-again",
-            "Search these places manually for references to the retired hosts, because this report could not. If the cause is temporary, you can run the report again instead",
-            { details: uncheckedPlaces },
-          ),
+          newAction("check-again", "Search these places manually for references to the retired hosts", {
+            details: [...searchGaps, "If the cause is temporary, you can run this report again instead."],
+          }),
         ]),
     ...Object.keys(search.hostsFiles).flatMap((host) => deletionActions(host, search, context)),
     ...hostsFileFindings.flatMap((finding) => keptEntryActions(finding, search)),
@@ -86,11 +84,13 @@ function keptEntryActions(finding: Finding, { keepReasons: held, hostsFiles }: R
   const keepReason = held[finding.leaving];
   if (keepReason !== undefined)
     return [
-      newAction(
-        "remove-references",
-        `Keep the retired host's entries in ${hostsFilePath} for now, because ${keepReason}`,
-        scope,
-      ),
+      newAction("remove-references", `Keep the retired host's entries in ${hostsFilePath} for now`, {
+        ...scope,
+        details: [
+          `The entries for ${finding.leaving} must stay, because ${keepReason}.`,
+          "When the cause is gone, run this report again.",
+        ],
+      }),
     ];
   const { entries = [], kept } =
     hostsFiles[finding.on]?.verdicts.find(({ retiredHost: retired }) => retired === finding.leaving) ?? {};
@@ -102,13 +102,7 @@ function keptEntryActions(finding: Finding, { keepReasons: held, hostsFiles }: R
   return [
     ...(kept === undefined
       ? []
-      : [
-          newAction(
-            "remove-references",
-            `Manually delete the retired host's entries from ${hostsFilePath}. ${kept}`,
-            scope,
-          ),
-        ]),
+      : [newAction("remove-references", `${hostsFilePath} still has entries for the retired host. ${kept}`, scope)]),
     ...(lines.length === 0 ? [] : [newAction("remove-references", sharedLineTitle, { ...scope, details })]),
   ];
 }

@@ -11,11 +11,11 @@ import { classifyHostsEntries, findRestorations, unreadableHostsFile } from "./v
 
 type HostReasons = readonly (readonly [name: string, reason: string])[];
 
+const listNames = (names: readonly string[]): string => truncatedList(shortNames([...new Set(names)]), 3);
+
 const sentencesByReason = (reasons: HostReasons, formatSentence: (names: string, reason: string) => string): string[] =>
   [...groupBy(reasons, ([, reason]) => reason)].flatMap(([reason, group]) =>
-    linesOfParagraphs(
-      formatSentence(truncatedList(shortNames([...new Set(group.map(([name]) => name))]), 3), escapeAsOneLine(reason)),
-    ),
+    linesOfParagraphs(formatSentence(listNames(group.map(([name]) => name)), escapeAsOneLine(reason))),
   );
 
 function cleanupNotes(world: World, change: Change): string[] {
@@ -23,8 +23,8 @@ function cleanupNotes(world: World, change: Change): string[] {
   const unreachableHosts = Object.entries(files).flatMap(([host, facts]): HostReasons =>
     isReachable(facts) ? [] : [[host, ""]],
   );
-  const keepReasons = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { verdicts }]) =>
-    verdicts.flatMap((verdict): HostReasons => (verdict.kept === undefined ? [] : [[host, verdict.kept]])),
+  const keptEntries = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { verdicts }]) =>
+    verdicts.flatMap(({ retiredHost, kept }) => (kept === undefined ? [] : [{ host, retiredHost, kept }])),
   );
   return [
     ...sentencesByReason(
@@ -32,10 +32,11 @@ function cleanupNotes(world: World, change: Change): string[] {
       (names, reason) =>
         `The /etc/hosts entries for ${names} are not deleted yet, because ${reason}. The next run checks again.`,
     ),
-    ...sentencesByReason(
-      keepReasons,
-      (hosts, reason) => `Manually delete the retired host's entries from /etc/hosts on ${hosts}. ${reason}`,
-    ),
+    ...[...groupBy(keptEntries, ({ kept }) => kept)].map(([kept, group]) => {
+      const hosts = listNames(group.map(({ host }) => host));
+      const retiredHosts = listNames(group.map(({ retiredHost }) => retiredHost));
+      return `/etc/hosts on ${hosts} still has entries for ${retiredHosts} (retired). ${escapeAsOneLine(kept)}`;
+    }),
     ...sentencesByReason(
       unreachableHosts,
       (hosts) => `Could not check whether /etc/hosts on ${hosts} still lists a retired host. The next run tries again.`,

@@ -16,7 +16,7 @@ import { withCleanupHostsLeaving } from "./due.ts";
 export interface HostsEntryVerdict {
   readonly retiredHost: string;
   readonly entries: readonly HostsEntry[];
-  /** Sentences that explain why the entries must be deleted manually. Undefined if this program may delete them. */
+  /** Sentences that say why the entries are kept, and when to delete them. Undefined if this program may delete them. */
   readonly kept?: string;
 }
 
@@ -56,7 +56,8 @@ export function classifyHostsEntries(world: World, change: Change): Record<strin
     const verdicts = [...entriesByHost].flatMap(([retired, entries]): HostsEntryVerdict[] => {
       if (retired === undefined || !readyHosts.has(retired)) return [];
       const keepReason =
-        (facts.readOnly && `The file is not edited automatically, because ${facts.readOnly}.`) ??
+        (facts.readOnly &&
+          `Delete the entries manually. This program does not edit the file, because ${facts.readOnly}.`) ??
         findSshUse({ host, retiredHost: retired }, facts, cleanupChange) ??
         findRemainingReference({ host, retiredHost: retired }, facts, plans, cleanupChange);
       return [{ retiredHost: retired, entries, ...(keepReason !== undefined && { kept: keepReason }) }];
@@ -76,7 +77,7 @@ function findSshUse(
   const bastion = logIn?.bastion ?? change.settings.ssh.bastion;
   const isBastion = bastion !== undefined && bastion !== false && isAddressOf(identityOf(host, change), bastion.host);
   return facts.isThisMachine || isBastion
-    ? "Wait until you no longer need SSH access to the retired host, because this program uses the entries to connect."
+    ? "This program needs the entries for SSH access to the retired host. When you no longer need that access, delete the entries manually."
     : undefined;
 }
 
@@ -94,7 +95,7 @@ function findRemainingReference(
   });
   return (
     remainingReference &&
-    `Before you do, remove that host's name from ${remainingReference.path}, which still needs the entries.`
+    `First remove the retired host's name from ${remainingReference.path}. Then delete the /etc/hosts entries manually.`
   );
 }
 

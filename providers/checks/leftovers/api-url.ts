@@ -36,7 +36,7 @@ export function apiUrlChooser(world: World, change: Change): (host: string) => A
 
 const placeholderUrl = (master: ApiServer | undefined): ApiUrl => ({
   url: `https://<name of the API>:${master?.facts.apiPort ?? defaultApiPort}`,
-  placeholderHelp: `, replacing <name of the API> with a DNS name that resolves to the remaining masters and is in their certificates. To list those names, run \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "a remaining master"}`,
+  placeholderHelp: `. Replace <name of the API> with a DNS name that resolves to the remaining masters. The name must be in their certificates. To list the names in a certificate, run \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "a remaining master"}`,
 });
 
 /** Finds an API URL that every master's certificate covers. It prefers URLs in use, and avoids a single master's name. */

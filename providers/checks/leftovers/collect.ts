@@ -29,7 +29,11 @@ export async function searchForLeftovers(
   const hostsToSearch = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
   const searches = probeHosts(session, world, hostsToSearch, async (host, name) => {
     const facts = factsInAnyRole(world, name);
-    if (facts === undefined) return { unreachable: "this run did not connect to the host" };
+    if (facts === undefined)
+      return {
+        unreachable:
+          "this run did not connect to the host. Run the same command again. If this persists, report a bug in openshift-masters",
+      };
     return cachedSearch(facts, patterns) ?? session.driver.probes.hostLeftovers(host, patterns);
   });
   const [hosts, cluster] = await Promise.all([searches, searchCluster(session, world, change, patterns)]);

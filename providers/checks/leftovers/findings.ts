@@ -55,7 +55,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       const left = lines.filter((line) => !removedLines.has(line) && !serverLines.has(line));
       const kubeconfig = parsedKubeconfig && { cluster: parsedKubeconfig.cluster, isCurrent: false };
       const caveat = keepsBalancer(leaving, change)
-        ? "The retired host keeps running as a load balancer. Keep the line if it belongs to that role, for example if it has haproxy's port or lists keepalived peers. If it refers to the master's API or etcd, do the following. "
+        ? "The retired host keeps running as a load balancer. Keep the line if it is for the load balancer, such as haproxy's port or a keepalived peer. If the line is for the master's API or etcd, do the following. "
         : "";
       const advice = caveat + adviceFor({ path, leaving, ...adviceContext, ...(kubeconfig && { kubeconfig }) });
       const harmlessField = parsedKubeconfig && ({ isHarmless: true } as const);
@@ -200,7 +200,9 @@ function nodeFindings(world: World, change: Change, plans: RemovalSteps): Findin
       lines: [],
       outcome: hasStep(plans, "NodeRemoval", (step) => step.do === "delete-node" && step.node === name)
         ? { fixedBy: "NodeRemoval" }
-        : { left: `Delete the Node with \`${deleteNodeCommand(nodeNameOf(name, change))}\`.` },
+        : {
+            left: `If the Node still exists after the retirement, delete it with \`${deleteNodeCommand(nodeNameOf(name, change))}\`.`,
+          },
     }));
 }
 

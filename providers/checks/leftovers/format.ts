@@ -12,16 +12,16 @@ export function unsearchedPlaces(world: World): string[] {
   const hosts = Object.entries(leftovers.hosts).flatMap(([name, facts]) =>
     isReachable(facts)
       ? [
-          ...(facts.cut === "" ? [] : [`some files on ${name}: ${facts.cut}`]),
-          ...(facts.unread.length === 0 ? [] : [`some files on ${name}: ${truncatedList(facts.unread, 3)}`]),
+          ...(facts.cut === "" ? [] : [`some files on ${name}. Cause: ${facts.cut}`]),
+          ...(facts.unread.length === 0 ? [] : [`some files on ${name}. Cause: ${truncatedList(facts.unread, 3)}`]),
         ]
-      : [`${name}: ${facts.unreachable}`],
+      : [`${name}. Cause: ${facts.unreachable}`],
   );
   const cluster = isReachable(leftovers.cluster)
     ? leftovers.cluster.unknown.map(
-        (reason) => `some API objects, such as Endpoints and ConfigMaps, because a query failed (${reason})`,
+        (reason) => `some API objects, such as Endpoints and ConfigMaps. This query failed: ${reason}`,
       )
-    : [`the API objects, such as Endpoints and ConfigMaps: ${leftovers.cluster.unreachable}`];
+    : [`the API objects, such as Endpoints and ConfigMaps. Cause: ${leftovers.cluster.unreachable}`];
   return limitList([...hosts, ...cluster], 12);
 }
 

@@ -3,6 +3,7 @@ import { pluralize } from "../providers/engine/pages/layout.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
 import { type Settings, declaredHosts, hostLoginSettings } from "../providers/formats/settings.ts";
 import { withoutQuotedOutput } from "../providers/formats/text/explained-error.ts";
+import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { escapeAsOneLine, truncatedList } from "../providers/formats/text/quote.ts";
 import { queryHost } from "../providers/remote/host/host.ts";
 import { runConcurrently } from "../providers/remote/machine/concurrently.ts";

@@ -26,6 +26,7 @@ import { type Bind, bindsReachingHosts, describeBind, isBoundAt } from "../forma
 import { type ServerFileEntry, apiLines } from "../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../formats/haproxy/refusals.ts";
 import type { Explanation } from "../formats/text/explained-error.ts";
+import { manualPathInProject } from "../formats/text/own-command.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";

@@ -3,7 +3,7 @@ import { findCaHolders } from "../actions/ca-holders.ts";
 import { describeHeldLeases, leaseHolders } from "../cluster/api/leases.ts";
 import type { CaName } from "../cluster/archive/archived-ca.ts";
 import { caDetails } from "../cluster/master/ca-transfer.ts";
-import { etcdUnit, masterPaths, nodeServiceUnits } from "../cluster/paths.ts";
+import { etcdUnit, masterPaths } from "../cluster/paths.ts";
 import {
   leavesAs,
   leavingHosts,
@@ -22,6 +22,7 @@ import { linesOfParagraphs } from "../formats/text/explained-error.ts";
 import { manualPathInProject, pulumiCli } from "../formats/text/own-command.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
+import { noFactsReason } from "./list-of-masters/advice.ts";
 
 export const checkGoneHosts: PreflightCheck = (world, change) => ({
   notes: retiringHosts(change)

@@ -8,6 +8,7 @@ import { isReachable } from "../../formats/facts.ts";
 import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/recorded-lines.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { planBalancer } from "./plan.ts";
 

@@ -13,6 +13,7 @@ import {
   requireProgramSize,
 } from "../../cluster/drill/programs.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
+import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { expandHome } from "../../remote/machine/home.ts";

@@ -14,7 +14,7 @@ import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
-import { verbatim } from "../../formats/text/explained-error.ts";
+import { linesOfParagraphs, verbatim } from "../../formats/text/explained-error.ts";
 import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";

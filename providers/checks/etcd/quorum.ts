@@ -17,6 +17,7 @@ import { pluralize } from "../../engine/pages/layout.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { type Explanation, linesOfParagraphs } from "../../formats/text/explained-error.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { assumeReportedHealthy } from "../broken-hosts.ts";
 import { refusedMemberIds, unreachableMemberIds } from "../list-of-masters/undeclared-masters.ts";

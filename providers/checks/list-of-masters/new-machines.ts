@@ -16,7 +16,7 @@ import { escapeAsOneLine, escapeControls, truncatedList } from "../../formats/te
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findBrokenHosts } from "../broken-hosts.ts";
 import { identityRiskOf } from "../host-identities.ts";
-import { scaleUpAlternative } from "./advice.ts";
+import { scaleUpAdvice } from "./advice.ts";
 
 /** A freshly installed machine gets the cluster's keys only after the user has acknowledged its machine id. */
 function refuseUnconfirmedId(name: string, address: string, { identity: { machineId } }: MasterFacts): Refusal {

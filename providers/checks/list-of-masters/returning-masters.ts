@@ -25,7 +25,7 @@ import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { scaleUpAdvice, scaleUpAlternative } from "./advice.ts";
+import { noFactsReason, scaleUpAdvice, scaleUpAlternative } from "./advice.ts";
 import { checkNewMachine } from "./new-machines.ts";
 import { checkAgainstPeers } from "./peer-differences.ts";
 

@@ -21,6 +21,7 @@ import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { cliCommand, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { noFactsReason } from "../list-of-masters/advice.ts";
 import { checkEmptiedPools, poolsLeftEmpty } from "../load-balancers.ts";
 
 /** Each leaving node must be reachable and able to stop its pods. An etcd member on the node is reported. */

@@ -18,10 +18,12 @@ import { isStillReferenced } from "../../engine/model/planner.ts";
 import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { asMasters } from "../../formats/roles.ts";
+import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { findBrokenHosts, retireInsteadAdvice, memberDownAdvice } from "../broken-hosts.ts";
+import { findBrokenHosts, memberDownAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
 import { describeReadiness, refuseUnhealthyMember } from "../etcd/members.ts";
+import { noFactsReason } from "../list-of-masters/advice.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [

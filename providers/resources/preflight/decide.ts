@@ -30,6 +30,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
+import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 

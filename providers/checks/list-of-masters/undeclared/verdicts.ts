@@ -20,7 +20,7 @@ import { pulumiCli } from "../../../formats/text/own-command.ts";
 import { escapeControls } from "../../../formats/text/quote.ts";
 import type { RefusalCode } from "../../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
-import { addMasterEntryAdvice, explanationAsNote, hostEntryYaml } from "../advice.ts";
+import { addMasterEntryAdvice, explanationAsNote, hostEntryYaml, noFactsReason } from "../advice.ts";
 import {
   balancersLackingHost,
   findRemovalEvidence,

@@ -142,8 +142,8 @@ const ownCommandHelp = {
       "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore. Existing files are never overwritten. If you are not logged in to a Pulumi backend, the folder state/ is created for the Pulumi state.",
       "If any host is missing from your known_hosts files, the SSH host keys of all hosts are saved in ./known_hosts.",
       "The SSH settings are imported from the inventory, host_vars and group_vars. Missing settings come from the ANSIBLE_* environment variables and ansible.cfg.",
-      "A single bastion is imported from ProxyJump, -J or `ProxyCommand ssh -W` in Ansible's SSH arguments. `ssh.config` is set if the connection needs ~/.ssh/config or a file given with `ssh -F`.",
-      "Each host's address comes from the first source that has one: the `kubernetes` Service, openshift_ip, the Node object, or the host itself. Among several addresses, the one that shares the longest network prefix with the first master is used.",
+      "One bastion can be imported from ProxyJump, -J or `ProxyCommand ssh -W` in Ansible's SSH arguments. If the connection needs ~/.ssh/config or a file given with `ssh -F`, this command adds `ssh.config` to the stack configuration.",
+      "Each host's IP address is looked up in this order: the `kubernetes` Service, openshift_ip, the Node object, the host itself. If a host has several IP addresses, the address closest to the first master's subnet is used.",
     ],
     usage: "[--inventory <path>] [--stack <name>]\n    [--user <name>] [--key <file>] [--yes] [--cwd <folder>]",
     options: {
@@ -270,15 +270,15 @@ const ownCommandHelp = {
     usage: `[<set>] [--master <name>] [--identity <file>]\n    [--programs <folder>] [--html | --json] [--output <file>]\n    ${stackUsage}`,
     options: {
       "<set>":
-        "The backup set: its name, its run ID or one of its files. Defaults to the newest set that has an etcd snapshot, a master's archive and an etcd member's /etc/etcd.",
+        "The backup set to test, such as 20261124-021500-a1b2c3. You can leave out the date (021500-a1b2c3), or pass a file of the set. Defaults to the newest set that has an etcd snapshot, a master's archive and an etcd member's /etc/etcd.",
       "--master <name>":
         "The master whose backed-up files are used for the test's API server. The real master is not changed. Defaults to the host on which the snapshot was taken, or else to the first master.",
       "--identity <file>": "The private key that decrypts an encrypted set. Defaults to `backup.identity`.",
       "--programs <folder>":
-        "A folder that contains oc, openshift, etcd and etcdctl. Defaults to `backup.programs`. Only for wrapper scripts: put the programs that a script runs in the subfolder libexec/. The script must call them as /programs/libexec/<name>.",
+        "A folder that contains oc, openshift, etcd and etcdctl. Defaults to `backup.programs`. If one of these four is a wrapper script, put the real binary in <folder>/libexec/. The script must call the binary as /programs/libexec/<name>.",
       ...formatHelp,
       ...stackHelp(
-        "Print only failures. Also warn if an older backup set was tested because the newest set is incomplete or dated in the future.",
+        "Print only failures and warnings. A warning is printed if the drill skips a newer backup set that is incomplete or dated in the future.",
       ),
     },
     exitStatus: { 0: "The backup set booted.", 1: "The backup set did not boot, or the drill could not run." },
@@ -315,7 +315,7 @@ const ownCommandHelp = {
     options: {
       show: "For each master, show whether the lock is free. If it is held, show the run, user, machine, process and SSH connection that hold it.",
       clear:
-        "Release the lock if the run that holds it has certainly exited. From any computer, this works once the run's SSH connection to the master is closed. From the computer that started the run, it also works once the run's process is gone, for example after a reboot.",
+        "Release a lock that was left by a run that has exited. If the run's SSH connection to the master is still open, use this command on the computer that started the run. The lock is kept if the run might still be active.",
       ...stackHelp("Do not print the stack's name on stderr."),
     },
     exitStatus: {

@@ -59,8 +59,8 @@ async function clearLockOf(host: RemoteHost): Promise<LockReport> {
   return {
     good: true,
     lines: [
-      `The lock was cleared, because the run that held it has exited: ${cleared.proof}`,
-      `  That run had left a process on ${host.name}, which is now stopped. The file ${lockPath} remains there, which is normal.`,
+      `The lock was cleared. The run that held the lock has exited: ${cleared.proof}`,
+      `  This command stopped the run's leftover process on ${host.name}. The file ${lockPath} stays on the master. This is normal.`,
       ...(holder === ""
         ? []
         : [`  Before it was cleared, the lock was ${holder}`, ...details.map((line) => `  ${line}`)]),

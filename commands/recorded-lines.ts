@@ -96,10 +96,7 @@ export function verifyRecord(lines: Iterable<string>, journals?: JournalLines): 
     sealed: sealedRunCount > 0 && unsealedRunIds.length === 0,
     good,
     lines: [
-      ...limitedList(
-        "ALTERED: lines of the audit record were changed, removed or added after it was written",
-        problems,
-      ),
+      ...limitedList("ALTERED: lines were changed, removed or added after the audit record was written", problems),
       ...limitedList(
         "DIFFERENT: the hosts' journals have lines that are missing or different in the audit record",
         others,
@@ -130,7 +127,7 @@ function describeMatches(same: number, { lines }: JournalLines, isGood: boolean)
     return "Nothing was compared, because no lines of this audit record were found in the hosts' journals.";
   const journals = hostCount === 1 ? "the journal of 1 host" : `the journals of ${hostCount} hosts`;
   return same === 0
-    ? `The audit record on this machine has none of the audit lines found in ${journals}. This is normal if the runs were started on another machine, or if the local record was lost. To compare another copy of the record, pass its folder with --archive.`
+    ? `Audit lines were found in ${journals}. These lines are not in the audit record on this machine. This is normal if the runs were started on another machine, or if the local record was lost. To compare another copy of the record, pass its folder with --archive.`
     : `${isGood ? "No differences were found: " : ""}${pluralize(same, "line")} in ${journals} ${same === 1 ? "matches" : "match"} the audit record.`;
 }
 

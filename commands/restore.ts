@@ -142,7 +142,7 @@ function requireSameMachine(host: RemoteHost, backup: VerifiedBackup, machineId:
   if (otherMachine || (machineId !== "" && machineId === backup.machineId)) return;
   const canCompare = machineId !== "" && backup.machineId !== undefined && backup.machineId !== "";
   const origin =
-    backup.host === undefined ? "an unknown machine" : `${backup.host}, machine id ${backup.machineId ?? ""}`;
+    backup.host === undefined ? "not recorded in the backup" : `${backup.host}, machine id ${backup.machineId ?? ""}`;
   throw new Refusal("restore-unsafe", {
     summary: canCompare
       ? `The machine id of ${host.name} differs from the machine id in the backup.`
@@ -152,7 +152,9 @@ function requireSameMachine(host: RemoteHost, backup: VerifiedBackup, machineId:
       `- Current machine: ${host.name}, ${machineId === "" ? "no machine id" : `machine id ${machineId}`}`,
       "A host name can be reused for a different machine. Certificates and etcd.conf are specific to each machine. Nothing was changed.",
     ],
-    fix: "If the current machine replaces the backed-up machine, add --other-machine. Otherwise, use a backup that was taken on the current machine.",
+    fix: canCompare
+      ? "If the current machine replaces the backed-up machine, add --other-machine. Otherwise, use a backup that was taken on the current machine."
+      : `Make sure that the backup belongs to ${host.name}, or to the machine that ${host.name} replaces. Then add --other-machine to skip this check.`,
   });
 }
 
@@ -169,9 +171,9 @@ function showDifferences(
   console.log(`Archive: ${backup.archive}${taken}\nDifferences from the files on ${host.name}:`);
   const changes = differences.filter(({ state }) => state !== "same");
   if (changes.length > 0)
-    console.log(
-      '  ("new" means missing on the host. The mode and uid:gid before each path are those that the restore sets.)',
-    );
+    console.log("  (Each line shows the mode and uid:gid that the file will have after the restore.)");
+  if (changes.some(({ state }) => state === "new"))
+    console.log('  ("new" means that the file is missing on the host.)');
   for (const change of changes) console.log(`  ${formatFileDiff(change)}`);
   for (const line of leftOut) console.log(`  skipped ${line}`);
   if (backup.volumeEntries > 0)

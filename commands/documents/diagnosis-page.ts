@@ -130,7 +130,7 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
     masters,
     (answer) => (answer.accept === undefined ? [] : [answer.accept]),
     (names) =>
-      `To accept the risks of retiring ${names}, put this line in Pulumi.<stack>.yaml, replacing any existing \`acknowledge\` line`,
+      `To accept the risks of retiring ${names}, put this line in Pulumi.<stack>.yaml. It replaces your current \`acknowledge\` line, if any, and keeps the risks that you already accepted`,
   );
   return [
     { title: "Degraded masters", lines: diagnosis.hosts.flatMap(({ faults }) => faults.map(formatFault)) },

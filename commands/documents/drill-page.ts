@@ -35,7 +35,7 @@ function describeAge(from: string, to: string): string {
 
 function factsOf({ made, cause, passedOver, files, booted }: DrillReport): LabelledLines[] {
   const newer: LabelledLines = ["skipped sets", passedOver.slice(0, 3)];
-  if (booted === undefined) return [["reason", [cause ?? ""]], newer];
+  if (booted === undefined) return [["reason", (cause ?? "").split("\n").filter(Boolean)], newer];
   const { master, member, revision, takenAt, versions, programsFrom, memory, todayUnknown } = booted;
   const source =
     master === member ? `the API server and etcd of ${master}` : `the API server of ${master} and etcd of ${member}`;
@@ -46,8 +46,10 @@ function factsOf({ made, cause, passedOver, files, booted }: DrillReport): Label
     ["programs", [`${versions.join(", ")} (from ${programsFrom})`]],
     newer,
     [
-      "not compared",
-      todayUnknown === undefined ? [] : [`the live cluster's object counts are unknown. Cause: ${todayUnknown}`],
+      "note",
+      todayUnknown === undefined
+        ? []
+        : [`The backup's object counts were not compared with the live cluster. Cause: ${todayUnknown}`],
     ],
   ];
 }

@@ -14,13 +14,13 @@ import { escapeControls, truncatedList } from "../../providers/formats/text/quot
 import { emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 
 const stateLabels: Readonly<Record<ReportedHost["state"], string>> = {
-  checked: "checked",
+  checked: "checked for remaining manual steps",
   off: "unreachable",
   unchecked: "could not be checked",
   unfinished: "its retirement is not finished",
   rejoined: "is in the cluster again",
-  replaced: "not checked, because another machine now answers at this address",
-  reused: "not checked",
+  replaced: "not checked for credentials, because another machine now answers at this address",
+  reused: "not checked for remaining manual steps",
 };
 
 function statusOf({ state, reason }: ReportedHost): string {
@@ -36,7 +36,7 @@ function headlineOf({ hosts, actions, done, forgotten }: FollowUpReport): string
       : "This stack has no retired hosts.";
   if (actions.length === 0) return "No manual steps remain.";
   return done
-    ? "The only remaining manual step is the disk wipe described below."
+    ? "The only remaining manual step concerns the retired host's disk."
     : `${pluralize(actions.length, "manual step remains", "manual steps remain")}.`;
 }
 
@@ -44,7 +44,7 @@ const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
   forgotten === undefined
     ? []
     : [
-        `Retired, but not checked: ${truncatedList(forgotten, 10)}. The Pulumi state no longer tracks ${forgotten.length === 1 ? "this host" : "these hosts"}. This is normal after you replace a host or turn off \`retireNodes\`. To see the report from the time of the retirement, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
+        `Not checked: ${truncatedList(forgotten, 10)}. The Pulumi state no longer tracks ${forgotten.length === 1 ? "this retired host" : "these retired hosts"}. This is not an error. It happens when a retired host is replaced, or when \`retireNodes\` is turned off. To see which manual steps remained at the time of the retirement, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
       ];
 
 /** Lists the retired hosts that an action concerns, and the hosts on which it must be performed. */

@@ -106,7 +106,7 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
     reached:
       read(
         "host",
-        "In the host's entry in the stack configuration, correct `address`, or set `sshAddress` if SSH needs a different address.",
+        "Verify the host's `address` in the stack configuration. If SSH must connect to a different address, also set the host's `sshAddress`.",
       ) ?? name,
     own: read("clusterAddress", "Verify the host's address in the stack configuration."),
     logIn: {

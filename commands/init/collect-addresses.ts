@@ -83,7 +83,7 @@ export async function collectHostAddresses(routed: readonly RoutedHost[], settin
         guess:
           unreachable === undefined
             ? guess
-            : `The host could not be queried for its IP addresses. Verify the host's address in the stack configuration. Cause: ${unreachable}`,
+            : `Verify the host's address in the stack configuration manually. This command could not read the IP addresses from the host. Cause: ${unreachable}`,
       }));
     });
     return lines.flat();

@@ -91,8 +91,15 @@ async function confirm(scanned: readonly ScannedKey[], yes: boolean): Promise<vo
           `- The key of ${describeHop(route)} ${verdict === "revoked" ? "is marked as revoked" : "differs from the key"} in known_hosts.`,
       ),
       fix: [
-        "Find out why before you continue. The host may have been reinstalled, or another machine may be using its address.",
-        "If a changed key is genuine, remove the old key from known_hosts. Then run this command again.",
+        ...(wrong.some(({ verdict }) => verdict === "mismatch")
+          ? [
+              "Find out why the key has changed. The host may have been reinstalled, or another machine may be using its address. If the new key is genuine, remove the old key from known_hosts.",
+            ]
+          : []),
+        ...(wrong.some(({ verdict }) => verdict === "revoked")
+          ? ["Find out why the key was revoked. If the host is genuine, give the host a new SSH host key."]
+          : []),
+        "Then run this command again.",
       ],
     });
   const unknownKeys = scanned.filter(({ verdict }) => verdict === "unknown");

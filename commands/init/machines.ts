@@ -67,7 +67,7 @@ export function renamingNotes(listed: readonly RoutedHost[], lines: readonly Hos
           : "both names refer to the same machine";
         const note = `${listedAs} is called ${line.name} in the stack configuration, because ${reason}.`;
         if (!canLeave || [listedAs, ansibleHost].some((word) => isAddressOf(identity, word))) return note;
-        const problem = `Retiring ${line.name} might leave ${listedAs} in the inventory. A retirement looks for ${line.name} or ${line.address}.`;
+        const problem = `When you retire ${line.name}, this program searches the inventory for ${line.name} or ${line.address}. The search might miss the entry ${listedAs} and leave it in the inventory.`;
         const fix = `In the inventory, set ansible_host of ${listedAs} to ${line.address}, or rename the host to ${line.name}.`;
         if (!isMain) return `${note} ${problem} ${fix}`;
         throw new Refusal("usage", {

@@ -41,7 +41,7 @@ export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInC
       ...((host.sshConfig ?? file) === file
         ? []
         : [
-            `Ansible connects with \`ssh -F ${host.sshConfig ?? ""}\`, but this program uses only one SSH configuration file, ${file ?? ""}. In that file, add an Include line for ${host.sshConfig ?? ""}.`,
+            `Ansible connects with \`ssh -F ${host.sshConfig ?? ""}\`, but this program uses only one SSH configuration file. Add the line \`Include ${host.sshConfig ?? ""}\` to ${file ?? ""}.`,
           ]),
     ],
   }));

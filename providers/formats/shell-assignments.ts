@@ -208,7 +208,7 @@ function uneditableReason(line: ScannedLine, key: string): string | undefined {
   if (!raw.startsWith(`${key}=`))
     return "The line is more than one plain assignment. For example, it has a second command, or a space outside quotes.";
   if (line.depth > 0) return "The line is inside a conditional, loop, function or here-document.";
-  if (shellText.includes("\\")) return "The value contains a backslash.";
+  if (shellText.includes("\\")) return "The value contains a backslash. Backslashes are not supported here.";
   return undefined;
 }
 

@@ -60,7 +60,7 @@ export function systemdAssignment(text: string, key: string): Assignment | undef
     throw new Refusal("assignment-not-plain", {
       summary: `Could not determine the value that systemd reads for ${key}.`,
       details: written.includes("\\")
-        ? "The value contains a backslash."
+        ? "The value contains a backslash. Backslashes are not supported here."
         : "The value must be on one line, with no quotes or with one pair of quotes around all of it.",
       fix: `Write the setting as one plain \`${key}=value\` line.`,
     }).at(`line ${line}`);

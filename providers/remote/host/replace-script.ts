@@ -21,7 +21,8 @@ export const replaceFailures = {
   validation: {
     exit: 84,
     seen: "the new content failed validation",
-    remedy: "If the output shows an error, look for that error in the current file and fix it there.",
+    remedy:
+      "The new content is an edited copy of the current file. Check whether the current file has the same error. If so, fix the error in the current file.",
   },
   keeping: {
     exit: 85,

@@ -106,7 +106,7 @@ export function checkOwnerGone(
       "The lock file was not written by openshift-masters. Check on the master which process holds the lock.",
     );
   if (sshConnection?.state === "CLOSE-WAIT")
-    return goneVerdict(`${sshConnection.peer} has closed the SSH connection that took the lock`);
+    return goneVerdict(`the run's machine (${sshConnection.peer}) has closed the run's SSH connection`);
   const { origin } = owner;
   if (origin === undefined)
     return unsureVerdict(
@@ -128,7 +128,7 @@ export function checkOwnerGone(
   return origin.boot === local.boot ? checkOwnerProcess(owner, origin, local) : checkRebootedSince(owner, local);
 }
 
-const waitForRelease = `Wait, and check again: the master releases the lock within ${lockTimeoutSeconds} s after the run exits.`;
+const waitForRelease = `Wait, and check again. The master releases the lock within ${lockTimeoutSeconds} s after the run exits. If the lock stays held, the run is probably still active.`;
 
 const goneVerdict = (proof: string): OwnerGoneVerdict => ({ gone: true, proof });
 const unsureVerdict = (why: string): OwnerGoneVerdict => ({ gone: false, why });
@@ -154,7 +154,7 @@ function checkRebootedSince(owner: LockOwner, local: LocalMachine): OwnerGoneVer
   if (local.bootedAt > Date.parse(owner.since))
     return goneVerdict(`the run was started on this machine, which has rebooted since then, at ${bootTime}`);
   return unsureVerdict(
-    `The run was started on a clone of this machine, with the same host name and machine id. Run this command on the clone, or wait: the master releases the lock within ${lockTimeoutSeconds} s after the run exits. (This machine has been up since ${bootTime}.)`,
+    `The run was started on a clone of this machine, with the same host name and machine id. This machine has a different boot id, and has not rebooted since ${bootTime}. Run this command on the clone, or wait. The master releases the lock within ${lockTimeoutSeconds} s after the run exits.`,
   );
 }
 

@@ -178,7 +178,7 @@ async function lockHost(host: RemoteHost, owner: LockOwner, times: LockTimeouts)
   for (;;) {
     const confirmedAt = currentMoment();
     const command = await host.hold(takeLockScript(formatOwnerLine(owner), times.freedAfter), {
-      what: `holding the lock ${lockPath}`,
+      what: `locking ${lockPath}`,
       deadline: 20,
     });
     const [lockedLine, freeSeconds = "0"] = /^locked(?: (-?\d+))?$/.exec(command.line) ?? [];

@@ -27,14 +27,15 @@ export function missingCommandPlugin(
   return {
     cannotDownload,
     message: [
-      ...(cannotDownload
-        ? []
-        : ["Pulumi will now download a missing plugin. You need to act only if the download fails."]),
       `The Pulumi plugin "command" ${getVersion()} is not in ${pluginFolder(environment)} or on PATH.`,
-      `It is needed for \`kind: command\` in ${names.map((name) => `\`openshift-masters:loadBalancers.${name}\``).join(" and ")}.`,
-      `${cannotDownload ? "To install it" : "If the download fails"}, run \`${installCommand}\`.`,
-      `Without internet access, copy ${file} from the GitHub releases of pulumi/pulumi-command, and run \`${installCommand} --file <that file>\`.`,
-    ].join(" "),
+      `The plugin is needed for \`kind: command\` in ${names.map((name) => `\`openshift-masters:loadBalancers.${name}\``).join(" and ")}.`,
+      cannotDownload
+        ? "To install the plugin, run:"
+        : "Pulumi will now download the plugin. Only if the download fails, run:",
+      verbatim(installCommand),
+      "Without internet access, copy the plugin's archive from the GitHub releases of pulumi/pulumi-command, and run:",
+      verbatim(`${installCommand} --file ${file}`),
+    ].join("\n"),
   };
 }
 

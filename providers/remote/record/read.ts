@@ -208,8 +208,9 @@ export function describeRunEnd(run: RunSummary, isAlive: boolean): string {
   const [firstStep, ...otherSteps] = [...run.openSteps.values()].map(
     (begin) => `step ${begin.number}/${begin.of} of ${begin.resource} on ${begin.host}`,
   );
-  const stepNote =
-    firstStep === undefined ? "" : ` in ${firstStep}${otherSteps.length === 0 ? "" : ` and ${otherSteps.length} more`}`;
+  const othersNote =
+    otherSteps.length === 0 ? "" : ` and in ${otherSteps.length} other ${otherSteps.length === 1 ? "step" : "steps"}`;
+  const stepNote = firstStep === undefined ? "" : ` in ${firstStep}${othersNote}`;
   if (isAlive) return `still running${stepNote}${missingNote}`;
   return `${firstStep === undefined ? "killed between two steps" : `killed${stepNote}`}${missingNote}`;
 }

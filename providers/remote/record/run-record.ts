@@ -93,7 +93,7 @@ export class RunRecord {
     return new Refusal("record-unwritable", {
       summary: "Could not write the audit record, so nothing was changed.",
       details: `Writing to ${this.#writer.path} failed: ${messageOf(cause)}`,
-      fix: "Make the file writable, or set `backup.archive` to another folder.",
+      fix: "Make sure that the path is a regular, writable file, and that its disk has free space. Or set `backup.archive` to another folder.",
     });
   }
 

@@ -79,7 +79,7 @@ export class RecordWriter {
     throw new ExplainedError({
       summary: "Could not write the audit record, so no further step was started.",
       details: `Writing to ${this.path} failed: ${this.#lastError}`,
-      fix: `Make the file writable, then run \`${pulumiCli("up")}\` again.`,
+      fix: `Make sure that the path is a regular, writable file, and that its disk has free space. Then run \`${pulumiCli("up")}\` again.`,
     });
   }
 

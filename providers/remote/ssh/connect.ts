@@ -213,7 +213,7 @@ class LogInAttempt {
       remedy:
         passedOver.length === 0
           ? `Add ${publicKey} to ${authorizedKeys}.`
-          : `Not all key files on this machine could be tried. ${passedOver.join(" ")} If the login still fails after that, add ${publicKey} to ${authorizedKeys}.`,
+          : `Add ${publicKey} to ${authorizedKeys}. Or, if the correct key is in a key file that was skipped, fix that file's problem. Cause of the skip: ${passedOver.join(" ")}`,
     };
   }
 }

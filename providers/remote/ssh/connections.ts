@@ -107,7 +107,7 @@ export class ConnectionPool {
     await runConcurrently(pendingJournals, journalConcurrency, async ([host, journal]) => {
       while (journal.hasQueuedLines)
         await host
-          .ask(":", { what: "writing the audit record to the journal", deadline: 20 })
+          .ask(":", { what: "running the logger command", deadline: 20 })
           .catch((error: unknown) => journal.fail(messageOf(error)));
     });
   }

@@ -113,7 +113,7 @@ function hostKeyRefusal(
       const otherHostNote =
         otherHost === undefined
           ? ""
-          : `The file lists this host's key under another name, in ${escapeControls(otherHost)}. If that is a different machine, correct the address configured for ${name}, and do not add the key. If it is the same machine, verify the key as follows. `;
+          : `The host presented a key that the file lists under another name, in ${escapeControls(otherHost)}. First check the address configured for ${name}. If the address belongs to that other host, correct the address and do not add the key. If the address is correct, verify the key as follows. `;
       return {
         seen: `${file} has no host key for ${names.join(" or ")} on port ${String(port)}${caNote}`,
         remedy: `${otherHostNote}${compareHint} If the output has the same fingerprint, add the key to ${file} under the name ${entryName}.`,

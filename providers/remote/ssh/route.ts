@@ -182,7 +182,7 @@ function bastionsInOptions(options: SshConfigOptions, tokens: PercentTokens): Ba
       if (bastion !== undefined) return bastion;
       throw new Refusal("ssh-config", {
         summary: `Could not parse \`ProxyJump ${escapeControls(jump)}\` in the OpenSSH configuration.`,
-        fix: "Write each jump host as `[user@]host[:port]` in the file that `ssh.config` selects.",
+        fix: "Write each jump host as `[user@]host[:port]`. The ProxyJump line is usually in ~/.ssh/config. If `ssh.config` is set to a path, look in that file instead.",
       });
     });
 }

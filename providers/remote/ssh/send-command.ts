@@ -168,5 +168,7 @@ function describeExit(end: CommandExit, output: string, settings: SshSettings, u
 function describeStartFailure(cause: unknown): string {
   if (cause instanceof LockLostError) return "the command was not run";
   if (cause instanceof StartTimeout) return "the host did not confirm in time that it received the command";
-  return cause instanceof Error ? `the command could not be sent (${cause.message})` : String(cause);
+  return cause instanceof Error
+    ? `the host did not confirm that it started the command (${cause.message})`
+    : String(cause);
 }

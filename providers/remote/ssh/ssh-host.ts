@@ -100,7 +100,8 @@ export class SshHost implements RemoteHost {
     const seen: Record<AbortReason, string> = {
       deadline: describeTimeout(options.deadline),
       idle: `the command printed nothing for ${options.idle} s and was stopped`,
-      reader: "this machine stopped receiving the data, so the command on the host was stopped",
+      reader:
+        "this machine stopped receiving the data that the host was sending, so the command on the host was stopped",
     };
     const abortFailure = deferred<never>();
     const limits = { deadline: options.deadline * 1000, idle: options.idle * 1000 };

@@ -124,7 +124,7 @@ function moveHostVarsSteps(paths: readonly string[], change: Change): Step[] {
   if (paths.length === 0) return [];
   const title = `move ${truncatedList(paths, maxNamesInTitle)} into the subfolder retired-<run>, which Ansible ignores`;
   const extraNotes = paths.length > maxNamesInTitle && {
-    notes: [`This step also moves ${paths.slice(maxNamesInTitle).join(", ")}.`],
+    notes: [`The rest of the list: ${paths.slice(maxNamesInTitle).join(", ")}.`],
   };
   return [
     { do: "move-host-vars", host: inventoryHost(change), local: isInventoryLocal(change), paths, title, ...extraNotes },
@@ -142,7 +142,7 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
     const step = inventoryEditStep({ ...file, ...oldFile, ...pruneOverride }, edit.text, edit.description, change);
     if (inventory.ignoredFiles?.includes(file) !== true) return [step];
     const reason =
-      "This file is edited because the openshift-ansible playbooks read it. By default, Ansible skips it, like all files and folders with a suffix such as .bak or .orig.";
+      "The path has a suffix that Ansible normally skips, such as .bak or .orig. But the openshift-ansible playbooks do read this file, so it is edited too.";
     return [{ ...step, notes: [reason, ...(step.notes ?? [])] }];
   });
 }
@@ -150,7 +150,9 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
 const describeEdit = ({ dropped, moved }: FileEdit, change: Change): string =>
   [
     ...(dropped ? [describeGroupRemoval(leavingIdentities(change))] : []),
-    ...moved.map(({ group, host: { name } }) => `move ${name} to the top of [${group}] because that host has the CA`),
+    ...moved.map(
+      ({ group, host: { name } }) => `move ${name} to the top of [${group}] (the first host must have the CA)`,
+    ),
   ].join(", ");
 
 function gitNotes({ git }: InventoryFileFacts, change: Change): string[] {

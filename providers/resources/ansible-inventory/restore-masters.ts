@@ -68,7 +68,8 @@ function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Ch
   const candidate = withEditedFiles(texts, editedFiles);
   if (isListedIn(candidate, "etcd", host) && !isListedIn(texts, "etcd", host))
     throw new Refusal("group-shared", {
-      summary: "Adding the host would also put it in [etcd], but the host has no etcd member.",
+      summary:
+        "The host has no etcd member, so it must stay out of [etcd]. But one of the host's old groups is a part of [etcd].",
       fix: `List the etcd hosts directly under [etcd], not through another group (as in [etcd:children]). The next run then tries again to add ${host.name}.`,
     });
   const fullRestore = undefinedIfRefused(() => restoreFromCopies(texts, host));
@@ -76,8 +77,8 @@ function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Ch
   const variable = fullInventory && findLostVariable(fullInventory, candidate.read(), host);
   if (variable !== undefined)
     throw new Refusal("lines-not-restorable", {
-      summary: "An automatic edit would skip that [etcd] line, because the host has no etcd member.",
-      fix: `Add the host to the inventory manually. Copy the value of ${variable} from the host's [etcd] line in the backup copy ${fullRestore?.flatMap(({ copy }) => copy ?? []).join(" or ") ?? ""}.`,
+      summary: `The host has no etcd member, so it must stay out of [etcd]. But only the host's old [etcd] line sets ${variable}.`,
+      fix: `Add the host manually to its old groups, except [etcd]. Set ${variable} on the host's new line. The old value is in the backup copy ${fullRestore?.flatMap(({ copy }) => copy ?? []).join(" or ") ?? ""}.`,
     });
   return editedFiles;
 }

@@ -85,12 +85,13 @@ function handOverStep(authority: CaName, { source, target, replaces }: CaHandove
   const [copiedText, replacedText] =
     authority === "openshift"
       ? [`${serialCounter}, now at ${serial},`, "the old counter"]
-      : [`${caDetails[authority].what} with serial ${serial}`, "the CA files that are replaced"];
+      : [`${caDetails[authority].what} with its serial number counter at ${serial}`, "the CA files that are replaced"];
   const sourceText =
     archive === undefined
       ? `from ${host} (${path.replace(/\/serial$/, "")})`
       : `from the archive ${archive.archive} of ${host} (taken ${archive.takenAt}, sha256 ${archive.sha256.slice(0, 12)})`;
-  const oldSerialText = replaces === undefined ? "" : `, keep a copy of ${replacedText} (serial ${replaces.serial})`;
+  const oldSerialText =
+    replaces === undefined ? "" : `, keep a copy of ${replacedText} (counter at ${replaces.serial})`;
   const commonFields = { do: "hand-over", host: target, authority, place: path, serial, digest } as const;
   if (made)
     return {

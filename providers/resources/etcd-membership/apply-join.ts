@@ -56,7 +56,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
     throw Refusal.ofAll(
       "join-unsafe",
       revisionOrRefusals,
-      `${step.host} was not added to etcd, because the last safety check failed.`,
+      `${step.host} was not added to etcd, because a safety check failed.`,
     );
   await enableEtcdPod(context, step.host);
   await waitForStableEtcd(context, await waitUntilCaughtUp(context, step.host, revisionOrRefusals));

@@ -97,7 +97,7 @@ function testRestoreRemedy(runner: ScriptRunner, code: number, version: string, 
   const isOtherVersion = version.split(".")[1] !== liveVersion.split(".")[1];
   return isOtherVersion
     ? `etcd ${version} could not restore a snapshot from etcd ${liveVersion}. Install etcd ${liveVersion.split(".").slice(0, 2).join(".")} on ${runner.name}, or set \`backup.rehearsal\` to \`false\` to skip the test restore.`
-    : `etcd ${version} could not restore a snapshot from etcd ${liveVersion}. The snapshot may be damaged. Run the same command again to take a new snapshot. If the error repeats, check the disk of the etcd host on which the snapshot was taken.`;
+    : "The snapshot may be damaged. Run the same openshift-masters command again to take a new snapshot. If the error repeats, check the disk of the etcd host on which the snapshot was taken.";
 }
 
 function readRestoreResult(runner: ScriptRunner, { stdout }: CommandResult): ReturnType<typeof parseTestRestoreOutput> {
@@ -115,7 +115,7 @@ function requireMatchesCluster(
   restoredEtcd: { revision: string; keys: number },
 ): void {
   const remedy =
-    "This snapshot is not usable for restoring the cluster. Run the same command again to take a new snapshot. If the error repeats, check the etcd member on which the snapshot was taken.";
+    "This snapshot is not usable for restoring the cluster. Run the same openshift-masters command again to take a new snapshot. If the error repeats, check the health of the etcd members.";
   const mismatchError = (text: string): RemoteError => testRestoreError(runner, text, remedy);
   if (restoredEtcd.revision !== options.revision)
     throw mismatchError(

@@ -74,8 +74,13 @@ export const planSnapshot: Planner = (world, change) => {
       endpoint,
       via,
       ...(via === "oc-exec" ? { pod } : {}),
-      title: `${description}; ${describePlannedTestRestore(change)}${usesConfiguredAddress ? `; connect to etcd at the address in the stack configuration, because ${etcdManifest} lists no endpoint` : ""}`,
+      title: `${description}; ${describePlannedTestRestore(change)}`,
       commands: [
+        ...(usesConfiguredAddress
+          ? [
+              `# ${etcdManifest} lists no endpoint, so the snapshot is taken from the host's address in the stack configuration`,
+            ]
+          : []),
         `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/…   # ${describeWhereEtcdctlRuns(via, pod)}`,
       ],
     },

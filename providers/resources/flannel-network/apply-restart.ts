@@ -28,7 +28,7 @@ export async function restartFlannel(context: StepContext, step: Step<"restart-f
         ...harm,
       });
     if (failed !== undefined)
-      throw new ExplainedError({ summary: `Could not restart flanneld on ${name}.`, ...failed });
+      throw new ExplainedError({ summary: `A problem occurred while restarting flanneld on ${name}.`, ...failed });
   }
   if (staysAs(name, context.change, "master")) await awaitMasterHealth(context, name);
 }

@@ -40,8 +40,11 @@ export const planPoolsReturn: Planner = (world, change) => {
           "server-line-missing",
           {
             summary: `Cannot restore the server lines of ${name} on the load balancer ${balancer}.`,
-            details: reason,
-            fix: `Add the server lines of ${name} to the haproxy configuration on ${balancer} manually. Give each line the \`check\` option, so that haproxy waits until the API server runs. Then run the same command again.`,
+            details: `Cause: ${reason}`,
+            fix: [
+              "To let this program restore the server lines, fix the cause and run the same command again.",
+              `Alternatively, add the server lines of ${name} to the haproxy configuration on ${balancer} manually. Give each line the \`check\` option, so that haproxy waits until the API server runs. Then run the same command again.`,
+            ],
           },
           { about: `${name} ${balancer}` },
         );

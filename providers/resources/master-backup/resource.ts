@@ -58,7 +58,7 @@ export const masterBackup = {
       apply: backUp,
       // After a new CA holder is backed up, its archives are read again, because CertificateAuthority plans from them.
       changes: ({ afterHandOver }) => (afterHandOver ? "host" : "nothing"),
-      whyUnverified: () => "the run stopped before it had verified both copies, so this backup does not count",
+      whyUnverified: () => "the backup was not verified on the host and on this machine, so it must be taken again",
     },
   },
   outputsFromSteps: (records, { backups = {}, pending }) => ({

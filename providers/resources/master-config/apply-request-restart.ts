@@ -43,11 +43,11 @@ export async function requestRestart(
   context.log(`${name}: restarting the API server`);
   const editFailure =
     manifest === undefined
-      ? "That file is missing. Check the static pod manifests on that host."
+      ? "Check the static pod manifests on that host: the file is missing."
       : await annotateManifest(context, host, manifest, hostTime);
   if (editFailure === undefined) return { method: "new pod", time: hostTime, restartOutput: "" };
   context.session.pages.addFinding(
-    `This run restarts the API server on ${name} with master-restart. The faster method needs an edit of ${apiManifestPath}. ${editFailure}`,
+    `This run restarts the API server on ${name} with master-restart, which is slower than usual. Normally, this program triggers the restart by editing ${apiManifestPath}. ${editFailure}`,
   );
   const { code, stderr } = await host.run(restartApiCommand, {
     what: "restarting the API server",
@@ -55,7 +55,8 @@ export async function requestRestart(
     // A timeout only means that master-restart gave up waiting. The API's container may still stop later.
     ok: [0, timeoutExitCode],
   });
-  const timeoutAdvice = `master-restart timed out waiting for the API container to stop (stop the container with crictl or docker, then run \`${pulumiCli("up")}\` again)`;
+  const timeoutAdvice =
+    "master-restart timed out waiting for the old API container to stop. If that container is still running, stop it with crictl or docker";
   return {
     method: "master-restart",
     time: hostTime,
@@ -76,7 +77,7 @@ async function annotateManifest(
   hostTime: number,
 ): Promise<string | undefined> {
   const text = withRestartAnnotation(manifest.text, restartAnnotationValue(hostTime, session.run));
-  if (text === undefined) return "This program cannot safely edit that file's YAML layout. No action is needed.";
+  if (text === undefined) return "The file's YAML layout cannot be edited safely. No action is needed.";
   try {
     await replaceFile(host, {
       path: manifest.path,
@@ -92,6 +93,6 @@ async function annotateManifest(
     if (!(error instanceof RemoteError) || error.outcome === "unknown") throw error;
     // If someone else has changed the manifest, the kubelet is already replacing the pod.
     if ((await readFile(host, apiManifestPath))?.sha256 !== manifest.sha256) throw error;
-    return `That edit failed. Cause: ${withoutQuotedOutput(messageOf(error)).replace(/\n[^]*/, "")}`;
+    return `The edit failed, and the file is unchanged. No action is needed for this restart. Cause: ${withoutQuotedOutput(messageOf(error)).replace(/\n[^]*/, "")}`;
   }
 }

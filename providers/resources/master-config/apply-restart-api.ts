@@ -177,7 +177,7 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
     if (!isCrashing && backOff !== undefined && !isBackOffReported) {
       isBackOffReported = true;
       await log.print(
-        `${name}: the kubelet waits ${backOff} s before it starts the API server, because it counts a restart with master-restart as a crash. No action is needed.`,
+        `${name}: the kubelet waits ${backOff} s before starting the API server. This delay is normal after master-restart. No action is needed.`,
       );
     }
     if (isCrashing && reportedLogs.length < maxCrashReports && isNewLogMessage(lastLog, reportedLogs.at(-1) ?? "")) {

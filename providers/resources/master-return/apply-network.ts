@@ -37,7 +37,7 @@ export async function removeStaleCniFile(context: StepContext, { name, through }
 
 /** Waits until the host's `sdn` pod is ready. That pod has no readiness probe, so the CNI file must exist too. */
 export async function awaitNetwork(context: StepContext, sdn: SdnHost): Promise<void> {
-  const hint = `If this does not change, check the sdn and ovs pods on ${sdn.name} with \`oc -n ${sdnNamespace} get pods -o wide\`.`;
+  const hint = `\`oc -n ${sdnNamespace} get pods -o wide\` shows the state of the sdn and ovs pods on ${sdn.name}.`;
   await pollCluster(context, `the pod network works on ${sdn.name}`, networkTimeoutSeconds, async () => {
     const problem = await findNetworkFault(context, sdn);
     return problem === undefined ? { done: true } : { seen: explanationText({ summary: problem, fix: hint }) };

@@ -170,7 +170,7 @@ function startServiceSteps(
   const sdn = active ? undefined : sdnHost;
   const commands = [
     ...(first ? formatFirstStart(first) : []),
-    ...(sdn ? [sh`rm -f ${sdnCniFile}   # unless its Node still has an sdn pod`] : []),
+    ...(sdn ? [sh`rm -f ${sdnCniFile}   # skipped if this host still has an sdn pod`] : []),
     unitCommand("enable", unit),
     unitCommand("start", unit),
   ];

@@ -92,7 +92,7 @@ export async function endBlockedDrains(
     ...(drainedNodes.length === 0
       ? []
       : [
-          `To retire only the drained nodes for now, add ${formatNames(blockedNodes)} back to \`openshift-masters:nodes\` and run ${up}. That run does not put nodes back into the load balancer pools. Do that manually.`,
+          `To retire only the drained nodes for now, add ${formatNames(blockedNodes)} back to \`openshift-masters:nodes\` and run ${up}. Then put ${formatNames(blockedNodes)} back into the load balancer pools manually.`,
         ]),
   ];
   return { summary: `Could not drain ${formatNames(blockedNodes)}.`, details, fix };

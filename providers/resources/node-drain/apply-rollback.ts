@@ -51,7 +51,7 @@ export async function returnToService(
   return {
     details: ["Result of rolling back the earlier steps:", ...outcomes.map(({ message }) => `- ${message}`)],
     fix: [
-      `To retire ${hostList}, fix what blocks the drain and run ${up} again. The next run repeats the steps that were rolled back.`,
+      `To retire ${hostList}, fix the problem that stopped the drain, and run ${up} again. The next run repeats the steps that were rolled back.`,
       ...(manualSteps.length === 0
         ? [`To keep ${hostList}, add ${isSingle ? "its entry" : "their entries"} ${addBackText}`]
         : [
@@ -70,7 +70,7 @@ const describeCause = (error: unknown): string =>
     .join(" ")}`;
 
 export const restoreServerLinesAdvice = (hostList: string, balancerList: string): string =>
-  `Restore the server lines of ${hostList} on ${balancerList} and reload haproxy. Copy the lines from <file>.before-<run>, the saved copy next to each edited file.`;
+  `Add any missing server lines of ${hostList} to the haproxy configuration on ${balancerList}, and reload haproxy. Look for the old lines in files such as haproxy.cfg.before-*, in the same folder as the configuration.`;
 
 async function returnToBalancer(
   context: StepContext,
@@ -119,7 +119,7 @@ async function returnToBalancer(
     return [
       {
         message: `${hostList} may still be OUT of the pools of ${balancer}. ${describeCause(error)}`,
-        manualStep: `Check the haproxy configuration on ${balancer}. If a server line is missing, do the following. ${restoreServerLinesAdvice(hostList, balancer)}`,
+        manualStep: restoreServerLinesAdvice(hostList, balancer),
       },
     ];
   }
@@ -153,7 +153,7 @@ export async function makeSchedulable(
   if (!shouldUncordon)
     return {
       message: `${node} stays cordoned, as it was before this run.`,
-      manualStep: `To uncordon ${node}, run ${command}.`,
+      manualStep: `If you want new pods to be scheduled on ${node}, run ${command}.`,
     };
   try {
     await requireChangeAllowed(context);

@@ -42,7 +42,7 @@ export function awaitPods(
 export async function awaitEvictedPods(context: StepContext, step: Step<"drain" | "drain-node">): Promise<void> {
   const { host, node, awaits, timeout } = step;
   const what = "the pods evicted from other nodes have ready replacements";
-  const fix = `Find out why the replacement pods are not ready. The drain of ${node} cannot start before that is fixed.`;
+  const fix = `Find out why the replacement pods are not ready before you retry the drain of ${node}.`;
   const namespaces = awaits.map(({ namespace }) => namespace);
   if (awaits.length > 0)
     await awaitPods(context, { host, what, fix, seconds: timeout, namespaces }, (pods) => {

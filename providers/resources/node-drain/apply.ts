@@ -90,7 +90,7 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
       const podsLeft = await queryPodsLeft(context, step);
       return podsLeft.pods.length === 0
         ? { done: true }
-        : { seen: describeRemainingPods(step.node, podsLeft.pods, podsLeft.budgets) };
+        : { seen: `not yet evicted: ${describeRemainingPods(step.node, podsLeft.pods, podsLeft.budgets)}` };
     }).catch((error: unknown) => {
       throw lostReplyError === undefined ? error : new AggregateError([lostReplyError, error]);
     });
@@ -235,7 +235,7 @@ async function describeManualRollback({ session, change }: StepContext, node: st
       `Nothing was rolled back, because \`openshift-masters:drain.blocked\` is \`leave\`. ${node} stays ${statusText === "" ? "in service" : statusText}. Its controllers stay stopped.`,
     ],
     fix: [
-      `To retire ${node}, fix what blocks the drain and run ${up} again.`,
+      `To retire ${node}, fix the problem that stopped the drain, and run ${up} again.`,
       `To keep ${node}, do these steps in order:`,
       ...undoSteps.map((text) => `- ${text}`),
     ],

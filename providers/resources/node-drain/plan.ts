@@ -124,7 +124,8 @@ function describeRollback(world: World, change: Change, node: string, back: Drai
         return [`#   ${balancer}: not rolled back; use your own command to add ${names.join(", ")} back to the pool`];
       return names.flatMap((name) => {
         const haproxyLines = restorableServerLines(world, change, balancer, knownLines[balancer] ?? {}, name);
-        if (typeof haproxyLines === "string") return `#   ${balancer}: ${name} stays out of the pools: ${haproxyLines}`;
+        if (typeof haproxyLines === "string")
+          return `#   ${balancer} is not rolled back; add ${name} back to its pools manually. Cause: ${haproxyLines}`;
         const facts = requireBalancerFacts(world, change, balancer);
         const systemctlAction = facts.canReload && !entry.restart ? "reload" : "restart";
         return [
@@ -155,7 +156,7 @@ function restorableServerLines(
       knownLines,
       identity,
     );
-    if (restored.length === 0) return "the positions of its server lines are not recorded, so restore them manually";
+    if (restored.length === 0) return "this program has no record of where the host's server lines belong";
     return restored.map(({ section, server }) => escapeControls(`${server} (${section})`));
   } catch (error) {
     // The reason becomes part of a one-line comment.

@@ -139,10 +139,10 @@ export const refuseUnconfirmedOperations = (ledger: Ledger): Refusal[] =>
     const action = role === "etcd" ? `add ${name} to etcd` : `restore ${name}`;
     const explanation = {
       summary: `An earlier attempt to ${action} may not have finished.`,
-      details: `An older version of this program did not record the result. ${name} is not fully in service now. This program cannot tell whether that is intended.`,
+      details: `An older version of this program did not record the result. ${name} is not fully in service now. Either the attempt was interrupted, or someone stopped services on ${name} later.`,
       fix: [
         `To finish the attempt and start the services on ${name}, acknowledge \`${resumeRiskName(name)}\`.`,
-        `If someone stopped those services on purpose, see "Operations from an older state" in ${manualPathInProject("docs/reference/state.md")}.`,
+        `If someone stopped services on ${name} on purpose, see "Operations from an older state" in ${manualPathInProject("docs/reference/state.md")}.`,
       ],
     };
     return new Refusal("operation-unclear", explanation, { about: name, risks: [resumeRiskName(name)] });

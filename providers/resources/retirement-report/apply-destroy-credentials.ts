@@ -109,15 +109,15 @@ const archivedFileIdsOf = ({ path, listedAs = path, sha256 }: HashedFile): strin
   [path, listedAs].map((name) => archivedFileId(name, sha256));
 
 const keepCredentialsAdvice = (): string =>
-  `set \`openshift-masters:credentials\` to \`keep\` and run \`${pulumiCli("up")}\`. That run prints the commands that destroy the credentials. Run those commands manually, and only on the retired machine.`;
+  `set \`openshift-masters:credentials\` to \`keep\` and run \`${pulumiCli("up")}\`. That run leaves the credentials on the host, and prints commands for destroying them manually. Run those commands only on the retired machine.`;
 
 const shredRefusal = (name: string, reason: string): Refusal =>
   new Refusal("credentials-kept", {
     summary: `The credentials on ${name} were not destroyed.`,
-    details: `It is not safe to destroy the credentials on this host. Cause: ${reason}`,
+    details: `This program cannot destroy the credentials safely. Cause: ${reason}`,
     fix: [
-      `If you can fix this cause, fix it and run \`${pulumiCli("up")}\` again.`,
-      `If you cannot, ${keepCredentialsAdvice()}`,
+      `To let this program try again, fix the cause and run \`${pulumiCli("up")}\`.`,
+      `To finish the retirement without this step, ${keepCredentialsAdvice()}`,
     ],
   });
 

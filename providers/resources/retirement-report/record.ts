@@ -30,7 +30,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
   const describeOutcome = (outcome: Finding["outcome"]) =>
     needsManualFix(outcome)
       ? outcome.left
-      : `This run should have removed this reference (in its ${outcome.fixedBy} resource). Run \`${cliCommand("report")}\` to see what to do.`;
+      : `The ${outcome.fixedBy} step of this run should have removed this reference. Run \`${cliCommand("report")}\` to see what to do.`;
   const describeReferences = (isManual: boolean) =>
     describeFindings(
       findings.filter(({ outcome }) => needsManualFix(outcome) === isManual),
@@ -105,7 +105,11 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
       `Could not inspect the host: ${record.seen ?? "it did not answer"}`,
       "The following credentials are probably still on the host's disks. Anyone who gets the disks can use them (~ is any user's home folder):",
     );
-  else if (credentialsLeft.length > 0) lines.push(`${credentialsHeading(record)}${seenText}:`);
+  else if (credentialsLeft.length > 0)
+    lines.push(
+      ...(record.seen === undefined ? [] : [`The list of credentials below has limitations: ${record.seen}.`]),
+      `${credentialsHeading(record)}:`,
+    );
   else
     return [
       ...lines,
@@ -133,7 +137,7 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
 
 const credentialsHeading = ({ destroyed }: RetirementRecord): string =>
   destroyed === true
-    ? "The host's credentials were destroyed, with some exceptions. This program keeps backups, etcd data, files without a backup, and files that need your decision. These credentials are still on the host"
+    ? "The host's credentials were destroyed, with some exceptions. This program does not destroy backups, etcd data, files without a backup, or files that need your decision. These credentials are still on the host"
     : "Retiring the host did not invalidate its credentials. These credentials are still on the host";
 
 const indentLines = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);

@@ -111,7 +111,7 @@ async function requireFreePorts(
   if (openPorts.length > 0)
     throw new Refusal("restore-occupied", {
       summary: `Another machine seems to be using the address of ${name}.`,
-      details: `Something at ${address} accepts connections from ${sourceHost} on ${formatPorts(openPorts)}. The new machine does not listen there yet, so the old machine is probably still running.`,
+      details: `Something at ${address} accepts connections from ${sourceHost} on ${formatPorts(openPorts)}. The new machine has not started its OpenShift services yet. The old machine is probably still running.`,
       fix: `Power off the old machine of ${name}, then run \`${pulumiCli("up")}\` again.`,
     });
   const blockedPorts = ports.filter((port) => !portStates.includes(`${port} free`));

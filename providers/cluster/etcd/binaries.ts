@@ -57,7 +57,7 @@ export function chooseEtcd(
       fix: "To skip the test restore, set `backup.rehearsal` to `false`.",
     });
   const etcdBinaries = binaries.filter(({ program, version }) => program === "etcd" && version !== "");
-  const installAdvice = `Install etcd ${wanted.text} or later on ${machineName}`;
+  const installAdvice = `Install etcd ${wanted.text} or a later ${wanted.major}.x version on ${machineName}`;
   const [firstEtcd] = etcdBinaries;
   if (firstEtcd === undefined) return { why: `etcd was not found on ${machineName}. ${installAdvice}` };
   const compatibleEtcds = etcdBinaries

@@ -49,7 +49,7 @@ export function etcdctlCommand(
         throw new Refusal("command-unsafe", {
           summary: "Cannot run etcdctl through `oc exec`.",
           details: `The etcd pod is named after its host, but the resulting name "${pod}" is not a valid pod name.`,
-          fix: "Install etcdctl on the host whose name appears in that pod name. `oc exec` is then not needed.",
+          fix: `Install etcdctl on ${pod.slice(etcdPodName("").length) || "the etcd host"}. \`oc exec\` is then not needed.`,
         });
       return `${adminEnvironment} oc exec ${quote(pod)} -n kube-system -c etcd -- env ${command}`;
   }

@@ -174,9 +174,14 @@ function healthRefusals(member: ObservedMember): Refusal[] {
       { about: member.id },
     ),
   ];
-  const repairAdvice = "Repair this etcd member first.";
-  if (!member.started) return refusalFor("survivor-unstarted", "has not started", repairAdvice);
-  if (!member.healthy && member.down !== true) return refusalFor("survivor-unhealthy", "is not healthy", repairAdvice);
+  if (!member.started)
+    return refusalFor(
+      "survivor-unstarted",
+      "has not started",
+      "Find this member's host with `etcdctl member list`. Start etcd on that host. If the member was added by mistake, remove the member from etcd instead.",
+    );
+  if (!member.healthy && member.down !== true)
+    return refusalFor("survivor-unhealthy", "is not healthy", "Repair this etcd member first.");
   return member.learner
     ? refusalFor(
         "survivor-learner",

@@ -71,10 +71,11 @@ pack -C ${tempPath} member`,
 export function snapshotRestoreCommands(sha256: string): string[] {
   return [
     "# First stop etcd on every member, by moving its static pod manifest out of the pods folder.",
+    "# Choose one member. Run the next three commands only on the host of the chosen member.",
     `sha256sum <file>   # must print ${sha256}`,
-    "mv /var/lib/etcd /var/lib/etcd.old   # only on the host that starts the new etcd cluster; keep the old data",
+    "mv /var/lib/etcd /var/lib/etcd.old   # keeps the old data",
     "ETCDCTL_API=3 etcdctl snapshot restore <file> --data-dir /var/lib/etcd --name <member> --initial-cluster <member>=https://<ip>:2380 --initial-advertise-peer-urls https://<ip>:2380",
-    "# Set ETCD_INITIAL_CLUSTER in /etc/etcd/etcd.conf to only that member, then move its static pod manifest back.",
+    "# On the same host, list only the chosen member in ETCD_INITIAL_CLUSTER in /etc/etcd/etcd.conf. Then move the static pod manifest back.",
     "# Add the other members one at a time with `etcdctl member add`. Each must start with an empty /var/lib/etcd.",
   ];
 }

@@ -75,7 +75,8 @@ export function parseAnsibleVerdict(stdout: string, expected: ExpectedHosts): An
   const before = parseInventoryList(sections.get("before"));
   if (typeof before === "string") return { unanswered: `Ansible could not read the current inventory (${before})` };
   const after = parseInventoryList(sections.get("after"));
-  if (typeof after === "string") return { difference: `Ansible could not read the edited inventory (${after})` };
+  if (typeof after === "string")
+    return { difference: `Ansible could not read an edited test copy of the inventory (${after})` };
   const difference = unexpectedDifference(before, after, expected);
   return difference === undefined ? { agrees: true } : { difference };
 }

@@ -57,16 +57,17 @@ export function defaultInventory(context: AnsibleContext = currentContext()): De
     return { path, through: "which is set by the environment variable ANSIBLE_INVENTORY" };
   }
   const { config, passedOver } = findAnsibleCfg(context);
-  const skipNote = passedOver === undefined ? "" : ` (${passedOver} is ignored, because its folder is world-writable)`;
+  const skipNote =
+    passedOver === undefined ? "" : `. Ansible ignores ${passedOver}, because its folder is world-writable`;
   const systemInventory = join(context.system, "hosts");
   if (config === undefined)
     return {
       path: systemInventory,
-      through: `which is Ansible's default, because no ansible.cfg was found${skipNote}`,
+      through: `which is Ansible's default. No usable ansible.cfg was found${skipNote}`,
     };
   const value = parseInventoryOption(readAnsibleCfg(config), config);
   return value === undefined
-    ? { path: systemInventory, through: `which is Ansible's default, because ${config} sets no inventory${skipNote}` }
+    ? { path: systemInventory, through: `which is Ansible's default. ${config} sets no inventory${skipNote}` }
     : { path: resolvePath(value, dirname(config), config), through: `which is set in ${config}${skipNote}` };
 }
 

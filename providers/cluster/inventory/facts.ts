@@ -155,7 +155,9 @@ export function parseInventoryFacts(
       unreachable: `Reading ${path} returned an incomplete result. The inventory itself may be fine. Try again, and report a bug if this persists`,
     };
   if (count > maxFiles)
-    return { unreachable: `The folder ${path} has more than ${maxFiles} files, which is the limit. ${useFileAdvice}` };
+    return {
+      unreachable: `The folder ${path} has more than ${maxFiles} files, which is the limit. Use a single inventory file instead`,
+    };
   const valuesOf = (name: string): string[] => sections.filter(([of]) => of === name).map(([, part]) => partUtf8(part));
   const skippedPaths = valuesOf("ignored");
   const files: InventoryFileFacts[] = [];
@@ -173,14 +175,14 @@ export function parseInventoryFacts(
   const duplicateFile = files.find((file, at) => files.findIndex(({ real }) => real === file.real) < at);
   if (duplicateFile !== undefined)
     return {
-      unreachable: `The inventory folder contains the same file twice: ${duplicateFile.path} and another path both lead to ${duplicateFile.real ?? ""}. Remove the extra symbolic link`,
+      unreachable: `These paths in the inventory folder lead to the same file: ${files.flatMap((file) => (file.real === duplicateFile.real ? [file.path] : [])).join(", ")}. Remove symbolic links until only one of these paths is left`,
     };
   const extraFiles = parseIgnoredFiles(parts);
   if (files.length === 0 && scripts[0] !== undefined)
     return { unreachable: findFileProblem(scripts[0], { state: "script", bytes: new Uint8Array() }) ?? "" };
   if (files.length === 0)
     return {
-      unreachable: `The folder ${path} has no file that Ansible would read${describeSkipped([...skippedPaths, ...extraFiles.ignoredFiles.map((file) => file.path)])}. ${useFileAdvice}`,
+      unreachable: `The folder ${path} has no file that Ansible would read${describeSkipped([...skippedPaths, ...extraFiles.ignoredFiles.map((file) => file.path)])}. Give the path of the inventory file instead of the folder`,
     };
   const hashes = files.map(({ sha256 }) => sha256);
   return {
@@ -241,9 +243,10 @@ export const hostVarsOf = ({ hostVars = [] }: InventoryFacts, names: ReadonlySet
 export const originalHostVarsPath = (movedPath: string): string => movedPath.replace(/\/[^/]+(\/[^/]+)$/, "$1");
 
 const describeSkipped = (skippedPaths: readonly string[]): string =>
-  skippedPaths.length === 0 ? "" : ` (Ansible ignores ${skippedPaths.map((name) => escapeControls(name)).join(", ")})`;
+  skippedPaths.length === 0
+    ? ""
+    : `. When Ansible reads a folder, it skips ${skippedPaths.map((name) => escapeControls(name)).join(", ")}`;
 
-const useFileAdvice = "Use a single inventory file instead";
 const dynamicInventoryAdvice =
   "Use a static inventory file instead. When you retire a host, also remove it from the dynamic inventory's data source manually";
 

@@ -48,7 +48,7 @@ export function editInventoryFolder(
     throw ignoredFilesRefusal(
       ignoredFiles,
       leaving,
-      "After the edit, plain Ansible and the playbooks would list a group's hosts in different orders. The playbooks expect the CA on the first host.",
+      "An automatic edit would give plain Ansible and the playbooks a different order of hosts. The order matters, because the playbooks look for the CA on the first host of a group.",
     );
   return { edits, after: regularResult.after };
 }

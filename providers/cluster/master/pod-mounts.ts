@@ -12,13 +12,13 @@ export interface PodMounts {
 
 /** Mounted paths that are not backed up, each with the reason. The first match wins; "" means: back it up. */
 const skippedPathRules: readonly [prefix: RegExp, reason: string][] = [
-  [/^\/var\/lib\/etcd(\/|$)/, "etcd data, which is in the etcd snapshot"],
+  [/^\/var\/lib\/etcd(\/|$)/, "not needed, because the etcd snapshot has the same data"],
   [/^\/usr\/(?:libexec\/kubernetes|local\/etc)(\/|$)/, ""],
   [/^\/(?:usr|bin|sbin|lib|lib64|opt|boot)(\/|$)/, "programs, which are installed from packages"],
   [/^\/(?:dev|proc|run|sys|tmp|var\/run|var\/tmp)(\/|$)/, "runtime or temporary files"],
   [/^\/var\/log(\/|$)/, "logs"],
   [/^\/var\/lib\/(?:docker|containers|containerd|kubelet)(\/|$)/, "container data"],
-  [/^\/$/, "the whole file system"],
+  [/^\/$/, "only selected folders are backed up, not the whole file system"],
 ];
 
 /** Splits the static pods' hostPath mounts into those to back up and those to skip. Invalid YAML is ignored. */
@@ -32,7 +32,8 @@ export function mountsOf(manifests: readonly string[]): PodMounts {
 }
 
 function reasonToSkip(path: string): string {
-  if (!/^\/[A-Za-z0-9@%+=:,._/-]*$/.test(path) || path.split("/").includes("..")) return "not a plain absolute path";
+  if (!/^\/[A-Za-z0-9@%+=:,._/-]*$/.test(path) || path.split("/").includes(".."))
+    return "the path is relative, or contains `..` or unusual characters";
   if (isInVolumeFolder(path)) return "container data";
   return skippedPathRules.find(([prefix]) => prefix.test(path))?.[1] ?? "";
 }

@@ -6,7 +6,7 @@ import { type Ledger, type Removal, ledgerSchema, ledgerVersion, removalsOn } fr
 import { type DeclaredAddresses, legacyKeysSchema, migrateToLedger } from "./migrate.ts";
 
 const startOverAdvice = (): string =>
-  `Or start with a new state: run \`${pulumiCli("destroy")}\`, and then \`${pulumiCli("up")}\`. The first command changes no host. With a new state, a master that was retired earlier can no longer be restored from its own disk.`;
+  `Or start with a new state: run \`${pulumiCli("destroy")}\`, and then \`${pulumiCli("up")}\`. Here, \`destroy\` only deletes the state and changes no host. With a new state, a master that was retired earlier can no longer be restored from its own disk.`;
 
 function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, pathPrefix: readonly string[]): T {
   const { data, error } = schema.safeParse(value);

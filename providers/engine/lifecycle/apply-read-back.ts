@@ -55,8 +55,12 @@ async function awaitStepEffects(
     if (clock.now() >= deadline)
       throw new ExplainedError(
         {
-          summary: "A command returned no result, and a later check did not show its step as done.",
-          details: ["The check found:", ...problems.map((problem) => `- ${problem}`), `Cause: ${messageOf(error)}`],
+          summary: "Could not confirm that a step was completed.",
+          details: [
+            "A command returned no result. A later check of the hosts found:",
+            ...problems.map((problem) => `- ${problem}`),
+            `Cause: ${messageOf(error)}`,
+          ],
           fix: `Run \`${pulumiCli("up")}\` again. The new run checks the hosts, and repeats the step only if it is still needed.`,
         },
         { cause: error },

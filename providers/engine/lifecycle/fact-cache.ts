@@ -288,7 +288,7 @@ export class FactCache {
     });
     const outdated = {
       unreachable:
-        "this run has no current information about the host. Run the command again, and report a bug if this persists",
+        "this run got no result from its check of the host. Report a bug if the next run shows this message too",
     };
     return Object.fromEntries(hosts.map(([name]) => [name, this.#nodeEntries.get(name)?.facts ?? outdated]));
   }

@@ -142,7 +142,7 @@ export function pendingSteps(left: Readonly<Record<string, string>>, steps: read
   const hostsWithoutSteps = Object.keys(left).filter((name) => !skippedSteps.some(({ host }) => host === name));
   return [
     ...new Set(skippedSteps.map(stepLabel)),
-    ...hostsWithoutSteps.map((host) => `${host}: postponed steps, which are retried automatically`),
+    ...hostsWithoutSteps.map((host) => `${host}: the work on this host was postponed, and the next run tries again`),
   ];
 }
 

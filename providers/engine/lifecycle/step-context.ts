@@ -128,7 +128,7 @@ export async function disableService(context: StepContext, name: string, unit: s
   throw new ExplainedError({
     summary: `${unit} on ${name} is still ${state} after \`systemctl disable --now\`.`,
     details: `systemd reports the unit as ${stdout.trim().replace("\n", " and ")}.`,
-    fix: `Run \`systemctl status ${unit}\` on ${name} to find out why.`,
+    fix: `Run \`systemctl disable --now ${unit}\` manually on ${name}, and look for errors. Then check the result with \`systemctl status ${unit}\`.`,
   });
 }
 

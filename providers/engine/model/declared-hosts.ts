@@ -84,5 +84,5 @@ export function changeToPlan({ retiresNodes }: { readonly retiresNodes?: string 
 /** Returns a sentence to add to any advice to shut this host down. Empty unless a declared haproxy runs on the host. */
 export const balancerWarning = (name: string, { settings }: Pick<Change, "settings">): string =>
   settings.loadBalancers[name]?.kind === "haproxy"
-    ? `${name} also runs a load balancer. Before you power the machine off, move that load balancer's clients to another one.`
+    ? `${name} also runs a load balancer. If you decide to power ${name} off, first move the clients to another load balancer.`
     : "";

@@ -36,7 +36,7 @@ function whyForeignMachine(name: string, world: World, change: Change, knownIds:
     const isOtherCluster =
       facts.etcd?.healthy === true && hasMember(name, world, change) === false && !isOurEtcd(facts, world, change);
     return isOtherCluster
-      ? `The machine at the address of ${name} (${address}) now runs etcd for a different cluster. Do not stop etcd on that machine.`
+      ? `The machine at the address of ${name} (${address}) now runs etcd for a different cluster. Do not stop the other cluster's etcd.`
       : undefined;
   }
   // An equal machine id does not prove that this is the same machine, because clones of one image share their id.
@@ -44,7 +44,7 @@ function whyForeignMachine(name: string, world: World, change: Change, knownIds:
     return `The machine at ${address} responds, but it is no longer the master ${name}. It has no master configuration, and other services use the control plane ports. The original master may be permanently gone.`;
   return areServicesStopped(facts) || isKnownToCluster(name, world, change)
     ? undefined
-    : `The machine at the address of ${name} (${address}) runs OpenShift or etcd services, but is not part of this cluster. ${name} therefore counts as unreachable.`;
+    : `A machine that is not part of this cluster now responds at ${address}, the address of ${name}. That machine runs its own OpenShift or etcd services.`;
 }
 
 const isOurEtcd = ({ etcd }: MasterFacts, world: World, change: Change): boolean =>

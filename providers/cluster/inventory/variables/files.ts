@@ -119,9 +119,9 @@ export const repeatedVariableNotes = ({ files, varsFiles }: Inventories): string
 export function unreadVariableNotes({ unread }: VarsFiles): string[] {
   if (unread.length === 0) return [];
   const vaultAdvice = unread.some((file) => file.endsWith(`(${encryptedProblem})`))
-    ? " That command must not prompt for the vault password. Set ANSIBLE_VAULT_PASSWORD_FILE, or set ANSIBLE_CONFIG to an ansible.cfg that names the password file."
+    ? " The command must not prompt for the vault password. Set ANSIBLE_VAULT_PASSWORD_FILE, or set ANSIBLE_CONFIG to an ansible.cfg that names the password file."
     : "";
   return [
-    `Could not read the Ansible variables in ${truncatedList(unread, 4)}. No action is needed unless they set host addresses or SSH logins. If they do, make sure that \`ansible-inventory --list\` works in the folder that contains Pulumi.yaml. This program can get the variables from that command.${vaultAdvice}`,
+    `Could not read the Ansible variables in ${truncatedList(unread, 4)}. No action is needed unless these variables set host addresses or SSH logins. In that case, this program needs \`ansible-inventory --list\` to read the variables. Make sure that this command works in the folder that contains Pulumi.yaml.${vaultAdvice}`,
   ];
 }

@@ -73,7 +73,7 @@ function memberFaults({ master, facts, world, change }: CheckedMaster): Componen
     return [
       {
         problem: `${master} is not an etcd member`,
-        fix: `to add it to etcd, run openshift-ansible's scale-up with an inventory that has no [lb] group. See ${manualPathInProject("docs/how-to/replace-a-master.md")}`,
+        fix: `to add it to etcd, run openshift-ansible's playbooks/openshift-etcd/scaleup.yml. Use a copy of the inventory without the [lb] group, to protect haproxy.cfg. See ${manualPathInProject("docs/how-to/replace-a-master.md")}`,
       },
     ];
   if (facts.etcd?.healthy === true) return [];

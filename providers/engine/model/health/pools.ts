@@ -28,7 +28,12 @@ export function findPoolFaults(master: string, world: World, change: Change): Co
   const faults = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
     const poolFaults = isReachable(facts)
       ? faultsOnBalancer(master, facts, change)
-      : [{ state: "could not be checked", fix: "make every load balancer reachable over SSH" }];
+      : [
+          {
+            state: "has an unknown haproxy status",
+            fix: "the load balancer could not be queried. Make the load balancer reachable over SSH",
+          },
+        ];
     return poolFaults.map((fault) => ({ ...fault, balancer }));
   });
   return [...groupBy(faults, ({ state, fix }) => state + fix).values()].map((group) => {

@@ -111,7 +111,7 @@ function parseConfigFiles(
     const written = escapeControls(partText(sections.get(`path:${n}`)));
     return { written, real: trimmedText(sections.get(`real:${n}`)), part: sections.get(`config:${n}`) };
   });
-  if (loadedFiles.length === 0) return { files: [], filesOutput: "no response" };
+  if (loadedFiles.length === 0) return { files: [], filesOutput: "the host did not report which files haproxy loads" };
   const expectedPath = trimmedText(sections.get("configured"));
   const isConfiguredPathLoaded =
     expectedPath !== "" && loadedFiles.some(({ real }) => real === expectedPath || real.startsWith(`${expectedPath}/`));

@@ -64,7 +64,7 @@ const knownFiles: readonly KnownFile[] = [
     advice: (facts) =>
       kubeconfigAdvice(
         facts,
-        `Then run \`systemctl restart ${facts.unit}\`. If the host has an openshift-sdn pod, delete the pod too. Otherwise the pod keeps using the old address.`,
+        `After the edit, run \`systemctl restart ${facts.unit}\` on the host that has the kubeconfig. If the host has an openshift-sdn pod, delete the pod too. Otherwise the pod keeps using the old address.`,
       ),
   },
   {

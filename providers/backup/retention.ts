@@ -24,7 +24,7 @@ export const pruneStep = (
   ...(outOfService.length > 0 && {
     outOfService,
     notes: [
-      `All old backups of ${outOfService.join(", ")} are kept, because they may contain private keys that have since been deleted from ${outOfService.length === 1 ? "that host" : "those hosts"}.`,
+      `All old backups of ${outOfService.join(", ")} are kept. They may have the only copies of private keys that were deleted from ${outOfService.length === 1 ? "that host" : "those hosts"}.`,
     ],
   }),
 });

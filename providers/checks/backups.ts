@@ -36,8 +36,7 @@ export const checkBackupSpace: PreflightCheck = (world, change) => {
     refusals.push(
       new Refusal("backup-encrypt", {
         summary: "The key for encrypting backups cannot be used.",
-        details: keyProblem,
-        fix: "Check `openshift-masters:backup.encrypt` in the stack configuration.",
+        fix: keyProblem,
       }),
     );
   if (drillProblem !== undefined)

@@ -114,7 +114,7 @@ function caHolderNotes(world: World, change: Change, holders: CaHolders): string
   const isCaOnHost = holder.made === undefined && holder.archive === undefined;
   if (deadFirstHost !== undefined && isCaOnHost && isStillInCluster(deadFirstHost, world, change, undefined))
     notes.push(
-      `${deadFirstHost} is unreachable, so the copy of ${what} on ${holder.host} is used (serial number ${holder.serial}). ${deadFirstHost} may have issued higher serial numbers. New certificates may then reuse those numbers. This does not block the change.`,
+      `New certificates may reuse serial numbers that ${deadFirstHost} has already issued. This does not block the change. ${deadFirstHost} is unreachable, so ${holder.host} provides ${what}. The serial number on ${holder.host} is ${holder.serial}.`,
     );
   return notes;
 }

@@ -21,8 +21,8 @@ export function findReasonNotToDestroy(name: string, context: DestructionFacts):
   const facts = context.world.hosts[name];
   if (!isReachable(facts))
     return facts === undefined
-      ? "this run did not connect to the host to verify its identity. Run the same command again. If this persists, report a bug in openshift-masters"
-      : `the host is unreachable. Cause: ${facts.unreachable}`;
+      ? "this run did not connect to the host to verify its identity. If this happens again, it is a bug in openshift-masters"
+      : `the host is unreachable. ${facts.unreachable}`;
   return (
     machineProblem(name, facts, context) ??
     clusterProblem(name, context) ??
@@ -35,7 +35,7 @@ export function findReasonNotToDestroy(name: string, context: DestructionFacts):
 function balancerProblem(name: string, { world }: DestructionFacts): string | undefined {
   const facts = world.balancers[name];
   if (facts === undefined) return undefined;
-  if (!isReachable(facts)) return `the load balancer on the host could not be checked. Cause: ${facts.unreachable}`;
+  if (!isReachable(facts)) return `the load balancer on the host could not be checked. ${facts.unreachable}`;
   const file = facts.config.files.find(({ text }) => /^[^#\n]*\/etc\/(?:origin|etcd)\b/m.test(text));
   return file && `haproxy on the host still uses files in /etc/origin or ${masterPaths.etcdFolder} (see ${file.path})`;
 }
@@ -47,9 +47,9 @@ function machineProblem(
 ): string | undefined {
   const storedId = known[name]?.machine;
   if (storedId === undefined)
-    return "its machine id was never recorded. Without that id, this program cannot recognize the retired machine. You can only destroy the credentials manually";
+    return "the host's machine id was never recorded. Without that id, this program cannot recognize the retired machine. This cause cannot be fixed";
   if (identity.machineId !== storedId)
-    return `a different machine has its address now (machine id ${escapeControls(identity.machineId)} instead of ${storedId}). If the old machine still exists, destroy the credentials there manually`;
+    return `a different machine now answers at the address of ${name} (machine id ${escapeControls(identity.machineId)} instead of ${storedId})`;
   if (storedId === localMachineId)
     return "pulumi is running on the retired host itself. The backup of the credentials must be on another machine. Copy the backup folder to another machine, and run pulumi there";
   const successor = successorOf(name, change);
@@ -66,7 +66,7 @@ function machineProblem(
   );
   return hostWithSameId === undefined
     ? undefined
-    : `${hostWithSameId[0]} has the same machine id as ${name}, so the two hosts cannot be told apart`;
+    : `${hostWithSameId[0]} has the same machine id as ${name}. This program cannot tell the two hosts apart`;
 }
 
 function clusterProblem(name: string, { world, change }: DestructionFacts): string | undefined {

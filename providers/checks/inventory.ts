@@ -193,8 +193,8 @@ function hiddenHostNotes(inventories: Inventories, world: World, change: Change,
   const templated = truncatedList(templateHosts, 10);
   const templateReason =
     templateHosts.length === 1
-      ? `The inventory host ${templated} may be the same machine. Its address is unknown, because its ansible_host is a template ({{ … }}) or is encrypted. If ${templated} is being retired, remove it from the inventory manually.`
-      : `One of these inventory hosts may be the same machine: ${templated}. Their addresses are unknown, because ansible_host is a template ({{ … }}) or is encrypted. If one of them is being retired, remove it from the inventory manually.`;
+      ? `If the inventory host ${templated} is the same machine, remove ${templated} from the inventory manually. This program cannot read the ansible_host of ${templated}: the value is a template or is encrypted.`
+      : `If one of the inventory hosts ${templated} is the same machine, remove that host from the inventory manually. This program cannot read their ansible_host: the values are templates or are encrypted.`;
   const reasons = [
     ...(templateHosts.length === 0 ? [] : [templateReason]),
     ...unreadVariableNotes(inventories.varsFiles),

@@ -70,7 +70,7 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
         ? []
         : [
             linesOfParagraphs([
-              "The search for references to the hosts being retired was incomplete, so check these places manually.",
+              "The search for references to the hosts being retired was incomplete. Search the following places manually.",
               ...searchGaps.map((gap) => `Could not search ${escapeAsOneLine(gap)}`),
             ]).join(" "),
           ]),
@@ -100,11 +100,11 @@ function describeRemovals(leaving: string, allFindings: readonly Finding[]): str
       const on = [...new Set(findings.map((finding) => finding.on))];
       return on[0] === "the cluster" ? what : `${what} on ${on.length === 1 ? (on[0] ?? "") : `${on.length} hosts`}`;
     });
-    return `${type} (${truncatedList(places, 4)})`;
+    return `${truncatedList(places, 4)} (step ${type})`;
   });
   return fixSummaries.length === 0
     ? []
-    : [`This change removes the references to ${leaving} in these steps: ${fixSummaries.join("; ")}.`];
+    : [`This change removes the references to ${leaving} from these places: ${fixSummaries.join("; ")}.`];
 }
 
 function describeRemainingFindings(allFindings: readonly Finding[]): string[] {

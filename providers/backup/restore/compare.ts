@@ -153,13 +153,15 @@ function compareEntry(entry: ArchiveEntry, seen: FileDifference["seen"]): FileDi
   if (seen.is === "absent") return { entry, state: "new", seen, in: [] };
   const changes = [
     ...(seen.is === "file" && seen.sha256 !== entry.sha256 ? ["content"] : []),
-    ...(Number.parseInt(seen.mode, 8) !== Number.parseInt(entry.mode, 8) ? [`mode ${seen.mode.padStart(4, "0")}`] : []),
-    ...(seen.uid !== entry.uid || seen.gid !== entry.gid ? [`owner ${seen.uid}:${seen.gid}`] : []),
+    ...(Number.parseInt(seen.mode, 8) !== Number.parseInt(entry.mode, 8)
+      ? [`mode is now ${seen.mode.padStart(4, "0")}`]
+      : []),
+    ...(seen.uid !== entry.uid || seen.gid !== entry.gid ? [`owner is now ${seen.uid}:${seen.gid}`] : []),
   ];
   return { entry, state: changes.length === 0 ? "same" : "differs", seen, in: changes };
 }
 
-/** Formats a difference: `differs 0600 0:0 /etc/etcd/etcd.conf (different on the host: content, mode 0644)`. */
+/** Formats a difference: `differs 0600 0:0 /etc/etcd/etcd.conf (different on the host: content, mode is now 0644)`. */
 export function formatFileDiff({ entry, state, in: changes }: FileDifference): string {
   const hostNote = changes.length === 0 ? "" : `  (different on the host: ${changes.join(", ")})`;
   return `${state.padEnd(8)} ${entry.mode} ${entry.uid}:${entry.gid}  ${displayPath(entry)}${entry.type === "folder" ? "/" : ""}${hostNote}`;

@@ -31,7 +31,7 @@ export async function findLostArchives(
 }
 
 const retiredHostMessage =
-  "This backup cannot be taken again, because its host is retired. If you have an intact copy, put it back. You may need it to restore the host. The next run removes the backup's record from the Pulumi state, but deletes no file.";
+  "The host is retired and cannot be backed up again. If you have an intact copy of this file, put the copy at that path before you restore the host. The next run only removes the backup's record from the Pulumi state.";
 
 /** Reports the permanently lost archives in the resource output `notes`, which the next printed plan shows. */
 export const lostArchiveNotes = ({ permanentLosses }: LostArchives): { notes?: string[] } =>

@@ -131,7 +131,7 @@ async function downloadToFile(
       if (plainCounter.bytes() > maxAcceptedBytes(transfer.announced))
         throw transferError(
           `${host.name} sent over 20% more data than the expected ${transfer.announced} bytes, so the download was stopped`,
-          `Check on ${host.name} whether the files are growing, then run the same command again.`,
+          `Run the same command again. If the error repeats, check whether a process on ${host.name} keeps writing to the data being backed up.`,
         );
       if (plainCounter.bytes() - bytesAtDiskCheck > bytesPerDiskCheck) {
         bytesAtDiskCheck = plainCounter.bytes();
@@ -163,6 +163,7 @@ async function downloadToFile(
       seen: `exit code ${exitResult.value.code}`,
       exit: exitResult.value.code,
       output: exitResult.value.stderr,
+      remedy: `Fix the problem on ${host.name}, then run the same command again.`,
     });
   if (writeResult.status === "rejected") {
     const reason: unknown = writeResult.reason;

@@ -79,7 +79,7 @@ export function findServedVolumes(
     const names = [...new Set(group.map(({ shown }) => shown))];
     const remedy =
       protocol === "Ceph"
-        ? `In the definitions of these volumes, replace the Ceph monitor ${name} with another monitor.`
+        ? `In the definition of ${names.length === 1 ? "this volume" : "each volume"}, replace the Ceph monitor ${name} with another monitor.`
         : undefined;
     return { relation: `serves ${describeVolumes(protocol, names)}`, loss: dataLoss(name, remedy) };
   });
@@ -97,7 +97,7 @@ export function findServedVolumes(
     });
   }
   const unknownHosts = [...new Set(servers.map(({ host }) => host))].filter((host) => isThisHost(host) === undefined);
-  const text = `Could not resolve the name of the storage server ${listFirstFive(unknownHosts)}. Verify that this is not another name for ${name}, or its volumes will stop working.`;
+  const text = `Could not resolve the name of the storage server ${listFirstFive(unknownHosts)}. Check manually whether this server is ${name}. If it is, the volumes on this server will stop working.`;
   return { found, unchecked: unknownHosts.length === 0 ? [] : [{ text }] };
 }
 
@@ -112,7 +112,7 @@ function findLocalVolumes(name: string, { volumes }: StorageFacts, world: World,
     loss: dataLoss(name, "Move the data to another host, and delete the volume."),
   }));
   const paths = [...new Set(possible.flatMap(({ hostVolume }) => hostVolume?.path ?? []))];
-  const text = `${name} is one of several nodes that may store the data of ${possible.length === 1 ? "the volume" : "the volumes"} ${listFirstFive(possible.map(volumeName))}. No running pod shows which node has the data. Before you wipe ${name}, look for the data there in ${listFirstFive(paths)}.`;
+  const text = `${name} may store the data of ${possible.length === 1 ? "the volume" : "the volumes"} ${listFirstFive(possible.map(volumeName))}. The data could also be on another node. Before you wipe ${name}, check ${listFirstFive(paths)} on ${name} for data that you need.`;
   return { found, unchecked: possible.length === 0 ? [] : [{ text }] };
 }
 
@@ -175,7 +175,9 @@ function findStorageGroups(name: string, { inventory }: World, change: Change): 
     undefinedIfRefused(() => hostsInGroupOrder(inventories, group, [identityOf(name, change)]).length) === 1;
   return storageGroups
     .filter(isInGroup)
-    .map((group) => ({ relation: `is in the inventory group [${group}], so it may be a storage server` }));
+    .map((group) => ({
+      relation: `is in the inventory group [${group}]. Before you power the host off, check whether it still serves storage`,
+    }));
 }
 
 function aliasesOf(name: string, { cluster, hosts }: World, change: Change): string[] {

@@ -52,7 +52,7 @@ export function findEgressProjects(name: string, world: World, change: Change): 
     const targetText = "another node in the same subnet";
     const placeholderHint = target
       ? ""
-      : " Replace OTHER-NODE with that node's name. If that node already has egress IPs, add them to the list in its command.";
+      : " Replace OTHER-NODE with the name of the node that you choose. If OTHER-NODE already has egress IPs, include those IPs in its `egressIPs` list.";
     dependents.push({
       relation: `hosts the egress IP ${describeIps(lostProjects)}. Without that IP, the project's outgoing traffic is dropped`,
       loss: {

@@ -167,11 +167,11 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
         {
           summary: `${name} is in the stack configuration, but is not an etcd member.`,
           fix: [
-            `To add ${name} to etcd, follow these steps (see ${manualPathInProject("docs/how-to/replace-a-master.md")}):`,
+            noMemberAdvice(name, world, change),
+            `Otherwise, add ${name} to etcd with these steps (see ${manualPathInProject("docs/how-to/replace-a-master.md")}):`,
             "- Make a copy of your inventory without the [lb] group. This protects haproxy.cfg from being overwritten.",
             "- Run openshift-ansible's playbooks/openshift-etcd/scaleup.yml with that copy.",
             `- Run \`${pulumiCli("up")}\` again.`,
-            noMemberAdvice(name, world, change),
           ],
         },
         { about: name },
@@ -196,7 +196,7 @@ function refuseEtcdDown(world: World, change: Change): Refusal[] {
   if (stayingNames.length === 0) {
     const explanation = {
       summary: "This change would leave no working etcd member.",
-      fix: "Keep at least one etcd member: a host in `openshift-masters:etcd.hosts`, or a master without `etcd: false`. If that member is down, repair it first.",
+      fix: "Edit the stack configuration so that at least one host keeps running etcd. List that host in `openshift-masters:etcd.hosts`, or as a master without `etcd: false`. If etcd is down on that host, repair etcd first.",
     };
     return [new Refusal("no-etcd-host-left", explanation)];
   }
@@ -219,11 +219,11 @@ function refuseEtcdDown(world: World, change: Change): Refusal[] {
 function noMemberAdvice(name: string, { hosts }: World, change: Change): string {
   const facts = hosts[name];
   if (isReachable(facts) && isApiDisabled(facts))
-    return `${name} looks like a retired master, because its API server manifest is in ${masterPaths.disabled}. If the master was retired on purpose, delete its entry from the stack configuration instead.`;
+    return `${name} looks like a retired master, because its API server manifest is in ${masterPaths.disabled}. If the master was retired on purpose, delete its entry from the stack configuration.`;
   const removalAdvice = staysAs(name, change, "master")
     ? `add \`etcd: false\` to the entry of ${name} in \`openshift-masters:masters\``
     : `delete the entry of ${name} from \`openshift-masters:etcd.hosts\``;
-  return `If the member was removed on purpose, ${removalAdvice} instead. The next run then removes the remaining references to the member.`;
+  return `If the member was removed on purpose, ${removalAdvice}. The next run then removes the remaining references to the member.`;
 }
 
 /** Checks that each etcd manifest points to its own host's endpoint, since the snapshot may be taken on any member. */

@@ -100,7 +100,7 @@ function refuseCountIfGone(
   const goneNames = allMembers.filter(({ id }) => goneMemberIds.includes(id)).map(({ id, name }) => name || id);
   return refuseRiskyCount(left.length, change.settings.acknowledge).map(({ code, explanation, risks }) => {
     const details = [
-      `This count leaves out etcd members that are unreachable and not in the stack configuration: ${escapeControls(goneNames.join(", "))}. Such a member is removed only after you accept the risk \`host-gone\` for its host.`,
+      `This count assumes that you also accept the risk \`host-gone\` for each unreachable host being retired: ${escapeControls(goneNames.join(", "))}.`,
       ...linesOfParagraphs(explanation.details),
     ];
     return new Refusal(code, { ...explanation, details }, { risks });
@@ -158,6 +158,6 @@ export function describeTolerance(before: QuorumState, after = before): string {
   const failures = newTolerance === 0 ? "no member failure" : pluralize(newTolerance, "member failure");
   if (before.members === after.members && oldTolerance === newTolerance)
     return `etcd has ${pluralize(after.members, "member")} (quorum ${after.quorum}) and tolerates ${failures}.`;
-  const comparisonText = newTolerance === oldTolerance ? ", the same as now" : `. Now it tolerates ${oldTolerance}`;
+  const comparisonText = newTolerance === oldTolerance ? ", the same as now" : ` (before this change: ${oldTolerance})`;
   return `etcd goes from ${before.members} to ${pluralize(after.members, "member")} (quorum ${after.quorum}). It will tolerate ${failures}${comparisonText}.`;
 }

@@ -41,7 +41,8 @@ const recheckAction = (name: string, reason: string): FollowUpAction =>
     retired: [name],
     details: [
       `Could not check which credentials remain on ${name}. Cause: ${escapeAsOneLine(reason)}`,
-      "Fix the cause and run this report again. If a retired host is permanently powered off, wipe its disk instead, and add `host-gone:<host name>` to `openshift-masters:acknowledge`.",
+      "If the host is still running, fix the cause and run this report again.",
+      "If the host is permanently powered off, wipe its disk. Then add `host-gone:<host name>` to `openshift-masters:acknowledge`, using the full name of the host.",
     ],
   });
 
@@ -64,11 +65,11 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, keep
           ],
           commands: shredCommands(filesToDestroy),
         })
-      : newAction("destroy-credentials", "Take the host out of service before you destroy its credentials", {
+      : newAction("destroy-credentials", "Do not destroy the credentials on the retired host yet", {
           ...scope,
           details: [
-            `Do not destroy the credentials on ${name} yet, because ${escapeAsOneLine(keepReason)}`,
-            `See ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
+            `It is not safe to destroy the credentials on ${name}. Cause: ${escapeAsOneLine(keepReason)}`,
+            `Fix the cause and run this report again. See ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
           ],
         });
   const reviewAction = newAction(
@@ -118,7 +119,7 @@ function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescrip
     ),
     ...(state.is === "off" && retiredRole === "master"
       ? [
-          `${name} is unreachable, and probably powered off. If it was retired with \`host-gone\`, its control plane starts again at boot. In that case, disconnect it from the cluster's network before you power it on. See ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
+          `${name} is unreachable, and probably powered off. Disconnect the host from the cluster's network before you power it on. If the host was already unreachable when it was retired, its control plane starts again at boot. See ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
         ]
       : []),
     ...(state.is === "checked" ? [] : [rotateAdvice]),

@@ -44,7 +44,7 @@ function adviceAction(finding: Finding): FollowUpAction {
     return finishRetirementAction(leaving, [`The retirement has not yet updated ${what} on ${on}.`]);
   const scope = { retired: [leaving], on: on === "the cluster" ? [] : [on] };
   const place = lines.length === 0 ? what : `${what}, ${formatLineNumbers(finding)}`;
-  return newAction("remove-references", `Remove the reference to the retired host from ${place}`, {
+  return newAction("remove-references", `Check the reference to the retired host in ${place}`, {
     ...scope,
     details: [outcome.left],
   });
@@ -88,7 +88,7 @@ function keptEntryActions(finding: Finding, { keepReasons: held, hostsFiles }: R
         ...scope,
         details: [
           `The entries for ${finding.leaving} must stay, because ${keepReason}.`,
-          "When the cause is gone, run this report again.",
+          "Run this report again later to see whether the entries can be deleted.",
         ],
       }),
     ];
@@ -97,7 +97,7 @@ function keptEntryActions(finding: Finding, { keepReasons: held, hostsFiles }: R
   const lines = finding.lines.filter((line) => !entries.some((entry) => entry.line === line));
   const sharedLineTitle = `Remove the retired host's name or address from ${hostsFilePath}, ${formatLineNumbers({ lines })}`;
   const details = [
-    "This program does not delete a line that also contains other names, or the address of another host, so edit the line manually.",
+    "Edit the line manually. This program does not delete a line that also has another name or another host's address.",
   ];
   return [
     ...(kept === undefined

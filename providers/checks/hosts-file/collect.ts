@@ -74,7 +74,7 @@ export async function collectCleanupFacts(
 function storageKeepReason(name: string, world: World, change: Change): string | undefined {
   const storage = ifKnown(world.storage);
   if (storage === undefined)
-    return "a volume may still use the retired host, and the cluster's volumes could not be listed";
+    return "this run could not check whether the retired host still serves a persistent volume";
   const [volume] = findServedVolumes(name, storage, world, change).found ?? [];
   return volume && `the retired host ${volume.relation}`;
 }

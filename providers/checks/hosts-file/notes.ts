@@ -55,7 +55,7 @@ export const checkHostsFiles: PreflightCheck = (world, change) => {
     notes: cleanupNotes(world, change),
     left: sentencesByReason(restoreFailures, (hosts, reason) =>
       reason === unreadableHostsFile
-        ? `Could not read /etc/hosts on ${hosts} over SSH. If that file listed ${returningNames} before the retirement and no longer does, add the entry back manually.`
+        ? `Could not read /etc/hosts on ${hosts} over SSH. This run restores ${returningNames}. If the retirement deleted a restored host from that file, add the entry back manually. To find out, compare the file with its /etc/hosts.before-* copies.`
         : `Add ${returningNames} back to /etc/hosts on ${hosts} manually. The file is not edited automatically, because ${reason}`,
     ),
   };

@@ -35,8 +35,8 @@ export function apiUrlChooser(world: World, change: Change): (host: string) => A
 }
 
 const placeholderUrl = (master: ApiServer | undefined): ApiUrl => ({
-  url: `https://<name of the API>:${master?.facts.apiPort ?? defaultApiPort}`,
-  placeholderHelp: `. Replace <name of the API> with a DNS name that resolves to the remaining masters. The name must be in their certificates. To list the names in a certificate, run \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "a remaining master"}`,
+  url: `https://<DNS name>:${master?.facts.apiPort ?? defaultApiPort}`,
+  placeholderHelp: `. Replace <DNS name> with a DNS name that resolves to the remaining masters. The name must be in the certificates of those masters (on ${master?.name ?? "a remaining master"}, \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` lists the valid names)`,
 });
 
 /** Finds an API URL that every master's certificate covers. It prefers URLs in use, and avoids a single master's name. */

@@ -55,7 +55,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       const left = lines.filter((line) => !removedLines.has(line) && !serverLines.has(line));
       const kubeconfig = parsedKubeconfig && { cluster: parsedKubeconfig.cluster, isCurrent: false };
       const caveat = keepsBalancer(leaving, change)
-        ? "The retired host keeps running as a load balancer. Keep the line if it is for the load balancer, such as haproxy's port or a keepalived peer. If the line is for the master's API or etcd, do the following. "
+        ? "The retired host keeps running as a load balancer. If the line is for that load balancer (haproxy's port or a keepalived peer), keep the line and skip the rest of this advice. Continue only if the line is for the master's API or etcd. "
         : "";
       const advice = caveat + adviceFor({ path, leaving, ...adviceContext, ...(kubeconfig && { kubeconfig }) });
       const harmlessField = parsedKubeconfig && ({ isHarmless: true } as const);
@@ -142,7 +142,7 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, patterns: Readonl
         if (asks === undefined) return [];
         const dnsAdvice = `This name resolves only to ${leavingIps.join(", ")} (${host.name}). Change the DNS record so that it points to the remaining masters.`;
         if (others.length === 0) return [{ ...place, asks, outcome: { left: dnsAdvice } }];
-        const left = `Before the retirement, remove ${leavingIps.join(", ")} (${host.name}) from the DNS records of this name, and wait until the change has propagated. Otherwise, clients that try that address first will be delayed.`;
+        const left = `Before the retirement, remove ${leavingIps.join(", ")} (${host.name}) from the DNS records of ${name}. Wait until the change has propagated. A stale record would delay clients.`;
         return [{ ...place, outcome: { left } }];
       }),
     ),
@@ -201,7 +201,7 @@ function nodeFindings(world: World, change: Change, plans: RemovalSteps): Findin
       outcome: hasStep(plans, "NodeRemoval", (step) => step.do === "delete-node" && step.node === name)
         ? { fixedBy: "NodeRemoval" }
         : {
-            left: `If the Node still exists after the retirement, delete it with \`${deleteNodeCommand(nodeNameOf(name, change))}\`.`,
+            left: `After the retirement, delete the Node manually with \`${deleteNodeCommand(nodeNameOf(name, change))}\`.`,
           },
     }));
 }

@@ -45,13 +45,13 @@ export function describeHostsOf(what: string, hosts: readonly string[], maxHosts
   return what.startsWith(dnsNamePrefix) ? ` (used by ${names})` : ` on ${names}`;
 }
 
-/** Returns one line for each place, such as `/etc/hosts:7 on master-0, master-1: <advice>`. */
+/** Returns one line for each place, such as `/etc/hosts (line 7) on master-0, master-1: <advice>`. */
 export function describeFindings(
   findings: readonly Finding[],
   describe: (outcome: FindingOutcome) => string,
 ): string[] {
   const placeOf = ({ what, lines }: Finding): string =>
-    lines.length === 0 ? what : `${what}:${truncatedList(lines.map(String), 5)}`;
+    lines.length === 0 ? what : `${what} (line ${truncatedList(lines.map(String), 5)})`;
   const groups = groupBy(
     mergeByPlace(findings, describe),
     (finding) => `${placeOf(finding)}\0${describe(finding.outcome)}`,

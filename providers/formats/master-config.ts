@@ -295,8 +295,9 @@ function findChild(yaml: string, map: YAMLMap, key: string): RangedNode | undefi
   const line = `line ${lineNumberAt(yaml, (node ?? (map as RangedNode & YAMLMap)).range[0])}`;
   if (node === undefined && map.items.some((item) => isScalar(item.key) && item.key.source === "<<"))
     throw new Refusal("key-merged", {
-      summary: `${key} may come from a YAML merge key (<<), so it cannot be edited safely.`,
-      fix: `Set ${key} directly in this mapping.`,
+      summary: `The mapping at this line has a YAML merge key (<<), but no \`${key}\` key of its own.`,
+      details: `\`${key}\` may come from the merge key. A merged value cannot be edited safely.`,
+      fix: `Write \`${key}\` and its value directly in the mapping at this line.`,
     }).at(line);
   if (isAlias(node))
     throw new Refusal("key-aliased", {

@@ -103,7 +103,7 @@ const haproxyEntry = z.strictObject({
     .max(3600)
     .optional()
     .describe(
-      "The most seconds to wait for a server's open connections to close. If this key is not set, the limit is 60 seconds. Only in that case, the wait also ends after 5 seconds in which no connection closes.",
+      "The time limit, in seconds, for a server's open connections to close. Without this key, the wait ends after 60 seconds, or earlier if no connection closes for 5 seconds.",
     ),
   restart: z.boolean().default(false).describe("If true, haproxy is restarted instead of reloaded."),
   api: z
@@ -123,7 +123,9 @@ const commandBalancer = z.strictObject({
   kind: z
     .literal("command")
     .describe("The type of load balancer. Use the value `command` to manage it with your own commands."),
-  set: oneLineText.describe("The command that sets the servers of the load balancer's pool."),
+  set: oneLineText.describe(
+    "Your command that updates the load balancer's pool. It receives the full list of servers as JSON in the environment variable OPENSHIFT_MASTERS_POOL.",
+  ),
   verify: oneLineText.describe("The command that verifies that the pool has the expected servers."),
   apiPort: port
     .default(8443)
@@ -307,7 +309,7 @@ export const settingsSchema = z.strictObject({
         .enum(["leave", "put-back"])
         .default("leave")
         .describe(
-          "What happens to a host whose pods cannot all be evicted, for example because of a PodDisruptionBudget. Before the drain, the host is cordoned and taken out of the load balancers, and a master's controllers are stopped. The value `leave` keeps the host in that state. The value `put-back` undoes these changes.",
+          "What happens to a host whose pods cannot all be evicted, for example because of a PodDisruptionBudget. With `leave`, the host stays cordoned and out of the load balancers, and a master's controllers stay stopped. With `put-back`, the host is put back into service.",
         ),
     })
     .prefault({})
@@ -322,7 +324,7 @@ export const settingsSchema = z.strictObject({
         .boolean()
         .default(false)
         .describe(
-          "If true, a removed member's data folder is renamed to `/var/lib/etcd/member.removed-<run>`. etcd then cannot start from that data. If false, the folder keeps its name. Neither value deletes the data.",
+          "Whether to rename a removed etcd member's data folder to `/var/lib/etcd/member.removed-<run>`. The data is never deleted. etcd cannot start from a renamed folder.",
         ),
     })
     .prefault({})
@@ -348,7 +350,7 @@ export const settingsSchema = z.strictObject({
     .enum(["keep", "destroy"])
     .default("keep")
     .describe(
-      "With `destroy`, the keys and credentials on a retired host are destroyed, but only if a backup on another machine has a copy of them.",
+      "What happens to the keys and credentials on a retired host. With `keep`, they stay on the host. With `destroy`, they are destroyed if a backup on another machine has a copy of them.",
     ),
   etcHosts: z
     .enum(["keep", "clean"])

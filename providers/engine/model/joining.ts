@@ -152,8 +152,8 @@ export function savedCopiesOf(host: string, path: string, { returnFacts }: World
     {
       summary: `Could not read the saved copies of ${path} on ${host}.`,
       details: [
-        "These copies were saved when a master was retired. They are needed to restore that master.",
-        `The command that reads the copies failed. Cause: ${capitalizeReason(copies.unknown)}`,
+        "A copy of this file was saved before a master was retired. The copy is needed to restore that master.",
+        `Cause: ${capitalizeReason(copies.unknown)}`,
       ],
       fix: `Try again. If the error repeats, check that the SSH connection to ${host} is stable.`,
     },

@@ -98,7 +98,10 @@ function requireFacts<T extends object>(name: string, facts: T | Unreachable | u
     {
       summary: `Could not query ${name}.`,
       details: facts && capitalizeReason(facts.unreachable),
-      fix: facts === undefined ? retryOrReport : `Make sure that ${name} is reachable over SSH, then try again.`,
+      fix:
+        facts === undefined
+          ? retryOrReport
+          : `Make sure that ${name} runs at its configured address and is reachable over SSH. Then try again.`,
     },
     { about: name },
   );
@@ -119,7 +122,8 @@ export function leavingMasterFacts(world: World, change: Change, name: string): 
 
 export function requireClusterFacts({ cluster }: World): ClusterFacts {
   const summary = "Could not query the cluster.";
-  const fix = "Make sure that `oc get nodes` works on the masters, then try again.";
+  const fix =
+    "Make sure that at least one configured master is reachable over SSH. Check that `oc get nodes` works on the masters. Then try again.";
   if (!isReachable(cluster))
     throw new FactsUnavailable({ summary, details: capitalizeReason(cluster.unreachable), fix });
   if (cluster.unknown.length > 0)
@@ -135,17 +139,17 @@ export function requireClusterFacts({ cluster }: World): ClusterFacts {
 function unreadConfigFix(reason: string, balancer: string): string {
   if (reason.includes("4 MiB")) return "Make that file smaller.";
   if (reason.includes("loads more than")) return "Merge some of the configuration files.";
-  return `Set \`config\` in \`openshift-masters:loadBalancers.${balancer}\` to the file that haproxy uses. Make sure that the file is readable.`;
+  return `Make sure that \`config\` in \`openshift-masters:loadBalancers.${balancer}\` names the file that haproxy uses, and that the file is readable. Then try again.`;
 }
 
 export function requireBalancerFacts(world: World, change: Change, balancer: string): BalancerFacts {
   const facts = requireFacts<BalancerFacts>(balancer, world.balancers[balancer]);
   const settings = change.settings.loadBalancers[balancer];
-  const path = settings?.kind === "haproxy" ? settings.config : "the configuration";
+  const path = settings?.kind === "haproxy" ? `the haproxy configuration ${settings.config}` : "the configuration";
   if (facts.config.files.length === 0)
     throw new FactsUnavailable(
       {
-        summary: `Could not read ${path} on the load balancer ${balancer}.`,
+        summary: `Could not use ${path} on the load balancer ${balancer}.`,
         details: capitalizeReason(facts.filesOutput),
         fix: unreadConfigFix(facts.filesOutput, balancer),
       },

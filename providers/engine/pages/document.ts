@@ -55,7 +55,7 @@ export const planSchema = z
     plan: textSchema.describe("The plan's id. It changes only if the plan's files, commands or hosts change"),
     made: textSchema.describe("When the plan was made, in ISO 8601"),
     title: textSchema,
-    warnings: textList.optional().describe("Warnings that the change may be a mistake"),
+    warnings: textList.optional().describe("Warnings about a change that may be a mistake"),
     standing: textSchema,
     seconds: secondsSchema,
     restoreFrom: z
@@ -63,7 +63,7 @@ export const planSchema = z
       .int()
       .optional()
       .describe(
-        "The position in `parts` (counting from 1) of the item that removes an etcd member. That member's data cannot be used after the removal. To undo the removal, the host must rejoin etcd as a new member",
+        "The number of the first item in `parts` that removes an etcd member, counting from 1. From this item on, undoing the change requires the host to rejoin etcd as a new member. The old member's data cannot be used again",
       ),
     goingBack: textSchema.optional().describe("How to undo the change"),
     cluster: z.object({

@@ -46,7 +46,9 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
       ? [`look for references to ${formerHosts} (the automatic search was incomplete)`]
       : []),
   ];
-  return tasks.length > 0 || !hasDisk ? tasks.join("; ") : "wipe the disk if the host is no longer in use";
+  return tasks.length > 0 || !hasDisk
+    ? tasks.join("; ")
+    : "wipe each retired host's disk, unless you still use the host";
 }
 
 /** A credential on a retired host, as stored in the state. It never includes a key or a file's content. */

@@ -124,7 +124,7 @@ const formatEntries = ({ name, peerURLs }: EtcdPeer): string[] =>
       details: isNameValid
         ? `Its peer URL is "${escapeControls(url)}". Only URLs of the form \`https://<host>:<port>\` can be written safely.`
         : `Its name has an unsupported character. Only letters, digits, dots, hyphens and underscores can be written safely. Its peer URL is "${escapeControls(url)}".`,
-      fix: `Correct that member's ${isNameValid ? "peer URL" : "name"}, then try again. If you cannot change it, add the joining master to the etcd cluster manually.`,
+      fix: `Correct the ${isNameValid ? "peer URL" : "name"} of the etcd member "${escapeControls(name)}", then try again. If that is not possible, add the new etcd member manually with \`etcdctl member add\`.`,
     });
   });
 
@@ -134,7 +134,9 @@ function memberMatcher(
   line: number,
 ): (entry: InitialMember) => boolean {
   if (member.peerURLs.length === 0) return (entry) => entry.name === member.name;
-  const peerEndpoints = new Set(member.peerURLs.map((url) => comparableHostPort(url, `peer URL of ${member.name}`)));
+  const peerEndpoints = new Set(
+    member.peerURLs.map((url) => comparableHostPort(url, `the peer URL that etcd reports for ${member.name}`)),
+  );
   const belongsToMember = ({ url }: InitialMember): boolean =>
     peerEndpoints.has(comparableHostPort(url, `line ${line}: ${CLUSTER_KEY}`));
   const conflictingEntry = entries.find((entry) => entry.name === member.name && !belongsToMember(entry));

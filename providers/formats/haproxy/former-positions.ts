@@ -140,8 +140,8 @@ function refuseInsideIfBlock(
   const isInsideIf = lineBelow ? lineBelow.isConditional : lineAbove.keyword !== ".endif";
   if (!lineAbove.isConditional || !isInsideIf) return;
   throw new Refusal("lines-not-restorable", {
-    summary: `Cannot restore the haproxy server line of ${host.name}.`,
-    details: `The line belongs after ${lineLocation(lineAbove)}, which is between \`.if\` and \`.endif\`. Conditional blocks are not edited automatically.`,
+    summary: `The former haproxy server line of ${host.name} belongs in a conditional block.`,
+    details: `Its position is after ${lineLocation(lineAbove)}. Lines between \`.if\` and \`.endif\` are not edited automatically.`,
     fix: ["Add this line at that position manually:", verbatim(maskLine(line.body.trim()))],
   });
 }

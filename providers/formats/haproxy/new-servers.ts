@@ -69,14 +69,14 @@ function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: Mo
   const refusal = (reason: string): Refusal =>
     lineRefusal("server-line-missing", server.line, {
       summary: `Cannot generate a haproxy server line for ${host.name}.`,
-      details: `The new line would be a copy of this line, which is for ${of.name}. ${reason}`,
+      details: `A new server line is normally copied from an existing line. Line ${server.line.number}, for ${of.name}, cannot be copied. ${reason}`,
       fix: `Manually add a server line for ${host.name} to \`${server.section.title}\`. Then reload haproxy.`,
     });
   const options = serverOptions(server);
   const other = poolModels.find((model) => serverOptions(model.server).join("\n") !== options.join("\n"));
   if (other !== undefined)
     throw refusal(
-      `But the line for ${other.of.name} (line ${other.server.line.number}) has other options. openshift-masters cannot tell which options the new line needs.`,
+      `Line ${other.server.line.number}, for ${other.of.name}, has different options. openshift-masters cannot tell which options ${host.name} needs.`,
     );
   if (
     options.some(
@@ -84,14 +84,18 @@ function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: Mo
     )
   )
     throw refusal(
-      "But this line has an option that is only valid for one server, such as `id`, `cookie` or the host's own name.",
+      `Line ${server.line.number} has an option that is only valid for one server, such as \`id\`, \`cookie\` or the host's own name.`,
     );
   if (server.line.isConditional)
-    throw refusal("But this line is between `.if` and `.endif`. Conditional blocks are not edited automatically.");
+    throw refusal(
+      `Line ${server.line.number} is between \`.if\` and \`.endif\`. Conditional blocks are not edited automatically.`,
+    );
   if (hostApiPort(host) !== hostApiPort(of))
-    throw refusal(`But this line is for API port ${hostApiPort(of)}, and ${host.name} uses port ${hostApiPort(host)}.`);
+    throw refusal(`${of.name} uses API port ${hostApiPort(of)}, but ${host.name} uses port ${hostApiPort(host)}.`);
   if (isIpLiteral(server.bareHost) && canonicalAddress(server.bareHost) !== canonicalAddress(of.addresses[0] ?? ""))
-    throw refusal(`But this line does not use the address that ${of.name} has in the stack configuration.`);
+    throw refusal(
+      `Line ${server.line.number} does not use the address that ${of.name} has in the stack configuration.`,
+    );
 }
 
 /** Builds the host's server line by copying another line's spacing, port and options. It uses an address, not DNS. */

@@ -147,8 +147,8 @@ function refuseSharedOptions(
     const other = value === undefined ? undefined : otherServers.find((each) => optionValue(each, option) === value);
     if (other === undefined) continue;
     throw new Refusal("lines-not-restorable", {
-      summary: `Cannot restore the haproxy server line of ${host.name}.`,
-      details: `The old line has an option, \`${option}\`, whose value must be unique. The server ${other.name} (${other.address}) now has the same value, in ${lineLocation(other.line)}.`,
+      summary: `Another haproxy server now has the \`${option}\` value that ${host.name} had.`,
+      details: `The other server is ${other.name} (${other.address}), in ${lineLocation(other.line)}. Two servers must not have the same \`${option}\` value.`,
       fix: `Add a server line for ${server.address} manually, with a unique name and a unique \`${option}\` value.`,
     });
   }
@@ -165,8 +165,8 @@ function refuseContinuedLines(savedServers: readonly ServerLine[], host: HostIde
   throw new Refusal(
     "line-continued",
     {
-      summary: `Cannot restore the haproxy server line of ${host.name}.`,
-      details: "The old line ended with a backslash, and haproxy does not support continuation lines.",
+      summary: `The former haproxy server line of ${host.name} ended with a backslash.`,
+      details: "haproxy does not support continuation lines.",
       fix: `Manually add a server line for ${server.address} to \`${server.section.title}\` in haproxy's configuration. Write it on one line, without a backslash.`,
     },
     { about: lineLocation(server.line) },
@@ -175,8 +175,8 @@ function refuseContinuedLines(savedServers: readonly ServerLine[], host: HostIde
 
 function refuseMissingSection({ path, servers: [firstServer] }: SectionVersions, host: HostIdentity): never {
   throw new Refusal("lines-not-restorable", {
-    summary: `Cannot restore the haproxy server line of ${host.name}.`,
-    details: `The line was in the section \`${firstServer?.section.title ?? ""}\`, which is no longer in ${path}.`,
+    summary: `The former haproxy backend of ${host.name} no longer exists.`,
+    details: `The section \`${firstServer?.section.title ?? ""}\` is no longer in ${path}.`,
     fix: [
       `Manually add this line to the backend that should send traffic to ${host.name}:`,
       verbatim(maskLine(firstServer?.line.body.trim() ?? "")),

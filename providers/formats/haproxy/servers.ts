@@ -168,7 +168,7 @@ function refuseContradictions(
     if (!otherServer) continue;
     throw refusal(
       "server-name-duplicate",
-      `If line ${line.number} is for another host, rename the server on that line. Otherwise remove line ${line.number}, or correct its address. Line ${otherServer.line.number} (server ${otherServer.name}) already points to ${host.name}.`,
+      `Line ${otherServer.line.number} (server ${otherServer.name}) already points to ${host.name}. If line ${line.number} is also meant for ${host.name}, remove line ${line.number} or correct its address. If line ${line.number} is for another host, rename its server.`,
     );
   }
 }

@@ -223,13 +223,13 @@ export function restoreHostNames(
     if (!(error instanceof Refusal)) throw error;
     const formerPlaces = readInventory(formerText, format)
       .inventory.hosts.filter(({ name, group }) => names.has(name) && isWantedGroup(group))
-      .map(({ group, line }) => `${group} (old line ${line})`);
+      .map(({ group, line }) => `${group} (line ${line})`);
     throw new Refusal("lines-not-restorable", {
-      summary: "The host's old lines cannot be copied back automatically.",
+      summary: "The host cannot be added back automatically.",
       details: `Cause: ${error.message}`,
       fix: [
-        `Add the host manually to these groups: ${formerPlaces.join(", ")}.`,
-        "The old lines are in a backup copy (`.before-*`) next to the inventory file.",
+        "Add the host to the inventory manually.",
+        `The inventory's backup (\`.before-*\`, in the same folder) lists the host in these groups: ${formerPlaces.join(", ")}.`,
       ],
     });
   }

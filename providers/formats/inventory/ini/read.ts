@@ -127,9 +127,10 @@ function readIniHost(body: string, line: number): IniHost {
     if (!nameWord || nameWord.value === "") throw new SyntaxError("The line has no host name.");
     const hostPattern = parseHostPattern(nameWord.value);
     if (nameWord.value.trim() === "---" || (nameWord.value.trim().endsWith(":") && hostPattern.port === undefined))
-      throw new SyntaxError(
-        `"${nameWord.value}" looks like YAML, but this file is read as INI. Ansible expects YAML in files that end in .yml, .yaml or .json.`,
-      );
+      refuseLine("inventory-line", line, "is not a valid host line", {
+        details: `"${nameWord.value}" looks like YAML, but this file is read as INI.`,
+        fix: "If the file is YAML, rename it to end in .yml, .yaml or .json. If the file is INI, fix that line.",
+      });
     const variables = words.length === 1 ? noVariables : readHostVariables(words);
     const rawName = body.slice(indent + nameWord.start, indent + nameWord.end);
     const isQuoted = rawName === `"${nameWord.value}"` || rawName === `'${nameWord.value}'`;

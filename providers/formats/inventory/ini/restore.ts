@@ -124,8 +124,8 @@ function indexAfterHosts(sectionLines: readonly IniLine[], headerCount: number):
 function refuseMissingGroup({ section, number, body }: IniLine): never {
   const host = body.trim().split(/\s/)[0] ?? "";
   throw new Refusal("lines-not-restorable", {
-    summary: `The old line of ${host} cannot be restored automatically.`,
-    details: `That line was in the section [${section.group}]. The inventory no longer has that section.`,
-    fix: `Add the host to the inventory manually. Its old line is line ${number} of a backup copy (\`.before-*\`) next to the inventory file.`,
+    summary: `${host} cannot be added back automatically.`,
+    details: `Its former section [${section.group}] no longer exists.`,
+    fix: `Add the host to the inventory manually. You can copy line ${number} from the inventory's backup (\`.before-*\`, in the same folder).`,
   });
 }

@@ -55,7 +55,7 @@ export function namesOfHost(
             ? "Both get the address from the same `ansible_host` setting. They may be two machines behind one address."
             : "They use different SSH ports. They may be two machines behind one address.",
         ],
-        fix: `Manually change the address of the inventory host that is not ${host.name}.`,
+        fix: `Decide which of the two is ${host.name}. Manually give the other inventory host a different \`ansible_host\`, such as its own DNS name.`,
       },
       { about: locationOf(conflictingAlias) },
     );

@@ -128,8 +128,8 @@ export function refuseLine(
 }
 
 export function refuseEncrypted(line: number): never {
-  refuseLine("inventory-encrypted", line, "shows that the file is encrypted with ansible-vault", {
-    details: "This program cannot read or edit an encrypted inventory.",
+  refuseLine("inventory-encrypted", line, "is an ansible-vault header", {
+    details: "The file is encrypted. This program cannot read or edit an encrypted inventory.",
     fix: "Decrypt the file with `ansible-vault decrypt`.",
   });
 }

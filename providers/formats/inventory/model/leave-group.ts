@@ -112,8 +112,8 @@ export function verifyKeptGroups(
   );
   if (extraRole !== undefined)
     throw refusal(
-      `The host would still be in [${extraRole}]. The inventory's child groups (\`children\`) link [${extraRole}] with ${groupList}.`,
-      `Remove that link. List the hosts of ${groupList} separately from the hosts of [${extraRole}].`,
+      `The host would still be in [${extraRole}]. ${groupList} and [${extraRole}] share hosts through a list of child groups (\`children\`).`,
+      `List the hosts of ${groupList} and of [${extraRole}] directly in each group. Then remove the \`children\` entry that makes these groups share hosts.`,
     );
   const key = findDifferingKey(neededVariables(oldHost, keptGroups), neededVariables(newHost, keptGroups));
   if (key !== undefined)

@@ -47,7 +47,7 @@ export function findMoveToFront(
       ],
       fix: isListedDirectly
         ? `Manually add ${name} at the top of [${group}].`
-        : `Manually make the group that lists ${name} the first child of [${group}]. If ${name} also belongs in [${ownerGroup ?? ""}], you can add it at the top of that group instead.`,
+        : `If ${name} belongs in [${ownerGroup ?? ""}], manually add it at the top of [${ownerGroup ?? ""}]. Otherwise, move the child group of ${name} to the top of the children of [${group}].`,
     },
     { about: group },
   );

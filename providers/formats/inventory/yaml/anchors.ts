@@ -42,7 +42,7 @@ function moveAnchor({ text }: YamlInventory, pair: YamlHost, node: AnchoredNode,
       `defines the YAML anchor &${node.anchor} in a host entry that must be removed`,
       {
         details: "Other lines use this anchor, and it cannot be moved automatically.",
-        fix: `Move &${node.anchor} and its value to the first other line that uses *${node.anchor}.`,
+        fix: `Find the first *${node.anchor} outside this host entry. Move &${node.anchor} and its value there, in place of *${node.anchor}.`,
       },
     );
   const [start, end] = node.range ?? refuseMove();

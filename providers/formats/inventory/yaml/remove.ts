@@ -54,7 +54,7 @@ export function refuseEscapedRange(line: number): never {
   });
 }
 
-const hostsMappingFix = "Write `hosts:` as a mapping, with the host on its own line below it.";
+const hostsMappingFix = "Write `hosts:` as a mapping, with each host on its own line below `hosts:`.";
 
 /** Removes hosts from the short form `hosts: m[1:3]`. If several patterns remain, they are written as a mapping. */
 function removeFromScalar({ pattern, start, endOffset, line }: YamlHost, names: ReadonlySet<string>): Splice {
@@ -87,8 +87,8 @@ export function rangeOfEntry({ text }: YamlInventory, { written, start, endOffse
   if (written.map.flow === true) return { from: start, to: endOffset, isFlowStyle: true };
   const from = lineStart(text, start);
   if (text.slice(from, start).trim() !== "")
-    refuseLine("inventory-line-uneditable", line, "has other text before the host name, so it cannot be edited", {
-      fix: "Write the host on its own line.",
+    refuseLine("inventory-line-uneditable", line, "cannot be edited, because it has other text before a host name", {
+      fix: "Move that host name to a line of its own.",
     });
   return { from, to: lineEnd(text, endOffset), isFlowStyle: false };
 }

@@ -92,7 +92,7 @@ function planInsertion(hunk: Hunk, texts: InventoryVersions): Insertion {
   if (first !== undefined && rest.every(({ body }, n) => texts.lines[first + n]?.body === body))
     return { index: first, deleteCount: rest.length, lines };
   throw new Refusal("lines-not-restorable", {
-    summary: `The entry on old line ${hunk.from + 1} has been changed since the host was removed.`,
+    summary: `The inventory was edited at the host's former position (line ${hunk.from + 1} of the backup).`,
   });
 }
 
@@ -116,14 +116,14 @@ function findInsertIndex({ from, at }: Hunk, { baseLines, lines, alignment, form
   const neighbor = lineAbove ?? lineBelow ?? header;
   if (neighbor === undefined)
     throw new Refusal("lines-not-restorable", {
-      summary: `Old line ${from + 1} belongs to a YAML mapping that the current inventory no longer has.`,
+      summary: `The inventory no longer has the YAML mapping that contains line ${from + 1} of the backup.`,
     });
   const isIndentUnchanged =
     (neighbor === header ? neighbor.line.indent < first.indent : true) &&
     lines[neighbor.now]?.indent === neighbor.line.indent;
   if (!isIndentUnchanged)
     throw new Refusal("lines-not-restorable", {
-      summary: `Old line ${from + 1} belongs to a YAML mapping that is indented differently in the current inventory.`,
+      summary: `The inventory is now indented differently from line ${from + 1} of the backup.`,
     });
   if (neighbor === lineBelow) return neighbor.now;
   return endOfBlock(lines, neighbor.now, first.indent - (neighbor === header ? 1 : 0));
@@ -179,7 +179,7 @@ function verifyRestored(text: string, lostPairs: readonly MissingPair[]): { text
           ? `would end up outside the group ${group}`
           : `would get a different value for ${key ?? "ansible_port"} than before`;
       throw new Refusal("lines-not-restorable", {
-        summary: `With a plain copy of the old lines, ${name} ${result}.`,
+        summary: `If the backup's lines were copied unchanged, ${name} ${result}.`,
       });
     }),
   );
@@ -192,7 +192,7 @@ function readRestoredText(text: string): YamlInventory {
   } catch (error) {
     if (error instanceof Refusal)
       throw new Refusal("lines-not-restorable", {
-        summary: "A plain copy of the old lines would make the inventory invalid. The file was not changed.",
+        summary: "Copying the backup's lines unchanged would make the inventory invalid.",
         details: `The error would be: ${linesOfParagraphs([error.explanation.summary, error.explanation.details ?? []].flat()).join(" ")}`,
       });
     throw error;

@@ -141,7 +141,7 @@ function checkLoadBalancer(
         {
           summary: `The load balancer ${name} reports a remaining master as DOWN.`,
           details: `The haproxy server ${row.backend}/${row.server} has the status ${row.status}.`,
-          fix: `Check that ${name} can reach the API server of that master. Try again when the server is UP.`,
+          fix: `Check that ${name} can reach the API server of the master behind ${row.server}. Try again when haproxy shows ${row.server} as UP.`,
         },
         { about: `${name} ${row.backend}/${row.server}` },
       ),

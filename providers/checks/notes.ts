@@ -40,7 +40,7 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
           ...describeArchivedCas(world, change, name),
           reason,
         ].join(" ");
-      const caStep = "copying any CAs from it";
+      const caStep = "reading any CAs from its disk";
       if (!leavesAs(name, change, "master"))
         return formatNote(
           [`backing up its ${masterPaths.etcdFolder}`, caStep, "stopping its etcd"],
@@ -60,7 +60,7 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
 
 const describeGoneMasterStart = (): string =>
   "Do not start it on the cluster's network again. Its API server would use the old etcd endpoints, and its controllers would compete for the leader lease. " +
-  `To start it safely, see ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}.`;
+  `If you ever need the machine again, read ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")} before you start it.`;
 
 function describeArchivedCas(world: World, change: Change, name: string): string[] {
   return (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
@@ -117,7 +117,7 @@ export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   const apiCountText = pluralize(hosts.length, "API server");
   return {
     left: [
-      `The restart of ${apiCountText} is still pending. To do it, set \`openshift-masters:restart\` to \`now\` and run \`${pulumiCli("up")}\`. Leave the removed etcd on ${formatHosts(formerHosts, change)} stopped. An API server that has not been restarted would still connect to that etcd.`,
+      `The restart of ${apiCountText} is still pending. To restart, set \`openshift-masters:restart\` to \`now\` and run \`${pulumiCli("up")}\`. Do not start etcd on ${formatHosts(formerHosts, change)} again. Until an API server is restarted, it still tries to connect to the removed etcd members.`,
     ],
   };
 };

@@ -56,10 +56,13 @@ export const checkUnmarkedComments: PreflightCheck = ({ hosts }, change) => {
     return [...groupBy(notes, (note) => note.isHarmless)].map(([isHarmless, group]) => {
       const lines = group.map(({ line }) => String(line));
       const effect = isHarmless
-        ? "When etcd starts, a shell tries to run the text as a command, but etcd still starts."
+        ? "etcd still starts, but a shell tries to run such a line as a command at each start."
         : "etcd may fail the next time it starts.";
-      const subject = `${lines.length === 1 ? "Line" : "Each of the lines"} ${truncatedList(lines, 5)}`;
-      const text = `${subject} of ${masterPaths.etcdConf} is neither a setting nor a comment. ${effect} If the line is meant as a comment, start it with #.`;
+      const finding =
+        lines.length === 1
+          ? `Line ${lines.join()} of ${masterPaths.etcdConf} is neither a setting nor a comment.`
+          : `Lines ${truncatedList(lines, 5)} of ${masterPaths.etcdConf} are neither settings nor comments.`;
+      const text = `${finding} ${effect} Put # at the start of any line that is meant as a comment.`;
       return { host, text };
     });
   });

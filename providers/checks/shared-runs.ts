@@ -218,10 +218,10 @@ function replacementAdvice(masters: readonly RunOperation[], { isFirstRun, chang
   );
   // The first run retires an undeclared master only if it is unreachable, so the machine must be powered off.
   const powerOffAdvice = isFirstRun
-    ? `${isSingle ? "The" : "Each"} new machine must be unreachable during the retirement. Power it off. `
+    ? `${isSingle ? `The new machine for ${names}` : "Each new machine"} must be unreachable during the retirement. Power it off. `
     : "";
   return [
-    `Retire ${names} first, and do the ${isSingle ? "replacement" : "replacements"} afterwards.`,
+    `Split the work into separate runs. First retire ${names}. Retirements can share a run. Then restore ${names} onto the new ${isSingle ? "machine" : "machines"}.`,
     `${powerOffAdvice}Delete ${names} from \`openshift-masters:masters\` and run \`${pulumiCli("up")}\`. You may be asked to accept the ${isSingle ? "risk" : "risks"} ${risks}.`,
     ...(isFirstRun ? masters.map(({ name }) => balancerWarning(name, change)) : []),
     `After that run, ${isFirstRun ? `power ${isSingle ? "the" : "each"} new machine on again, and ` : ""}add ${names} to the list again${isSingle ? "" : ", one master per run"}.`,
@@ -234,6 +234,7 @@ function refuseSameHostConflict(operations: readonly RunOperation[], { change }:
     if (kind === "node retirement" && members.has(name)) {
       const explanation = {
         summary: `${name} cannot be retired as a node and as an etcd host in the same run.`,
+        details: "You deleted the host from both `openshift-masters:nodes` and `openshift-masters:etcd.hosts`.",
         fix: `Put one of its two entries back into the stack configuration and run \`${pulumiCli("up")}\`. Then delete that entry and run \`${pulumiCli("up")}\` again.`,
       };
       return new Refusal("node-not-alone", explanation, { about: name });
@@ -244,7 +245,7 @@ function refuseSameHostConflict(operations: readonly RunOperation[], { change }:
       summary: `${name} cannot be restored with \`etcd: false\` while it is still an etcd member.`,
       fix: [
         "Do one of the following in `openshift-masters:masters`:",
-        `- Delete its entry and run \`${pulumiCli("up")}\` to finish retiring it. Then add the entry again.`,
+        `- Delete the entry of ${name} and run \`${pulumiCli("up")}\` to finish retiring the master. Then add the entry again.`,
         "- Restore the master without `etcd: false`, and add that setting in a later run.",
       ],
     };

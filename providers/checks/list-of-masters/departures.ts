@@ -191,7 +191,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
       successor.name === name
         ? `The name ${name} belonged to a master that was retired, and is now listed in ${list}.`
         : `The retired master ${name} had ${successor.sharedText}, which now belongs to ${successor.name} in ${list}.`;
-    const why = `${reuseText} No action is needed, and this run does not retire the host that is listed there.`;
+    const why = `${reuseText} This run does not retire the host that is listed as ${successor.name}. No action is needed.`;
     // A changed identity shows that a new master has replaced the old one.
     if (other !== undefined || !isActive || (successor.role === "masters" && !wasDeclared)) return { is: "over", why };
     return {
@@ -221,7 +221,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
       ? ` Files on the remaining hosts still list ${name} as an etcd member. Remove ${name} manually from master-config.yaml, ${masterPaths.etcdConf} and /etc/sysconfig/flanneld, on each host that has these files.`
       : "";
     const reused = canonicalAddress(otherNode.address ?? "") === canonicalAddress(address) ? "address" : "name";
-    const why = `${name} (${address}) used to be a master, but its ${reused} now belongs to the ordinary Node ${escapeControls(otherNode.name)}. This run does not retire or change that Node.${manualStepText}`;
+    const why = `${name} (${address}) is no longer a master. An ordinary Node, ${escapeControls(otherNode.name)}, now has the same ${reused}. This run does not retire or change that Node.${manualStepText}`;
     return { is: "over", why };
   }
   const references = findMasterReferences(name, world, change);
@@ -297,7 +297,7 @@ export const refuseNameClash = (change: Change): Refusal[] =>
       {
         summary: `${name} is being retired, but its name or address is still configured.`,
         details: `The entry of ${successor.name} in \`openshift-masters:${successor.role}\` also uses ${successor.sharedText}, so retiring ${name} could affect a host that must stay.`,
-        fix: `If the entry of ${successor.name} in \`openshift-masters:${successor.role}\` is wrong, correct it. If you deleted the old entry of ${name} by mistake, undo that edit.`,
+        fix: `Check the name and address of ${successor.name} in \`openshift-masters:${successor.role}\`, and correct them if they are wrong. If you did not mean to retire ${name}, undo the edit that removed its entry.`,
       },
       { about: name },
     );
@@ -329,10 +329,10 @@ const refuseMoved = (name: string, successor: Successor): Refusal =>
           ? [
               "After that, you can turn the master into a load balancer:",
               `- If haproxy already runs on the host, list the host as both a master and a load balancer. Run \`${pulumiCli("up")}\`. Then delete only the master's entry.`,
-              `- Otherwise, delete its entry and run \`${pulumiCli("up")}\` to retire the master. Then set up haproxy with openshift-ansible, and add its new entry.`,
+              `- If haproxy does not run there yet, delete the entry of ${name} and run \`${pulumiCli("up")}\` to retire the master. Then set the host up with openshift-ansible, and add its new entry to \`openshift-masters:loadBalancers\`.`,
             ]
           : [
-              `After that, you can give the host another role. First delete its entry and run \`${pulumiCli("up")}\` to retire the master. Then set the host up with openshift-ansible, and add its new entry.`,
+              `To give the host another role, retire the master first: delete the entry of ${name} and run \`${pulumiCli("up")}\`. Then set the host up with openshift-ansible, and add its new entry to \`openshift-masters:${successor.role}\`.`,
             ]),
       ],
     },

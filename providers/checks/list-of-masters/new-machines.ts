@@ -28,7 +28,7 @@ function refuseUnconfirmedId(name: string, address: string, { identity: { machin
         summary: `${name} is an empty machine without a machine id.`,
         details: [
           details,
-          "Its /etc/machine-id contains no valid id, so you cannot confirm that it is the right machine.",
+          `Before ${name} is restored onto this machine, you will be asked to confirm the machine id. But /etc/machine-id contains no valid id.`,
         ],
         fix: `Run \`systemd-machine-id-setup\` on the machine at ${address}, then try again.`,
       },
@@ -71,7 +71,10 @@ export function refuseFreshMachines(world: World, change: Change, before?: HostA
         {
           summary: `${name} cannot be restored onto a machine that runs a node service.`,
           details: `${facts.nodeService.unit} is running on the machine at ${address}, so that machine may be in use.`,
-          fix: `If the machine is not a node of any cluster, run \`systemctl disable --now ${facts.nodeService.unit}\` on it.`,
+          fix: [
+            `If the machine is not a node of any cluster, run \`systemctl disable --now ${facts.nodeService.unit}\` on it.`,
+            "If the machine is in use, leave the service running. The restore then needs another, freshly installed machine.",
+          ],
         },
         { about: name },
       );
@@ -110,7 +113,7 @@ function refuseWrongHostName(name: string, world: World, change: Change): Refusa
         details: `Its host name is ${escapeControls(identity.hostname)}, so it would not register as Node ${node}.`,
         fix: [
           `If it is the right machine, run \`hostnamectl set-hostname ${node}\` on it.`,
-          `Otherwise, delete the entry of ${name} from \`openshift-masters:masters\`.`,
+          `If it is the wrong machine, delete the entry of ${name} from \`openshift-masters:masters\`. ${name} is then treated as retired, and is not restored.`,
         ],
       },
       { about: name },

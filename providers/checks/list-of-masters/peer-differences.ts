@@ -30,14 +30,16 @@ export function checkAgainstPeers(
       "unknown" in profile ? `${host}: ${escapeAsOneLine(profile.unknown)}` : [],
     );
     const summary = `Could not compare the keys and certificates of ${name} with those of the other masters.`;
-    if (!willStartApi) return { notes: [explanationAsNote({ summary, details: reasons })] };
+    if (!willStartApi)
+      return { notes: [explanationAsNote({ summary, details: ["This does not stop the run. Cause:", ...reasons] })] };
     // Other checks report that the master's configuration is missing, and why it cannot be restored.
     if (facts.files.masterConfig === undefined && ifKnown(world.returnFacts?.credentials[name]) === undefined)
       return {};
     const explanation = {
       summary,
       details: [
-        "A master is only restored after this comparison, because outdated keys could break the other masters too. The files could not be read on:",
+        "Outdated keys could break the other masters too. The restore cannot start without this comparison.",
+        "Cause:",
         ...reasons.map((reason) => `- ${reason}`),
       ],
       fix: "Fix the cause and try again.",

@@ -137,7 +137,7 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
       summary: `${name} cannot be restored, because its credentials are unavailable.`,
       details: escapeControls(credentials.unknown, true),
       fix: [
-        `If you have the missing credential files elsewhere, copy them to ${name}. If a backup archive or a file could not be read, fix that error. Then try again.`,
+        `Copy the missing credential files to ${name}, or provide a backup archive that contains them. Make sure that the files or the archive are readable. Then try again.`,
         scaleUpAlternative(name),
       ],
     });
@@ -226,5 +226,5 @@ function* notesOnHost({ name, peer, peerFacts }: HostAndPeer, world: World, chan
     yield `No Node labels were saved for ${name}, so its Node will only get the labels that its kubelet sets. Add any other labels after the run.`;
   for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers))
     if (kind === "command")
-      yield `Make sure that the load balancer ${balancer} has a health check. ${name} is added to it before its API server runs, and must get no traffic until then. See ${manualPathInProject("docs/how-to/restore-a-master.md")}.`;
+      yield `Make sure that the load balancer ${balancer} has a health check. This run adds ${name} to ${balancer} before the API server is running. ${name} must get no traffic until its API server is ready. See ${manualPathInProject("docs/how-to/restore-a-master.md")}.`;
 }

@@ -33,9 +33,9 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
     .filter((verdict) => verdict.outcome === "leaves" && !isPlanned(verdict))
     .map(({ host, text }) => {
       const explanation = {
-        summary: "The cluster changed while the plan was being made.",
+        summary: `The plan lacks the steps that finish retiring ${escapeControls(host.name)}.`,
         details: [
-          `The retirement of ${escapeControls(host.name)} is unfinished. This run noticed that too late, so the plan lacks the steps that finish it.`,
+          "The cluster changed while the plan was being made. This run found the unfinished retirement too late.",
           text,
         ],
         fix: `Run the same command again, to get a plan that finishes retiring ${escapeControls(host.name)}.`,
@@ -108,8 +108,8 @@ function checkUnknownMasters(world: World, change: Change, before: HostAddresses
 const unknownMasterNote = (host: UndeclaredHost): string =>
   `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, but neither the stack configuration nor the Pulumi state lists it. To keep it, add it to \`openshift-masters:masters\`. ` +
   `The master appears in ${describeSightings(host.sightings)}. ` +
-  `There is one exception: someone may have begun to retire it with another copy of the Pulumi state. One sign is an apiserver.yaml in ${masterPaths.disabled}. ` +
-  `Only in that case, clear this state with \`${pulumiCli("destroy")}\`, which changes no host. The next run then finishes the retirement. ` +
+  `Do not add it if someone has begun to retire it with another copy of the Pulumi state. An apiserver.yaml in ${masterPaths.disabled} on the host is a sign of that. ` +
+  `To finish such a retirement, clear your own Pulumi state with \`${pulumiCli("destroy")}\`. That command changes no host. Then run \`${pulumiCli("up")}\`. ` +
   `See ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old")}`;
 
 function explainActiveAgain({ sightings }: UndeclaredHost, name: string, address: string): Explanation {
@@ -130,8 +130,8 @@ function reappearanceNote(undeclared: UndeclaredHost, name: string, address: str
     return `${finding} If it is a master again, add it to \`openshift-masters:masters\`. Otherwise, remove these references manually.`;
   return (
     `${finding} If you reinstalled it as a master, add it to \`openshift-masters:masters\`. ` +
-    "If not, the old machine is running again, and its API server has an outdated configuration. Take it out of service in three steps. " +
-    `(1) On ${name}, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}. Wait until their ports are closed. ` +
+    "Otherwise, the retired machine has been started again, and runs an API server with an outdated configuration. Take the machine out of service in three steps. " +
+    `(1) On ${name}, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}. Wait until these three pods have closed their ports. ` +
     `(2) Run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. ` +
     `(3) Run \`oc delete node ${name}\`. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`
   );

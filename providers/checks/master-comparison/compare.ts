@@ -153,7 +153,7 @@ export function formatDifference(difference: MasterDifference): string {
   const itemInfo = comparedItems[item];
   const harmText = isHarmful && "harm" in itemInfo ? `. The risk is that ${itemInfo.harm}` : "";
   const verb = masters.length === 1 ? "differs" : "differ";
-  return `${masters.join(", ")} ${verb} in ${itemInfo.title} (${truncatedList(details, 3)}), compared with ${peers.join(", ")}${harmText}`;
+  return `${masters.join(", ")} ${verb} from ${peers.join(", ")} in ${itemInfo.title}. Details: ${truncatedList(details, 3)}${harmText}`;
 }
 
 export function formatDifferenceFix({ item, masters, peers: [peer = ""], files }: MasterDifference): string {
@@ -162,6 +162,6 @@ export function formatDifferenceFix({ item, masters, peers: [peer = ""], files }
     return `look up the image's digest on ${peer}, for example with \`docker images --digests\`, and pull the image by that digest on ${hosts}`;
   if (item === "node-package") return `on ${hosts}, install the same package version as on ${peer}`;
   if (files.length === 0)
-    return `remove the setting for ${comparedItems[item].title} from master-config.yaml on ${hosts}, because ${peer} has no such setting`;
-  return `copy ${files.join(", ")} from ${peer} to ${hosts}, and check that master-config.yaml there refers to the copied ${files.length === 1 ? "file" : "files"}`;
+    return `compare master-config.yaml on ${hosts} with the one on ${peer}, and remove the setting for ${comparedItems[item].title} that ${peer} does not have`;
+  return `copy ${files.join(", ")} from ${peer} to ${hosts}, and check that master-config.yaml on ${hosts} refers to the copied ${files.length === 1 ? "file" : "files"}`;
 }

@@ -58,7 +58,7 @@ function checkMissingNode(name: string, world: World): Partial<PreflightResult> 
   const explanation = {
     summary: `The node ${name} is registered in the cluster under another name.`,
     details: `No Node is named ${name}, but the host name of that machine matches the Node ${nodeName}.`,
-    fix: `Add the host to \`openshift-masters:nodes\` as ${nodeName}, and run \`${pulumiCli("up")}\`. Then delete that entry to retire the node.`,
+    fix: `A node can only be retired under its Node name. Add the host to \`openshift-masters:nodes\` as ${nodeName}, and run \`${pulumiCli("up")}\` to record that name. Then delete that entry to retire the node.`,
   };
   return { refusals: [new Refusal("node-name-unknown", explanation, { about: name })] };
 }
@@ -76,7 +76,7 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
     details: capitalizeReason(reason),
     fix: [
       `Make ${name} reachable, then try again.`,
-      `If the machine is permanently gone, acknowledge \`${risk}\`. The run then skips every step that needs SSH access to ${name}. It also skips the drain, unless the Node is still Ready.`,
+      `If ${name} is permanently gone, acknowledge \`${risk}\`. The run then skips every step that needs SSH access to ${name}. It also skips the drain, unless the Node is still Ready.`,
     ],
   };
   return { refusals: [new Refusal("leaving-unreachable", explanation, { about: name, risks: [risk] })] };

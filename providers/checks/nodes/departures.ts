@@ -141,7 +141,7 @@ const replacedNodeNotes = (declaredNodes: NodeBindings, index: NodeIndex | undef
   Object.entries(declaredNodes).flatMap(([name, { node, address }]) => {
     const [otherNode] = node === undefined || index?.byName.has(node) !== false ? [] : index.nodesAtAddress(address);
     if (otherNode === undefined) return [];
-    return `The Node of ${name} no longer exists, and ${address} now belongs to the Node ${escapeControls(realNodeName(otherNode))}. Rename the entry in \`openshift-masters:nodes\` to that name, or delete the entry.`;
+    return `The Node of ${name} no longer exists, and ${address} now belongs to the Node ${escapeControls(realNodeName(otherNode))}. In \`openshift-masters:nodes\`, rename ${name} to ${escapeControls(realNodeName(otherNode))}, or delete the entry of ${name}.`;
   });
 
 function indexByAlias(change: Change, known: NodeBindings): Map<string, { name: string; role: string }[]> {
@@ -162,7 +162,7 @@ function decideNode(
   if (index === undefined) return { is: "out", node: storedNode, isPresent: wasDeclared };
   const node = index.byName.get(storedNode.node ?? name);
   const replacedVerdict = (reason: string): NodeVerdict => {
-    const advice = `To retire such a node, put its entry back and run \`${pulumiCli("up")}\`. Then delete the entry again.`;
+    const advice = `If you still want to retire a deleted node, put its entry back with the correct address and run \`${pulumiCli("up")}\`. Then delete the entry again.`;
     if (!wasDeclared) return { is: "forgotten", why: reason, advice };
     const explanation = {
       summary: `The node ${name} has changed since the last run.`,

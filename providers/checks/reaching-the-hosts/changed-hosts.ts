@@ -103,7 +103,7 @@ export const checkEarlyAcknowledgements: PreflightCheck = (_world, change) => ({
     const mayLeave =
       name in change.settings.etcd.hosts || (change.settings.retireNodes && name in change.settings.nodes);
     if (!hasRole({ ...stayingHosts(change), ...returningHosts(change) }, name, "master") && !mayLeave) return [];
-    return `Remove \`${risk}\` from \`openshift-masters:acknowledge\`. ${name} is not being retired now, and a later retirement would accept this risk without warning you.`;
+    return `Remove \`${risk}\` from \`openshift-masters:acknowledge\`. ${name} is not being retired now. If the acknowledgement stays, a later retirement of ${name} would use it without asking you.`;
   }),
 });
 

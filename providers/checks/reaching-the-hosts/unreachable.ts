@@ -124,17 +124,17 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
         details: reason,
         fix: [
           `Make ${name} reachable and try again.`,
-          `If the machine is permanently down, acknowledge \`host-gone:${name}\` instead. The retirement then continues without a backup of ${name}, and skips the steps that run on that host.`,
+          `If ${name} is permanently down, acknowledge \`host-gone:${name}\` instead. The retirement then continues without a backup of ${name}, and skips the steps that run on that host.`,
         ],
       };
       refusals.push(new Refusal("leaving-unreachable", explanation, { about: name, risks: [`host-gone:${name}`] }));
     } else if (name in (before ?? {}))
       notes.push(
-        `${name} has already left the cluster. This run updates the Pulumi state, which still lists the host. No action is needed, although the host could not be checked. Cause: ${reason}`,
+        `${name} has already left the cluster. This run updates the Pulumi state, which still lists the host. No action is needed. The run could not inspect the host itself. Cause: ${reason}`,
       );
     else if (!leavesAs(name, change, "master"))
       notes.push(
-        `${name} is no longer an etcd member. This run could not check whether its etcd is disabled. Cause: ${linesOfParagraphs(reason).join(" ")} If the machine is still that former etcd host, run \`systemctl disable --now ${etcdUnit}\` on it.`,
+        `${name} is no longer an etcd member. This run could not check whether its etcd is disabled. If ${name} still exists and no other cluster uses its etcd, run \`systemctl disable --now ${etcdUnit}\` on ${name}. The check failed for this reason: ${linesOfParagraphs(reason).join(" ")}`,
       );
   }
   return {
@@ -160,8 +160,9 @@ function refuseGoneButRunning(name: string, world: World, change: Change): Refus
         details: `The host is unreachable over SSH, and \`host-gone:${name}\` is acknowledged. However, its Node is Ready, and its API server is still an endpoint of the kubernetes service.`,
         fix: [
           `Repair SSH access to ${name}, and try again.`,
+          "If you cannot repair SSH access, the machine must be powered off.",
           balancerWarning(name, change),
-          "If you cannot repair SSH access, power the machine off. Wait a minute, and try again.",
+          "After you power the machine off, wait a minute and try again.",
         ],
       },
       { about: name },
@@ -195,6 +196,6 @@ export function refuseAllUnreachable(world: World, change: Change): Refusal | un
     : new Refusal("no-host-reachable", {
         summary: `None of the ${hosts.length} remaining hosts is reachable.`,
         details: ["Every connection failed for the same reason.", escapeControls(cause, true)],
-        fix: "Check the network connection and the settings in `openshift-masters:ssh`.",
+        fix: "Fix the problem above, then try again. The SSH settings are in `openshift-masters:ssh`.",
       });
 }

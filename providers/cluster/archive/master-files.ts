@@ -74,7 +74,7 @@ export function findArchiveProblem(entries: readonly ArchiveEntry[], texts: Arch
   if (unit === undefined || !entries.some(({ path }) => path === "usr/local/bin/master-restart"))
     return "lacks the node service's systemd unit or /usr/local/bin/master-restart. A new master needs both, but openshift-masters did not back them up before release 0.8.0";
   return unit.text.includes("/var/lib/containers/atomic")
-    ? "is from an Atomic Host. There, the node service runs in a container that is not backed up, so the archive is not enough to set up a new machine"
+    ? "is from an Atomic Host. No archive of an Atomic Host can set up a new machine, because the container of the node service is not backed up"
     : undefined;
 }
 

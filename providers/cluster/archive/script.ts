@@ -221,7 +221,7 @@ function requireNumber(fields: ReadonlyMap<string, readonly string[]>, key: stri
   if (!/^\d{1,15}$/.test(text))
     throw new Refusal("output-unparsable", {
       summary: "The backup script on the host printed unexpected output.",
-      details: `Its output line "${key}" should contain a number, but ${text === "" ? "is empty or missing" : `contains "${text}"`}.`,
+      details: `The field "${key}" in the script's output should be a number, but ${text === "" ? "is empty or missing" : `is "${text}"`}.`,
       fix: "Run the same command again.",
     });
   return Number(text);

@@ -124,7 +124,7 @@ export function plannedShredCommands(table: readonly Credential[]): string[] {
     ...pathEntries
       .flatMap(({ folders = [] }) => folders)
       .map((folder) => `find ${folder} -xdev -type f ${findShredAction}`),
-    "# The lines below do not shred everything in their paths. The step searches those paths first, and shreds only the kind of file that is named at the end of each line.",
+    "# The commands below are not run as written. The step searches their paths, and shreds only the kind of file that is named at the end of each line.",
     ...contentMatchCommands,
   ];
 }

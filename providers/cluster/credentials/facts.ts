@@ -123,7 +123,7 @@ function parseCredentials(lines: readonly string[], table: readonly Credential[]
 const reviewReasons: ReadonlyMap<string, string> = new Map([
   [
     "mount",
-    "this path is on a network or shared file system, which was not searched, so it may or may not hold such a credential",
+    "this path is on a network or shared file system and was not searched. Check whether the path holds such a credential",
   ],
   ["link", "its path goes through a symbolic link"],
   ["hardlink", "it has another hard link, which may be another user's file"],

@@ -278,5 +278,5 @@ export const rotationAdvice: Readonly<Record<RotationTarget, string>> = {
   "Passwords and other logins":
     "Change each of these in the system that manages it: the LDAP bind password, htpasswd passwords, cloud, proxy and registry credentials, named certificates (at the CA that issued them), and SSH keys in authorized_keys.",
   "All of it":
-    "This applies if a backup, etcd's data or an unidentified private key was exposed. Rotate every kind of credential, and every Secret of the applications in the cluster.",
+    "If a backup, etcd's data or an unidentified private key was exposed, rotate every kind of credential. Also rotate every Secret of the applications in the cluster.",
 };

@@ -78,11 +78,14 @@ const sightingDescriptions = (sightings: readonly Sighting[]): string[] =>
     return escapeControls(`${title} ${truncatedList(details, 6)}`.trim());
   });
 
-/** Lists the places in one sentence, for a note. Semicolons separate them, because a place may contain commas. */
-export const describeSightings = (sightings: readonly Sighting[]): string =>
-  sightingDescriptions(sightings)
-    .map((place, at, places) => (at === 0 ? place : `; ${at === places.length - 1 ? "and " : ""}in ${place}`))
+/** Lists the places in one sentence, for a note. A place may contain commas, so semicolons separate three or more. */
+export function describeSightings(sightings: readonly Sighting[]): string {
+  const places = sightingDescriptions(sightings);
+  if (places.length === 2) return places.join(" and in ");
+  return places
+    .map((place, at) => (at === 0 ? place : `; ${at === places.length - 1 ? "and " : ""}in ${place}`))
     .join("");
+}
 
 /** Lists the places as list items, for an error. */
 export const sightingListItems = (sightings: readonly Sighting[]): string[] =>

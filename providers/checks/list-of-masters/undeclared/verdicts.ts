@@ -122,7 +122,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   if (aliasCandidates.length > 0 && !change.settings.acknowledge.includes(`host-gone:${undeclared.name}`))
     return verdict(
       "told",
-      `${label} is listed without an address in ${describePlaces(undeclared)}, and may be another name for ${aliasCandidates.join(" or ")}. If so, set \`ansible_host\` for ${label} in the inventory, or rename that master to ${label} in the stack configuration.`,
+      `${label} is listed without an address in ${describePlaces(undeclared)}, and may be another name for ${aliasCandidates.join(" or ")}. If so, set \`ansible_host\` for ${label} in the inventory. Alternatively, rename ${aliasCandidates.join(" or ")} to ${label} in the stack configuration.`,
     );
   const ambiguity = whyNotRetirable(undeclared, change);
   if (ambiguity !== undefined)
@@ -152,7 +152,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
       return verdict(
         "leaves",
         explanationAsNote({
-          summary: describeHalfRetired(undeclared, world, change, "is acknowledged as gone"),
+          summary: describeHalfRetired(undeclared, world, change, "you acknowledged that it is permanently gone"),
           details: ["The host is unreachable.", reason],
         }),
       );
@@ -172,11 +172,11 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     );
   }
   if (areFactsComplete(world, change) && isRetirementBegun(undeclared, host, world, change))
-    return verdict("leaves", describeHalfRetired(undeclared, world, change, "is partly retired"));
+    return verdict("leaves", describeHalfRetired(undeclared, world, change, "it is partly retired"));
   if (!isActive)
     return verdict(
       "told",
-      `${staleReferenceNote(undeclared)} This run does not retire the host. There is no sign of an unfinished retirement, such as an apiserver.yaml in ${masterPaths.disabled}.`,
+      `${staleReferenceNote(undeclared)} This run does not remove the references, because the host shows no sign of an unfinished retirement (such as an apiserver.yaml in ${masterPaths.disabled}).`,
     );
   const maintenanceSigns = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
   // Do not advise declaring a master that has lost its etcd member, because the next run would refuse it.
@@ -228,10 +228,10 @@ const adviceToDeclare = (host: UndeclaredHost): string[] => [
 function adviceToIdentify(host: UndeclaredHost, change: Change): string[] {
   const other = findOtherRole(host, change);
   return [
-    "If a name or an address is wrong in one of these places, correct it there.",
+    "Check the host's name and address in each place listed above, and correct any that is wrong.",
     other === undefined || runsDeclaredBalancer(host, change)
       ? "If the host is a master, add the host to `openshift-masters:masters` with its real host name and address."
-      : `If the stack configuration has the wrong address or role for ${other}, correct that. If ${other} really is a master, add it to \`openshift-masters:masters\`.`,
+      : `Then check the address and role of ${other} in the stack configuration. If ${other} really is a master, add it to \`openshift-masters:masters\`.`,
   ];
 }
 
@@ -239,9 +239,9 @@ const unreachableHostNote = (host: UndeclaredHost, risk: string, reason: string)
   explanationAsNote({
     summary: `${describeHost(host)} is unreachable and is not in the stack configuration. This run does not change that host.`,
     details: [
-      `If it is still a master, add \`${hostEntryYaml(escapeControls(host.name), firstAddressOf(host)).trim()}\` to \`openshift-masters:masters\`.`,
-      `If it is permanently down or was already being retired, add \`${risk}\` to \`openshift-masters:acknowledge\` to remove it from the cluster.`,
-      `It is still listed in ${describePlaces(host)}.`,
+      `If the host is still a master, add \`${hostEntryYaml(escapeControls(host.name), firstAddressOf(host)).trim()}\` to \`openshift-masters:masters\`.`,
+      `If the host is permanently down or was already being retired, add \`${risk}\` to \`openshift-masters:acknowledge\`. The next run then removes the host from the cluster.`,
+      `The host is still listed in ${describePlaces(host)}.`,
       reason,
     ],
   });
@@ -249,7 +249,7 @@ const unreachableHostNote = (host: UndeclaredHost, risk: string, reason: string)
 function staleReferenceNote(host: UndeclaredHost): string {
   const outlook =
     isFormerMember(host) && !isListedAsMaster(host)
-      ? `This first run only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards. That second plan shows which of these references it removes for you.`
+      ? `This first run does not remove these references: it only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards. The plan of the second run shows which references will be removed.`
       : "Remove these references manually if the host is gone.";
   return `${describeHost(host)} is not in the stack configuration, and is not an active master or etcd member. It is still listed in ${describePlaces(host)}. ${outlook}`;
 }
@@ -282,7 +282,7 @@ function whyNotRetirable(host: UndeclaredHost, change: Change): string | undefin
     return `The stack configuration already lists this host as ${other}, but not as a master.`;
   const reasons = findContradictions(host).map((reason) => escapeControls(reason));
   if (reasons.length > 0) return reasons.join("\n");
-  if (host.name === "") return "Only the host's address is known, because none of these places has its name.";
+  if (host.name === "") return "Only the host's address is known. No name was found for it.";
   if (!isHostName(host.name)) return `"${escapeControls(host.name)}" is not a valid host name (RFC 1123).`;
   if (!isAddress(firstAddressOf(host))) return `"${escapeControls(firstAddressOf(host))}" is not a valid address.`;
   return isReservedAddress(firstAddressOf(host))
@@ -319,9 +319,9 @@ function describeHalfRetired(undeclared: UndeclaredHost, world: World, change: C
     ...(isSeenIn(undeclared, "masters", "etcd") ? [] : ["the inventory"]),
   ];
   return [
-    `${describeHost(undeclared)} is not in the stack configuration and ${state}.`,
+    `${describeHost(undeclared)} is not in the stack configuration, and ${state}.`,
     clearedPlaces.length === 0
-      ? "It has not been removed from the cluster yet."
+      ? "Its removal from the cluster is still pending."
       : `It was already removed from ${new Intl.ListFormat("en-GB").format(clearedPlaces)}.`,
     ...Object.entries(evidence).map(
       ([name, path]) => `The backup ${path} on ${name} shows that a retirement removed its server line.`,

@@ -169,7 +169,7 @@ function explainNoResponse(
 ): Explanation {
   const answer = facts.listening
     ? `The check of ${facts.through.asked} at ${apiAddress} failed: ${facts.through.seen}`
-    : `Nothing is listening on ${apiAddress}.`;
+    : `This program looked for the API at ${apiAddress}, but nothing is listening there.`;
   const hasOtherBind = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, apiAddress));
   const showsBinds = hasOtherBind || (facts.api !== undefined && binds.length > 0);
   const summary = `The API does not respond through the load balancer ${name}.`;

@@ -204,7 +204,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
     if (!wasDeclared)
       return {
         is: "over",
-        why: `${name} was retired, and a new master now runs at ${address}. This run does not retire the new master. It was recognized as new because ${other.text}.`,
+        why: `${name} was retired, and a new master now runs at ${address}. This run does not retire the new master. The master is known to be new because ${other.text}.`,
       };
     const { consequence, fix } = replacementRemedy(name, change, other.risks);
     const explanation = {

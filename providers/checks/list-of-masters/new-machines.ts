@@ -88,8 +88,8 @@ export function refuseFreshMachines(world: World, change: Change, before?: HostA
             escapeControls(archive.unknown, true),
           ],
           fix: [
-            "If you can provide a usable archive, do that and try again.",
-            `If you cannot, you must reinstall the master. ${scaleUpAdvice(name)}`,
+            "Fix the problem above if you can, and try again.",
+            `If no usable archive exists, you must reinstall the master. ${scaleUpAdvice(name)}`,
           ],
         },
         { about: name },

@@ -134,10 +134,10 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
   const credentials = world.returnFacts?.credentials[name];
   if (credentials !== undefined && "unknown" in credentials)
     yield refusal("restore-no-credentials", "credentials", {
-      summary: `${name} cannot be restored, because its credentials are unavailable.`,
+      summary: `${name} cannot be restored, because its credentials are missing or could not be checked.`,
       details: escapeControls(credentials.unknown, true),
       fix: [
-        `Copy the missing credential files to ${name}, or provide a backup archive that contains them. Make sure that the files or the archive are readable. Then try again.`,
+        `Fix the problem above, then try again. If credential files are missing and you have them elsewhere, you can copy them to ${name} yourself.`,
         scaleUpAlternative(name),
       ],
     });

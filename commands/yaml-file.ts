@@ -59,6 +59,6 @@ function readText(file: string): string {
   }
   throw new Refusal("settings", {
     summary: `Could not read the configuration file ${file} (${reason}).`,
-    fix: "Check that the path is correct and that the file is readable.",
+    fix: `Check that the path is correct. It must be a readable file of at most ${maxConfigBytes / 2 ** 20} MiB.`,
   });
 }

@@ -244,7 +244,8 @@ export function describeCaConflicts(holders: CaHolders): string[] {
 export function caConflictFix(name: CaName): string {
   const certificate =
     name === "etcd" ? `${masterPaths.etcdFolder}/peer.crt` : `${masterPaths.masterFolder}/master.server.crt`;
-  return `Find the right ca.crt: on a remaining host, run \`openssl verify -CAfile <ca.crt> ${certificate}\` with the ca.crt of each copy. Keep the copies that pass. Move the other copies to another folder.`;
+  const removal = name === "etcd" ? "move its folder elsewhere" : "move its ca.serial.txt to another folder";
+  return `Test the ca.crt in the folder of each copy: on a remaining host, run \`openssl verify -CAfile <ca.crt> ${certificate}\`. Keep the copies that pass. For each copy that fails, ${removal}.`;
 }
 
 export function findCaConflict({ name, liveCopies }: CaHolders): { summary: string; copies: string[] } | undefined {
@@ -269,7 +270,7 @@ export function caDriftNotes(world: World, change: Change, storedHolders: unknow
     const advice =
       holders.holder === undefined
         ? "No other configured host has a complete copy. Restore what is missing from a backup."
-        : `${holders.holder.host} has the newest copy. openshift-ansible needs it on the first host of [${caDetails[name].group}]. Make sure that it is there before you run a playbook.`;
+        : `${holders.holder.host} has the newest copy. Before you run an openshift-ansible playbook, make sure that the first host of [${caDetails[name].group}] in the inventory has the newest copy.`;
     return [
       ...(isLost ? [`${host} no longer has ${lostFile ?? caHolderFiles[name]}. ${advice}`] : []),
       ...describeCaConflicts(holders),

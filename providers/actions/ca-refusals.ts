@@ -112,7 +112,10 @@ const refuseInvalidSerial = ({ name }: CaHolders, { host, path, serial }: CaCopy
         `${path} contains "${serial}".`,
         `Before ${host} is retired, a remaining host must get the newest copy of ${caTitles[name]}. The serial number is needed to find the newest copy.`,
       ],
-      fix: `Correct the serial number in ${path}. If this copy of the CA is obsolete, move it to another folder instead.`,
+      fix: [
+        `Write a hexadecimal number to ${path}. It must be higher than the serial number of every certificate that this CA has issued.`,
+        `If this copy of the CA is obsolete, move ${path.replace(/\/serial$/, "")} to another folder instead.`,
+      ],
     },
     { about: `${host} ${path}` },
   );
@@ -140,7 +143,7 @@ function refuseUncopyableCa({ name }: CaHolders, copy: CaCopy): Refusal {
     {
       summary: `Cannot copy ${caDetails[name].what} from ${copy.host} automatically.`,
       details: `${describeCaCopy(copy)} ${reason}.`,
-      fix: `A remaining host needs this CA. Copy ${caDetails[name].copiedPaths} manually to the first remaining host of [${caDetails[name].group}] in the Ansible inventory. Then run \`${pulumiCli("up")}\` again.`,
+      fix: `Copy ${caDetails[name].copiedPaths} manually from ${copy.host} to the first remaining host of [${caDetails[name].group}] in the Ansible inventory. Then run \`${pulumiCli("up")}\` again.`,
     },
     { about: describeCaCopy(copy) },
   );

@@ -41,7 +41,7 @@ export async function collectPdbs(session: FactSource, world: World, change: Cha
   if (nodes.length === 0) return {};
   let pdbs: PdbFacts | Unknown = {
     unknown:
-      "The stack configuration lists no remaining master to query. Keep at least one running master in `openshift-masters:masters`.",
+      "The stack configuration lists no remaining master to query. First, list at least one running master in `openshift-masters:masters`.",
   };
   for (const [name, address] of Object.entries(stayingAs(change, "master"))) {
     pdbs = await session.driver.probes.budgets(session.host(name, address), nodes, change, needsJobs);

@@ -121,7 +121,7 @@ const fileTransferOf = (
   tap: PassThrough,
 ) => ({
   script: streamArchiveScript(place, prepared.ending),
-  what: `archiving ${options.content.paths.join(", ")} into ${place.path}`,
+  what: `creating the backup ${place.path}`,
   announced: prepared.announced,
   into: join(options.archive, host.name, place.file),
   encryption: options.encryption,

@@ -69,7 +69,7 @@ export async function probeProfile(
   host: RemoteHost,
   query: ComparisonQuery,
 ): Promise<ProfileFacts | Unknown> {
-  const options = { what: "hashing the files that are compared between masters", deadline: 180, limit: 2 ** 24 };
+  const options = { what: "reading certificates and file hashes", deadline: 180, limit: 2 ** 24 };
   const facts = await queryOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
   // The error message quotes the last lines of output. Remove them, because they may contain hashes of secrets.
   if ("unknown" in facts) return { unknown: withoutQuotedOutput(facts.unknown) };

@@ -56,8 +56,11 @@ export async function collectCredentials(
   );
   const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
   const missingPaths = await selectOnHost(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
-  if (typeof missingPaths === "string") return { unknown: missingPaths };
-  let problem = `No usable backup archive in ${folder} has what is missing. An archive is usable only if it is from the current installation of ${name}. If you have one elsewhere, copy it and its .json manifest to ${folder}.`;
+  if (typeof missingPaths === "string")
+    return {
+      unknown: `It is not known whether any credential file is missing. First, try again. Cause: ${missingPaths}`,
+    };
+  let problem = `No usable backup archive in ${folder} contains the missing files. Archives from an earlier installation of ${name} are not usable. If you keep archives elsewhere, copy the newest archive and its .json manifest to ${folder}.`;
   for (const { archive, listed } of archives) {
     const paths = listed.filter((path) => missingPaths.includes(path));
     if (paths.length === 0) break;
@@ -67,7 +70,7 @@ export async function collectCredentials(
       if (restorableFiles.paths.length === 0) break;
       return restorableFiles;
     } catch (error) {
-      problem = `Could not prepare the restore from the backup archive ${archive}. Cause: ${messageOf(error)}`;
+      problem = `Could not prepare to restore the missing files from the backup archive ${archive}. First, fix the following error and try again. Cause: ${messageOf(error)}`;
     }
   }
   const missingRequiredPaths = await findMissing(host, requiredPaths, root);

@@ -102,11 +102,11 @@ export const namespacedName = ({ namespace, name }: { readonly namespace: string
 
 export const listFirstFive = (items: readonly string[]): string => truncatedList(items, 5);
 
-/** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions, with 2 of 2 pods healthy and 2 required`. */
+/** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions, and requires 2 healthy pods (healthy now: 2 of 2)`. */
 export function describePdb(pdb: Pdb): string {
   const { allowed, healthy, desired, expected, rule } = pdb;
   const disruptions = allowed === 1 ? "1 disruption" : `${allowed} disruptions`;
-  return `${namespacedName(pdb)}${rule === "" ? "" : ` (${rule})`} allows ${disruptions}, with ${healthy} of ${expected} ${expected === 1 ? "pod" : "pods"} healthy and ${desired} required`;
+  return `${namespacedName(pdb)}${rule === "" ? "" : ` (${rule})`} allows ${disruptions}, and requires ${desired} healthy ${desired === 1 ? "pod" : "pods"} (healthy now: ${healthy} of ${expected})`;
 }
 
 export function describeRemainingPods(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown): string {

@@ -49,6 +49,6 @@ export function describeNodeStatus({ out, unanswered, unschedulable }: NodeServi
   if (unanswered.length === 0) return text;
   const balancers = unanswered.join(", ");
   return text === ""
-    ? `possibly out of the pools of ${balancers}, which could not be queried`
+    ? `as it is now (check manually whether it is in the pools of ${balancers}, because this run could not)`
     : `${text} (the pools of ${balancers} could not be checked)`;
 }

@@ -55,7 +55,7 @@ export async function transferLeadership(context: StepContext, host: string, mem
         `stopping etcd on ${host} gracefully, so that another member becomes the leader (this etcdctl has no move-leader command)`,
       );
       await disableEtcd(context, host);
-      return { seen: `etcd on ${host} was stopped` };
+      return { seen: `this run stopped etcd on ${host}, and has not seen a new leader yet` };
     },
     backoffSeconds,
   );
@@ -137,7 +137,7 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
     throw Refusal.ofAll(
       "member-not-removed",
       refusals,
-      `The etcd leader on ${host} (member ${member}) was not stopped, because the last safety check failed.`,
+      `The etcd leader on ${host} (member ${member}) was not stopped, because a safety check failed.`,
     );
   await requireChangeAllowed(context);
   await disableEtcd(context, host);

@@ -56,9 +56,12 @@ export function agreedLeader(views: readonly MemberView[]): string | undefined {
 
 export const describeLeaders = (views: readonly MemberView[]): string =>
   views
-    .map(({ host, etcd, seen }) =>
-      etcd === undefined ? `${host}: ${seen}` : `${host} reports leader ${etcd.status?.leaderId ?? "unknown"}`,
-    )
+    .map(({ host, etcd, seen }) => {
+      if (etcd === undefined) return `${host}: ${seen}`;
+      const leader = etcd.status?.leaderId;
+      if (leader === undefined) return `${host} did not say which member is the leader`;
+      return `${host} reports ${leader === noLeader ? "no leader" : `leader ${leader}`}`;
+    })
     .join("; ");
 
 /** Describes refusals as the status of a step that is still waiting. The fixes apply only once the step gives up. */

@@ -59,13 +59,17 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
       if (member?.leader === true && !member.healthy && !hasAwaitedStepDown) {
         hasAwaitedStepDown = true;
         await waitForStepDown(context, step.of, step.member);
-        return { seen: `gave etcd on ${step.of} time to hand over the leadership, and will try the removal next` };
+        return {
+          seen: `the member is not removed yet; this run first waited for ${step.of} to give up the etcd leadership`,
+        };
       }
       // The member may have been elected leader since the plan was made.
       if (member?.leader === true && member.healthy && check.isHostReachable && !hasTriedTransfer) {
         hasTriedTransfer = true;
         await transferLeadership(context, step.of, step.member);
-        return { seen: `asked etcd on ${step.of} to hand over the leadership, and will try the removal next` };
+        return {
+          seen: `the member is not removed yet; this run first asked ${step.of} to give up the etcd leadership`,
+        };
       }
       await requireChangeAllowed(context);
       const output = await requestMemberChange(
@@ -98,7 +102,7 @@ export const unsafeRemovalRefusal = (
   Refusal.ofAll(
     "member-not-removed",
     reasons,
-    `The etcd member of ${of} (${member}) was not removed, because the last safety check failed.`,
+    `The etcd member of ${of} (${member}) was not removed, because a safety check failed.`,
   );
 
 /** Runs `etcdctl member` with these arguments. Returns its output, or "no answer" if the response was lost. */
@@ -127,7 +131,7 @@ export async function waitForStableEtcd(context: StepContext, memberIds: readonl
     context,
     {
       what: `etcd is stable, with a member count of ${memberIds.length} and every member healthy`,
-      fix: `Check etcd on the hosts that the last status names, then run \`${pulumiCli("up")}\` again.`,
+      fix: `Check that etcd is healthy on every etcd host, then run \`${pulumiCli("up")}\` again.`,
     },
     etcdRetrySeconds,
     async () => {
@@ -143,7 +147,7 @@ export async function waitForStableEtcd(context: StepContext, memberIds: readonl
       healthyChecks = problems.length === 0 ? healthyChecks + 1 : 0;
       return healthyChecks >= 2
         ? { done: true }
-        : { seen: problems.join("; ") || "etcd is healthy, and a second check must confirm this" };
+        : { seen: problems.join("; ") || "etcd has passed only 1 of the 2 health checks that it must pass in a row" };
     },
     2,
   );

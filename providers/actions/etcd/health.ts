@@ -183,7 +183,8 @@ function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
         ...hashes,
       ],
       fix: [
-        "Find out which member is corrupt, and remove that member before any other:",
+        "Find out which member is corrupt. If most members have the same hash, suspect the member with a different hash.",
+        "Remove the corrupt member before any other:",
         "- If it runs on a master, set `etcd: false` in that master's entry in `openshift-masters:masters`.",
         "- If it runs on a dedicated etcd host, delete its entry from `openshift-masters:etcd.hosts`.",
       ],
@@ -203,7 +204,7 @@ const refuseUnresponsive = (survey: MemberSurvey, { hosts }: World, change: Chan
           {
             summary: `Could not query the etcd member of ${name}.`,
             details: [
-              "This member may be out of date, or may hold different data than the other members.",
+              "Without an answer, this run cannot verify that the member is in sync with the other members.",
               `The query from ${survey.through} to ${url} failed. Cause: ${seen}`,
             ],
             fix: `Make sure that the etcd member of ${name} responds at ${url} when it is queried from ${survey.through}.`,

@@ -57,7 +57,7 @@ function joinStep(host: string, joining: EtcdPeer, through: string, member: List
   const addCommands = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peerUrls}`}`] : [];
   const description =
     member === undefined
-      ? `repeat the safety checks, add ${host} to etcd as member ${joining.name} (${peerUrls}) by running etcdctl on ${through}, start the member,`
+      ? `repeat the safety checks, start the etcd pod, add the etcd member ${joining.name} (${peerUrls}) with etcdctl on ${through},`
       : `start etcd member ${member.id}`;
   const title = `${description} and wait until it is in sync with the other members`;
   return { do: "join-member", host, joining, through, title, commands: [startCommand, ...addCommands] };

@@ -81,6 +81,6 @@ export async function undrainServers(
     .catch((error: unknown) => error);
   if (result instanceof Error)
     context.log(
-      `${name}: the haproxy change failed and left ${drainedServers.map(({ server }) => server).join(", ")} in DRAIN (no new traffic). After this run has ended, run \`${pulumiCli("up")}\` again. Undoing the DRAIN failed too. Cause: ${result.message}`,
+      `${name}: the haproxy change failed and left ${drainedServers.map(({ server }) => server).join(", ")} in DRAIN (no new traffic). After this run has ended, run \`${pulumiCli("up")}\` again. This run could not undo the DRAIN: ${result.message}`,
     );
 }

@@ -183,7 +183,7 @@ async function restoreOldFiles(
         checkError === undefined
           ? "haproxy is still serving requests, as it did before the change."
           : "haproxy may not be serving requests now.",
-        "The old configuration is back on disk.",
+        "The old configuration is back on disk. The errors are listed below, newest first.",
         ...(checkError === undefined ? [] : [`Error during the final check of haproxy: ${checkError}`]),
         `Error while reloading the old configuration: ${reason}`,
       ],

@@ -39,7 +39,7 @@ export async function queryBalancer(context: StepContext, name: string): Promise
     throw new ExplainedError({
       summary: `Could not read the haproxy configuration on ${name}.`,
       details: `Cause: ${facts.filesOutput}`,
-      fix: `Check the haproxy configuration files on ${name}, then run \`${pulumiCli("up")}\` again.`,
+      fix: `Check the haproxy configuration files on ${name}, and their path in \`openshift-masters:loadBalancers.${name}.config\`. Then run \`${pulumiCli("up")}\` again.`,
     });
   return facts;
 }

@@ -35,7 +35,7 @@ export function planBalancerReturn(
   if (!isReachable(facts))
     return cannotRestore(
       facts?.unreachable ??
-        `This run unexpectedly skipped ${balancer}. Run \`${pulumiCli("up")}\` again, and report a bug if this repeats.`,
+        `This run unexpectedly skipped ${balancer}. Before you edit haproxy manually, run \`${pulumiCli("up")}\` again. Report a bug if this repeats.`,
     );
   if (facts.config.files.length === 0)
     return cannotRestore(`Could not read the haproxy configuration on ${balancer}: ${facts.filesOutput}`);
@@ -72,9 +72,9 @@ function reasonLinesMissing(
     throw error;
   }
   if (!isReachable(facts))
-    return `${host.name} could not be queried. Its server lines are restored only when its API server is known to be ready.`;
+    return `Could not query ${host.name}. This program restores the lines automatically only if the host is reachable and its API server is ready.`;
   const { ready, asked, seen } = facts.readiness;
   return ready
-    ? `This program has no saved copy of the haproxy server lines of ${host.name}.`
+    ? `This program does not know which server lines ${host.name} had, and cannot restore them automatically.`
     : `The API server on ${host.name} is not ready: a request to ${asked} got ${seen}.`;
 }

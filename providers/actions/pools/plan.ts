@@ -222,7 +222,8 @@ function balanceTitle(
   if (!edits) return `${reloadText}, because it is still running with an older version of its configuration`;
   const lines = describeListEdit({ added, dropped: takesOut }, "the pools");
   const restoreText = back.length > 0 ? `restore the missing server lines of ${back.join(", ")}` : "";
-  const verification = `verify that ${added.length > 0 ? "all new and remaining" : "the remaining"} servers are UP`;
+  const servers = takesOut.length > 0 ? "the remaining servers" : "the masters' servers";
+  const verification = `verify that ${added.length > 0 ? "the new and existing servers" : servers} are UP`;
   return [lines, restoreText, reloadText, verification].filter((part) => part !== "").join(", ");
 }
 

@@ -61,7 +61,7 @@ export async function waitForPort(
   };
   const fix =
     state === "closed"
-      ? `Run \`ss -ltnp\` on ${name} to see which process listens on port ${port}, and check that the node service is running. Then run \`${pulumiCli("up")}\` again.`
+      ? `Run \`ss -ltnp\` on ${name} to see which process listens on port ${port}. Also check that the node service is running: it is needed to stop static pods. Then run \`${pulumiCli("up")}\` again.`
       : `Check the node service and the logs of the static pods on ${name}, then run \`${pulumiCli("up")}\` again.`;
   await pollUntilDone(context, { what: `port ${port} on ${name} is ${state}`, fix }, 120, check, fastPollSeconds);
 }

@@ -129,8 +129,8 @@ async function checkPrograms(sandbox: Sandbox, { origin }: FoundPrograms): Promi
         summary: `The drill cannot run the ${name} binary on this machine.`,
         details: [describeFailure({ code, output }), `The binaries are from ${origin}.`],
         fix: [
-          "If the error names missing libraries, install them.",
-          "Otherwise, set `--programs` or `backup.programs` to a folder with binaries that run on this machine.",
+          "Check that this machine has the shared libraries that the binary needs.",
+          "Or set `--programs` or `backup.programs` to a folder with binaries that run on this machine.",
         ],
       });
     if (name === "openshift" || name === "etcd")
@@ -174,7 +174,7 @@ async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> 
     throw new Refusal("backup-other-cluster", {
       summary: "The etcd snapshot is empty, or belongs to another cluster.",
       details: `${master.backup.host} stores its objects in etcd under ${escapeControls(master.prefix)}, but ${snapshot.archive} has no key with that prefix.`,
-      fix: `The snapshot was taken on ${snapshot.host}. Check that ${snapshot.host} is in the etcd cluster that ${master.backup.host} uses. Then take a new backup.`,
+      fix: `The snapshot is from the etcd member on ${snapshot.host}. Check that this member is listed in etcdClientInfo.urls in master-config.yaml on ${master.backup.host}. Then take a new backup.`,
     });
   const command = { what: "reading the CA certificates in the snapshot", deadline };
   requireSameCluster(
@@ -187,7 +187,7 @@ async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> 
 
 /** A backup is a copy of the host's files, so a program that fails in the drill probably has a fault on that host. */
 const bootFailureFix = (program: string, host: string): string =>
-  `The backup is a copy of the files on ${host}. Check the configuration and certificates of ${program} on ${host}. Then take a new backup and run the drill again.`;
+  `Check the configuration and certificates of ${program} on the live host ${host}. The host probably has the same fault as its backup. Then take a new backup and run the drill again.`;
 
 /** Starts a program in the sandbox and returns its first response. @throws Refusal if it does not become ready */
 async function startProgram(

@@ -101,7 +101,7 @@ async function fetchProgram(name: DrillProgram, { archive, hosts, log }: Program
   throw new Refusal("drill-impossible", {
     summary: `Could not copy the ${name} binary from any host for the drill (test boot).`,
     details: [`No earlier download is cached in ${folder}.`, ...failures],
-    fix: `Run the drill again. If it fails again, put these binaries in a local folder: ${drillProgramNames.join(", ")}. Then set \`--programs\` or \`backup.programs\` to that folder.`,
+    fix: `Fix the cause and run the drill again. Or put these binaries in a local folder: ${drillProgramNames.join(", ")}. Then set \`--programs\` or \`backup.programs\` to that folder.`,
   });
 }
 
@@ -141,7 +141,7 @@ async function copyProgram(
   const metadata = { program: name, host: host.name, sha256, takenAt: new Date().toISOString() };
   const transfer = {
     script: programCopyScript(name),
-    what: `downloading the ${name} binary`,
+    what: `reading the ${name} binary`,
     announced: bytes,
     into: path,
     log,

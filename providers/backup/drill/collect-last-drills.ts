@@ -24,7 +24,7 @@ export async function lastDrillsIn(archive: string): Promise<LastDrills> {
   const { data } = lastDrillsSchema.safeParse(await readManifest(drillsPath(archive)));
   return (
     data ?? {
-      damaged: `${path}, the list of drill results, was damaged or unreadable. Run \`${cliCommand("drill")}\` to test-boot a backup. If the drill passes, it writes a new list. If you cannot run a drill, delete _drills.json. The last tested backup then expires like any other.`,
+      damaged: `The list of drill results, ${path}, was damaged or unreadable. Run \`${cliCommand("drill")}\` to test-boot a backup. A drill that passes writes a new list. If you cannot run a drill, delete _drills.json to let old backups be deleted again. This includes the last tested backup.`,
     }
   );
 }

@@ -31,14 +31,21 @@ const damagedBackup = (archive: string, details: string): Refusal =>
     fix: "Check this machine's disk for errors, then take a new backup.",
   });
 
+const unverifiableBackup = (archive: string, details: string): Refusal =>
+  new Refusal("backup-altered", {
+    summary: `Could not verify the backup file ${archive}.`,
+    details,
+    fix: "Check that the file and its .json manifest exist and are readable. If you cannot repair them, take a new backup.",
+  });
+
 /** Checks a backup file's size and hash. @throws Refusal if they do not match the file's manifest */
 export async function verifyDrillFile(file: ListedBackup): Promise<CheckedDrillFile> {
   const { data } = drillManifestSchema.safeParse(await readManifest(file.archive));
   if (data === undefined)
-    throw damagedBackup(file.archive, `Its manifest, ${manifestPath(file.archive)}, is missing or unreadable.`);
+    throw unverifiableBackup(file.archive, `Its manifest, ${manifestPath(file.archive)}, is missing or unreadable.`);
   const { sha256, bytes } = data.stored ?? data;
   const [hash, { size }] = await Promise.all([hashFile(file.archive), stat(file.archive)]).catch((error: unknown) => {
-    throw damagedBackup(file.archive, `Could not read the file: ${messageOf(error)}`);
+    throw unverifiableBackup(file.archive, `Could not read the file: ${messageOf(error)}`);
   });
   if (hash !== sha256)
     throw damagedBackup(file.archive, `Its SHA-256 hash is ${hash}, but was ${sha256} when the backup was taken.`);

@@ -31,7 +31,7 @@ export async function collectPrerequisites(
   );
   if (!isReachable(missingSoftware))
     throw new Error(
-      `Could not check whether ${host.name} has the packages and images that the restore needs. The archive itself is intact. Cause: ${missingSoftware.unreachable}`,
+      `Could not check whether ${host.name} has the packages and images that the restore needs. The archive itself is intact and usable. Fix the following error and try again. Cause: ${missingSoftware.unreachable}`,
     );
   const { tool, images, ...packages } = missingSoftware;
   const digests = await probeDigests(peers, images);
@@ -44,7 +44,7 @@ export async function collectPrerequisites(
     notes:
       "unknown" in nodeImages
         ? [
-            `Make sure that ${host.name} has, or can pull, the container images that every node needs (such as ose-pod and ose-node). This run could not check them. Reading their names from another master failed. Cause: ${nodeImages.unknown}`,
+            `Make sure that ${host.name} has, or can pull, the container images that every node needs (such as ose-pod and ose-node). This run could not get the list of these images from another master. Cause: ${nodeImages.unknown}`,
           ]
         : [],
   };

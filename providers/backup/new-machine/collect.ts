@@ -56,7 +56,7 @@ export async function collectNewMachine(
     const missingSettings = settingsNotBackedUp(entries, texts);
     if (missingSettings.length > 0)
       notes.push(
-        `Before you run \`${pulumiCli("up")}\`, copy ${missingSettings.join(", ")} from another master to ${host.name}, if present there. The older openshift-masters release that backed up ${host.name} did not save these settings.`,
+        `Before you run \`${pulumiCli("up")}\`, copy ${missingSettings.join(", ")} from another master to ${host.name}. Skip any path that the other master does not have. The older openshift-masters release that backed up ${host.name} did not save these settings.`,
       );
     if (keepsMultipath)
       notes.push(

@@ -77,7 +77,7 @@ export async function readBackup(
     throw new Refusal("backup-altered", {
       summary: `Could not read the archive ${archive}.`,
       details: escapeControls(messageOf(error)),
-      fix: "Check the path, or use another archive.",
+      fix: "Check the path and the file's permissions, or use another archive.",
     });
   };
   const { sha256, bytes } = await openArchive(archive, options).then(hashStream).catch(refuseUnreadable);
@@ -181,7 +181,7 @@ export async function restoreFiles(host: RemoteHost, options: RestoreRequest): P
       outcome: "unknown",
       seen,
       details: "Some files may have been restored, and others not.",
-      remedy: "To see which files still differ, repeat the openshift-masters command that you just ran.",
+      remedy: "Repeat the openshift-masters command that you just ran. It restores only the files that still differ.",
     });
   if (!/^restored$/m.test(stdout)) throw restoreError("the host did not confirm that all files were restored");
   const entries = changes.map((change) => change.entry);
@@ -190,7 +190,7 @@ export async function restoreFiles(host: RemoteHost, options: RestoreRequest): P
   const [problem] = problems;
   if (problem !== undefined)
     throw restoreError(
-      `afterwards, /${problem.entry.path} ${problem.state === "new" ? "was still missing" : `still differed from the archive (${problem.in.join(", ")})`}${problems.length > 1 ? `, and ${pluralize(problems.length - 1, "more path")} did not match either` : ""}`,
+      `afterwards, /${problem.entry.path} ${problem.state === "new" ? "was still missing" : `still differed from the archive (wrong on the host: ${problem.in.join(", ")})`}${problems.length > 1 ? `, and ${pluralize(problems.length - 1, "more path")} did not match either` : ""}`,
     );
 }
 

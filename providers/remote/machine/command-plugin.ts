@@ -4,6 +4,7 @@ import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { getVersion } from "@pulumi/command/utilities.js";
 import type { Settings } from "../../formats/settings.ts";
+import { verbatim } from "../../formats/text/explained-error.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 
 type EngineEnvironment = Readonly<Record<string, string | undefined>>;

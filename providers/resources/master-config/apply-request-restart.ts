@@ -11,7 +11,6 @@ import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { messageOf, withoutQuotedOutput } from "../../formats/text/explained-error.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import { type RemoteFile, encodeLikeOriginal, readFile, replaceFile } from "../../remote/host/files.ts";

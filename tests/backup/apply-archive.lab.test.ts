@@ -279,7 +279,7 @@ describe("an archive that cannot be trusted does not get its final name", () => 
     [
       "mute",
       { stream: (s) => s.replace("printf '\\nentries", "printf '\\nnothing") },
-      /output line "entries" should contain a number, but is empty or missing/,
+      /field "entries" in the script's output should be a number, but is empty or missing/,
     ],
     [
       "disk-lies",

@@ -163,7 +163,7 @@ test("while it is unknown which set booted last, nothing is removed", async () =
   assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2));
   assert.match(
     site.warnings.join(),
-    /last backup that passed a drill .* cannot be identified\. .* earlier drills are lost, because \S+_drills\.json was damaged/,
+    /not deleted, to protect the last backup that passed a drill .* list of drill results, \S+_drills\.json, was damaged/,
   );
   await site.nights([3], { boots: true });
   assert.deepEqual(site.days("master", "m0"), onBothSides(3));

@@ -89,7 +89,7 @@ esac`,
     host.file("deaf", "");
     assert.match(
       verdictText((await runRestart()).failed),
-      /temporary setting Restart=no .* could not be applied, so flanneld was left as it was/,
+      /temporary setting \(Restart=no\) could not be added .* flanneld was not touched/,
     );
     assert.equal(host.read("flanneld.service"), "100");
   });

@@ -149,6 +149,6 @@ test("reports a machine that does not allow namespaces", async () => {
   );
   assert.match(
     await text(child.stdout),
-    /^drill-impossible Could not create an isolated sandbox for the drill \(test boot\) on this machine\..* as the current user failed: unshare: .*user\.max_user_namespaces/,
+    /^drill-impossible Could not create an isolated sandbox for the drill \(test boot\) on this machine\..* for the current user\. Error during the setup: unshare: .*user\.max_user_namespaces/,
   );
 });

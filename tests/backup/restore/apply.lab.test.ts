@@ -319,7 +319,7 @@ describe("unexpected conditions on the host", () => {
     await assert.rejects(prepared(archive), matchesError(Refusal, /On the host, \S+sticky is a symbolic link\./));
     await assert.rejects(
       prepared(archive, ["/etc/origin/sticky/s"]),
-      matchesError(Refusal, /On the host, \S+\/s has a symbolic link in its parent path\./),
+      matchesError(Refusal, /On the host, \S+\/s has a parent folder that is a symbolic link\./),
     );
     rmSync(join(root, "etc/origin/sticky"));
     symlinkSync("/etc/passwd", join(root, "etc/origin/empty"));

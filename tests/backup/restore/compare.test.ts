@@ -179,12 +179,12 @@ describe("comparing entries with the host", () => {
     [
       file("f"),
       { is: "file", ...there, mode: "4644", sha256: "b".repeat(64) },
-      "differs  0600 0:0  /f  (different on the host: content, mode 4644)",
+      "differs  0600 0:0  /f  (different on the host: content, mode is now 4644)",
     ],
     [
       file("f"),
       { is: "file", ...there, gid: 7, sha256: hash },
-      "differs  0600 0:0  /f  (different on the host: owner 0:7)",
+      "differs  0600 0:0  /f  (different on the host: owner is now 0:7)",
     ],
     [folder("d"), { is: "folder", ...there, mode: "755" }, "same     0755 0:0  /d/"],
   ];

@@ -130,7 +130,7 @@ describe("invalid output makes the facts unknown", () => {
   const cases: [what: string, stdout: string, told: RegExp][] = [
     ["no answer at all", "", /^no response$/],
     ["an error of oc", answer("error: You must be logged in\x07", "", 1), /^error: You must be logged in\\x07$/],
-    ["an answer that was cut off", answer(budgetsText.slice(0, -5)), /^the command output was truncated$/],
+    ["an answer that was cut off", answer(budgetsText.slice(0, -5)), /^the output of oc was cut off$/],
     ["a PDB without a name", answer(listOf({ spec: {} })), /^the output of oc could not be parsed$/],
     ["JSON that is not a list", answer(jsonPart({ kind: "Status" })[0]), /could not be parsed/],
     ["a warning inside the JSON", answer(budgetsText.replace("\n", "\nWarning: x\n")), /could not be parsed/],
@@ -149,7 +149,7 @@ describe("invalid output makes the facts unknown", () => {
     [
       "pods that were cut off",
       answer(budgetsText, rowOf({ name: "b" })),
-      /^`oc get pods` for master-3\.example\.com: the command output was truncated$/,
+      /^`oc get pods` for master-3\.example\.com: the output of oc was cut off$/,
     ],
   ];
   for (const [what, stdout, expected] of cases)

@@ -173,7 +173,7 @@ describe("network mounts", () => {
       assert.deepEqual(verdicts(facts), {
         ...withValue(
           [...shared, "/home/ops", "/srv/józef's home"],
-          "this path is on a network or shared file system, which was not searched, so it may or may not hold such a credential",
+          "this path is on a network or shared file system and was not searched. Check whether the path holds such a credential",
         ),
         "/etc/origin/logging": "destroy",
         "/tmp/a/a.key": "the purpose of this key is unknown",

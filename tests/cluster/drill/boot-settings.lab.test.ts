@@ -180,22 +180,22 @@ describe("the CA checks", () => {
     [
       "the client CA",
       checking({ "ca.crt": foreignCa }),
-      /admin\.kubeconfig in the backup of master-0 is signed by the wrong CA\. The CA that signed it, "ca", is not in the CA file \S+\/ca\.crt in the backup of master-0\. The first CA in that file is "stranger"/,
+      /admin\.kubeconfig in the backup of master-0 is signed by the wrong CA\. The certificate is signed by "ca"\. That CA is missing from the CA file \S+\/ca\.crt in the backup of master-0\. The CA file starts with a different CA, "stranger"/,
     ],
     [
       "the API's certificate",
       checking({ "master.server.crt": foreignCa + pem("between.crt") }),
-      /master\.server\.crt in the backup of master-0 is signed by the wrong CA\. The CA that signed it, "stranger", /,
+      /master\.server\.crt in the backup of master-0 is signed by the wrong CA\. The certificate is signed by "stranger"\. /,
     ],
     [
       "the etcd CA on the master",
       checking({ "master.etcd-ca.crt": foreignCa }),
-      /server\.crt in the backup of etcd-1 .* not in the CA file \S+master\.etcd-ca\.crt in the backup of master-0/,
+      /server\.crt in the backup of etcd-1 .* missing from the CA file \S+master\.etcd-ca\.crt in the backup of master-0/,
     ],
     [
       "the etcd CA on the member",
       checking({}, { "ca.crt": foreignCa }),
-      /etcd-client\.crt in the backup of master-0 .* not in the CA file \/etc\/etcd\/ca\.crt in the backup of etcd-1/,
+      /etcd-client\.crt in the backup of master-0 .* missing from the CA file \/etc\/etcd\/ca\.crt in the backup of etcd-1/,
     ],
     [
       "the CA key",
@@ -220,6 +220,9 @@ describe("the CA checks", () => {
     const published = (value: string) => () => requireSameCluster(masterWith(), `k8s\0\x12${value}\x1a`, "a.db");
     assert.doesNotThrow(published(foreignCa + pem("ca.crt")));
     assert.doesNotThrow(published("k8s:enc:aescbc:v1:key1:"));
-    assert.throws(published(foreignCa), /from a different cluster .*a\.db trusts the CA "stranger"/);
+    assert.throws(
+      published(foreignCa),
+      /from a different cluster .* trusts the CA "stranger"\..* The snapshot is a\.db\./,
+    );
   });
 });

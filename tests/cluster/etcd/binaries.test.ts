@@ -86,30 +86,35 @@ describe("selecting an etcd version", () => {
     });
 
   const refusedCases: [string, string, string[], string][] = [
-    ["none", "3.4.23", [], "etcd was not found on this machine. Install etcd 3.4 or later on this machine"],
+    [
+      "none",
+      "3.4.23",
+      [],
+      "etcd was not found on this machine. Install etcd 3.4 or a later 3.x version on this machine",
+    ],
     [
       "an etcd that reports no version",
       "3.4.23",
       ["etcd - /e"],
-      "etcd was not found on this machine. Install etcd 3.4 or later on this machine",
+      "etcd was not found on this machine. Install etcd 3.4 or a later 3.x version on this machine",
     ],
     [
       "an older etcd",
       "3.4.23",
       etcdAndCtl("3.3.1"),
-      "etcd 3.3.1 on this machine is older than the cluster's etcd 3.4.23. Install etcd 3.4 or later on this machine",
+      "etcd 3.3.1 on this machine is older than the cluster's etcd 3.4.23. Install etcd 3.4 or a later 3.x version on this machine",
     ],
     [
       "versions are compared as numbers: 3.9 is older than 3.10",
       "3.10.0",
       etcdAndCtl("3.9.9"),
-      "etcd 3.9.9 on this machine is older than the cluster's etcd 3.10.0. Install etcd 3.10 or later on this machine",
+      "etcd 3.9.9 on this machine is older than the cluster's etcd 3.10.0. Install etcd 3.10 or a later 3.x version on this machine",
     ],
     [
       "a different major version",
       "3.4.23",
       etcdAndCtl("4.4.0"),
-      "etcd 4.4.0 on this machine is a different major version than the cluster's etcd 3.4.23. Install etcd 3.4 or later on this machine",
+      "etcd 4.4.0 on this machine is a different major version than the cluster's etcd 3.4.23. Install etcd 3.4 or a later 3.x version on this machine",
     ],
     [
       "no etcdctl",

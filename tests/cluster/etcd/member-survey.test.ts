@@ -168,7 +168,10 @@ describe("parsing the members' responses", () => {
       "another member answers",
       { "status:0": [statusJson(b, "7"), 0], "status:1": [statusJson(b, "8"), 0] },
       ["", "8"],
-      [`The response came from etcd member ${b} instead of ${a}.`, ""],
+      [
+        `The wrong etcd member responds at this address: its ID is ${b} instead of ${a}. Find the host of each ID with \`etcdctl member list\`, and check their addresses in the stack configuration.`,
+        "",
+      ],
     ],
     [
       "truncated output",

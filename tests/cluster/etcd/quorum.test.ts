@@ -108,14 +108,14 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     "a* b c! d e",
     ["d", "e"],
     [],
-    [/^etcd member c \(c\) is not healthy\. This member stays/],
+    [/^etcd member c \(c\) is not healthy\. This blocks the planned removal of a different member/],
   ],
   [
     "a remaining member that never started",
     "a* b c d ?",
     ["d"],
     ["even-members"],
-    [/^etcd member \(no name\) \(e\) has not started\. This member stays/],
+    [/^etcd member \(no name\) \(e\) has not started\. This blocks the planned removal of a different member/],
   ],
   [
     "a remaining member that is a learner",
@@ -123,7 +123,7 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     ["d"],
     [],
     [
-      /^etcd member e \(e\) is a non-voting learner\. This member stays.*Promote the learner to a voting member, or remove it/,
+      /^etcd member e \(e\) is a non-voting learner\. This blocks the planned removal of a different member.*Promote the learner to a voting member\. If you do not need the learner, remove it/,
     ],
   ],
   [
@@ -131,7 +131,10 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     "a* b^",
     ["a"],
     BOTH_RISKS,
-    [/last etcd member/, /^etcd member b \(b\) is a non-voting learner\. This member stays/],
+    [
+      /last etcd member/,
+      /^etcd member b \(b\) is a non-voting learner\. This blocks the planned removal of a different member/,
+    ],
   ],
   [
     "a remaining member that is 1001 revisions behind",
@@ -139,7 +142,7 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     ["d"],
     [],
     [
-      /^etcd member b \(b\) is 1001 revisions behind\. It is at revision 9007199254740992, but the newest revision is 9007199254741993\. This member stays.* Wait until/,
+      /^etcd member b \(b\) is 1001 revisions behind\. It is at revision 9007199254740992, but the newest revision is 9007199254741993\. This blocks the planned removal of a different member.* Wait until/,
     ],
   ],
   [
@@ -168,7 +171,7 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     ["c"],
     [],
     [
-      /etcd member b \(b\) is not healthy\. This member stays/,
+      /etcd member b \(b\) is not healthy\. This blocks the planned removal of a different member/,
       /alarm/,
       /would not have quorum .*After the removal, only 1 of 2 members/,
       /below-three/,

@@ -89,7 +89,13 @@ describe("the configuration files", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const balancers = { ...world.balancers, "lb-0.example.com": factsWith(file(1, "/opt/a.cfg")) };
     assert.deepEqual(judge({ ...world, balancers }, change, mastersOf(4)).refusals, [
-      `Could not read ${declared} on the load balancer lb-0.example.com. The running haproxy loads /opt/a.cfg, not ${declared}. Make sure that \`config\` in \`openshift-masters:loadBalancers.lb-0.example.com\` is the file that haproxy uses, and that the file is readable. This program reads at most 64 haproxy files of 4 MiB each. If yours exceed that limit, merge or shrink them.`,
+      [
+        "Could not use the haproxy configuration on the load balancer lb-0.example.com. " +
+          `Cause: the running haproxy loads /opt/a.cfg, not ${declared}. Check the following, then try again:`,
+        `- \`config\` in \`openshift-masters:loadBalancers.lb-0.example.com\` must be a file that haproxy loads. It is now ${declared}.`,
+        "- Every file that haproxy loads must be readable.",
+        "- haproxy must load at most 64 files, of at most 4 MiB each.",
+      ].join("\n"),
     ]);
   });
 });

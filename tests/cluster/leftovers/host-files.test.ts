@@ -166,5 +166,5 @@ describe("parsing malformed output", () => {
   });
   for (const output of ["", "leftovers 0 \n", "nonsense\n"])
     it(`reports output that was cut off: ${JSON.stringify(output)}`, () =>
-      assert.equal(parseHostLeftovers(output, [m3]).cut, "the command output was truncated"));
+      assert.equal(parseHostLeftovers(output, [m3]).cut, "the host's response was cut off"));
 });

@@ -258,7 +258,10 @@ describe("parseMasterFacts", () => {
     const facts = parseMasterFacts("");
     assert.deepEqual(facts.files, {});
     assert.equal(facts.etcd, undefined);
-    assert.equal(facts.etcdOutput, "none of etcdctl, master-exec and oc is installed");
+    assert.equal(
+      facts.etcdOutput,
+      "the host has no tool to query etcd with (etcdctl, master-exec or oc). Install etcdctl on the host",
+    );
     assert.equal(facts.readiness.ready, false);
     assert.equal(facts.readiness.seen, "no HTTP response");
     assert.equal(facts.nodeService, undefined);
@@ -365,7 +368,7 @@ describe("parseMasterFacts", () => {
         /^nothing listens on port 2379$/,
       ));
     it("reports that there is no way to run etcdctl", () =>
-      assertNoEtcdFacts({ via: "none\n" }, /none of etcdctl, master-exec and oc is installed/));
+      assertNoEtcdFacts({ via: "none\n" }, /no tool to query etcd with \(etcdctl, master-exec or oc\)/));
     it("detects a missing pod although master-exec exits with 0", () =>
       assertNoEtcdFacts(
         { via: "master-exec\n", members: ["Component etcd is stopped or not running\n", 0] },

@@ -22,9 +22,9 @@ describe("the mounts of static pods", () => {
       "/var/lib/origin",
     ]);
     assert.deepEqual(leftOut, [
-      "/ (the whole file system)",
+      "/ (only selected folders are backed up, not the whole file system)",
       "/opt/lab/bin (programs, which are installed from packages)",
-      "/var/lib/etcd (etcd data, which is in the etcd snapshot)",
+      "/var/lib/etcd (not needed, because the etcd snapshot has the same data)",
       "/var/run/docker.sock (runtime or temporary files)",
     ]);
   });
@@ -43,7 +43,7 @@ describe("the mounts of static pods", () => {
     const { saved, leftOut } = mountsOf([pod(...hostile)]);
     assert.deepEqual(saved, []);
     assert.equal(leftOut.length, 6);
-    assert.ok(leftOut.every((line) => line.endsWith("(not a plain absolute path)")));
+    assert.ok(leftOut.every((line) => line.endsWith("(the path is relative, or contains `..` or unusual characters)")));
     assert.ok(leftOut.every((line) => !line.includes("\n")));
   });
 

@@ -211,7 +211,7 @@ it("no kind of fault leaves a backup under its final name, and the next backup c
   for (const [kind, seen] of [
     [
       "disk-full",
-      /(?:Archiving|Preparing) .* failed.*: exit code 1.*(?:Check whether the disk is full|could not write to)/s,
+      /(?:Creating the backup|Preparing) .* failed.*: exit code 1.*(?:Check whether the disk is full|could not write to)/s,
     ],
     ["fail", /Preparing .* failed.*: exit code 1/],
     ["hang", /timed out \(limit: 3 s\)/],

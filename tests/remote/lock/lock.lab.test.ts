@@ -213,7 +213,7 @@ describe("an owner that is gone", () => {
     while (answer.did === "verify") answer = await run.told("verify");
     assert.match(
       answer.why ?? "",
-      /This run lost its lock on the masters\..* makes no further changes\. master-0\S* did not confirm the lock within \d+ s/,
+      /This run lost its lock on the masters\..* makes no further changes\. Cause: master-0\S* did not confirm the lock within \d+ s/,
     );
     assert.ok(answer.at < (await free), `known at ${answer.at}, free at ${await free}`);
     (await lockAllHosts([masterHost(target(0))], "b", longTimeouts)).release();
@@ -230,12 +230,9 @@ describe("an owner that is gone", () => {
     run.child.kill("SIGCONT");
     assert.match(
       (await woken).why ?? "",
-      /Working on master-0\S* failed after [\d.]+ s: the command was not run, because the lock could not be confirmed\. This run lost its lock on the masters/,
+      /Working on master-0\S* failed after [\d.]+ s: the command was not run\. This run lost its lock on the masters/,
     );
-    assert.match(
-      (await run.told("work")).why ?? "",
-      /the command was not run, because the lock could not be confirmed/,
-    );
+    assert.match((await run.told("work")).why ?? "", /the command was not run\. This run lost its lock on the masters/);
     assert.deepEqual([await worked(0), await worked(1)], ["", ""]);
     await other.verify();
     other.release();

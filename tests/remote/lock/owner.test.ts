@@ -130,7 +130,7 @@ describe("deciding whether the owner is gone", () => {
       hereIs({ addresses: ["10.0.0.8"], startTimeOf: () => undefined }),
       link,
       false,
-      /not an address of this machine/,
+      /connected from \S+, which is not this machine/,
     ],
     [
       "through a bastion",
@@ -164,7 +164,7 @@ describe("deciding whether the owner is gone", () => {
       { ...rebooted, addresses: ["10.0.0.8"] },
       link,
       false,
-      /not an address of this machine/,
+      /connected from \S+, which is not this machine/,
     ],
     [
       "another machine with the same ids",
@@ -286,7 +286,7 @@ describe("inspecting the lock", () => {
       assert.throws(
         () => parseLockFacts(answer),
         (error: Error) =>
-          /^The host's reply is incomplete or invalid, .* whether the lock is held\. .* The reply was: [^\x00-\x1f]*$/.test(
+          /^The host's reply is incomplete or invalid\. The lock may be held or free\. .* The reply was: [^\x00-\x1f]*$/.test(
             error.message,
           ),
       );

@@ -71,7 +71,7 @@ describe("reporting a missing plugin", () => {
       "`kind: command` in `openshift-masters:loadBalancers.f5` and `openshift-masters:loadBalancers.aws`",
       `plugin "command" ${version}`,
       `${home("none")}/plugins/resource-command-v${version} or on PATH`,
-      `\`npm run pulumi -- plugin install resource command ${version}\``,
+      `run:\n  npm run pulumi -- plugin install resource command ${version}\n`,
       `plugin install resource command ${version} --file `,
       `pulumi-resource-command-v${version}-linux-`,
     ])

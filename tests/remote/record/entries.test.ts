@@ -115,7 +115,11 @@ describe("parsing the record", () => {
   const table: [end: string, entries: RecordEntry[], isAlive: boolean][] = [
     ["failed", [begin, stepBegins(1), stepEnds(1), runEnds], false],
     ["killed in step 2/4 of FlannelNetwork on node-1", [begin, stepBegins(1), stepEnds(1), stepBegins(2)], false],
-    ["killed in step 1/4 of FlannelNetwork on node-1 and 1 more", [begin, stepBegins(1), stepBegins(2)], false],
+    [
+      "killed in step 1/4 of FlannelNetwork on node-1 and in 1 other step",
+      [begin, stepBegins(1), stepBegins(2)],
+      false,
+    ],
     ["killed between two steps", [begin, stepBegins(1), stepEnds(1)], false],
     ["still running in step 1/4 of FlannelNetwork on node-1", [begin, stepBegins(1)], true],
     ["failed, 3 lines missing", [begin, { at, run, kind: "gap", state: "end", missed: 3 }, runEnds], false],

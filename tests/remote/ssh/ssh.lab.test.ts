@@ -127,7 +127,7 @@ describe("host keys", () => {
     assert.doesNotMatch(known.message, /replace the entry/);
     assert.match(
       (await failure(withKnown(others))).message,
-      /has no host key for lb-0\.example\.com .*same key is listed under another name, in line 1 .*If that name belongs to a different machine, correct the address configured for lb-0\.example\.com, and do not add the key.*Compare this fingerprint/,
+      /has no host key for lb-0\.example\.com .*a key that the file lists under another name, in line 1 .*check the address configured for lb-0\.example\.com\. If the address belongs to that other host, correct the address and do not add the key.*ssh-keygen -lf.*If the output has the same fingerprint/,
     );
   });
 
@@ -220,7 +220,7 @@ describe("the client key", () => {
     keygen(key("vouched"), "ed25519");
     execFileSync("ssh-keygen", ["-q", "-s", key("authority"), "-I", "me", "-n", testUser, key("vouched.pub")]);
     const error = await failure(connect({ privateKeyPath: key("vouched") }).host.run("true", quick));
-    assert.match(error.message, /vouched-cert\.pub.*certificates are not supported.*authorized_keys/);
+    assert.match(error.message, /does not support SSH certificates, such as \S*vouched-cert\.pub.*authorized_keys/);
   });
 
   test("a host that requires more than a key is reported with its methods, for both a key file and the agent", async (t) => {
@@ -568,7 +568,10 @@ describe("streams", () => {
     assert.equal((await read(slow.stdout)).length, 10_000_000);
     const left = await host.stream("while :; do echo a; sleep 0.05; done", options);
     left.stdout.destroy();
-    await assert.rejects(left.done, /this machine stopped receiving the data, so the command on the host was stopped/);
+    await assert.rejects(
+      left.done,
+      /this machine stopped receiving the data that the host was sending, so the command on the host was stopped/,
+    );
   });
 });
 

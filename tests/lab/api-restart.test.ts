@@ -54,7 +54,7 @@ test("the reason why an API does not come back stays on screen, and the run cont
   assert.equal(ran.code, 0, ran.output.slice(-6000));
   assert.ok(mended !== undefined, "it was never told");
   const [, after, words = ""] =
-    /master-1\.example\.com: the API server was restarted (\d+) s ago, but is not listening on port 8443\. Its log ends with: (.*)/.exec(
+    /master-1\.example\.com: the API server is not listening on port 8443, (\d+) s after its restart\. Its log ends with: (.*)/.exec(
       ran.output,
     ) ?? [];
   assert.ok(Number(after) < 45, `after ${after ?? ""} s`);
@@ -89,7 +89,7 @@ test("a manifest that cannot be replaced is left unchanged, and master-restart r
   assert.equal(again.code, 0, again.output.slice(-6000));
   assert.match(
     again.output.replaceAll(/\s+/g, " "),
-    /API server on master-2\S+ was restarted with master-restart\. The usual method is to edit \S+apiserver\.yaml, but that failed/,
+    /restarts the API server on master-2\S+ with master-restart, .*? by editing \S+apiserver\.yaml\. The edit failed/,
   );
   assert.equal(await read(), text);
   await assertNothingToDo(stack);

@@ -57,7 +57,7 @@ Host ocp-m0 lb-* 192.168.55.*\n  ProxyJump jump\n`,
 
   assert.doesNotMatch(
     await run("init", "--inventory", "hosts", "--yes"),
-    /could not be queried|could not be imported|not imported|will connect without|is a guess/,
+    /could not read the IP addresses|Could not import|not imported|will connect without|is a guess/,
   );
   assert.match(readFileSync(config, "utf8"), /^ {4}config: true/m);
   const preview = (await run("preview")).replace(/\s+/g, " ");

@@ -110,7 +110,7 @@ test("an invalid configuration is refused with the key, the value and what is ex
     refused.output,
     /openshift-masters:masters\.master-3\.example\.com\.address: expected an IP address or a host name, but found "192\.168\.55\.999"/,
   );
-  assert.match(refused.output, /openshift-masters:acknowledge\.0: .*but found "yolo"/);
+  assert.match(refused.output, /openshift-masters:acknowledge\[0\]: .*but found "yolo"/);
   assert.doesNotMatch(refused.output, /at .*\.ts:\d+/, "no stack trace for an administrator's slip");
   stack.edit(() => text);
   stack.edit((config) => config.replace("openshift-masters:nodes:", "openshift-masters:noeds:"));
@@ -319,13 +319,13 @@ test("a preview of retiring two masters lists every host's changes, and leaves e
   assert.equal(new Set(seen.output.match(/etcdctl member remove [0-9a-f]{8,16}/g)).size, 2);
   assert.match(
     seen.output,
-    /etcd goes from 5 to 3 members \(quorum 2\)\. It will tolerate 1 member failure\. Now it tolerates 2/,
+    /etcd goes from 5 to 3 members \(quorum 2\)\. It will tolerate 1 member failure \(before this change: 2\)/,
   );
   // The leader is removed last. etcd 3.2 cannot transfer leadership, so its pod is stopped first.
   const [first, moved, last] = [
     seen.output.indexOf("etcdctl member remove"),
     seen.output.search(
-      /is the etcd leader, and etcd(ctl)? 3\.2\.32 cannot transfer leadership, so the member is stopped before it is removed/,
+      /is the etcd leader\. It is stopped before its removal, because etcd(ctl)? 3\.2\.32 cannot transfer leadership/,
     ),
     seen.output.lastIndexOf("etcdctl member remove"),
   ];
@@ -337,11 +337,11 @@ test("a preview of retiring two masters lists every host's changes, and leaves e
   );
   assert.match(
     seen.output,
-    /note: This change removes the references to master-3\.example\.com in these steps: .*EtcdMembership \(\/etc\/etcd\/etcd\.conf on 3 hosts\)/,
+    /note: This change removes the references to master-3\.example\.com from these places: (?:.*; )?\/etc\/etcd\/etcd\.conf on 3 hosts \(step EtcdMembership\)/,
   );
   assert.match(
     seen.output,
-    /note: This run does not remove the reference to master-3\.example\.com, master-4\.example\.com in \/etc\/hosts:\d+, \d+ on master-0\.example\.com, /,
+    /note: This run does not remove the reference to master-3\.example\.com, master-4\.example\.com in \/etc\/hosts \(line \d+, \d+\) on master-0\.example\.com, /,
   );
   for (const host of threeStaying)
     assert.match(seen.output, new RegExp(`${host}\\.example\\.com: /etc/etcd/etcd\\.conf: remove master-3`));
@@ -763,7 +763,7 @@ test("… the report lists the remaining references to each host and the credent
   assert.ok(record?.reachable);
   assert.deepEqual([record.notMended, record.notSwept], [[], []]);
   assert.equal(record.stillNamed.length, 1, record.stillNamed.join("\n"));
-  assert.match(record.stillNamed[0] ?? "", /^\/etc\/hosts:\d+ on .*Delete the line/);
+  assert.match(record.stillNamed[0] ?? "", /^\/etc\/hosts \(line \d+\) on .*Delete the line/);
   const admin = record.credentials.find(({ path }) => path === "/etc/origin/master/admin.kubeconfig");
   assert.equal(admin?.subject, "CN=system:admin,O=system:masters");
   assert.ok(Date.parse(admin.notAfter ?? "") > Date.now());

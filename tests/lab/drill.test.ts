@@ -116,7 +116,7 @@ async function assertBrokenSetsReported(member: string): Promise<void> {
 
   assert.match(
     await drillFailureAfter((set) => ofMaster(set, newCaShell("etc/origin/master/ca", "stranger")), ...first),
-    /^\S+admin\.kubeconfig in the backup of master-0\S+ is signed by the wrong CA\. The CA that signed it, "openshift-signer", is not in the CA file \/etc\/origin\/master\/ca\.crt in the backup of master-0\S+ The first CA in that file is "stranger"/,
+    /^\S+admin\.kubeconfig in the backup of master-0\S+ is signed by the wrong CA\. The certificate is signed by "openshift-signer"\. That CA is missing from the CA file \/etc\/origin\/master\/ca\.crt in the backup of master-0\S+ The CA file starts with a different CA, "stranger"/,
   );
   const ofEtcd = await drillFailureAfter(
     ({ files }) => {
@@ -128,7 +128,7 @@ async function assertBrokenSetsReported(member: string): Promise<void> {
   assert.match(
     ofEtcd,
     new RegExp(
-      `^\\S+master\\.etcd-client\\.crt .* is signed by the wrong CA\\. .* not in the CA file /etc/etcd/ca\\.crt in the backup of ${member}`,
+      `^\\S+master\\.etcd-client\\.crt .* is signed by the wrong CA\\. .* missing from the CA file /etc/etcd/ca\\.crt in the backup of ${member}`,
     ),
   );
 
@@ -136,7 +136,7 @@ async function assertBrokenSetsReported(member: string): Promise<void> {
   const published = "/kubernetes.io/configmaps/kube-system/extension-apiserver-authentication";
   assert.match(
     await drillFailureAfter((set) => replaceSnapshot(set, { [published]: readFileSync(scratch("other.crt"), "utf8") })),
-    /snapshot is from a different cluster .*\.db trusts the CA "other-signer"/,
+    /snapshot is from a different cluster .* trusts the CA "other-signer"\. .* The snapshot is .*\.db/,
   );
   assert.match(
     await drillFailureAfter((set) => replaceSnapshot(set, { "/registry/pods/a": "b" })),
@@ -144,7 +144,7 @@ async function assertBrokenSetsReported(member: string): Promise<void> {
   );
   assert.match(
     await drillFailureAfter((set) => ofMaster(set, "rm etc/origin/master/serviceaccounts.private.key"), ...first),
-    /^In the test boot, the API server from the backup of master-0\S+ did not start\. .*serviceaccounts\.private\.key/,
+    /^In the drill \(test boot\), the API server from the backup of master-0\S+ did not start\. .*serviceaccounts\.private\.key/,
   );
 }
 
@@ -336,7 +336,7 @@ test(
     assert.equal(ran.code, 1);
     assert.match(
       ran.output,
-      /^Error: The backup finished with errors\.\s+master-1\S+ was not backed up: it has no master-config\.yaml.*\s+Despite these errors, backup set \S+ in \S+ contains the files of 2 masters, the configuration of 3 etcd members and an etcd snapshot\.\s+Fix these errors/,
+      /^Error: The backup finished with errors\.\s+master-1\S+ was not backed up: its master-config\.yaml is missing or unreadable\.\s+Despite these errors, backup set \S+ in \S+ contains the files of 2 masters, the configuration of 3 etcd members and an etcd snapshot\.\s+Fix these errors/,
     );
     assert.ok(existsSync(kept));
     assert.ok(!existsSync(kept.replaceAll("master-1", "master-0")), "the others are pruned");
@@ -371,7 +371,7 @@ test("with `backup.drill`, no member is removed before the encrypted set has boo
   assert.notEqual(failed.code, 0);
   assert.match(
     failed.output,
-    /Backup set \S+ did not pass its drill \(test boot\)\.\s+In the test boot, the API server from the backup of master-0\S+ did not start/,
+    /Backup set \S+ did not pass its drill \(test boot\)\.\s+In the drill \(test boot\), the API server from the backup of master-0\S+ did not start/,
   );
   assert.equal((await labEtcdctl("master-0", "member list")).output.trim().split("\n").length, 3);
   assert.equal(

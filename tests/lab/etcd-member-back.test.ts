@@ -36,7 +36,7 @@ test("a damaged member is refused with both remedies, and `etcd: false` removes 
   );
   assert.match(
     await refusedPreview(stack),
-    /acknowledge `member-down:master-0\.example\.com`\. To remove the etcd member instead and keep the master, add `etcd: false` to the entry of master-0/,
+    /acknowledge `member-down:master-0\.example\.com`\. (?:- )?To keep the master but remove its etcd member, add `etcd: false` to the entry of master-0/,
   );
 
   stack.withMember("master-0", false).acknowledge("below-three-masters", "even-members");

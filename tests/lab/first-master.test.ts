@@ -221,7 +221,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
     };
     await ended(
       interruptions.hanging,
-      /Replacing \/etc\/etcd\/etcd\.conf on master-\d\.example\.com failed after [\d.]+ s: the command timed out \(limit: 3 s\)[^]*afterwards found:\s+- The step has not taken effect[^]*repeats the step only if it is still needed/,
+      /A later check of the hosts found:\s+- The step has not taken effect[^]*Cause: Replacing \/etc\/etcd\/etcd\.conf on master-\d\.example\.com failed after [\d.]+ s: the command timed out \(limit: 3 s\)[^]*repeats the step only if it is still needed/,
     );
     await ended(interruptions.orphaned, /fault: kill-provider after EtcdMembership/);
     await ended(interruptions.failing, /Replacing \S+ on master-\d\.example\.com failed after [\d.]+ s: exit code 1/);
@@ -448,7 +448,7 @@ describe("a dead first master", onlyWithAll, () => {
     assert.match(ran.output, /19 unchanged/);
     assert.match(
       ran.output.replace(/\s+/g, " "),
-      /master-0\.example\.com \(192\.168\.55\.8\) was retired, but appears again in the Node list.*stop it manually.*`systemctl disable --now` for origin-node/,
+      /master-0\.example\.com \(192\.168\.55\.8\) was retired, but appears again in the Node list.*Take the machine out of service.*`systemctl disable --now` for origin-node/,
     );
     assert.equal((await runScriptOn(oldFirst, "systemctl is-active origin-node")).output, "active\n");
     // Follow the advice in the message.

@@ -59,7 +59,7 @@ export async function assertNothingIsLeft(host: string, stack: TestStack): Promi
   setKey(stack, "credentials: destroy");
   const retired = await stack.drop(host).upInBrief();
   assertSucceeded(retired);
-  assert.match(oneLineOf(retired.output), /follow-up wipe the disk if the host is no longer in use/);
+  assert.match(oneLineOf(retired.output), /follow-up wipe each retired host's disk, unless you still use the host/);
   const entry = new RegExp(`^.* ${qualifiedName(host)} .*\\n`, "m");
   assert.ok(before.every((text) => entry.test(text)));
   assert.deepEqual(

@@ -93,7 +93,7 @@ export async function assertReturnWithDegradedMaster(host: string, stack: TestSt
 
   const refused = oneLineOf((await declareMaster(stack, host).previewInBrief()).output);
   const advice =
-    /cannot be restored, because it differs from .*? in the front-proxy CA .*? To fix this, copy (.*?) from master-\S+ to master-/;
+    /cannot be restored, because it differs from .*? in the front-proxy CA\. .*? To fix this, copy (.*?) from master-\S+ to master-/;
   await copyFromFirstMaster(advice.exec(refused)?.[1]?.split(", ") ?? assert.fail(refused), host);
   assert.match(oneLineOf((await stack.previewInBrief()).output), fault);
 

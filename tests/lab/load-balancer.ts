@@ -99,7 +99,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
       assert.notEqual(ran.code, 0);
       assert.match(
         ran.output,
-        /change on lb-0\.example\.com failed[^]*Reload failed[^]*The old configuration is back on disk[^]*Reload failed[^]*haproxy is still serving requests as it did before/,
+        /change on lb-0\.example\.com failed[^]*haproxy is still serving requests, as it did before[^]*The old configuration is back on disk[^]*Error while reloading the old configuration: [^]*Reload failed[^]*Reload failed/,
       );
       assert.equal(await textOn("lb-0"), text);
       assert.deepEqual(await servers("lb-0"), allUp);
@@ -125,7 +125,10 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
         ran.output,
         /atomic-openshift-api\/master1 (is DOWN|is UP \d\/\d|has not had its first health check)/,
       );
-      assert.match(ran.output, /failed, and was rolled back\.[^]*The old configuration was reloaded and verified/);
+      assert.match(
+        ran.output,
+        /failed, and was rolled back\.[^]*haproxy is running with the old configuration again, and passed its verification/,
+      );
     } finally {
       route("delete");
     }

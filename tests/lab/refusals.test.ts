@@ -87,7 +87,7 @@ test("a remaining master with a stopped etcd is refused, even with `up --skip-pr
     );
     await refusedBy(
       () => stack.up(),
-      /Could not query etcd on master-1\.example\.com\.\s+The health check failed: nothing listens on port 2379[^]*Repair etcd on master-1\.example\.com/,
+      /Could not query etcd on master-1\.example\.com\.\s+The health check failed: nothing listens on port 2379[^]*Make sure that etcd on master-1\.example\.com runs and can be queried/,
     );
   } finally {
     await runScriptOn("master-1", "mv /root/etcd.yaml /etc/origin/node/pods/etcd.yaml");

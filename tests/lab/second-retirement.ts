@@ -78,7 +78,7 @@ export function secondRetirementTests(current: () => TestStack, everyone: readon
       assertSucceeded(seen);
       assert.match(
         seen.output,
-        /is the etcd leader, and etcd(ctl)? 3\.2\.32 cannot transfer leadership, so the member is stopped before it is removed/,
+        /is the etcd leader\. It is stopped before its removal, because etcd(ctl)? 3\.2\.32 cannot transfer leadership/,
       );
     },
   );

@@ -146,7 +146,7 @@ test(
   onlyWithAll,
   async () => {
     const expected =
-      /DNS name lb-0\.example\.com.*remove 192\.168\.55\.(?:8|22) \(master-[04]\S*\) from the DNS records of this name/;
+      /DNS name lb-0\.example\.com.*remove 192\.168\.55\.(?:8|22) \(master-[04]\S*\) from the DNS records of lb-0\.example\.com/;
     const apis = () => Promise.all(stayingInShape.map((host) => queryAsRoot(host, apiProcessScript)));
     let running: string[] = [];
     const { stack } = await retire("bare", ["no-balancer", "two-networks"], {
@@ -170,7 +170,7 @@ test(
 
     // The APIs keep using the retired members until they restart, which happens once the configuration asks for it.
     assert.deepEqual(await apis(), running);
-    assert.match((await stack.preview()).output, /API servers is still pending\. .* Leave the removed etcd on master-/);
+    assert.match((await stack.preview()).output, /API servers is still pending\. .* Do not start etcd on master-/);
     assertSucceeded(await stack.edit((text) => text.replace("restart: later", "restart: now")).up());
     for (const [at, now] of (await apis()).entries()) assert.notEqual(now, running[at]);
     assert.match((await stack.up()).output, nothingToDo);

@@ -114,15 +114,15 @@ describe("a lost or outdated state", () => {
     const message = seen.output.replace(/\s+/g, " ");
     assert.match(
       message,
-      /note: master-3\.example\.com \(192\.168\.55\.21\) is not in the stack configuration and is partly retired\. It was already removed from etcd; from /,
+      /note: This run will finish retiring master-3\.example\.com\. master-3\.example\.com \(192\.168\.55\.21\) is not in the stack configuration, and it is partly retired\. It was already removed from etcd, /,
     );
     assert.match(
       message,
-      /the haproxy backend on lb-0\.example\.com \(as a comparison with the backup \/etc\/haproxy\/haproxy\.cfg\.before-\S+ shows\)/,
+      /the haproxy backend on lb-0\.example\.com.*? The backup \/etc\/haproxy\/haproxy\.cfg\.before-\S+ on lb-0\.example\.com shows that a retirement removed its server line/,
     );
     assert.match(
       message,
-      /still appears in the Node list; in (the endpoints of the kubernetes service; in )?the inventory under \[masters\], \[etcd\]; in etcdClientInfo\.urls on master-0/,
+      /still appears in the Node list; in (the endpoints of the kubernetes service; in )?the inventory under \[masters\], \[etcd\]; (?:and )?in etcdClientInfo\.urls on master-0/,
     );
     assert.match(message, /\[NodeRemoval\].*delete the Node master-3\.example\.com/);
     assert.doesNotMatch(message, /etcdctl member remove/);

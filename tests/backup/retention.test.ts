@@ -237,7 +237,7 @@ test("a host that fails during pruning is reported, and the others are pruned", 
   await site.nights([1, 2], { member: "m1" });
   assert.deepEqual(site.days("master", "m0"), { here: [2], there: [1, 2] });
   assert.deepEqual(site.days("master", "m1"), onBothSides(2));
-  assert.match(site.warnings.join(), /Old backups on m0 were not deleted\. .*tries again\. no connection/);
+  assert.match(site.warnings.join(), /Old backups on m0 were not deleted\. .*tries again\. Cause: no connection/);
 });
 
 test("the hosts are pruned even if the local copies are moved elsewhere every day", async () => {

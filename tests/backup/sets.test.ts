@@ -97,7 +97,7 @@ test("keeps both results of two simultaneous drills, and reports a damaged resul
   assert.deepEqual(await lastDrillsIn(folder), { passed, failed });
   writeFileSync(join(folder, "_drills.json"), '{"passed":');
   await saveDrillResult(folder, failed);
-  assert.match((await lastDrillsIn(folder)).damaged ?? "", /_drills\.json was damaged/);
+  assert.match((await lastDrillsIn(folder)).damaged ?? "", /_drills\.json, was damaged/);
   await saveDrillResult(folder, passed);
   assert.deepEqual(await lastDrillsIn(folder), { passed });
 });
@@ -110,7 +110,7 @@ test("a missing manifest or an invalid archive fails the drill before any progra
   );
   writeFileSync(`${master?.archive ?? ""}.json`, "{");
   const { result, cause = "", made } = await drill();
-  assert.match(cause, /is damaged\. Its manifest, \S+, is missing or unreadable/);
+  assert.match(cause, /Could not verify the backup file \S+\. Its manifest, \S+, is missing or unreadable/);
   assert.deepEqual(await lastDrillsIn(folder), { failed: { at: made, set: setOfDay(1), result, says: cause } });
 });
 

@@ -522,7 +522,7 @@ describe("parseBalancerFacts", () => {
     const facts = parseBalancerFacts("", "/c");
     assert.deepEqual(
       [facts.config.files, facts.filesOutput, facts.valid, facts.active, facts.stats, facts.version],
-      [[], "no response", false, false, undefined, "unknown"],
+      [[], "the host did not report which files haproxy loads", false, false, undefined, "unknown"],
     );
   });
   for (const [state, problem] of [

@@ -258,8 +258,8 @@ describe("the doctor command", () => {
       /Problems to fix or accept before retiring master-0\.example\.com, master-1\.example\.com, master-3\.example\.com: - Could not query etcd on master-2/,
     );
     assert.match(text, /Degraded masters: - The etcd member on master-2\S+ is not healthy\. Check the logs/);
-    assert.equal(text.match(/ - /g)?.length, 2, text);
-    assert.match(text, /Repair etcd on master-2\S+ .*retire master-2\.example\.com/);
+    assert.equal(text.match(/ - (?!You can retire|To continue|To keep)/g)?.length, 2, text);
+    assert.match(text, /Make sure that etcd on master-2\S+ runs .*retire master-2\.example\.com/);
   });
 });
 

@@ -115,7 +115,7 @@ test("doctor reports the last drill that passed, and any failure since", () => {
   const notTried = drillSummaryOf({ ...common, set: "", result: "not tried", cause: "no set" });
   assert.match(
     doctor({ notTried }),
-    /Last drill .*: - COULD NOT RUN on 2026-01-04 03:00 UTC, 2 days ago: no set - No backup has been tested/,
+    /Last drill .*: - COULD NOT RUN on 2026-01-04 03:00 UTC, 2 days ago\. Cause: no set - No backup has been tested/,
   );
   assert.doesNotMatch(doctor({ failed: drillSummaryOf(failed) }), /No backup has been tested/);
   assert.match(

@@ -98,7 +98,7 @@ describe("one machine with several names or roles", () => {
     );
     assert.match(
       text,
-      /^# etcd0 .* When you retire master0, .* might miss the entry etcd0\. .* set ansible_host of etcd0 to 127\.0\.0\.3/m,
+      /^# etcd0 .* When you retire master0, .* might miss the entry etcd0 and leave it in the inventory\. .* set ansible_host of etcd0 to 127\.0\.0\.3/m,
     );
   });
 

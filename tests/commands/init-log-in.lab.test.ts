@@ -24,7 +24,7 @@ const setUp = (yes = true, inventory = "hosts") =>
 /** Returns the generated settings, after logging in to every master with them. */
 async function workingSettings(connectionsNeeded: number, inventory?: string): Promise<Settings> {
   const text = configText(await setUp(true, inventory));
-  assert.doesNotMatch(text, /could not be queried/);
+  assert.doesNotMatch(text, /could not read the IP addresses from the host/);
   putInHome({ "stack.yaml": text });
   const settings = settingsFromConfig(readStackConfig("stack.yaml"), {});
   const connections = new ConnectionPool(settings.ssh);
@@ -115,7 +115,7 @@ it("guesses the default key if there is only one, and tries all if there are sev
 it("a known host that is down keeps its key", async () => {
   const line = `[127.0.0.3]:${sshd.port} ${bastion.hostKey("ed25519")}\n`;
   putInHome({ ...twoMasters, "host_vars/m2.yml": "ansible_host: 127.0.0.3", ".ssh/known_hosts": line });
-  assert.match((await setUp()).hosts[1]?.guess ?? "", /could not be queried/);
+  assert.match((await setUp()).hosts[1]?.guess ?? "", /could not read the IP addresses from the host/);
   assert.ok(readFileSync("known_hosts", "utf8").includes(line));
 });
 
@@ -123,7 +123,7 @@ it("does not connect to a host whose route is unknown", async () => {
   putInHome({ ...twoMasters, "group_vars/masters": "ansible_ssh_common_args: -o ProxyCommand='tunnel %h'" });
   const { notes, hosts } = await setUp();
   assert.match(notes.join("\n"), /^m1, m2: Could not import ProxyJump or ProxyCommand from Ansible/);
-  assert.match(hosts[0]?.guess ?? "", /its SSH proxy settings were not imported/);
+  assert.match(hosts[0]?.guess ?? "", /The host's SSH proxy settings were not imported/);
   assert.ok(!existsSync("known_hosts"));
 });
 

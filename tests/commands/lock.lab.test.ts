@@ -131,7 +131,7 @@ describe("a lock that is held", () => {
     assert.match(
       output,
       new RegExp(
-        `was cleared, .* process ${run.child.pid ?? 0} no longer exists on this machine\n.* left a process on ${name}, which is now stopped`,
+        `was cleared\\. .* process ${run.child.pid ?? 0} no longer exists on this machine\n.* stopped the run's leftover process on ${name}`,
       ),
     );
     assert.equal(code, 0);
@@ -153,7 +153,7 @@ if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/n
     const refused = await runLockCli("clear");
     assert.match(
       refused.output,
-      /held by run old of ops@desk, process 1.*\n.*process on the master: \d+ \(sh\), \d+ \(cat\).*\n {2}The lock was not cleared: An earlier release/,
+      /held by run old of ops@desk, process 1.*\n.*process on the master: \d+ \(sh\), \d+ \(cat\).*\n {2}The lock was not cleared: This command cannot check a lock from an earlier release/,
     );
     const collectFacts = await probeHostLock(host);
     assert.ok(collectFacts.state === "held" && collectFacts.connection !== undefined);
@@ -163,7 +163,7 @@ if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/n
       const { code, output } = await runLockCli("clear");
       assert.match(
         output,
-        /The lock was cleared, .*: 127\.0\.0\.1:\d+ has closed the SSH connection that took the lock[^]*Before it was cleared, the lock was held by run old .*\n.*\(CLOSE-WAIT\)$/m,
+        /The lock was cleared\. .*: the run's machine \(127\.0\.0\.1:\d+\) has closed the run's SSH connection[^]*Before it was cleared, the lock was held by run old .*\n.*\(CLOSE-WAIT\)$/m,
       );
       assert.equal(code, 0);
       assert.equal(await outputOnHost(sh`flock -n ${lockPath} echo free`), "free");

@@ -51,7 +51,7 @@ test("a run whose first line is missing is reported as altered, on the terminal 
     const { status, stdout } = recordOf([first.slice(0, 60), ...rest], ...words);
     assert.equal(status, 1);
     assert.match(stdout, /ALTERED/);
-    assert.match(stdout, /has 1 invalid line \(truncated/);
+    assert.match(stdout, /has 1 invalid line\. Invalid lines are ignored/);
     assert.doesNotMatch(stdout, /All checksums are valid/);
   }
 });
@@ -65,7 +65,7 @@ test("a run without seals is reported as altered if its version wrote seals, and
   ])
     assert.match(
       verifyRecord(bare(begin)).lines.join("\n"),
-      /^ALTERED.*\n.* have no hashes, although the version .* that wrote them always adds hashes, so they may have been edited/,
+      /^ALTERED.*\n.* may have been edited, because their hashes are missing \(the version .* that wrote these lines always adds hashes\)/,
     );
   for (const program of ["version 0.1.0", commit("3785390"), "unknown"]) {
     const { good, sealed, lines } = verifyRecord(bare({ program }));

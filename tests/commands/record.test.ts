@@ -67,6 +67,6 @@ test("lists fifty runs unless --all is given, and counts truncated lines", () =>
   appendFileSync(join(archive, "transcript.jsonl"), '{"at"');
   const { stdout } = runRecord("--archive", archive);
   assert.deepEqual([stdout.match(/^many-/gm)?.length, /^Not shown: 14 earlier runs/m.test(stdout)], [50, true]);
-  assert.match(stdout, /^The audit record has 1 invalid line \(truncated/m);
+  assert.match(stdout, /^The audit record has 1 invalid line\. Invalid lines are ignored/m);
   assert.equal(runRecord("--archive", archive, "--all").stdout.match(/^many-/gm)?.length, 60);
 });

@@ -65,7 +65,7 @@ describe("the record", () => {
     assert.equal(verifyRecord(lines, journals).good, true);
     assert.match(
       verificationText(lines, journals),
-      /^No differences were found: 7 lines in the journal of 1 host match the audit record\.\nThe journal of node-2 was not compared with the audit record: .*REFUSED/,
+      /^No differences were found: 7 lines in the journal of 1 host match the audit record\.\nThe journal of node-2 was not compared with the audit record\. Cause: .*REFUSED/,
     );
   });
 
@@ -76,7 +76,7 @@ describe("the record", () => {
     );
     assert.match(
       verificationText([], journals),
-      /^Audit lines were found in the journal of 1 host, but none of these lines is in the audit record on this machine/,
+      /^Audit lines were found in the journal of 1 host\. These lines are not in the audit record on this machine/,
     );
   });
 
@@ -93,7 +93,7 @@ describe("the record", () => {
       assert.equal(proof.good, false);
       assert.match(
         proof.lines.join("\n"),
-        /^ALTERED: .*\n {2}run 095129-a1b2c3: (?:the hash chain is broken between \d\d:\d\d:\d\d \(|the lines have no hashes)/,
+        /^ALTERED: .*\n {2}run 095129-a1b2c3: (?:the hash chain is broken between \d\d:\d\d:\d\d \(|the lines may have been edited, because their hashes are missing)/,
       );
     });
 
@@ -141,7 +141,7 @@ it("can be read from the journals if it is lost, but without the result of each 
   assert.match(page, /unknown \(this run is in the hosts&#39; journals, but not in the local audit record\)/);
   assert.match(
     page,
-    /Audit lines were found in the journal of 1 host, but none of these lines is in the audit record on this machine/,
+    /Audit lines were found in the journal of 1 host\. These lines are not in the audit record on this machine/,
   );
   assert.doesNotMatch(page, /ALTERED|All checksums are valid/);
 });

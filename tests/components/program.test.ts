@@ -59,7 +59,7 @@ it("refuses before registering anything if Pulumi may not download the plugin", 
     assert.ok(pulumi.RunError.isInstance(error), String(error));
     assert.match(
       error.message,
-      /Nothing was changed\.\s+Error: The Pulumi plugin "command" [^]*`kind: command` in `openshift-masters:loadBalancers\.f5`/,
+      /Nothing was changed\.\s+Error: Pulumi is not allowed to download the missing plugin "command"\.[^]*`kind: command` in `openshift-masters:loadBalancers\.f5`/,
     );
     assert.match(
       error.message,
@@ -76,7 +76,7 @@ it("warns and registers the provider first if Pulumi may download the plugin", a
   await runStackProgram({ f5 });
   assert.match(
     warned.mock.calls[0]?.arguments[0] ?? "",
-    /plugin install resource command .*A failed download changes nothing on the hosts\.$/,
+    /plugin install resource command [^]*\nA failed download changes nothing on the hosts\.$/,
   );
   assert.deepEqual(registered.slice(0, 3), ["control-plane", "command", "preflight"]);
 });

@@ -174,12 +174,12 @@ const REFUSED: [what: string, yaml: string, message: RegExp][] = [
   [
     "a merge key",
     "b: &b {urls: [https://a:1]}\netcdClientInfo:\n  <<: *b\n",
-    /line 3: urls may come from a YAML merge key/,
+    /line 3: .* YAML merge key \(<<\), but no `urls` key of its own/,
   ],
   [
     "a merge key of YAML 1.1",
     "%YAML 1.1\n---\nb: &b {urls: [https://a:1]}\netcdClientInfo:\n  <<: *b\n",
-    /line 5: urls may come/,
+    /line 5: .* `urls` may come from the merge key/,
   ],
   ["an anchored URL", urls("\n  - https://a:1\n  - &x https://192.168.55.21:2379"), /line 4: .*anchor/],
   ["a number in the list", urls("\n  - 1"), /line 3: .*not a plain URL/],

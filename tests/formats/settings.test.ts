@@ -264,12 +264,12 @@ describe("an invalid value is reported with the key's path, the expected form an
     [
       "a risk that does not exist",
       withKey("acknowledge", ["losing-quorum"]),
-      /^acknowledge\.0: expected the name of a risk \(below-three-masters, even-members, .*host-gone:<name>.*, but found "losing-quorum"$/,
+      /^acknowledge\[0\]: expected the name of a risk \(below-three-masters, even-members, .*host-gone:<name>.*, but found "losing-quorum"$/,
     ],
     [
       "a risk without its host",
       withKey("acknowledge", ["even-members", "host-gone"]),
-      /^acknowledge\.1: expected the name of a risk \(below-three-masters.*, but found "host-gone"$/,
+      /^acknowledge\[1\]: expected the form host-gone:<name>, but found "host-gone"$/,
     ],
     [
       "risks that are not a list",
@@ -389,7 +389,7 @@ describe("the refusal", () => {
       extra: 1,
     });
     assert.deepEqual(lines.map((line) => line.split(": ")[0]).toSorted(), [
-      "acknowledge.0",
+      "acknowledge[0]",
       "backup.keep",
       "extra",
       "inventory.path",

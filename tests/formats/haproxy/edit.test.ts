@@ -72,7 +72,7 @@ describe("a configuration with several files", () => {
     const config = configOf(api, ["backend api", leavingServer]);
     assert.throws(
       () => dropHostServers(config, leaving),
-      refusal(/removed from \/etc\/haproxy\/1\.cfg line 2 \(backend api\).*no active server/),
+      refusal(/remove the host's server line from \/etc\/haproxy\/1\.cfg line 2 \(backend api\).*no active server/),
     );
   });
 

@@ -176,8 +176,11 @@ export const forms: readonly HaproxyVariant[] = [
     drop: {
       line: 14,
       words:
-        /named master-3\.example\.com .* has the address 192\.0\.2\.12:8443, but .* is 192\.0\.2\.13:8443\. .* Line 15 \(server master-2\S+ already has the correct address/,
+        /named master-3\.example\.com .* has the address 192\.0\.2\.12:8443, but .* is 192\.0\.2\.13:8443\. Line 15 \(server master-2\S+ already points to master-3\.example\.com/,
     },
-    disabling: { line: 14, words: /Line 15 \(server master-2\.example\.com\) already has the correct address/ },
+    disabling: {
+      line: 14,
+      words: /Line 15 \(server master-2\.example\.com\) already points to master-3\.example\.com/,
+    },
   },
 ];

@@ -68,18 +68,14 @@ describe("refuses when the new line cannot be derived with certainty", () => {
     [
       "options differ",
       pool((n) => `${stock(n)} weight ${n}`),
-      /line 4 \(listen api\)\. .* the line for m-1\.example\.com \(line 3\) have different options/,
+      /line 4 \(listen api\)\. .* Line 3, for m-1\.example\.com, has different options/,
     ],
-    [
-      "an option of one server",
-      pool((n) => `${stock(n)} cookie a`),
-      /has an option that cannot be copied to another server/,
-    ],
+    ["an option of one server", pool((n) => `${stock(n)} cookie a`), /has an option that is only valid for one server/],
     ["a condition", `listen api\n${stock(1)}\n.if true\n${stock(2)}\n.endif\n`, /is between `\.if` and `\.endif`/],
     [
       "no pool has all other masters",
       `listen api\n${stock(1)}\n`,
-      /backend that sends API traffic to all the other masters, but haproxy has no such backend/,
+      /API backend that lists all the other masters\. No backend lists all of them/,
     ],
   ];
   for (const [what, text, pattern] of cases) it(what, () => assert.throws(() => added(text), pattern));
@@ -93,5 +89,5 @@ describe("refuses when the new line cannot be derived with certainty", () => {
   });
 
   it("if the new master's API is on another port", () =>
-    assert.throws(() => added(pool(stock), { ...host, apiPort: 443 }), /is for API port 8443, and \S+ uses port 443/));
+    assert.throws(() => added(pool(stock), { ...host, apiPort: 443 }), /uses API port 8443, but \S+ uses port 443/));
 });

@@ -219,7 +219,7 @@ describe("dropServers refuses", () => {
     {
       why: "a name and an address that conflict",
       lines: ["server master-1.example.com 10.9.9.9:8443", leavingLine, stays],
-      message: /line 2 .* Line 3 \(server m1\) already has the correct address/,
+      message: /line 2 .* Line 3 \(server m1\) already points to master-/,
     },
   ];
   for (const { why, lines, message } of cases) {

@@ -224,18 +224,17 @@ describe("restoring server lines", () => {
     {
       why: "the section is gone",
       now: fileWithLines("backend b", m(0)),
-      message:
-        /of master-1.* `backend api`, which is no longer in \/etc\/haproxy\/haproxy\.cfg\. .*\n {2}server m1 \S+$/,
+      message: /of master-1.* `backend api` is no longer in \/etc\/haproxy\/haproxy\.cfg\. .*\n {2}server m1 \S+$/,
     },
     {
       why: "the file is gone",
       now: { ...previous, path: "/etc/other.cfg" },
-      message: /`backend api`, which is no longer in \/etc\/haproxy\/haproxy\.cfg/,
+      message: /`backend api` is no longer in \/etc\/haproxy\/haproxy\.cfg/,
     },
     {
       why: "the position is inside an .if block",
       now: backend(".if 1", m(0), m(2), ".endif"),
-      message: /haproxy\.cfg line 3 \(backend api\), which is between `\.if` and `\.endif`/,
+      message: /haproxy\.cfg line 3 \(backend api\)\. Lines between `\.if` and `\.endif`/,
     },
     { why: "the position is inside an unclosed .if block", now: backend(".if 1", m(0)), message: /line 3 .*\.endif/ },
   ];
@@ -274,7 +273,7 @@ describe("restoring server lines", () => {
           () => restore(numbered([11, 12, 13], options), numbered([11, 13], options)),
           refusal(
             new RegExp(
-              `of master-1\\S+ .* \`${option}\`, whose value must be unique\\. The server m1 \\(192.168.55.13:8443\\) now has the same value, in \\S+ line 3\\b`,
+              `now has the \`${option}\` value that master-1\\S+ had\\. The other server is m1 \\(192.168.55.13:8443\\), in \\S+ line 3\\b.* must not have the same \`${option}\` value`,
             ),
           ),
         );

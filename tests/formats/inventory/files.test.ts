@@ -82,7 +82,7 @@ describe("an inventory with several files", () => {
     [
       "two names of one address with different ports",
       { a: "[m]\nx ansible_host=10.0.0.9\n", b: "[m]\ny ansible_host=10.0.0.9 ansible_port=23\n" },
-      /Two inventory hosts have the address of \S+: x \(address set in line 2 of a\) and y \(address set in line 2 of b\)\. They use different SSH ports/,
+      /Two inventory hosts point to \S+:\n- x \(address \S+, set in line 2 of a\)\n- y \(address \S+, set in line 2 of b\)\nThey use different SSH ports/,
     ],
   ];
   for (const [what, texts, why] of refused)

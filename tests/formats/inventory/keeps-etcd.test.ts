@@ -29,12 +29,12 @@ it("completely removes an alias that is used only for the node", () => {
 
 it("refuses if one line puts the host into both groups", () => {
   const both =
-    /Cannot keep b in \[etcd\] and remove it from its other inventory groups\. .* also makes it a member of \[nodes\]/;
+    /Cannot keep b in \[etcd\] and remove it from its other inventory groups\. The host would still be in \[nodes\]/;
   isRefused("[etcd]\nb\n[nodes:children]\netcd\n", both);
   isRefused("[infra]\nb\n[nodes:children]\ninfra\n[etcd:children]\ninfra\n", both);
   isRefused(
     "etcd:\n  hosts: &all\n    a:\n    b:\nnodes:\n  hosts: *all\n",
-    /would also be removed from \[etcd\]/,
+    /\[etcd\] and another group share one line .* would remove the host from both groups/,
     "yaml",
   );
 });
@@ -62,6 +62,6 @@ it("a master that remains a load balancer keeps only [lb], and needs its address
   );
   assert.throws(
     () => editInventory("[masters]\na\nb\n[lb:children]\nmasters\n", "ini", [master]),
-    /also makes it a member of \[masters\]/,
+    /would still be in \[masters\]/,
   );
 });

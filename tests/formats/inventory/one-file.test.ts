@@ -154,7 +154,7 @@ describe("invalid input is refused", () => {
     ['[g]\n""\n', /line 2 .*no host name/],
     ["---\nall:\n", /line 1 .*YAML/],
     ["all:\n  hosts:\n", /line 1 .*YAML/],
-    ["$ANSIBLE_VAULT;1.1;AES256\n6234\n", /line 1 shows that the file is encrypted/],
+    ["$ANSIBLE_VAULT;1.1;AES256\n6234\n", /line 1 is an ansible-vault header.* The file is encrypted/],
     ["[g:children]\na b\n", /line 2 .*not a group name/],
   ];
   for (const [text, message] of cases) {
@@ -199,12 +199,12 @@ describe("invalid input is refused", () => {
     assert.throws(
       () => dropFromInventory(text, leaving, "ini"),
       refusal(
-        /have the address of \S+: a \(address set in line 1\) and b \(address set in line 2\)\. .* different SSH ports/,
+        /point to \S+:\n- a \(address \S+, set in line 1\)\n- b \(address \S+, set in line 2\)\nThey use different SSH ports/,
       ),
     );
     assert.throws(
       () => dropFromInventory("m[1:2] ansible_host=192.168.55.12\n", leaving, "ini"),
-      refusal(/and m2 \(address set in line 1\)\. Both get the address from the same `ansible_host` setting/),
+      refusal(/\n- m2 \(address \S+, set in line 1\)\nBoth get the address from the same `ansible_host` setting/),
     );
     assert.equal(dropFromInventory(text.replace("port=23", "port=22"), leaving, "ini").text, "");
   });
@@ -340,7 +340,7 @@ describe("restoring a host to an INI inventory", () => {
   it("refuses when the group no longer exists", () => {
     assert.throws(
       () => restoreToInventory("[g]\n", previous, candidate, "ini"),
-      refusal(/section \[h\] \(line 7\), .* no longer has that section/),
+      refusal(/section \[h\] no longer exists\. .* copy line 7 from the inventory's backup/),
     );
   });
 });
@@ -427,7 +427,7 @@ describe("a YAML inventory", () => {
     ],
     ["a: &a\n  children:\n    b:\n      children:\n        a: *a\n", /line 5 .*a child of itself/],
     ["plugin: aws_ec2\n", /line 1 .*plugin/],
-    ["$ANSIBLE_VAULT;1.1;AES256\n6234\n", /line 1 shows that the file is encrypted/],
+    ["$ANSIBLE_VAULT;1.1;AES256\n6234\n", /line 1 is an ansible-vault header.* The file is encrypted/],
     ["[masters]\nm1\n", /line \d /],
   ];
   for (const [text, message] of refused) {

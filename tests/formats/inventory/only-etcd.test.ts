@@ -36,10 +36,13 @@ it("refuses if [etcd] gets its hosts from [masters]", () => {
 });
 
 it("refuses if another role gets its hosts from [etcd], or shares its lines", () => {
-  assert.throws(() => edited("[etcd]\na\nb\n[nodes:children]\netcd\n"), /would also be removed from \[nodes\]/);
+  assert.throws(
+    () => edited("[etcd]\na\nb\n[nodes:children]\netcd\n"),
+    /\[etcd\] and \[nodes\] share one line .* from both groups/,
+  );
   assert.throws(
     () => edited("masters:\n  hosts: &all\n    a:\n    b:\netcd:\n  hosts: *all\n", "yaml"),
-    /would also be removed from \[masters\]/,
+    /\[etcd\] and \[masters\] share one line .* from both groups/,
   );
 });
 

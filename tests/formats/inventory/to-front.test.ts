@@ -102,7 +102,7 @@ describe("moving a host to the front of its group", () => {
     [
       "[masters:children]\na\nb\n[a]\nm1\n[b]\nm2\n",
       "ini",
-      /Cannot make m2 the first host of \[masters\].* listed directly in \[a\], and m2 is not one of them/,
+      /Cannot make m2 the first host of \[masters\].* come from its child group \[a\]\. m2 is not listed in that child group/,
     ],
     [
       "x:\n  hosts: &h\n    m1:\nmasters:\n  hosts:\n    <<: *h\n    m2:\n",
@@ -127,7 +127,7 @@ describe("moving a host to the front of its group", () => {
             { group: "etcd", host: m2 },
           ],
         ),
-      { name: "Refusal", message: /Cannot make m3 the first host of \[masters\] .* m2 would be first/ },
+      { name: "Refusal", message: /Cannot make m3 the first host of \[masters\] .* would put m2 first instead/ },
     ));
 
   it("makes the host first and changes nothing else, for any lines", () => {
@@ -186,7 +186,7 @@ describe("AnsibleInventory puts the host that holds a CA first", () => {
     );
     assert.match(
       step.title,
-      /from every group, move master-2\.example\.com to the top of \[masters\] because that host has the CA, move/,
+      /from every group, move master-2\.example\.com to the top of \[masters\] \(the first host must have the CA\), move/,
     );
   });
 
@@ -196,7 +196,10 @@ describe("AnsibleInventory puts the host that holds a CA first", () => {
       ...world,
       inventory: inventoryOfFile("./hosts", "[etcd]\nmaster-1.example.com\nmaster-2.example.com\n"),
     });
-    assert.equal(step?.title, "./hosts: move master-2.example.com to the top of [etcd] because that host has the CA");
+    assert.equal(
+      step?.title,
+      "./hosts: move master-2.example.com to the top of [etcd] (the first host must have the CA)",
+    );
     assert.deepEqual(planInventory({ ...world, inventory: inventoryOfFile("./hosts", step.after) }, change), []);
   });
 

@@ -95,14 +95,14 @@ describe("a host is restored to a YAML inventory", () => {
   });
 
   const refused: [what: string, now: string, former: string, why: RegExp][] = [
-    ["its group is gone", "b:\n  hosts:\n    m0:\n", former, /Old line 4 .* mapping that the current inventory no longer has\. .* in a backup copy .* Add the host manually .*: a \(old line 4\)\.$/],
-    ["the file is indented differently", "a:\n   hosts:\n      m0: {x: 1}\n      m2:\n", former, /Old line 4 .* indented differently in the current inventory/],
-    ["its group is now in flow style", "a:\n  hosts: {m0: {x: 1}, m2: }\n", former, /Add the host manually/],
-    ["its group is an alias now", "z: &z\n  hosts:\n    m0:\na: *z\n", former, /Add the host manually/],
-    ["its flow mapping was changed", "a:\n  hosts: {m0: , m3: }\n", "a:\n  hosts: {m0: , m1: {pw: canary}, m2: }\n", /Old line 2 was edited to remove the host, and that entry has been changed again/],
-    ["the anchor it needs is gone", "a:\n  hosts:\n    m0:\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /Add the host manually/],
+    ["its group is gone", "b:\n  hosts:\n    m0:\n", former, /no longer has the YAML mapping that contains line 4 of the backup\. Add the host .* manually\. .* backup \(`\.before-\*`.*: a \(line 4\)\.$/],
+    ["the file is indented differently", "a:\n   hosts:\n      m0: {x: 1}\n      m2:\n", former, /now indented differently from line 4 of the backup/],
+    ["its group is now in flow style", "a:\n  hosts: {m0: {x: 1}, m2: }\n", former, /Add the host to the inventory manually/],
+    ["its group is an alias now", "z: &z\n  hosts:\n    m0:\na: *z\n", former, /Add the host to the inventory manually/],
+    ["its flow mapping was changed", "a:\n  hosts: {m0: , m3: }\n", "a:\n  hosts: {m0: , m1: {pw: canary}, m2: }\n", /was edited at the host's former position \(line 2 of the backup\)/],
+    ["the anchor it needs is gone", "a:\n  hosts:\n    m0:\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /Add the host to the inventory manually/],
     ["the anchor it needs has another value", "a:\n  hosts:\n    m0: &x {k: w}\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /m1 would get a different value for k than before/],
-    ["the anchor it defined is now elsewhere", "a:\n  hosts:\n    m3: *x\n    m2: &x {k: v}\n", "a:\n  hosts:\n    m1: &x {k: v}\n    m2: *x\n    m3: *x\n", /Add the host manually|not valid YAML|not a valid host entry/],
+    ["the anchor it defined is now elsewhere", "a:\n  hosts:\n    m3: *x\n    m2: &x {k: v}\n", "a:\n  hosts:\n    m1: &x {k: v}\n    m2: *x\n    m3: *x\n", /Add the host to the inventory manually|not valid YAML|not a valid host entry/],
   ]; // prettier-ignore
   for (const [what, now, then, why] of refused)
     it(`but not if ${what}`, () =>

@@ -290,10 +290,13 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
   const unknown = withCluster(world, { nodes: [], pods: {}, unknown: ["nodes: connection refused"] });
   const [lost0, lost1, lost3] = [0, 1, 3].map((n) => unreachable(world, master(n))) as [World, World, World];
   const handshake = "Timed out while waiting for handshake";
-  const checkSsh = (name: string) => `Make sure that ${name} is reachable over SSH, then try again.`;
+  const checkSsh = (name: string) =>
+    `Make sure that ${name} runs at its configured address and is reachable over SSH. Then try again.`;
+  const retryOrReport = "Run the command again. If the error repeats, report it as a bug in openshift-masters.";
   const unreachableMessage = (n: number) =>
     `Could not query ${master(n)}. ${master(n)}: ${handshake}. ${checkSsh(master(n))}`;
-  const checkOc = "Make sure that `oc get nodes` works on the masters, then try again.";
+  const checkOc =
+    "Make sure that at least one configured master is reachable over SSH. Check that `oc get nodes` works on the masters. Then try again.";
   const noCluster = `Could not query the cluster. connection refused. ${checkOc}`;
   const noNodes = `Could not query the cluster. These queries failed:\n- nodes: connection refused\n${checkOc}`;
   const checkEtcd = "Check that the remaining etcd hosts are reachable and that etcd is healthy on them.";
@@ -318,13 +321,16 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
       "a load balancer that was not queried",
       planBalancer(lb1),
       { ...world, balancers: {} },
-      `Could not query ${lb1}. ${checkSsh(lb1)}`,
+      `Could not query ${lb1}. ${retryOrReport}`,
     ],
     [
       "a load balancer without its file",
       planBalancer(lb0),
-      withBalancer(world, lb0, { config: new HaproxyConfig([]), filesOutput: "no response" }),
-      `Could not read /etc/haproxy/haproxy.cfg on the load balancer ${lb0}. No response. Make sure that \`config\` in \`openshift-masters:loadBalancers.${lb0}\` is the file that haproxy uses, and that the file is readable. If the configuration has more than 64 files, merge some of them. If a file is larger than 4 MiB, make it smaller.`,
+      withBalancer(world, lb0, {
+        config: new HaproxyConfig([]),
+        filesOutput: "the host did not report which files haproxy loads",
+      }),
+      `Could not use the haproxy configuration /etc/haproxy/haproxy.cfg on the load balancer ${lb0}. The host did not report which files haproxy loads. Make sure that \`config\` in \`openshift-masters:loadBalancers.${lb0}\` names the file that haproxy uses, and that the file is readable. Then try again.`,
     ],
     ["the cluster, for the drain", planDrain, silent, noCluster],
     ["the list of nodes, for the drain", planDrain, unknown, noNodes],
@@ -340,7 +346,7 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
       "a remaining master that was not queried",
       planMasterConfig,
       withoutHosts(world),
-      `Could not query ${master(1)}. ${checkSsh(master(1))}`,
+      `Could not query ${master(1)}. ${retryOrReport}`,
     ],
     ["a remaining master, for its flannel", planFlannel, lost1, unreachableMessage(1)],
     ["the cluster, for the endpoints", planEndpoints, silent, noCluster],

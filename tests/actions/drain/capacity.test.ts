@@ -85,7 +85,7 @@ describe("the output of the capacity probe", () => {
 
   it("is unknown if the probe failed or its output was truncated", () => {
     assert.deepEqual(parseCapacityFacts(probeOutput({ pods: ["row&name=a\n", 0] })), {
-      unknown: "listing pods failed: the command output was truncated",
+      unknown: "listing pods failed: the output of oc was cut off",
     });
     assert.deepEqual(parseCapacityFacts(probeOutput({ objects: ["Forbidden", 1], pods: ["end\n", 0] })), {
       unknown: "listing objects failed: Forbidden",

@@ -277,7 +277,7 @@ for (const version of versions)
         assert.equal(error?.name, "Refusal");
         assert.match(
           error.message,
-          /^The etcd member of master-4\.example\.com \(a3f1c5e7d9b8240a\) was not removed, because the last safety check failed\.\n- .*master-2\.example\.com \(fd422379fda50e48\) is not healthy/,
+          /^The etcd member of master-4\.example\.com \(a3f1c5e7d9b8240a\) was not removed, because a safety check failed\.\n- .*master-2\.example\.com \(fd422379fda50e48\) is not healthy/,
         );
         assert.ok(Date.now() - begun > 85_000 && Date.now() - begun < 130_000, `${Date.now() - begun}`);
         assert.deepEqual(etcd.members, [0, 1, 2, 4]);
@@ -407,7 +407,7 @@ describe("does not stop an etcd 3.2 leader first if too few other members would 
     assert.equal(error?.name, "Refusal");
     assert.match(
       error.message,
-      /^The etcd leader on master-3\.example\.com .* was not stopped, because the last safety check failed\.\n- .*master-0\.example\.com/,
+      /^The etcd leader on master-3\.example\.com .* was not stopped, because a safety check failed\.\n- .*master-0\.example\.com/,
     );
     assert.deepEqual(etcd.told, []);
   });

@@ -139,7 +139,7 @@ describe("a survey of real etcd processes", { skip }, () => {
     assert.deepEqual([survey.revision, survey.members["master-0"]?.status], ["", undefined]);
     assert.match(
       survey.members["master-0"]?.seen ?? "",
-      /^The response came from etcd member [0-9a-f]+ instead of 1\.$/,
+      /^The wrong etcd member responds at this address: its ID is [0-9a-f]+ instead of 1\. Find the host of each ID with `etcdctl member list`/,
     );
   });
 

@@ -91,7 +91,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     withSurvey({ 1: surveyedMember(1, { dead: "connection refused" }) }),
     [],
     [
-      /^Could not query the etcd member of master-1\.example\.com\. The query from master-0\.example\.com to https:\/\/192\.168\.55\.12:2379 failed: connection refused\. .* unknown whether this member is up to date .* Make sure that etcd on master-1\.example\.com is reachable/,
+      /^Could not query the etcd member of master-1\.example\.com\. .* cannot verify that the member is in sync .* The query from master-0\.example\.com to https:\/\/192\.168\.55\.12:2379 failed\. Cause: connection refused\. Make sure that the etcd member of master-1\.example\.com responds at/,
     ],
     [],
   ],
@@ -100,7 +100,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     { ...world, survey: { unknown: "master-0: connection lost\x1b[2J" } },
     [],
     [
-      /^Could not check whether the etcd members are in sync\. .* compared\. master-0: connection lost\\x1b\[2J\. Check that etcd responds on the remaining hosts, then run `pulumi up` again\.$/,
+      /^Could not check whether the etcd members are in sync\. No etcd member is removed without this check\. Cause: master-0: connection lost\\x1b\[2J\. Check that etcd responds on the remaining hosts, then run `pulumi up` again\.$/,
     ],
     [],
   ],
@@ -110,7 +110,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
     [],
     [
-      /^Could not verify that all etcd members hold the same data: this etcd version cannot compute a data hash, which needs etcd 3\.3 or later\. No action is needed\.$/,
+      /^Could not verify that all etcd members hold the same data: this etcd version cannot compute a data hash \(etcd 3\.3 or later can\)\. No action is needed\.$/,
     ],
   ],
   [
@@ -126,7 +126,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
     [],
     [
-      /^Could not verify .* same data, because no data hash was returned by master-2\.example\.com \(context deadline exceeded\)\.$/,
+      /^Could not verify .* same data\. This does not block the run\. .* No data hash was returned by master-2\.example\.com \(context deadline exceeded\)\.$/,
     ],
   ],
   [
@@ -135,7 +135,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
     [],
     [
-      /^Could not verify .* same data\. .* not comparable, because the members had compacted their history at different revisions in all 3 checks\.$/,
+      /^Could not verify .* same data\. .* In all 3 attempts, the members had compacted their history at different revisions\.$/,
     ],
   ],
   [
@@ -275,7 +275,9 @@ describe("every reason not to remove a member now", () => {
     [
       "an unhealthy remaining member",
       withUnhealthyMember(1),
-      [/^etcd member master-1\.example\.com \(91bc3c398fb3c146\) is not healthy\. This member stays in the cluster/],
+      [
+        /^etcd member master-1\.example\.com \(91bc3c398fb3c146\) is not healthy\. This blocks the planned removal of a different member/,
+      ],
     ],
     [
       "no member can be queried",
@@ -294,7 +296,7 @@ describe("every reason not to remove a member now", () => {
         2: surveyedMember(2, { revision: "1200" }),
       }),
       [
-        /^etcd member master-1\.example\.com .* is 1100 revisions behind\. It is at revision 100, but the newest revision is 1200\. This member stays in the cluster/,
+        /^etcd member master-1\.example\.com .* is 1100 revisions behind\. It is at revision 100, but the newest revision is 1200\. This blocks the planned removal of a different member/,
         /different versions .*\n- master-0/,
       ],
     ],
@@ -304,7 +306,7 @@ describe("every reason not to remove a member now", () => {
         members: members.map((member) => (member.id === memberIdOf(2) ? { ...member, learner: true } : member)),
       })),
       [
-        /^etcd member master-2.* is a non-voting learner\. This member stays in the cluster/,
+        /^etcd member master-2.* is a non-voting learner\. This blocks the planned removal of a different member/,
         /`below-three-masters`/,
         /`even-members`/,
       ],

@@ -108,7 +108,7 @@ it("puts the master back if the other servers are not UP after the reload", asyn
   haproxies.answers = (name, what) => Promise.resolve(name === lb0 && what === "verifying haproxy" ? 89 : 0);
   await assert.rejects(
     haproxies.takeOut(),
-    /on lb-0\.example\.com failed, and was rolled back\.[^]*The old configuration was reloaded and verified/,
+    /on lb-0\.example\.com failed, and was rolled back\.[^]*running with the old configuration again, and passed its verification/,
   );
   haproxies.assertPutBack();
 });

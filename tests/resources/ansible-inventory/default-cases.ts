@@ -44,13 +44,13 @@ export const defaultInventoryCases: Case[] = [
   {
     what: "no ansible.cfg",
     path: "system/hosts",
-    through: /^which is Ansible's default, because no ansible\.cfg was found$/,
+    through: /^which is Ansible's default\. No usable ansible\.cfg was found$/,
   },
   {
     what: "one that sets no inventory",
     files: { "home/.ansible.cfg": "[defaults]\nforks=5\n", "system/ansible.cfg": cfgWithInventory("/x") },
     path: "system/hosts",
-    through: /^which is Ansible's default, because \S+home\/\.ansible\.cfg sets no inventory$/,
+    through: /^which is Ansible's default\. \S+home\/\.ansible\.cfg sets no inventory$/,
   },
   {
     what: "the checkout's, relative to it",
@@ -64,7 +64,7 @@ export const defaultInventoryCases: Case[] = [
     open: true,
     path: "home/hosts",
     through:
-      /^which is set in \S+home\/\.ansible\.cfg \(\S+checkout\/ansible\.cfg is ignored, because its folder is world-writable\)$/,
+      /^which is set in \S+home\/\.ansible\.cfg\. Ansible ignores \S+checkout\/ansible\.cfg, because its folder is world-writable$/,
   },
   {
     what: "ANSIBLE_CONFIG of this process, a folder",

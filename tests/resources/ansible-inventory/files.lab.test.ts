@@ -137,11 +137,15 @@ describe("finding an inventory", () => {
       },
       /utf16 contains NUL bytes, so Ansible cannot read it\. .* UTF-16 on Windows\. Save the file as UTF-8$/,
     ],
-    ["an empty folder", () => folder, /has no file that Ansible would read\. Use a single inventory file instead$/],
+    [
+      "an empty folder",
+      () => folder,
+      /has no file that Ansible would read\. Give the path of the inventory file instead of the folder$/,
+    ],
     [
       "only files that are not read",
       () => dirname(put("hosts.ini", "")),
-      /\(Ansible ignores .*hosts\.ini\)\. Use a single inventory file instead$/,
+      /When Ansible reads a folder, it skips .*hosts\.ini\. Give the path of the inventory file instead of the folder$/,
     ],
     ["a script", () => put("hosts", "#!/bin/sh\necho {}\n", 0o755), /hosts is a dynamic inventory script, .* not run/],
     [
@@ -177,7 +181,7 @@ describe("finding an inventory", () => {
         symlinkSync(put("a", "h\n"), join(folder, "b"));
         return folder;
       },
-      /contains the same file twice: .*\/b and another path both lead to .*\/a\./,
+      /lead to the same file: .*\/a, .*\/b\. Remove symbolic links/,
     ],
     [
       "a dangling link",
@@ -305,7 +309,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     );
     assert.match(
       renderSteps(steps.slice(1, 2)),
-      /This file is edited because the openshift-ansible playbooks read it\. By default, Ansible skips it/,
+      /a suffix that Ansible normally skips, .* playbooks do read this file, so it is edited too/,
     );
     await carryOut();
     assert.equal(readFileSync(join(folder, "more.txt"), "utf8"), "[nodes]\nnode-0.example.com\n");
@@ -323,7 +327,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     const why = await plan().then(() => "", messageOf);
     assert.match(
       why,
-      /ignores \S.*\/hosts\.bak, but the openshift-ansible playbooks read it, and would reinstall master-3\.example\.com\. Rename the file/,
+      /playbooks read \S.*\/hosts\.bak, although plain Ansible ignores it\. The playbooks would reinstall master-3\.example\.com\. Rename the file/,
     );
     const { refusals } = judge({ ...world, inventory: await readableInventory() }, change, stayingAs(change, "master"));
     assert.equal(refusals.filter((message) => message.includes("hosts.bak")).length, 1);
@@ -365,7 +369,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     assert.equal((await plan()).length, 1);
     assert.deepEqual(await notes(), []);
     writeFileSync(readme, "master-3.example.com\nand some words\n");
-    await assert.rejects(plan(), /README\.md, but the openshift-ansible playbooks read it/);
+    await assert.rejects(plan(), /playbooks read .*README\.md, although plain Ansible ignores it/);
     put("hosts", masters(3));
     assert.ok(hostsListedByAnsible(folder, playbookEnvironment).includes("master-3.example.com"));
   });
@@ -493,7 +497,7 @@ describe("checking an edit with ansible-inventory", () => {
     [
       "cannot read the edited inventory",
       "case $* in *after*) exit 4 ;; esac; echo '{}'",
-      { difference: "Ansible could not read the edited inventory (exit status 4)" },
+      { difference: "Ansible could not read an edited test copy of the inventory (exit status 4)" },
     ],
     [
       "still lists the host",

@@ -71,7 +71,7 @@ it("a node that is not found in the inventory is reported if it has a Node, or i
   assert.equal(told(withoutNode, { gone: "192.0.2.8" }), "");
   assert.match(
     told(`${withoutNode}w ansible_host="{{ x }}"\n`, { gone: "192.0.2.8" }),
-    /Could not find gone in the inventory .* a host named w, whose address is unknown because ansible_host is a template/,
+    /Could not find gone in the inventory .* If the inventory host w is the same machine, .* cannot read the ansible_host of w: the value is a template/,
   );
 });
 

@@ -92,7 +92,7 @@ describe("a node leaves while a master is missing", () => {
     assert.deepEqual(ansibleInventory.plan(asked, retiring), planInventory(state, retiring));
     assert.match(
       ansibleInventory.notes(asked, retiring).join(),
-      /This run cannot add .* checked the automatic edit and found a problem: y/,
+      /This run cannot add .* the automatic edit would give a wrong result: y/,
     );
   });
 
@@ -216,13 +216,13 @@ describe("a returning master and the [etcd] group", () => {
       "[etcd] has all masters as a child group",
       ini({ masters: two, "etcd:children": ["masters"] }),
       ini({ masters: three, "etcd:children": ["masters"] }),
-      /would also put it in \[etcd\]/,
+      /must stay out of \[etcd\]\. But one of the host's old groups is a part of \[etcd\]/,
     ],
     [
       "only its line in [etcd] has its login",
       ini({ masters: two, etcd: two }),
       ini({ masters: three, etcd: [...two, `${m2} ansible_user=ops`] }),
-      /copy ansible_user from its \[etcd\] line in the backup copy \/h\.before-\S+ An automatic restore would lose ansible_user/,
+      /Set ansible_user on the host's new line\. The old value is in the backup copy \/h\.before-\S+ .* only the host's old \[etcd\] line sets ansible_user/,
     ],
   ] as const)
     it(`a master without an etcd member is reported if ${what}`, () => {

@@ -144,7 +144,7 @@ describe("a working master that is missing from the inventory", () => {
     assert.deepEqual(ansibleInventory.plan({ ...state, ansible: no }, change), []);
     assert.match(
       ansibleInventory.notes({ ...state, ansible: no }, change).join(),
-      /^This run cannot add master-1.* checked the automatic edit and found a problem: m9 would/,
+      /^This run cannot add master-1.* the automatic edit would give a wrong result: m9 would/,
     );
     // A difference that Ansible reports for a removal does not affect the return.
     assert.equal(ansibleInventory.plan({ ...state, ansible: { difference: "m9" } }, change).length, 1);
@@ -179,12 +179,12 @@ describe("a working master that is missing from the inventory", () => {
     [
       "a master whose section is gone",
       worldWithCopies(`[masters]\n${m(0)}\n${m(2)}\n`, [before]),
-      /in the section \[etcd\] \(line 7\), but the current inventory no longer has that section/,
+      /copy line 7 from the inventory's backup .* Its former section \[etcd\] no longer exists/,
     ],
     [
       "a master in a YAML inventory that was reindented",
       inYaml(yaml([m0, m2]).replaceAll("  ", "   "), yaml([m0, m1, m2])),
-      /Add the host manually to these groups: masters \(old line 4\)\. .* is indented differently in the current inventory\. You can find the old lines in a backup copy/,
+      /Add the host to the inventory manually\. The inventory's backup .* lists the host in these groups: masters \(line 4\)\. .* is now indented differently from line 4 of the backup/,
     ],
     ["a master in an inventory that cannot be parsed", worldWithCopies("[masters\n", [before]), undefined],
     ["a master in an inventory that cannot be read", { ...world, inventory: { unreachable: "no" } }, undefined],

@@ -90,7 +90,7 @@ describe("the first master leaves", () => {
     );
     assert.equal(
       last?.title,
-      "copy etcd's CA (/etc/etcd/ca) with serial 0A from master-0.example.com (/etc/etcd/ca) to master-1.example.com, and sign a test certificate",
+      "copy etcd's CA (/etc/etcd/ca) with its serial number counter at 0A from master-0.example.com (/etc/etcd/ca) to master-1.example.com, and sign a test certificate",
     );
     assert.match(
       last.commands?.join("\n") ?? "",
@@ -230,7 +230,7 @@ describe("choosing the source and the target of a hand-over", () => {
     });
     assert.match(
       planCaHandOvers(state, change)[0]?.title ?? "",
-      /, keep a copy of the CA files that are replaced \(serial 09\), and sign/,
+      /, keep a copy of the CA files that are replaced \(counter at 09\), and sign/,
     );
   });
   it("if a holder in the middle leaves and serials are equal, the first host in the inventory is the source", () => {
@@ -445,7 +445,7 @@ describe("the notes that `read` reports", () => {
     assert.deepEqual(
       caDriftNotes(withMaster(world, master(0), { authority: [caFactsAt(etcdSerialPath, "0A")] }), change, recorded),
       [
-        `${master(0)} no longer has ca.serial.txt, the serial number file of OpenShift's CA. No other configured host has a complete copy, so restore what is missing from a backup.`,
+        `${master(0)} no longer has ca.serial.txt, the serial number file of OpenShift's CA. No other configured host has a complete copy. Restore what is missing from a backup.`,
       ],
     ));
   it("reports a CA that was moved manually", () =>
@@ -456,7 +456,7 @@ describe("the notes that `read` reports", () => {
         recorded,
       ),
       [
-        `${master(0)} no longer has etcd's CA (/etc/etcd/ca). ${master(2)} now has the newest copy. Before you run an openshift-ansible playbook, make sure that the first host of [etcd] has that copy.`,
+        `${master(0)} no longer has etcd's CA (/etc/etcd/ca). ${master(2)} has the newest copy. Before you run an openshift-ansible playbook, make sure that the first host of [etcd] in the inventory has the newest copy.`,
       ],
     ));
   it("treats a CA without its key as lost", () =>
@@ -479,7 +479,7 @@ describe("the notes that `read` reports", () => {
     });
     assert.match(
       caDriftNotes(state, change, recorded).join("\n"),
-      /^The copies of etcd's CA have different certificates\. The copies are: \S+ on master-0.*; \S+ on master-2.* find out which ca\.crt signed \/etc\/etcd\/peer\.crt .* Move every other copy to another folder\.$/,
+      /^The copies of etcd's CA have different certificates\. The copies are: \S+ on master-0.*; \S+ on master-2.* run `openssl verify -CAfile <ca\.crt> \/etc\/etcd\/peer\.crt`\. .* For each copy that fails, move its folder elsewhere\.$/,
     );
     assert.deepEqual(
       caDriftNotes(withMaster(world, master(2), { authority: [caFactsAt(etcdSerialPath, "01")] }), change, recorded),

@@ -287,7 +287,7 @@ describe("the titles of the steps", () => {
       "stop the etcd pod (move etcd.yaml to disabled/) and wait until port 2379 is closed and another member is the leader",
     );
     assert.deepEqual(stop.notes, [
-      "API requests may be delayed by up to 10 s. This member is the etcd leader, and etcd 3.2.32 cannot transfer leadership, so the member is stopped before it is removed.",
+      "API requests may be delayed by up to 10 s. This member is the etcd leader. It is stopped before its removal, because etcd 3.2.32 cannot transfer leadership.",
     ]);
   });
   it("for an etcd 3.2 leader with too few other members, the title says that the leader is removed", () =>
@@ -356,7 +356,7 @@ describe("retiring one of four masters", () => {
         assert.ok(error instanceof Refusal && !(error instanceof FactsUnavailable));
         assert.match(
           error.message,
-          /^It is not safe to remove the etcd member\.\n- etcd member master-1.* This member stays in the cluster/,
+          /^It is not safe to remove the etcd member\.\n- etcd member master-1.* This blocks the planned removal of a different member/,
         );
         return true;
       },
@@ -435,7 +435,7 @@ describe("when the etcd leader leaves", () => {
   it("refuses, like Preflight, if a remaining member is unhealthy", () =>
     assert.throws(() => planMembership(withEtcd(world, { healthy: false }, master(0)), change), {
       name: "Refusal",
-      message: `It is not safe to remove the etcd member.\n- etcd member ${master(0)} (${memberIdOf(0)}) is not healthy. This member stays in the cluster. Another member can only be removed while all remaining members are healthy and can vote. Repair this etcd member first.`,
+      message: `It is not safe to remove the etcd member.\n- etcd member ${master(0)} (${memberIdOf(0)}) is not healthy. This blocks the planned removal of a different member. Every remaining member must be healthy and able to vote. Repair this etcd member first.`,
     }));
   it("reports an alarm and unacknowledged risks in the same refusal", () => {
     const { world: three, change } = removalPlanOf(3, [2]);

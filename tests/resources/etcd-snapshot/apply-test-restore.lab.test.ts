@@ -251,7 +251,7 @@ describe("a test restore", { skip }, () => {
     [
       "keys that are not the live cluster's",
       (s) => ({ keys: s.keys + 1 }),
-      /^Test-restoring the etcd snapshot on this machine failed: the restored etcd has 6 keys at revision \d+, but the live cluster had 7\. This snapshot is not usable for restoring the cluster\. Run the same command again to take a new snapshot/,
+      /^Test-restoring the etcd snapshot on this machine failed: the restored etcd has 6 keys at revision \d+, but the live cluster had 7\. This snapshot is not usable for restoring the cluster\. Run the same openshift-masters command again to take a new snapshot/,
     ],
     [
       "a revision before the snapshot's own",
@@ -282,7 +282,7 @@ describe("a test restore", { skip }, () => {
     [
       "a bit flipped before it was hashed",
       (s) => ({ open: () => Readable.from([flipped(s)]), sha256: sha256(flipped(s)) }),
-      /exit code 3\. etcd \S+ could not restore a snapshot from etcd \S+, so the snapshot may be damaged\. Run the same command again to take a new snapshot[^]*sha256[^]*restore failed with exit/,
+      /exit code 3\. The snapshot may be damaged\. Run the same openshift-masters command again to take a new snapshot[^]*sha256[^]*restore failed with exit/,
     ],
     [
       "data that is not a snapshot",
@@ -348,14 +348,14 @@ describe("a test restore", { skip }, () => {
 
     test("reports that there is no etcd on PATH or in the folders for manual installs", async () =>
       assert.deepEqual(await why("/nowhere relative"), {
-        why: "etcd was not found on this machine. Install etcd 3.4 or later on this machine",
+        why: "etcd was not found on this machine. Install etcd 3.4 or a later 3.x version on this machine",
       }));
     test("rejects an older etcd, whose version is queried with a clean environment", async () => {
       const bin = fake("etcd", `[ -z "$ETCD_NAME" ] || exit 1; echo "etcd Version: 3.3.1"; echo "Git SHA: 1.2.3"`);
       process.env["ETCD_NAME"] = "x";
       try {
         assert.deepEqual(await why(bin), {
-          why: "etcd 3.3.1 on this machine is older than the cluster's etcd 3.4.23. Install etcd 3.4 or later on this machine",
+          why: "etcd 3.3.1 on this machine is older than the cluster's etcd 3.4.23. Install etcd 3.4 or a later 3.x version on this machine",
         });
       } finally {
         delete process.env["ETCD_NAME"];
@@ -368,13 +368,13 @@ describe("a test restore", { skip }, () => {
     test("skips the test restore and says so if this machine's etcd is too old", async () =>
       assert.deepEqual(await testRestore(testRestoreOptionsFor(good, { clusterVersion: "3.98.0" })), {
         rehearsed: false,
-        why: `etcd ${version} on this machine is older than the cluster's etcd 3.98.0. Install etcd 3.98 or later on this machine, or set backup.rehearsal.host to a machine that has a suitable etcd`,
+        why: `etcd ${version} on this machine is older than the cluster's etcd 3.98.0. Install etcd 3.98 or a later 3.x version on this machine, or set backup.rehearsal.host to a machine that has a suitable etcd`,
       }));
     test("fails if the configured host has no etcd", () =>
       assert.rejects(
         testRestore(testRestoreOptionsFor(good, { on: withEditedScripts(only("/nowhere")) })),
         failsWith(
-          /on here failed: etcd was not found on here\. Install etcd \d\.\d or later on here\. Alternatively, remove `backup\.rehearsal`/,
+          /on here failed: etcd was not found on here\. Install etcd \d\.\d or a later 3\.x version on here\. Alternatively, remove `backup\.rehearsal`/,
         ),
       ));
   });

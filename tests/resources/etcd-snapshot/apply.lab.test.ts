@@ -134,7 +134,7 @@ describe("a snapshot", { skip }, () => {
     compact(2);
     await assert.rejects(
       takeSnapshot(host, order("never")),
-      /Verifying the etcd snapshot on master-1\.example\.com failed: .*compacted \(discarded\) the revision of the snapshot\. .* took a second snapshot, which had the same problem/,
+      /Verifying the etcd snapshot on master-1\.example\.com failed: .*compacted \(discarded\) the revision of the snapshot\. .* This happened twice in this run/,
     );
     assert.deepEqual(named("never"), []);
     assert.ok(!existsSync(compactions) || readFileSync(compactions, "utf8") === "");

@@ -50,9 +50,9 @@ describe("the source and the description of the snapshot", () => {
   it("uses the endpoint from the etcd manifest", () => {
     const step = last(manifest("https://master-2.example.com:4001"));
     assert.ok(step.do === "snapshot" && step.endpoint === "https://master-2.example.com:4001");
-    assert.doesNotMatch(step.title, /lists no endpoint/);
+    assert.doesNotMatch(step.commands?.join("\n") ?? "", /lists no endpoint/);
   });
-  it("falls back to the declared address, and mentions that in the title", () => {
+  it("falls back to the declared address, and mentions that above the command", () => {
     for (const state of [
       manifest("https://127.0.0.1:2379"),
       withFile(world, master(2), "manifest", () => "kind: Pod\n"),
@@ -61,8 +61,8 @@ describe("the source and the description of the snapshot", () => {
       const step = last(state);
       assert.ok(step.do === "snapshot" && step.endpoint === "https://192.168.55.13:2379");
       assert.match(
-        step.title,
-        /connect to etcd at the address in the stack configuration, because \S+etcd\.yaml lists no endpoint$/,
+        step.commands?.[0] ?? "",
+        /^# \S+etcd\.yaml lists no endpoint, so the snapshot is taken from the host's address in the stack configuration$/,
       );
     }
   });

@@ -271,7 +271,7 @@ describe("flannel on many nodes", () => {
     for (const again of [1, 2]) {
       assert.deepEqual(
         [state["left"], state["pending"]],
-        [left, [`${node(2)}: postponed steps, which are retried automatically`]],
+        [left, [`${node(2)}: the work on this host was postponed, and the next run tries again`]],
         String(again),
       );
       state = await upOnHosts(hosts, state, newsOf(hosts));
@@ -279,7 +279,7 @@ describe("flannel on many nodes", () => {
     const read = (await flannelProvider(hosts).read?.("id", state))?.props as Inputs;
     assert.deepEqual(
       [read["left"], read["pending"]],
-      [left, [`${node(2)}: postponed steps, which are retried automatically`]],
+      [left, [`${node(2)}: the work on this host was postponed, and the next run tries again`]],
     );
     assert.ok(
       linesOfFlannel.some((line) =>
@@ -330,7 +330,9 @@ describe("flannel on many nodes", () => {
     };
     const outs = await upOnHosts(hosts, adopted(hosts), newsOf(hosts));
     assert.deepEqual(Object.keys(outs["left"] as object), [node(1)]);
-    assert.deepEqual(outs["pending"], [`${node(1)}: postponed steps, which are retried automatically`]);
+    assert.deepEqual(outs["pending"], [
+      `${node(1)}: the work on this host was postponed, and the next run tries again`,
+    ]);
   });
 
   it("a node that is reachable again still shows its pending steps", async () => {

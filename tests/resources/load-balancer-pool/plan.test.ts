@@ -142,7 +142,7 @@ describe("a lost server line of a remaining master", () => {
     );
     assert.equal(
       step.title,
-      `restore the missing server lines of ${master(2)}, reload haproxy, verify that the remaining servers are UP`,
+      `restore the missing server lines of ${master(2)}, reload haproxy, verify that the masters' servers are UP`,
     );
     assert.deepEqual([step.gone, step.drain, step.peers, step.up], [[], [], [], [api(0), api(1), api(2), api(3)]]);
     assert.deepEqual(step.commands, [configCheckCommand(factsOf(lost)), "systemctl reload haproxy"]);
@@ -210,7 +210,7 @@ describe("a lost server line of a remaining master", () => {
     });
     it("is reported, except for hosts that have lines in other sections", () =>
       assert.deepEqual(describeLostServerLines(renamed, change, lb0, knownLines), [
-        `${lb0}: Cannot restore the haproxy server line of ${master(2)}. The line was in the section \`backend atomic-openshift-api\`, which is no longer in /etc/haproxy/haproxy.cfg. Manually add this line to the backend that should send traffic to ${master(2)}:\n  server      master2 ${masterAddress(2)}:8443 check`,
+        `${lb0}: The former haproxy backend of ${master(2)} no longer exists. The section \`backend atomic-openshift-api\` is no longer in /etc/haproxy/haproxy.cfg. Manually add this line to the backend that should send traffic to ${master(2)}:\n  server      master2 ${masterAddress(2)}:8443 check`,
       ]));
     it("is not reported if the load balancer is unreachable", () =>
       assert.deepEqual(
@@ -385,7 +385,7 @@ describe("host names on server lines", () => {
     for (const aliases of [{}, { "c.example.com": [] }])
       assert.throws(
         () => stepOf(named("c.example.com", aliases), change),
-        /c\.example\.com:8443 does not resolve on the load balancer\. Line 26 of \S+haproxy\.cfg uses this address in backend atomic-openshift-api\. If the address belongs to master-3/,
+        /c\.example\.com:8443 does not resolve on the load balancer\. Line 26 of \S+haproxy\.cfg uses this address in backend atomic-openshift-api\. This run must remove the server lines of master-3/,
       );
   });
   it("accepts an unresolved name if the leaving host's line is known, or it belongs to another master or service", () => {
@@ -402,8 +402,8 @@ describe("host names on server lines", () => {
         name: "Refusal",
         message:
           "lb-0.example.com: The haproxy server address all.example.com:8443 refers to master-3.example.com and to other hosts. " +
-          "Line 26 of /etc/haproxy/haproxy.cfg uses this address in backend atomic-openshift-api. The load balancer resolves it to 192.168.55.8 and 192.168.55.21. " +
-          "Removing the line would also remove the other hosts, and keeping the line would still send traffic to master-3.example.com, which is being retired. " +
+          "Line 26 of /etc/haproxy/haproxy.cfg uses this address in backend atomic-openshift-api. The address resolves to 192.168.55.8 and 192.168.55.21. " +
+          "This run must remove master-3.example.com from the pool. Removing the line would remove the other hosts too. " +
           "Replace the line with one server line for each IP address. Or remove the IP address of master-3.example.com from the DNS record of all.example.com.",
       },
     ));

@@ -139,7 +139,7 @@ it("master-restart is used if the manifest cannot be replaced, and its back-off 
   assert.deepEqual(api.requests, ["replacing", "restarting"]);
   assert.match(
     api.shown.join("\n"),
-    /^.*restarted with master-restart\. .* edit \S+apiserver\.yaml, but that failed.*\n.*waits 80 s before it starts the API server, because .* as a crash\. No action is needed\.$/,
+    /^.*restarts the API server on \S+ with master-restart, .* editing \S+apiserver\.yaml\. The edit failed, .*\n.*waits 80 s before starting the API server\. This delay is normal after master-restart\. No action is needed\.$/,
   );
 });
 

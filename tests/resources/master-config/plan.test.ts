@@ -108,7 +108,7 @@ describe("retiring one of four masters", () => {
     assert.deepEqual(mastersAwaitingRestart(done, next), [1, 2, 0].map(master));
     assert.match(
       (judge(done, next, mastersOf(3)).left ?? []).join(),
-      /The restart of 3 API servers is still pending\. .* Leave the removed etcd on master-3 stopped/,
+      /The restart of 3 API servers is still pending\. .* Do not start etcd on master-3 again/,
     );
     assert.deepEqual(
       planMasterConfig(done, change).map((step) => step.do),

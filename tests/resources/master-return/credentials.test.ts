@@ -70,7 +70,7 @@ test("reports the reason if the archive is missing or altered", async () => {
   const name = master(4);
   assert.match(
     JSON.stringify(await missingOn(name)),
-    /is missing \S+master-config\.yaml.* No usable backup archive in \S+ contains what is missing\. Backups that were taken before master-4\S+ was reinstalled or replaced cannot be used/,
+    /is missing \S+master-config\.yaml.* No usable backup archive in \S+ contains the missing files\. Archives from an earlier installation of master-4\S+ are not usable/,
   );
   appendFileSync(await archived(name, 2025), "altered");
   assert.match(JSON.stringify(await missingOn(name)), /2025\.tar is damaged or was modified/);
@@ -78,5 +78,8 @@ test("reports the reason if the archive is missing or altered", async () => {
 
 test("a file that cannot be restored in its place is refused in the preview", async () => {
   await archived(master(5), 2025);
-  assert.match(JSON.stringify(await missingOn(master(5), true)), /"unknown":.* has a symbolic link in its parent path/);
+  assert.match(
+    JSON.stringify(await missingOn(master(5), true)),
+    /"unknown":.* has a parent folder that is a symbolic link/,
+  );
 });

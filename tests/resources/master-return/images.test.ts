@@ -60,7 +60,7 @@ it("adds a note if no master lists its images", async () => {
     [
       [],
       [
-        "Could not check whether new has the container images that every node needs (such as ose-pod and ose-node). Make sure that it has them or can pull them. Their exact names could not be read from another master: no response",
+        "Make sure that new has, or can pull, the container images that every node needs (such as ose-pod and ose-node). This run could not get the list of these images from another master. Cause: no response",
       ],
     ],
   );

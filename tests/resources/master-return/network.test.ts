@@ -83,14 +83,14 @@ describe("the wait for the network", () => {
       "the file alone",
       pods(pod(3, "False")),
       "yes\n",
-      /the pod sdn-3 is not ready\. If this does not change, check the sdn and ovs pods/,
+      /the pod sdn-3 is not ready\. `oc -n openshift-sdn get pods -o wide` shows the state of the sdn and ovs pods/,
     ],
     ["the pod alone", pods(pod(3)), "", /the pod sdn-3 has not written \/etc\/cni/],
     [
       "another Node's pod",
       pods(pod(0)),
       "yes\n",
-      /the Node has no sdn pod\. If this does not change, check the sdn and ovs pods/,
+      /the Node has no sdn pod\. `oc -n openshift-sdn get pods -o wide` shows the state of the sdn and ovs pods/,
     ],
   ];
   for (const [title, listed, file, message] of cases)
@@ -156,7 +156,7 @@ describe("ports and DNS", () => {
   it("a check that fails causes a note", async () =>
     assert.match(
       await notesAfter(failure("unknown"), ["resolved"]),
-      /^The ports of master-3\S+ could not be tested\. Check manually that its firewall allows ports 10250, 8444, 8053\. .* failed: cut/,
+      /^Could not test the ports of master-3\S+\. Check manually that its firewall allows ports 10250, 8444, 8053\. .* failed: cut/,
     ));
 
   it("a DNS failure is reported only if the name resolves on the other master", async () => {

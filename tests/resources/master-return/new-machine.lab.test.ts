@@ -147,7 +147,7 @@ describe("the archive", () => {
     assert.ok(!withOwn.paths.includes("/etc/multipath.conf"));
     assert.match(
       String(withOwn.notes),
-      /^\/etc\/multipath\.conf will not be restored on f\. The new machine already has this file, with other settings/,
+      /^\/etc\/multipath\.conf will not be restored on f\. The new machine has its own settings in this file/,
     );
   });
 
@@ -251,7 +251,7 @@ describe("credentials", () => {
   it("do not follow a link that a user may have made", () =>
     assert.rejects(
       place("mkdir -p home/u etc; ln -s ../../etc home/u/.kube", "home/u/.kube/config"),
-      /has a symbolic link in its parent path/,
+      /has a parent folder that is a symbolic link/,
     ));
 });
 

@@ -223,7 +223,7 @@ describe("a successful drain", () => {
     assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
     assert.match(
       fakeCluster.said.join("\n"),
-      /waiting until all pods are evicted from master-3\.example\.com \(1\d s of at most 60 s\); status: demo\/web-1/,
+      /waiting until all pods are evicted from master-3\.example\.com \(1\d s of at most 60 s\); status: not yet evicted: demo\/web-1/,
     );
   });
   it("reports the remaining pods and the reasons every 15 s, and continues when the PDB allows it", async () => {
@@ -236,7 +236,7 @@ describe("a successful drain", () => {
     assert.equal(fakeCluster.said.length, 2);
     assert.match(
       fakeCluster.said[0] ?? "",
-      /^draining master-3\.example\.com \(1[5-7] s of at most 300 s\); pods still on the node: demo\/web-1, whose PDB demo\/web \(minAvailable 2\) allows 0 disruptions, with 2 of 2 pods healthy and 2 required$/,
+      /^draining master-3\.example\.com \(1[5-7] s of at most 300 s\); pods still on the node: demo\/web-1, whose PDB demo\/web \(minAvailable 2\) allows 0 disruptions, and requires 2 healthy pods \(healthy now: 2 of 2\)$/,
     );
   });
 });
@@ -293,7 +293,7 @@ describe("a blocked drain without a rollback", () => {
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
     assert.match(
       message,
-      /^The drain of master-3\.example\.com is still blocked after 30\d s\. Pods still on the node: demo\/web-1, whose PDB demo\/web \(minAvailable 2\) allows 0 disruptions, with 2 of 2 pods healthy and 2 required\. `oc adm drain` failed with exit code 1\. etcd was not changed, and no later step was run\./,
+      /^The drain of master-3\.example\.com is still blocked after 30\d s\. Pods still on the node: demo\/web-1, whose PDB demo\/web \(minAvailable 2\) allows 0 disruptions, and requires 2 healthy pods \(healthy now: 2 of 2\)\. `oc adm drain` failed with exit code 1\. etcd was not changed, and no later step was run\./,
     );
     assert.match(
       message,
@@ -301,7 +301,7 @@ describe("a blocked drain without a rollback", () => {
     );
     assert.match(
       message,
-      /fix what blocks the drain and run `pulumi up` again\. To keep master-3\.example\.com, do these steps in order:\n- Run `oc adm uncordon master-3\.example\.com`\.\n- Restore the server lines of master-3\.example\.com on lb-0\.example\.com, lb-1\.example\.com .*\n- Add the entry of master-3\.example\.com back to `openshift-masters:masters`/,
+      /fix the problem that stopped the drain, and run `pulumi up` again\. To keep master-3\.example\.com, do these steps in order:\n- Run `oc adm uncordon master-3\.example\.com`\.\n- Add any missing server lines of master-3\.example\.com to the haproxy configuration on lb-0\.example\.com, lb-1\.example\.com, .*\n- Add the entry of master-3\.example\.com back to `openshift-masters:masters`/,
     );
     assert.match(message, /^ {2}\| error when evicting pods\/"web-1" -n "demo" \(will retry after 5s\): Cannot evict/m);
     assert.deepEqual(fakeCluster.told.slice(1), [ocAdmTask("drain")]);
@@ -466,7 +466,7 @@ describe("a blocked drain with a rollback", () => {
     assert.equal(fakeCluster.files.get(lb0), haproxyText(3, false));
     assert.match(
       message,
-      /To keep master-3\.example\.com, do these steps in order:\n- Check the haproxy configuration on lb-0\S+ .* Restore the server lines of master-3\S+ on lb-0.*\n- Add the entry of master-3\S+ back/,
+      /To keep master-3\.example\.com, do these steps in order:\n- Add any missing server lines of master-3\S+ to the haproxy configuration on lb-0.*\n- Add the entry of master-3\S+ back/,
     );
     assert.match(
       message,
@@ -479,9 +479,12 @@ describe("a blocked drain with a rollback", () => {
     assert.equal(fakeCluster.files.get(lb0), haproxyText(3, false));
     assert.match(
       message,
-      /^- master-3\.example\.com is still OUT of the pools of lb-0\.example\.com, because its server lines could not be restored\. This program has no record of the haproxy server lines of master-3\.example\.com/m,
+      /^- master-3\.example\.com is still OUT of the pools of lb-0\.example\.com\. Its server lines could not be restored\. Cause: This program does not know which server lines master-3\.example\.com had/m,
     );
-    assert.match(message, /^- Restore the server lines of master-3\.example\.com on lb-0\.example\.com and reload/m);
+    assert.match(
+      message,
+      /^- Add any missing server lines of master-3\.example\.com to the haproxy configuration on lb-0\.example\.com, and reload/m,
+    );
   });
   it("does not restore a master whose API does not answer", async () => {
     fakeCluster.apiReady = false;
@@ -492,7 +495,7 @@ describe("a blocked drain with a rollback", () => {
     );
     assert.match(
       message,
-      /is still OUT of the pools .*\. The API server on master-3\.example\.com is not ready: a request to \/healthz\/ready got no HTTP response/,
+      /is still OUT of the pools .*\. Cause: The API server on master-3\.example\.com is not ready: a request to \/healthz\/ready got no HTTP response/,
     );
   });
   it("changes nothing more and reports no success if Pulumi exits during the rollback", async () => {
@@ -502,10 +505,10 @@ describe("a blocked drain with a rollback", () => {
     };
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.equal(fakeCluster.files.get(lb1), haproxyText(3, true));
-    assert.match(message, /may still be OUT of the pools of lb-1\.example\.com\. pulumi is gone/);
-    assert.match(message, /^- Check the haproxy configuration on lb-1\S+ .* Restore the server lines/m);
+    assert.match(message, /may still be OUT of the pools of lb-1\.example\.com\. Cause: pulumi is gone/);
+    assert.match(message, /^- Add any missing server lines of master-3\S+ to the haproxy configuration on lb-1/m);
     assert.equal(fakeCluster.controllers.run, false);
-    assert.match(message, /could NOT be started again\. pulumi is gone\.$/m);
+    assert.match(message, /could NOT be started again\. Cause: pulumi is gone\.$/m);
     assert.match(
       message,
       /^- Log in to master-3\S+ If controller\.yaml is still in \S+\/disabled, move it to \S+\/pods\./m,

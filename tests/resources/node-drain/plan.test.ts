@@ -84,7 +84,7 @@ describe("the preview simulates the drain", () => {
     assert.deepEqual(addPreflightResult.refusals, []);
     assert.deepEqual(addPreflightResult.transient, [
       "A PodDisruptionBudget (PDB) would block the drain of master-3.example.com. " +
-        "The PDB demo/web (minAvailable 4) allows 0 disruptions, with 4 of 4 pods healthy and 4 required. " +
+        "The PDB demo/web (minAvailable 4) allows 0 disruptions, and requires 4 healthy pods (healthy now: 4 of 4). " +
         "The pods that it protects on master-3.example.com are: demo/web-1, demo/web-2. " +
         "To let the drain proceed, add more replicas, or change the PDB so that it requires fewer available pods.",
     ]);
@@ -93,7 +93,7 @@ describe("the preview simulates the drain", () => {
     const sick = fakePdb("web", { allowed: 0, healthy: 3 });
     assert.match(
       judge(withPods(world, web, sick), change, four).transient.join(),
-      /3 of 4 pods healthy and 3 required\. .* Repair the unhealthy pods\. Alternatively, add more replicas/,
+      /requires 3 healthy pods \(healthy now: 3 of 4\)\. .* Repair the unhealthy pods\. Alternatively, add more replicas/,
     );
   });
   it("a pod with two PDBs is refused immediately, because waiting cannot help", () => {
@@ -113,7 +113,7 @@ describe("the preview simulates the drain", () => {
     assert.deepEqual([addPreflightResult.refusals, addPreflightResult.transient], [[], []]);
     assert.deepEqual(addPreflightResult.notes.slice(2, -1), [
       `Draining ${node} evicts 2 pods (demo/web-1, demo/web-2). The drain leaves no DaemonSet pods and no static pods on the host.`,
-      `Draining ${node} may be slow: it evicts 2 pods one after another, and waits for each replacement to be ready. The PDB demo/web (minAvailable 3) allows 1 disruption, with 4 of 4 pods healthy and 3 required.`,
+      `Draining ${node} may be slow: it evicts 2 pods one after another, and waits for each replacement to be ready. The PDB demo/web (minAvailable 3) allows 1 disruption, and requires 3 healthy pods (healthy now: 4 of 4).`,
     ]);
   });
   it("PDBs for other pods and other namespaces block nothing", () => {
@@ -163,7 +163,7 @@ describe("the preview simulates the drain", () => {
         change,
         four,
       ).transient.join(),
-      /and 4 required\. Its selector is empty, so it selects every pod in its namespace\. The pods that it protects on master-3\.example\.com are: demo\/web-1, demo\/web-2\./,
+      /and requires 4 healthy pods \(healthy now: 4 of 4\)\. Its selector is empty, so it selects every pod in its namespace\. The pods that it protects on master-3\.example\.com are: demo\/web-1, demo\/web-2\./,
     ));
   it("an empty policy/v1beta1 selector selects no pod, which causes a note", () => {
     const addPreflightResult = judge(
@@ -192,7 +192,7 @@ describe("the preview simulates the drain", () => {
     const unanswered = Object.entries(withPods(world, web)).filter(([part]) => part !== "budgets");
     assert.match(
       judge(Object.fromEntries(unanswered) as unknown as World, change, four).transient.join(),
-      /The PDBs were not queried\./,
+      /This run did not query the PDBs\./,
     );
   });
   it("a pod with unknown labels is not assumed to have no PDB", () => {
@@ -283,13 +283,13 @@ describe("explaining why pods are still on the Node", () => {
   it("describes pods with one PDB, two PDBs or none, and a pod that is slow to terminate", () => {
     assert.equal(
       left([pod("web-1")], factsOf([pod("web-1")], exhaustedPdb)),
-      "demo/web-1, whose PDB demo/web (minAvailable 4) allows 0 disruptions, with 4 of 4 pods healthy and 4 required",
+      "demo/web-1, whose PDB demo/web (minAvailable 4) allows 0 disruptions, and requires 4 healthy pods (healthy now: 4 of 4)",
     );
     assert.match(
       left(web, factsOf(web, exhaustedPdb, fakePdb("b"))),
       /^demo\/web-1, which can never be evicted, because more than one PDB selects it \(demo\/web and demo\/b\)/,
     );
-    assert.equal(left([pod("x")], factsOf([pod("x")])), "demo/x, which is not evicted yet, although no PDB blocks it");
+    assert.equal(left([pod("x")], factsOf([pod("x")])), "demo/x, which is waiting to be evicted (no PDB blocks it)");
     const ends: PdbFacts = {
       budgets: [exhaustedPdb],
       pods: new Map([[node, new Map([["demo/x", { labels: new Map(), ending: true }]])]]),
@@ -303,7 +303,7 @@ describe("explaining why pods are still on the Node", () => {
   it("still lists the pods if the PDBs cannot be queried", () =>
     assert.equal(
       describeRemainingPods(node, web, { unknown: "no answer" }),
-      "demo/web-1, demo/web-2. Could not check whether a PDB blocks the eviction: no answer",
+      "demo/web-1, demo/web-2. Could not check whether a PDB blocks the eviction. Cause: no answer",
     ));
 });
 
@@ -327,7 +327,7 @@ describe("the plan of a drain", () => {
     const step = drainStepOf(withPods(world, web, fakePdb("web")), wanted);
     assert.deepEqual([step.timeout, step.back], [60, undefined]);
     assert.deepEqual(step.commands, [
-      "# 2 of these pods are covered by a PDB: demo/web (minAvailable 3) allows 1 disruption, with 4 of 4 pods healthy and 3 required",
+      "# 2 of these pods are covered by a PDB: demo/web (minAvailable 3) allows 1 disruption, and requires 3 healthy pods (healthy now: 4 of 4)",
       "oc adm drain master-3.example.com --ignore-daemonsets --timeout=60s",
       "# if the drain is still blocked after 60 s, the run stops without changing etcd, and rolls nothing back:",
       "#   master-3.example.com stays cordoned and out of the pools, with its controllers stopped (openshift-masters:drain.blocked is leave)",
@@ -411,18 +411,18 @@ describe("the plan of a drain", () => {
     const commands = (state: World, of = withPutBack(change)) => (drainStepOf(state, of).commands ?? []).join("\n");
     assert.match(
       commands(world),
-      /lb-0\.example\.com: master-3\.example\.com stays out of the pools: the positions of its server lines are not recorded/,
+      /lb-0\.example\.com is not rolled back; add master-3\.example\.com back to its pools manually\. Cause: this program has no record of where the host's server lines belong/,
     );
     assert.match(
       commands(unreachable(withStoredLines(world), lb0)),
-      /lb-0\.example\.com: .* stays out of the pools: the load balancer is unreachable/,
+      /lb-0\.example\.com is not rolled back; .* Cause: the load balancer is unreachable/,
     );
     const renamed = withHaproxyConfig(withStoredLines(world), lb0, () =>
       haproxyText(3, false).replaceAll("atomic-openshift-api", "mgmt8443"),
     );
     assert.match(
       commands(renamed),
-      /lb-0\.example\.com: .* stays out of the pools: .*`backend atomic-openshift-api`, which is no longer in .* Manually add this line .*: server +master3 /,
+      /lb-0\.example\.com is not rolled back; .* Cause: .*`backend atomic-openshift-api` is no longer in .* Manually add this line .*: server +master3 /,
     );
     const f5 = {
       ...withPutBack(change),
@@ -453,11 +453,11 @@ describe("the state of a leaving host", () => {
     const out = withHaproxyConfig(world, lb1, () => haproxyText(3, true));
     assert.equal(words(world), "");
     assert.equal(words(cordoned(out)), `unschedulable and out of the pools of ${lb1}`);
+    assert.equal(words(unreachable(cordoned(world), lb0)), `unschedulable (the pools of ${lb0} could not be checked)`);
     assert.equal(
-      words(unreachable(cordoned(world), lb0)),
-      `unschedulable, and possibly out of the pools of ${lb0}, which could not be queried`,
+      words(unreachable(world, lb0)),
+      `as it is now (check manually whether it is in the pools of ${lb0}, because this run could not)`,
     );
-    assert.equal(words(unreachable(world, lb0)), `possibly out of the pools of ${lb0}, which could not be queried`);
   });
 });
 
@@ -496,7 +496,7 @@ describe("restoring server lines", () => {
       "the position of its lines was not recorded",
       out,
       {},
-      /^This program has no record of the haproxy server lines of master-3\.example\.com/,
+      /^This program does not know which server lines master-3\.example\.com had/,
     ],
     [
       "its API is not ready",
@@ -508,14 +508,14 @@ describe("restoring server lines", () => {
       "it cannot be queried",
       unreachable(out, node),
       knownLines,
-      /^master-3\.example\.com could not be queried, and its server lines are restored only if its API server is known to be ready\.$/,
+      /^Could not query master-3\.example\.com\. This program restores the lines automatically only if the host is reachable and its API server is ready\.$/,
     ],
     ["the load balancer cannot be queried", unreachable(out, lb1), knownLines, /handshake/],
     [
       "its section is gone",
       withHaproxyConfig(out, lb1, (text) => text.replaceAll("atomic-openshift-api", "x")),
       knownLines,
-      /section `backend atomic-openshift-api`, which is no longer in/,
+      /section `backend atomic-openshift-api` is no longer in/,
     ],
   ];
   for (const [what, state, of, why] of refused)

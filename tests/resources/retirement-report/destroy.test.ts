@@ -265,7 +265,10 @@ describe("nothing is destroyed", () => {
     await assert.rejects(destroy(world, more), ({ name: kind, message }: Error) => {
       assert.equal(kind, "Refusal");
       assert.match(message, why);
-      assert.match(message, /run `pulumi up` again\. If you cannot, set `openshift-masters:credentials` to `keep`/);
+      assert.match(
+        message,
+        /fix the cause and run `pulumi up`\. To finish the retirement without this step, set `openshift-masters:credentials` to `keep`/,
+      );
       return true;
     });
     assert.deepEqual(there(saved), Object.keys(saved));
@@ -287,7 +290,7 @@ describe("nothing is destroyed", () => {
   });
   it("if the archive is from another machine", async () => {
     archived(saved, { machineId: "0".repeat(32) });
-    await refused(/archive\/master-3\S+ has no intact backup archive from which they could be restored/);
+    await refused(/archive\/master-3\S+ has no intact backup archive of these credentials/);
   });
   it("before the host has left", () => refused(/the host is still an etcd member/, before.world));
 
@@ -306,12 +309,12 @@ describe("nothing is destroyed", () => {
     Partial<Parameters<typeof findReasonNotToDestroy>[1]>?,
   ])[] = [
     ["it has left", retiredChange, undefined],
-    ["it cannot be reached", unreachable(retiredChange, name), /is unreachable: .*Timed out/],
+    ["it cannot be reached", unreachable(retiredChange, name), /is unreachable\. .*Timed out/],
     ["its machine was never seen", retiredChange, /machine id was never recorded/, { lastUpIdentities: {} }],
     [
       "it is another machine",
       retiredChange,
-      /a different machine has its address now/,
+      /a different machine now answers at the address of master-3/,
       { lastUpIdentities: { [name]: { machine: "ab" } } },
     ],
     ["pulumi runs on it", retiredChange, /pulumi is running on the retired host itself/, { localMachineId: machine }],

@@ -69,7 +69,7 @@ describe("an API's address is removed from the kubernetes service", () => {
   it("a failure is reported with its consequence, and does not stop the run", async () => {
     const { said } = await commandsByHost(m0, change, m1);
     assert.deepEqual(said, [
-      `could not remove ${m0} (192.168.55.8) from the kubernetes Service, so requests from pods may fail for up to 25 s after its API server stops. The run continues, and no action is needed. The error was: it is away`,
+      `could not remove ${m0} (192.168.55.8) from the kubernetes Service. Requests from pods may fail for up to 25 s after its API server stops. The run continues, and no action is needed. Cause: it is away`,
     ]);
   });
 });

@@ -53,7 +53,7 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/origin/master/master-config.yaml", "/etc/origin/master/*.env"],
     advice: ({ api }) =>
-      `${editLineAdvice} If the line has a public URL, change that URL to ${api.url}${api.placeholderHelp}. ${restartBothAdvice}`,
+      `${editLineAdvice} If the line has a public URL, change that URL to ${api.url}${api.placeholderHelp}. ${restartBothAdvice} In this file, only etcdClientInfo.urls, masterCount and NO_PROXY are updated automatically.`,
   },
   {
     globs: ["/etc/origin/master/*.yaml"],
@@ -137,7 +137,7 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/haproxy/*.cfg", "/etc/haproxy/conf.d/*"],
     advice: () =>
-      "Manually edit the line so that it no longer refers to the retired host. Check the result with `haproxy -c -f <file>`. Then reload haproxy.",
+      "Manually edit the line so that it no longer refers to the retired host. Check the result with `haproxy -c -f <file>`. Then reload haproxy. This program only removes `server` lines from files that the running haproxy uses.",
   },
   {
     globs: ["/etc/keepalived/*"],

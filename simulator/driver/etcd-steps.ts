@@ -66,11 +66,7 @@ export const etcdSteps: SimulatedSteps<
       const { world, change } = await context.session.collectFacts(context.change);
       const refusals = memberJoinRefusals(host, world, change);
       if (refusals.length > 0)
-        throw Refusal.ofAll(
-          "join-unsafe",
-          refusals,
-          `${host} was not added to etcd, because the last safety check failed.`,
-        );
+        throw Refusal.ofAll("join-unsafe", refusals, `${host} was not added to etcd, because a safety check failed.`);
       cluster.setManifest(machine, "etcd.yaml", "enabled");
       scope.checkpoint();
       requireLeader(cluster, scope.connect(through));

@@ -112,7 +112,7 @@ describe("a lost archive that cannot be taken again is reported once", () => {
       await quickUp(stack);
       stack.cluster.archives = [];
       const { plan } = await stack.mustUp();
-      assert.match(oneLineOf(plan), /is missing\. Its host is retired, so this backup cannot be taken again/);
+      assert.match(oneLineOf(plan), /is missing\. The host is retired and cannot be backed up again/);
       const next = await stack.mustUp();
       assert.deepEqual(next.updated, []);
       assert.doesNotMatch(oneLineOf(next.plan), /is missing/);

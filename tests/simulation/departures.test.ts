@@ -87,7 +87,7 @@ describe("a node that was unreachable is updated when it is reachable again", ()
     addNode(stack.cluster, fourth);
     assert.match(
       (await assertNoAction(stack)).notes.join("\n"),
-      /^master-3\S+ .* now belongs to the ordinary Node master-3.* The remaining hosts still list the former master as an etcd member\. Remove master-3/m,
+      /^master-3\S+ .* An ordinary Node, master-3\S+, now has the same address\. .* Files on the remaining hosts still list master-3\S+ as an etcd member\. Remove master-3/m,
     );
   });
 });
@@ -178,7 +178,7 @@ describe("deleting a line does not always retire a master", () => {
     stack.cluster.addMachine("new-3.example.com", fourth.address);
     assert.match(
       await refusalOfUp(stack.deleteLine(m3).acknowledge(`machine-changed:${m3}`)),
-      /: master-3\S+ is being retired, but it is unreachable\. A different machine now responds at 192\.168\.55\.21: .*acknowledge `host-gone:/,
+      /: master-3\S+ is being retired, but it is unreachable\. master-3\S+ no longer responds at 192\.168\.55\.21\. A different machine now responds there: .*acknowledge `host-gone:/,
     );
     const { steps, actions } = await quickUp(stack.acknowledge(`host-gone:${m3}`));
     assert.deepEqual(

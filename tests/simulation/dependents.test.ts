@@ -222,7 +222,10 @@ describe("a local volume", () => {
     assert.doesNotMatch(JSON.stringify(await preflightWithout(node1, withUsers(userOn(node2)))), /pv-1/);
     const unused = await preflightWithout(node1, withUsers());
     assert.equal(unused.refusal, "");
-    assert.match(unused.notes, /node-1\S+ may store the data of the volume pv-1 .* its location is unknown/);
+    assert.match(
+      unused.notes,
+      /node-1\S+ may store the data of the volume pv-1 .* The data could also be on another node\. Before you wipe node-1/,
+    );
   });
 
   it("keeps its pod Pending, and no later drain waits for that pod", async () => {
@@ -484,7 +487,7 @@ describe("doctor", () => {
     const { world, change } = await diagnoseWithout(master3, await stackWith(() => undefined));
     const without = (part: keyof World): World => ({ ...world, [part]: { unknown: "denied" } });
     for (const [part, code, text] of [
-      ["storage", "volume-query-failed", /Could not check whether master-3\S+ stores .* volume: denied/],
+      ["storage", "volume-query-failed", /Could not check whether master-3\S+ stores .* volume\. Cause: denied/],
       ["egress", "egress-query-failed", /Could not check whether master-3\S+ hosts egress IPs.*: denied/],
     ] as const) {
       const { transient } = runPreflightChecks(without(part), change, undefined);
@@ -498,6 +501,9 @@ describe("doctor", () => {
     }
     const { answer, dependents } = checkRetirement(master3, without("room"), change, () => 1);
     assert.equal(answer, "yes");
-    assert.match(String(dependents), /Could not check whether master-3\S+ has hostPath data or runs .* pod: denied/);
+    assert.match(
+      String(dependents),
+      /Could not check whether master-3\S+ has hostPath data or runs .* pod\. .* Cause: denied/,
+    );
   });
 });

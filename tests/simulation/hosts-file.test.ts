@@ -171,7 +171,7 @@ describe("an entry is kept", () => {
     assert.deepEqual(hostsWithEntry(stack), [n0]);
     assert.match(
       run.notes.join(),
-      /Manually delete .* from \/etc\/hosts on node-0\. .* a comment in \/etc\/hosts says that Ansible manages the file/,
+      /\/etc\/hosts on node-0 still has entries for master-3 \(retired\)\. Delete the entries manually\. .* a comment in \/etc\/hosts says that Ansible manages the file/,
     );
     await assertIdle(stack);
   });
@@ -196,7 +196,10 @@ describe("an entry is kept", () => {
     editHaproxies(stack.cluster, (text) => `${text}\npeers all\n    peer old ${m3}:1024\n`);
     const run = await stack.deleteLine(m3).mustUp();
     assert.deepEqual(hostsWithEntry(stack), [lb0, site.balancer(1).name]);
-    assert.match(run.notes.join(), /remove that host's name from \S+haproxy\.cfg, which still needs the entries/);
+    assert.match(
+      run.notes.join(),
+      /First remove the retired host's name from \S+haproxy\.cfg\. Then delete the \/etc\/hosts entries manually/,
+    );
   });
 });
 

@@ -201,7 +201,7 @@ describe("an etcd host whose line is deleted", () => {
     addNode(stack.cluster, site.node(7));
     assert.match(
       (await quickUp(stack)).notes.join("\n"),
-      /^flannel on 1 node \(node-7\.example\.com\) will keep etcd-3 as an etcd endpoint, because only nodes in `openshift-masters:nodes` are edited\. Add each node/m,
+      /^flannel on 1 node \(node-7\.example\.com\) will keep etcd-3 as an etcd endpoint\. This run only edits the nodes in `openshift-masters:nodes`\. Add each node/m,
     );
   });
 });
@@ -395,7 +395,7 @@ describe("a master with `etcd: false`", () => {
     whileDown.cluster.machine(m1).etcdFault = "unhealthy";
     assert.match(
       await refusalOfUp(whileDown),
-      /A new member is added only if all current members are running, are healthy/,
+      /All current members must be healthy and free of alarms before a member is added/,
     );
   });
 
@@ -466,7 +466,7 @@ describe("a member that was removed manually", () => {
     const { plan, steps } = await stack.mustUp();
     assert.match(
       oneLineOf(plan),
-      /etcd-3\.example\.com is no longer an etcd member\. .* still list it as a member: in the inventory under \[etcd\]; in etcdClientInfo/,
+      /etcd-3\.example\.com is no longer an etcd member\. .* still list it as a member: in the inventory under \[etcd\] and in etcdClientInfo/,
     );
     assert.deepEqual(
       steps.filter(({ host }) => host === e3),

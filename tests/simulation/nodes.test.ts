@@ -244,12 +244,12 @@ describe("retiring a node is refused if it", () => {
     "has another machine answering at its address": [
       (cluster) => (cluster.machine(node1).id = "abc"),
       [node1],
-      /A different machine now responds at \S+ its machine id is abc/,
+      /node-1\S+ no longer responds at \S+ A different machine now responds there: its machine id is abc/,
     ],
     "has a clone with another Node's name answering at its address": [
       (cluster) => (cluster.machine(node1).name = node2),
       [node1],
-      /A different machine now responds at \S+ its host name is node-2/,
+      /node-1\S+ no longer responds at \S+ A different machine now responds there: its host name is node-2/,
     ],
     "has the last routers": [
       () => undefined,
@@ -286,7 +286,7 @@ describe("retiring a node is refused if it", () => {
       (cluster.pods = cluster.pods.map((pod) => (pod.node === infra0 ? { ...pod, hostPorts: [] } : pod)));
     assert.match(
       await awaited(stopRouter, infra1),
-      /No remaining server is UP in backend router80 on lb-1.example.com/,
+      /would leave backend router80 on lb-1.example.com without a server that is UP/,
     );
   });
 

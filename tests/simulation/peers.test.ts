@@ -74,7 +74,7 @@ describe("a return", () => {
     const stack = await aboutToReturn();
     redeployCertificates(stack.cluster);
     const refusal = await refusalOfUp(stack);
-    assert.match(refusal, /master-3\S+ cannot be restored, .* differs from master-0\S+, .* in the front-proxy CA /);
+    assert.match(refusal, /master-3\S+ cannot be restored, .* differs from master-0\S+, .* in the front-proxy CA\. /);
     const [ca = "", client = "", key] =
       /To fix this, copy (.*?) from master-0\S+ to master-3/.exec(refusal)?.[1]?.split(", ") ?? [];
     assert.equal(key, masterFile("aggregator-front-proxy.key"));
@@ -83,7 +83,7 @@ describe("a return", () => {
         certificates: { [path]: stack.cluster.machine(m0).keys.certificates[path] ?? [] },
       });
     copy(ca);
-    assert.match(await refusalOfUp(stack), /in the front-proxy CA \(\S+aggregator-front-proxy\.crt\)/);
+    assert.match(await refusalOfUp(stack), /in the front-proxy CA\. Details: \S+aggregator-front-proxy\.crt\. /);
     copy(client);
     assert.match((await stack.mustUp()).summary, /4 of 4 masters ready/);
   });
@@ -91,7 +91,7 @@ describe("a return", () => {
   for (const [title, change] of Object.entries(harmful))
     it(`is refused if the others have changed ${title}`, async () => {
       const refusal = await refusalOfUp(changed(await aboutToReturn(), [m0, m1, m2], change));
-      assert.ok(refusal.includes(` in ${title} (/etc/origin/master/`), refusal);
+      assert.ok(refusal.includes(` in ${title}. Details: /etc/origin/master/`), refusal);
       assert.ok(!refusal.includes(newHash.slice(0, 8)));
     });
 
@@ -153,7 +153,7 @@ it("a replacement is refused from an archive that is older than redeploy-certifi
   redeployCertificates(stack.cluster);
   assert.match(
     await refusalOfUp(replaced(stack.copy())),
-    /in the front-proxy CA .* its newest backup archive\. The files on the other masters have changed since that backup/,
+    /in the front-proxy CA\. .* its newest backup archive\. The files on the other masters have changed since that backup/,
   );
   assert.match((await replaced(stack.nightlyBackup()).mustUp()).summary, /4 of 4 masters ready/);
 });
@@ -179,7 +179,7 @@ describe("doctor", () => {
     );
     assert.match(
       oneLineOf(diagnosisText(diagnosis)),
-      /in a container image \(master-0\S+ has \S+:v3\.11\.1 with image ID 2{12}, but master-1\S+ has \S+ with image ID 1{12}\)\. Look up .* on master-1\S+ .* and pull the image .* on master-0/,
+      /in a container image\. Details: master-0\S+ has \S+:v3\.11\.1 with image ID 2{12}, but master-1\S+ has \S+ with image ID 1{12}\. Look up .* on master-1\S+ .* and pull the image .* on master-0/,
     );
     assert.ok(!JSON.stringify(diagnosis).includes(newHash.slice(0, 8)));
     assert.ok(diagnosis.masters.every(({ answer }) => answer === "yes"));

@@ -53,7 +53,7 @@ describe("a router shard's only host leaves", () => {
   it("does not allow emptying a pool whose remaining server is DOWN", async () => {
     const stack = (await withShard()).acknowledge("lone-server:shard");
     editHaproxies(stack.cluster, (text) => text + serverLine(site.node(0), 443));
-    assert.match(await refusalOfUp(stack), /No remaining server is UP in backend shard/);
+    assert.match(await refusalOfUp(stack), /would leave backend shard on \S+ without a server that is UP/);
   });
 });
 

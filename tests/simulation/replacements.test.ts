@@ -140,7 +140,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     [
       "it has no archive",
       (_machine, cluster) => (cluster.archives = cluster.archives.filter(({ host }) => host !== m2)),
-      /There is no intact backup archive of this host\. If this problem can be fixed, fix it and try again\. Alternatively, delete the entry of master-2.* with openshift-ansible/,
+      /There is no intact backup archive of this host\. Fix the problem above if you can, and try again\. If no usable archive exists, you must reinstall the master\. Delete the entry of master-2.* with openshift-ansible/,
     ],
     [
       "packages and images are missing",
@@ -288,7 +288,7 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
     [
       "its server line would be a guess",
       (cluster) => editHaproxies(cluster, (text) => text.replaceAll(" check", " check cookie a")),
-      /lb-0\S+ Cannot generate a haproxy server line for master-3.* Add a server line for master-3\S+ manually/,
+      /lb-0\S+ Cannot generate a haproxy server line for master-3.* Manually add a server line for master-3\S+ to /,
     ],
   ];
   for (const [what, change, pattern] of cases)

@@ -52,10 +52,10 @@ const probesForbiddenAt =
 it("with `credentials: destroy` and `etcHosts: clean`, the summary and the report list only wiping the disk", async () => {
   const stack = await newStack(bothOptions);
   const { summary } = await stack.deleteLine(m3).mustUp();
-  assert.match(summary, /follow-up +wipe the disk if the host is no longer in use\n +for details/);
+  assert.match(summary, /follow-up +wipe each retired host's disk, unless you still use the\s+host\n +for details/);
   const report = await stack.report();
   assert.deepEqual([report.done, kindsIn(report)], [true, ["wipe-disk"]]);
-  assert.match(reportText(report), /^The only remaining manual step is the disk wipe described below\./);
+  assert.match(reportText(report), /^The only remaining manual step concerns the retired host's disk\./);
 });
 
 it("a stack without a retired host has no follow-up actions", async () => {
@@ -190,9 +190,10 @@ describe("an unreachable host", () => {
 it("a pending restart is listed first, and the /etc/hosts entries wait for it", async () => {
   const report = await (await afterRetirement({ ...bothOptions, restart: "later" })).report();
   assert.deepEqual(kindsIn(report), ["restart-apis", "remove-references", "wipe-disk"]);
+  assert.match(report.actions[1]?.title ?? "", /^Keep .* in \/etc\/hosts for now$/);
   assert.match(
-    report.actions[1]?.title ?? "",
-    /^Keep .* in \/etc\/hosts for now, because the API servers may use these names until they restart/,
+    report.actions[1]?.details[0] ?? "",
+    /^The entries for master-3\S* must stay, because the API servers may use these names until they restart/,
   );
   assert.deepEqual(report.actions[1]?.commands, []);
 });
@@ -216,7 +217,10 @@ it("a retired node that the stack has forgotten is still mentioned", async () =>
   const stack = await newStack();
   await stack.deleteLine(site.node(0).name).mustUp();
   await stack.configure({ retireNodes: false }).mustUp();
-  assert.match(reportText(await stack.report()), /Retired, but not checked: node-0\.example\.com\. /);
+  assert.match(
+    reportText(await stack.report()),
+    /Not checked: node-0\.example\.com\. The Pulumi state no longer tracks this\s+retired host/,
+  );
 });
 
 it("reads the states of earlier releases", async () => {

@@ -249,7 +249,7 @@ describe("a return is refused, and nothing is touched", async () => {
     [
       "the kept copies were deleted",
       (_machine, { balancers }) => balancers.map((balancer) => (balancer.keptCopies = [])),
-      /Cannot restore the server lines of master-3\S+ on the load balancer lb-0.* no record of the haproxy server lines of master-3/,
+      /Cannot restore the server lines of master-3\S+ on the load balancer lb-0.* does not know which server lines master-3\S+ had/,
     ],
     [
       "its etcd.conf is another host's",

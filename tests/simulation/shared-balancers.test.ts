@@ -150,7 +150,7 @@ describe("haproxy on a master", () => {
     const stack = (await adopted()).deleteLine(other).putLine(other, {}, "loadBalancers");
     assert.match(
       await refusalOfUp(stack),
-      /is still a master.* as both a master and a load balancer, and run `pulumi up`/,
+      /is still a master.* as both a master and a load balancer\. Run `pulumi up`/,
     );
   });
 

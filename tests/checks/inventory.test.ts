@@ -31,7 +31,7 @@ describe("an ansible_host that is a template", () => {
       const [note, ...none] = templateNotes(text);
       assert.match(
         note ?? "",
-        /^Could not find master-3\.example\.com in the inventory by name or by address\. The inventory has a host named m3, .* ansible_host is a template \(\{\{ … \}\}\) .* If that is another name for a host being retired, remove it/,
+        /^Could not find master-3\.example\.com in the inventory by name or by address\. If the inventory host m3 is the same machine, remove m3 from the inventory manually\. .* ansible_host of m3: the value is a template/,
       );
       assert.deepEqual(none, []);
       assert.doesNotMatch(note ?? "", /canary/);

@@ -83,8 +83,8 @@ const all = staying.join(", ");
 describe("`oc` on the remaining masters", () => {
   const copied = { [admin]: kubeconfig(m0) };
   const wanted =
-    "`oc` on a remaining master connects to a master being retired. This program runs `oc` on the remaining masters, so it would lose access to the cluster in the middle of the run. " +
-    `Update ${admin}:5 on ${all}: On the host that has the file, run \`KUBECONFIG=${admin} oc config set-cluster ${clusterNameOf(m0)} --server=https://lb-0.example.com:8443\`.`;
+    "`oc` on a remaining master connects to a master being retired. This change retires master-0.example.com. This program runs `oc` on the remaining masters, so it would lose access to the cluster in the middle of the run. " +
+    `Update ${admin} (line 5) on ${all}: On each host that has this file, run \`KUBECONFIG=${admin} oc config set-cluster ${clusterNameOf(m0)} --server=https://lb-0.example.com:8443\`.`;
   it("is refused, with the command that fixes it, if it points to the leaving master", async () =>
     assert.deepEqual((await resultFor(copied)).refusals, [wanted]));
   it("gets only that refusal if the leaving master is dead and the cluster cannot be queried", async () => {
@@ -106,14 +106,14 @@ describe("`oc` on the remaining masters", () => {
   it("is refused if its kubeconfig mentions the leaving master and cannot be parsed", async () =>
     assert.match(
       (await resultFor({ [admin]: `server: https://${m0}:8443\n` })).refusals.join("\n"),
-      /^`oc` on a remaining master .* find the name of the current cluster with `KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig oc config view --minify`/,
+      /^`oc` on a remaining master .* run `KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig oc config view --minify` to find the cluster's name/,
     ));
   it("an admin kubeconfig on a host that is not a master is not refused", async () =>
     assert.deepEqual((await resultFor(copied, ["node-0.example.com"])).refusals, []));
   it("a controllers' kubeconfig that points to the leaving master is refused", async () =>
     assert.match(
       (await resultFor({ [loopback]: kubeconfig(m0) })).refusals.join("\n"),
-      /^The control plane of a remaining master connects to .*`master-restart controllers`\. Do this on one master at a time/,
+      /^The control plane of a remaining master connects to .*restart one master at a time with `master-restart api` and `master-restart controllers`/,
     ));
 });
 
@@ -135,7 +135,7 @@ describe("the advice for a remaining kubelet", () => {
   it("has a name from the masters' certificates, and the systemd unit to restart", async () =>
     assert.match(
       (await resultFor(kubeletFiles, ["node-0.example.com"])).refusals.join("\n"),
-      /^The kubelet of a remaining host connects to a master being retired\. .*:5 on node-0.* --server=https:\/\/lb-0\.example\.com:8443`\. Then run `systemctl restart origin-node`/,
+      /^The kubelet of a remaining host connects to a master being retired\. .* \(line 5\) on node-0.* --server=https:\/\/lb-0\.example\.com:8443`\. After the edit, run `systemctl restart origin-node`/,
     ));
   it("has the atomic-openshift-node unit on OCP", async () => {
     const service = { unit: "atomic-openshift-node", active: true, enabled: true, stale: false };
@@ -155,7 +155,7 @@ describe("the advice for a remaining kubelet", () => {
         ),
       world,
     );
-  const placeholderUrl = "'https://<name of the API>:8443'";
+  const placeholderUrl = "'https://<DNS name>:8443'";
   const table: [string, (world: World) => World, string][] = [
     [
       "the name and port of the masters' own configuration",
@@ -209,7 +209,7 @@ describe("the advice for a remaining kubelet", () => {
       (await resultFor(kubeletFiles, ["node-0.example.com"], (world) => withCertNames(world, () => []))).refusals.join(
         "\n",
       ),
-      /`, replacing <name of the API> with a DNS name that .* `openssl x509 -noout -text -in \/etc\/origin\/master\/master\.server\.crt \| grep -A1 "Alternative Name"` on master-1\.example\.com\. Then run `systemctl/,
+      /`\. Replace <DNS name> with a DNS name that .* \(on master-1\.example\.com, `openssl x509 -noout -text -in \/etc\/origin\/master\/master\.server\.crt \| grep -A1 "Alternative Name"` lists the valid names\)\. After the edit, run `systemctl/,
     ));
   it("points a master's kubelet to its own API, whose certificate has that master's name", async () =>
     assert.deepEqual(

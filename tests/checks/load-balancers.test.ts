@@ -46,17 +46,26 @@ describe("the API through a load balancer", () => {
     const { refusals, transient } = resultFor(
       lb({ listening: false, through: { ready: false, asked: "/healthz/ready", seen: "HTTP no answer" } }),
     );
-    assert.deepEqual([refusals, transient], [[], [`${summary} Nothing is listening on 192.168.55.5:8443. ${remedy}`]]);
+    assert.deepEqual(
+      [refusals, transient],
+      [
+        [],
+        [`${summary} This program looked for the API at 192.168.55.5:8443, but nothing is listening there. ${remedy}`],
+      ],
+    );
   });
   it("does not count as working if it responds but haproxy does not own the port", () =>
-    assert.match(resultFor(lb({ listening: false })).transient.join(), /Nothing is listening on 192\.168\.55\.5:8443/));
+    assert.match(
+      resultFor(lb({ listening: false })).transient.join(),
+      /at 192\.168\.55\.5:8443, but nothing is listening there/,
+    ));
   it("is reported with haproxy's bind address if that differs from the probed address", () => {
     const elsewhere = withHaproxyConfig(lb({ listening: false }), lb0, (text) =>
       replaceOrThrow(text, "bind *:8443", "bind 10.0.0.9:443"),
     );
     assert.match(
       resultFor(elsewhere).transient.join(),
-      /Nothing is listening on \S+ haproxy binds 10\.0\.0\.9:443 in \/etc\/haproxy\/haproxy\.cfg line \d+\. Repair the load balancer/,
+      /nothing is listening there\. haproxy binds 10\.0\.0\.9:443 in \/etc\/haproxy\/haproxy\.cfg line \d+\. Repair the load balancer/,
     );
   });
   it("is probed at the address in the `api` setting", () =>
@@ -73,14 +82,15 @@ describe("a systemd unit that does not run haproxy is refused", () => {
   for (const program of ["/usr/bin/docker", "/usr/bin/podman", "/usr/sbin/haproxy-systemd-wrapper", "/opt/nohaproxy"])
     it(program, () =>
       assert.deepEqual(resultFor(lb({ program })).refusals, [
-        `The service haproxy on the load balancer ${lb0} is not haproxy. The systemd unit runs ${program} instead of running haproxy directly. ` +
-          `In \`openshift-masters:loadBalancers.${lb0}\`, set \`service\` to the unit that runs haproxy, or configure this load balancer with \`kind: command\`.`,
+        `The service haproxy on the load balancer ${lb0} does not run haproxy directly. The systemd unit runs ${program}. This program can only manage a haproxy that the unit runs directly. ` +
+          `If another unit runs haproxy directly, set \`service\` to that unit in \`openshift-masters:loadBalancers.${lb0}\`. ` +
+          "If haproxy runs in a container, use `kind: command` in that entry. You then provide the commands that add and remove a master. See docs/how-to/use-another-load-balancer.md.",
       ]),
     );
   for (const program of ["haproxy", "/usr/sbin/haproxy", "/opt/rh/rh-haproxy18/root/usr/sbin/haproxy"])
     it(`${program} is accepted as haproxy`, () => assert.deepEqual(resultFor(lb({ program })).refusals, []));
   it("control characters in the program's name are escaped", () =>
-    assert.match(resultFor(lb({ program: "/tmp/\x1b[2J" })).refusals.join(), /runs \/tmp\/\\x1b\[2J instead of/));
+    assert.match(resultFor(lb({ program: "/tmp/\x1b[2J" })).refusals.join(), /runs \/tmp\/\\x1b\[2J\. This program/));
 });
 
 describe("warnings about reloads", () => {

@@ -29,12 +29,12 @@ describe("the note about a host that is gone", () => {
 
   it("lists the skipped steps and what to do if the machine comes back", () => {
     assert.deepEqual(notesOf(checkGoneHosts, without(3), acknowledged(3)), [
-      "You acknowledged that master-3.example.com is permanently gone. Do not start it on the cluster's network again. These steps are skipped: backing it up; draining it; " +
-        "copying any CAs from it; disabling its static pods (controller.yaml, apiserver.yaml and etcd.yaml); stopping and disabling its node service. " +
-        "If master-3.example.com started on the cluster's network, its API server would serve requests " +
-        "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start the machine, start it without a network connection. " +
-        "On its console, move the static pod manifests out of /etc/origin/node/pods, and run `systemctl disable --now` for origin-node or atomic-openshift-node. " +
-        "See docs/how-to/finish-a-retirement.md#start-a-retired-host. As expected, master-3.example.com is unreachable: master-3.example.com: Timed out while waiting for handshake",
+      "You acknowledged that master-3.example.com is permanently gone. Do not start it on the cluster's network again. " +
+        "Its API server would use the old etcd endpoints, and its controllers would compete for the leader lease. " +
+        "If you ever need the machine again, read docs/how-to/finish-a-retirement.md#start-a-retired-host before you start it. " +
+        "These steps are skipped: backing it up; draining it; reading any CAs from its disk; " +
+        "disabling its static pods (controller.yaml, apiserver.yaml and etcd.yaml); stopping and disabling its node service. " +
+        "As expected, the host is unreachable. Cause: master-3.example.com: Timed out while waiting for handshake",
     ]);
   });
   it("shows the archive from which a CA is taken", () => {

@@ -49,17 +49,17 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
   [
     "an unhealthy etcd member",
     (world) => surveyed(withEtcd(world, { healthy: false, detail: "refused" }, master(1)), [1]),
-    /^The etcd member on master-1.* must run a healthy etcd member\. Repair etcd on master-1\.example\.com\. Alternatively, retire master-1\.example\.com/,
+    /^The etcd member on master-1.* must run a healthy etcd member\. Repair etcd on master-1\.example\.com\. If you cannot, .*:\n- You can retire master-1\.example\.com/,
   ],
   [
     "a stopped etcd member",
     (world) => surveyed(withMaster(world, master(1), noEtcd), [1]),
-    /^Could not query etcd on master-1\.example\.com\. .* Repair etcd on master-1\.example\.com\. Alternatively, retire master-1\.example\.com/,
+    /^Could not query etcd on master-1\.example\.com\. .* Make sure that etcd on master-1\.example\.com runs and can be queried\. If you cannot, .*:\n- You can retire master-1\.example\.com/,
   ],
   [
     "a master whose containers are all stopped",
     (world) => withoutApi(surveyed(withMaster(world, master(1), { ...noEtcd, readiness: notReady }), [1]), 1),
-    /^Could not query etcd on master-1.* The API server on master-1\.example\.com is not ready either: \/healthz\/ready: HTTP 500\. Every remaining master/,
+    /^Could not query etcd on master-1.* The API server on master-1\.example\.com is not ready either: \/healthz\/ready: HTTP 500\. By default, every remaining master/,
   ],
   [
     "a dead master",
@@ -138,7 +138,7 @@ describe("one fault gives one refusal", () => {
     const two = [1, 2].reduce((current, n) => withMaster(current, master(n), noEtcd), world);
     const { refusals } = judge(two, change, allWithRole(change, "master"));
     assert.equal(refusals.length, 3, refusals.join("\n"));
-    assert.doesNotMatch(refusals.join("\n"), /Alternatively, .*retire/);
+    assert.doesNotMatch(refusals.join("\n"), /retire .* by deleting (?:its entry|their entries)/);
     assert.match(
       refusals.join("\n"),
       /^etcd has too few healthy members for a quorum\. Only 2 of 4 members are healthy, and the quorum is 3\. .* no member can be removed/m,

@@ -68,7 +68,7 @@ it("the preview shows the hosts, file and line, but never the text", () => {
   assert.deepEqual(refusals, []);
   assert.match(
     notes.join("\n"),
-    /^master-0\S+, master-1\S+: Line \d+ of \/etc\/etcd\/etcd\.conf is neither .* but etcd still starts\./m,
+    /^master-0\S+, master-1\S+: Line \d+ of \/etc\/etcd\/etcd\.conf is neither .* etcd still starts, but/m,
   );
   assert.doesNotMatch(notes.join("\n"), /LABCANARY/);
 });

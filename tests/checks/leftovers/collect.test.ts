@@ -152,7 +152,7 @@ describe("the final report", () => {
       },
     ]);
     assert.deepEqual(record.destroy, ["shred -u -- /etc/origin/master/admin.kubeconfig"]);
-    assert.match(record.stillNamed.join("\n"), /^\/etc\/hosts:5 on master-0\.example\.com: Delete the line/);
+    assert.match(record.stillNamed.join("\n"), /^\/etc\/hosts \(line 5\) on master-0\.example\.com: Delete the line/);
     const message = printed.join("\n");
     assert.match(
       message,

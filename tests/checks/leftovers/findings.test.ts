@@ -141,7 +141,7 @@ describe("a retired master that remains a load balancer", () => {
   it("other references get the advice that they may still be valid", () =>
     assert.match(
       adviceOf(findingsOf({ named: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] }), "/etc/hosts"),
-      /^The retired host keeps running as a load balancer\. Keep the line if it belongs to that role/,
+      /^The retired host keeps running as a load balancer\. If the line is for that load balancer .*, keep the line/,
     ));
 });
 
@@ -176,7 +176,7 @@ describe("a healthy cluster that loses master-3", () => {
     assert.equal(refusals.length, 1, refusals.join("\n"));
     assert.match(
       refusals[0] ?? "",
-      /^The kubelet of a remaining host connects to a master being retired\. .* \/etc\/origin\/node\/node\.kubeconfig:5 on master-0.*, node-0.*: .*oc config set-cluster/,
+      /^The kubelet of a remaining host connects to a master being retired\. .* \/etc\/origin\/node\/node\.kubeconfig \(line 5\) on master-0.*, node-0.*: .*oc config set-cluster/,
     );
   });
   it("Preflight lists the responsible resources in a single note", () => {
@@ -186,7 +186,7 @@ describe("a healthy cluster that loses master-3", () => {
     assert.equal(lines.length, 1, lines.join("\n"));
     assert.match(
       lines[0] ?? "",
-      /^This change removes the references to master-3\.example\.com in these steps: EtcdMembership \(\/etc\/etcd\/etcd\.conf on 3 hosts\); .*; NodeRemoval \(Node master-3/,
+      /^This change removes the references to master-3\.example\.com from these places: \/etc\/etcd\/etcd\.conf on 3 hosts \(step EtcdMembership\); .*; Node master-3\S+ \(step NodeRemoval\)/,
     );
   });
   it("nothing is reported if no search was run, or if no host leaves", () => {
@@ -220,7 +220,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     ]);
     assert.match(
       adviceOf(found, "/etc/origin/master/master-config.yaml"),
-      /^Edit the line .* https:\/\/lb-0\.example\.com:8443\. Then run `master-restart api`.* only etcdClientInfo\.urls, .* are updated automatically/,
+      /^Edit the line .* https:\/\/lb-0\.example\.com:8443\. After the edit, restart .* `master-restart api`.* only etcdClientInfo\.urls, .* are updated automatically/,
     );
   });
   it("a line is left if the edit removes only one of its references", () => {
@@ -255,7 +255,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     );
     assert.match(
       adviceOf(found, "/etc/haproxy/old.cfg"),
-      /not removed automatically, because it is not a `server` line in a file that the running haproxy uses/,
+      /^Manually edit the line .* only removes `server` lines from files that the running haproxy uses/,
     );
   });
   it("references are left if their resource cannot compute its plan", () => {
@@ -303,7 +303,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     const table: [string, RegExp][] = [
       [
         "ConfigMap openshift-web-console/webconsole-config (webconsole-config.yaml)",
-        /^Run `oc edit configmap webconsole-config -n openshift-web-console` and .*masterPublicURL.*nobody can log in.*`oc delete pods --all -n openshift-web-console`/,
+        /^Run `oc edit configmap webconsole-config -n openshift-web-console` and .*masterPublicURL.*`oc delete pods --all -n openshift-web-console`.*nobody can log in/,
       ],
       [
         "ConfigMap openshift-console/console-config (console-config.yaml)",
@@ -357,7 +357,7 @@ describe("the advice for each file", () => {
     ["/etc/origin/master/admin.kubeconfig", /KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig .*:8443`\.$/],
     [
       "/etc/origin/master/openshift-master.kubeconfig",
-      /`master-restart controllers`\. Do this on one master at a time/,
+      /restart one master at a time with `master-restart api` and `master-restart controllers`/,
     ],
     ["/etc/origin/node/node.kubeconfig", /restart origin-node`/],
     ["/etc/origin/node/bootstrap.kubeconfig", /restart origin-node`/],
@@ -402,12 +402,12 @@ describe("formatting the findings", () => {
         left(m2, "/etc/hosts", 8),
         left("the cluster", "Node x"),
       ]),
-      [`/etc/hosts:7 on ${m0}, ${m1}: fix it`, `/etc/hosts:8 on ${m2}: fix it`, "Node x: fix it"],
+      [`/etc/hosts (line 7) on ${m0}, ${m1}: fix it`, `/etc/hosts (line 8) on ${m2}: fix it`, "Node x: fix it"],
     ));
   it("long lists of hosts, lines and files are shortened to a count", () => {
     const many = Array.from({ length: 200 }, (_, n) => left(`h${n}`, "/etc/hosts", 1, 2, 3, 4, 5, 6, 7));
     assert.deepEqual(words(many), [
-      "/etc/hosts:1, 2, 3, 4, 5 and 2 more on h0, h1, h2, h3, h4, h5 and 194 more: fix it",
+      "/etc/hosts (line 1, 2, 3, 4, 5 and 2 more) on h0, h1, h2, h3, h4, h5 and 194 more: fix it",
     ]);
     const places = Array.from({ length: 30 }, (_, n) => left(m0, `/etc/cron.d/${n}`, 1));
     assert.deepEqual([words(places).length, words(places).at(-1)], [21, "10 more places"]);
@@ -426,20 +426,20 @@ describe("formatting the findings", () => {
       },
     };
     const expected = [
-      `some files on ${m0}: timed out after 15 s`,
-      `some files on ${lb0}: /etc/x is larger than 4 MiB`,
-      `${node0}: no route`,
-      "some API objects, such as Endpoints and ConfigMaps, because a query failed (leases -n kube-system: EOF)",
+      `some files on ${m0}. Cause: timed out after 15 s`,
+      `some files on ${lb0}. Cause: /etc/x is larger than 4 MiB`,
+      `${node0}. Cause: no route`,
+      "some API objects, such as Endpoints and ConfigMaps. This query failed: leases -n kube-system: EOF",
     ];
     assert.deepEqual(unsearchedPlaces(state), expected);
     assert.ok(
       judge(state, change, mastersOf(4)).notes.includes(
-        "The search for references to the hosts being retired was incomplete, so check these places manually. " +
+        "The search for references to the hosts being retired was incomplete. Search the following places manually. " +
           expected.map((place) => `Could not search ${place}.`).join(" "),
       ),
     );
     assert.deepEqual(unsearchedPlaces({ ...state, leftovers: { hosts: {}, cluster: { unreachable: "no master" } } }), [
-      "the API objects, such as Endpoints and ConfigMaps: no master",
+      "the API objects, such as Endpoints and ConfigMaps. Cause: no master",
     ]);
   });
 });

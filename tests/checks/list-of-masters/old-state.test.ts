@@ -51,7 +51,7 @@ describe("a master that was retired after the state was written", () => {
     assert.deepEqual([refusals, transient], [[], []]);
     assert.ok(
       notes.includes(
-        `${m3} could not be checked, but no action is needed, because it has already left the cluster. The Pulumi state still lists the host, and this run corrects that. ${m3}: Timed out while waiting for handshake`,
+        `${m3} has already left the cluster. This run updates the Pulumi state, which still lists the host. No action is needed. The run could not inspect the host itself. Cause: ${m3}: Timed out while waiting for handshake`,
       ),
       notes.join("\n"),
     );
@@ -70,8 +70,12 @@ describe("a master that was retired after the state was written", () => {
     const { refusals } = judge(retiredWorld, changeWithout(4, []), four);
     assert.ok(
       refusals.includes(
-        `${m3} is in the stack configuration, but is not an etcd member. To add it to etcd, run openshift-ansible's playbooks/openshift-etcd/scaleup.yml. Use a copy of your inventory without the [lb] group, so that the scale-up cannot overwrite haproxy.cfg. Then run \`pulumi up\` again. See docs/how-to/replace-a-master.md. ` +
-          `${m3} looks like a retired master, because its API server manifest is in /etc/origin/node/pods/disabled. If the master was retired on purpose, delete its entry from the stack configuration instead.`,
+        `${m3} is in the stack configuration, but is not an etcd member. ` +
+          `${m3} looks like a retired master, because its API server manifest is in /etc/origin/node/pods/disabled. If the master was retired on purpose, delete its entry from the stack configuration. ` +
+          `Otherwise, add ${m3} to etcd with these steps (see docs/how-to/replace-a-master.md):\n` +
+          "- Make a copy of your inventory without the [lb] group. This protects haproxy.cfg from being overwritten.\n" +
+          "- Run openshift-ansible's playbooks/openshift-etcd/scaleup.yml with that copy.\n" +
+          "- Run `pulumi up` again.",
       ),
       refusals.join("\n"),
     );

@@ -227,7 +227,7 @@ it("a removal risk that is acknowledged for a remaining master is reported, beca
   assert.deepEqual(
     notes.filter((note) => note.includes("is not being retired now")),
     [
-      `Remove \`host-gone:${master(1)}\` from \`openshift-masters:acknowledge\`. ${master(1)} is not being retired now, and a later retirement would accept this risk without warning you.`,
+      `Remove \`host-gone:${master(1)}\` from \`openshift-masters:acknowledge\`. ${master(1)} is not being retired now. If the acknowledgement stays, a later retirement of ${master(1)} would use it without asking you.`,
     ],
   );
 });

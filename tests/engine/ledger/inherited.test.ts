@@ -43,7 +43,7 @@ for (const kind of ["return", "rejoin"] as const)
     it("starts nothing on a host that was taken out of service after the operation, and offers `resume`", async () => {
       const stack = asEarlierRelease(await afterArrival(kind));
       takeOut[kind](stack.waitDays(90));
-      assert.match(await refusalOfUp(stack), /did not record whether it finished.*`resume:master-3\.example\.com`/);
+      assert.match(await refusalOfUp(stack), /did not record the result.*`resume:master-3\.example\.com`/);
       assert.ok((await stack.preflight()).reasons[0]?.risks.includes(resume));
       await refusalOfUp(stack.acknowledge(`resume:${masterName(2)}`));
     });

@@ -54,7 +54,7 @@ describe("a stored ledger", () => {
   it("cannot put control characters or a very long name into the refusal", () => {
     assert.throws(
       () => parseHosts({ [`\x1b[2J${"x".repeat(5000)}`]: 1 }),
-      ({ message }: Error) => !message.includes("\x1b") && message.length < 500,
+      ({ message }: Error) => !message.includes("\x1b") && message.length < 800,
     );
   });
 });

@@ -25,7 +25,7 @@ it("a leftover `host-gone` does not start the retirement of a running master", a
   stack.cluster.machine(m3).ssh = false;
   assert.match(
     await refusalOfUp(stack),
-    /is still running\. .* Either repair SSH access to master-3\S+, or power the machine off/,
+    /is still running\. .* Repair SSH access to master-3\S+, and try again\. If you cannot .* the machine must be powered off/,
   );
   setPower(stack.cluster, stack.cluster.machine(m3), false);
   assert.ok((await quickUp(stack)).actions.some((action) => action.startsWith("remove-member")));

@@ -73,7 +73,7 @@ const remedies = {
   },
   "retire the lost machine": {
     words:
-      /Retire (.*?) first, and do the replacements? afterwards\. Delete \1 from `openshift-masters:masters` and run/,
+      /First retire (.*?)\. Retirements can share a run\. Then restore \1 onto the new machines?\. Delete \1 from `openshift-masters:masters` and run/,
     apply: (stack: Stack, name: string) => stack.deleteLine(name),
   },
   "delete the entry": {

@@ -27,7 +27,7 @@ it("reports an API that started before a retirement edited its configuration", (
   assert.equal(messages.length, 1, messages.join("\n"));
   assert.match(
     messages[0] ?? "",
-    /^The API server on master-1\.example\.com was not restarted after its configuration changed\. The next run will repair this .*: restart the API server .* out of the pools/,
+    /^The API server on master-1\.example\.com was not restarted after its configuration changed\. The next run will repair this with the step "restart the API server .* out of the pools/,
   );
 });
 
@@ -39,6 +39,6 @@ it("reports a master that is missing from the inventory", () => {
   assert.equal(messages.length, 1, messages.join("\n"));
   assert.match(
     messages[0] ?? "",
-    /^The inventory on this machine does not match the stack configuration\. The next run will repair this .*: \/srv\/hosts: restore the lines of the configured master master-3\.example\.com/,
+    /^The inventory on this machine does not match the stack configuration\. The next run will repair this with the step "\/srv\/hosts: restore the lines of the configured master master-3\.example\.com/,
   );
 });

@@ -122,7 +122,7 @@ const leavingIn = (asked: FakeSession["asked"][number] | undefined) => asked && 
 const restart = (host: string): Step => ({ do: "restart-flannel", host, title: "restart flanneld" });
 const label = (host: string): string => `${host}: restart flanneld`;
 const drift = (host: string): string =>
-  `drift: flanneld on ${host} was not restarted after its configuration changed. The next run will repair this with the step: restart flanneld`;
+  `drift: flanneld on ${host} was not restarted after its configuration changed. The next run will repair this with the step "restart flanneld".`;
 const stoppedPage = (error: string): string => `The run stopped.\n\nError: ${error}`;
 const inStep = (host: string): string => `\n\nThe step that was running (for some time): ${label(host)}.`;
 const maskDuration = (message: string): string => message.replace(/\(for \d+\.\d s\)/, "(for some time)");
@@ -538,16 +538,16 @@ describe("LoadBalancerPool stores the server lines of haproxy's files", () => {
     const hosts = new FakeSession();
     hosts.world = withHaproxyConfig(hosts.world, lb, lost);
     const title =
-      "restore the missing server lines of master-2.example.com, reload haproxy, verify that the remaining servers are UP";
+      "restore the missing server lines of master-2.example.com, reload haproxy, verify that the masters' servers are UP";
     assert.deepEqual((await read(of(hosts), olds))["pending"], [`${lb}: ${title}`]);
     assert.deepEqual(printedMessages.slice(-1), [
-      `[LoadBalancerPool ${lb}] drift: Server lines are missing from the haproxy configuration on ${lb}. The next run will repair this with the step: ${title}`,
+      `[LoadBalancerPool ${lb}] drift: Server lines are missing from the haproxy configuration on ${lb}. The next run will repair this with the step "${title}".`,
     ]);
     hosts.world = withHaproxyConfig(hosts.world, lb, (text) => text.replaceAll("atomic-openshift-api", "other"));
     assert.deepEqual((await read(of(hosts), olds))["pending"], []);
     assert.match(
       printedMessages.slice(-2).join("\n"),
-      /drift: .*`backend atomic-openshift-api`, which is no longer in .* Manually add this line .*:\n.* server {6}master2 192\.168\.55\.13:8443 check$/,
+      /drift: .*`backend atomic-openshift-api` is no longer in .* Manually add this line .*:\n.* server {6}master2 192\.168\.55\.13:8443 check$/,
     );
   });
 });
@@ -644,7 +644,7 @@ describe("update", () => {
       );
       assert.match(
         message,
-        /A check of the hosts afterwards found:\n {2}- The step has not taken effect\. The step was "restart flanneld", on master-0\.example\.com\.\n.* Run `pulumi up` again\. .* repeats the step only if it is still needed\./s,
+        /A later check of the hosts found:\n {2}- The step has not taken effect\. The step was "restart flanneld", on master-0\.example\.com\.\n.* Run `pulumi up` again\. .* repeats the step only if it is still needed\./s,
       );
       assert.deepEqual(restarts(hosts), [`${m0} systemctl restart flanneld.service`]);
       assert.deepEqual(properties?.["pending"], [label(m0), label(m1)]);
@@ -671,7 +671,7 @@ describe("update", () => {
       );
       assert.doesNotMatch(
         [message, ...printedMessages].join("\n"),
-        /A check of the hosts|whether the step took effect/,
+        /later check of the hosts|whether the step took effect/,
       );
       assert.deepEqual(properties?.["pending"], [label(m0)]);
     });

@@ -121,15 +121,15 @@ Retiring the host did not invalidate its credentials. These credentials are stil
   etcd client and member keys (can read and write every Secret): /etc/etcd/generated_certs (12 files)
   backups (contain the host's credentials and all etcd data): /backup/${name} (3 files)
   old etcd data (contains every Secret): /var/lib/etcd (9 files)
-These credentials still work. To destroy them, run these commands as root on ${name}. Run the commands for the backups and etcd data last, and only when you no longer need to restore the host:
+These credentials still work. To destroy them, run these commands as root on ${name}. Destroy backups and etcd data last, and only when you no longer need to restore the host:
   $ shred -u -- /etc/origin/master/admin.kubeconfig /root/.kube/config '/etc/origin/node/certificates/it'\\''s.pem'
   $ find /etc/etcd/generated_certs -xdev -type f -exec shred -u -- {} +
   $ find /backup/${name} -xdev -type f -exec shred -u -- {} +
   $ find /var/lib/etcd -xdev -type f -exec shred -u -- {} +
-If someone may have copied these credentials, or the disk leaves your control without being wiped, also rotate them as follows (see docs/how-to/rotate-credentials.md):
+Also rotate these credentials if someone may have copied them, or if you give away the disk without wiping it (see docs/how-to/rotate-credentials.md):
   OpenShift's CA: Run \`ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml\`, then \`ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml\`. The cluster trusts the old CA until the second playbook has run.
   etcd's CA: Run \`ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml\`, then \`ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml\`.
-  All credentials and Secrets: This applies if a backup, etcd's data or an unidentified private key was exposed. Rotate every kind of credential, and every Secret of the applications in the cluster.`,
+  All credentials and Secrets: If a backup, etcd's data or an unidentified private key was exposed, rotate every kind of credential. Also rotate every Secret of the applications in the cluster.`,
     ));
   it("highlights references that a resource missed, and lists the other references and the unsearched places", () => {
     const findings = [
@@ -138,13 +138,13 @@ If someone may have copied these credentials, or the disk leaves your control wi
     ];
     assert.match(
       messageFrom({ findings, notSwept: ["node-0 (no route)"] }),
-      /^master-3\.example\.com is retired\. These places still refer to it:\n {2}NOT REMOVED: \/etc\/haproxy\/haproxy\.cfg:7 on master-0: The LoadBalancerPool step should have removed this reference\. Run `npm run report` to see what to do\.\n {2}\/etc\/hosts:7 on master-0: delete the line\nThese places could not be searched, so check them manually:\n {2}node-0 \(no route\)\n/,
+      /^master-3\.example\.com is retired\. These places still refer to it:\n {2}NOT REMOVED: \/etc\/haproxy\/haproxy\.cfg \(line 7\) on master-0: The LoadBalancerPool step of this run should have removed this reference\. Run `npm run report` to see what to do\.\n {2}\/etc\/hosts \(line 7\) on master-0: delete the line\nThese places could not be searched, so check them manually:\n {2}node-0 \(no route\)\n/,
     );
   });
   it("mentions an incomplete response or a missing openssl", () =>
     assert.match(
       messageFrom({ credentialFacts: { ...seen, whole: false, openssl: false } }),
-      /still on the host \(the search did not finish, .*; the host has no openssl, .*\):/,
+      /has limitations: the search did not finish, .*; the host has no openssl, .*\n.* still on the host:/,
     ));
   it("lists nothing to destroy or rotate if the host has no credentials", () =>
     assert.equal(
@@ -157,7 +157,7 @@ If someone may have copied these credentials, or the disk leaves your control wi
     assert.deepEqual(record, retirementRecord(retiredHost()));
     assert.match(
       messageFrom({ destroyed: true }),
-      /^The host's credentials were destroyed, except for backups, .* in no backup archive, .* still on the host:\n {2}cluster/m,
+      /^The host's credentials were destroyed, with some exceptions\. .* does not destroy backups, .* files without a backup, .* still on the host:\n {2}cluster/m,
     );
   });
   it("puts at most 40 files on one command line", () => {
@@ -202,7 +202,7 @@ describe("the report on a host that is gone", () => {
     const text = renderReport(name, gone).join("\n");
     assert.match(
       text,
-      /^Could not inspect the host: Timed out\nThese credentials are probably still on its disks, so anyone who gets the disks can use them/m,
+      /^Could not inspect the host: Timed out\nThe following credentials are probably still on the host's disks\. Anyone who gets the disks can use them/m,
     );
     assert.match(
       text,

@@ -158,7 +158,7 @@ describe("the first preview", () => {
     assert.deepEqual(retirementsIn(cluster.session.sharedFacts.decision), leaves);
     assert.ok(
       printedLines.some((line) =>
-        line.includes(`${m3} (192.168.55.21) is not in the stack configuration and is partly retired`),
+        line.includes(`${m3} (192.168.55.21) is not in the stack configuration, and it is partly retired`),
       ),
       printedLines.join("\n"),
     );
@@ -208,7 +208,7 @@ describe("the first preview", () => {
     assert.equal(failures?.length, 1);
     assert.match(
       failures[0]?.reason ?? "",
-      /is unreachable .*\n {2}master-3\.example\.com is silent\..*acknowledge `host-gone:master-3\.example\.com`/s,
+      /is unreachable .*\n {2}Cause: master-3\.example\.com is silent\..*acknowledge `host-gone:master-3\.example\.com`/s,
     );
   });
   it("does not query an undeclared host if the state already knows the cluster", async () => {

@@ -80,16 +80,13 @@ const membersSeen = (world: World) => {
   return isReachable(facts) ? (facts.etcd?.members ?? []) : [];
 };
 /** One pattern for each CA. */
-const caPatterns = [
-  "the serial number file of OpenShift's CA \\(ca\\.serial\\.txt\\)",
-  "etcd's CA \\(\\/etc\\/etcd\\/ca\\)",
-];
+const caPatterns = ["OpenShift's CA", "etcd's CA"];
 /** The refusals for a leaving CA holder whose serials are not numbers. */
 const badSerials = (n: number): RegExp[] =>
   caPatterns.map(
     (what) =>
       new RegExp(
-        `^The CA serial number on master-${n}\\.example\\.com is not a hexadecimal number\\. (/etc/\\S+) on master-${n}\\S+ contains "0x20"\\. .* is being retired, so the newest copy of ${what} must be kept .* Correct the serial number in \\1\\. If this copy of the CA is obsolete, move it`,
+        `^The CA serial number on master-${n}\\.example\\.com is not a hexadecimal number\\. (/etc/\\S+) contains "0x20"\\. Before master-${n}\\S+ is retired, a remaining host must get the newest copy of ${what}\\. .* Write a hexadecimal number to \\1\\. .* If this copy of the CA is obsolete, move /etc/\\S+ to another folder`,
       ),
   );
 const lostCaPatterns = (n: number): RegExp[] =>
@@ -112,8 +109,8 @@ describe("an address that belongs to another host is the only refusal, because o
     withStaying(change, { ...stayingHosts(change), ...asMasters(over) });
   it("refuses two masters whose addresses are swapped", () =>
     assert.deepEqual(refusals(world, declared({ [master(1)]: masterAddress(2), [master(2)]: masterAddress(1) })), [
-      "The configured address of master-1.example.com belongs to master-2.example.com. The stack configuration has 192.168.55.13 for master-1.example.com, but its Node has the address 192.168.55.12. Correct the address in the entry of master-1.example.com.",
-      "The configured address of master-2.example.com belongs to master-1.example.com. The stack configuration has 192.168.55.12 for master-2.example.com, but its Node has the address 192.168.55.13. Correct the address in the entry of master-2.example.com.",
+      "The configured address of master-1.example.com belongs to master-2.example.com. The stack configuration has 192.168.55.13 for master-1.example.com. In the cluster, master-1.example.com has the address 192.168.55.12. Set `address` to 192.168.55.12 in the entry of master-1.example.com.",
+      "The configured address of master-2.example.com belongs to master-1.example.com. The stack configuration has 192.168.55.12 for master-2.example.com. In the cluster, master-2.example.com has the address 192.168.55.13. Set `address` to 192.168.55.13 in the entry of master-2.example.com.",
     ]));
   it("detects swapped SSH addresses from the identity of the host that answers", () => {
     const { [master(1)]: first, [master(2)]: two } = world.hosts;
@@ -128,7 +125,7 @@ describe("an address that belongs to another host is the only refusal, because o
     const [address, old] = [masterAddress(1), "master-9.example.com"];
     const asked = withLeaving(change, asMasters({ [old]: address }));
     assert.deepEqual(refusals(world, asked), [
-      `${old} is being retired, but its name or address is still configured. The entry of master-1.example.com in \`openshift-masters:masters\` also uses the address ${address}, so retiring ${old} could affect a host that must stay. If the entry of master-1.example.com in \`openshift-masters:masters\` is wrong, correct it. If you deleted the old entry of ${old} by mistake, undo that edit.`,
+      `${old} is being retired, but its name or address is still configured. The entry of master-1.example.com in \`openshift-masters:masters\` also uses the address ${address}, so retiring ${old} could affect a host that must stay. Check the name and address of master-1.example.com in \`openshift-masters:masters\`, and correct them if they are wrong. If you did not mean to retire ${old}, undo the edit that removed its entry.`,
     ]);
     assert.deepEqual(
       asked.removals.flatMap(({ plan }) => plan(world, asked)),
@@ -137,7 +134,7 @@ describe("an address that belongs to another host is the only refusal, because o
   });
   it("refuses a node's address for a master", () =>
     assert.deepEqual(refusals(world, declared({ [master(1)]: nodeAddresses[node0] ?? "" })), [
-      "The configured address of master-1.example.com belongs to node-0.example.com. The stack configuration has 192.168.55.31 for master-1.example.com, but its Node has the address 192.168.55.12. Correct the address in the entry of master-1.example.com.",
+      "The configured address of master-1.example.com belongs to node-0.example.com. The stack configuration has 192.168.55.31 for master-1.example.com. In the cluster, master-1.example.com has the address 192.168.55.12. Set `address` to 192.168.55.12 in the entry of master-1.example.com.",
     ]));
 });
 
@@ -255,7 +252,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "no haproxy.cfg",
       lb({ config: new HaproxyConfig([]), filesOutput: "absent" }),
-      /^Could not read \/etc\/haproxy\/haproxy\.cfg on the load balancer lb-0\.example\.com\. absent\. Make sure that `config` in `openshift-masters:loadBalancers\.lb-0\.example\.com` is the file that haproxy uses/,
+      /^Could not use the haproxy configuration on the load balancer lb-0\.example\.com\. Cause: absent\. .*\n- `config` in `openshift-masters:loadBalancers\.lb-0\.example\.com` must be a file that haproxy loads\. It is now \/etc\/haproxy\/haproxy\.cfg\./,
     ],
     [
       "a load balancer that cannot be reached",
@@ -267,12 +264,12 @@ describe("each single problem causes one refusal when one of four masters is ret
       lb(({ stats }) => ({
         stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status: "DOWN 1/2" } : row)),
       })),
-      /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN 1\/2\. .* Try again when the server is UP\.$/,
+      /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN 1\/2\. .* Try again when haproxy shows master1 as UP\.$/,
     ],
     [
       "a pool with only the leaving master",
       withHaproxyConfig(world, lb0, (text) => text.replace(/ {4}server {6}master[0-2].*\n/g, "")),
-      /^lb-0\.example\.com: master-3\.example\.com is the last active server .* removed from \/etc\/haproxy\/haproxy\.cfg line \d+ \(backend atomic-openshift-api\)\. That backend would then have no active server to receive traffic/,
+      /^lb-0\.example\.com: master-3\.example\.com is the last active server .* remove the host's server line from \/etc\/haproxy\/haproxy\.cfg line \d+ \(backend atomic-openshift-api\)\. That backend would then have no active server to receive traffic/,
     ],
     [
       "a leaving host that cannot be reached",
@@ -379,7 +376,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "a member that is not healthy",
       withEtcd(world, { healthy: false, detail: "refused" }, master(1)),
-      /^The etcd member on master-1\.example\.com is not healthy\. .* failed: refused\. .* Repair etcd on master-1\.example\.com\. Alternatively, retire master-1\.example\.com .* acknowledge `member-down:master-1\.example\.com`\. To remove the etcd member instead and keep the master, add `etcd: false`/,
+      /^The etcd member on master-1\.example\.com is not healthy\. .* failed: refused\. .* Repair etcd on master-1\.example\.com\. If you cannot, .*:\n- You can retire master-1\.example\.com .*\n- .* acknowledge `member-down:master-1\.example\.com`\.\n- To keep the master but remove its etcd member, add `etcd: false`/,
     ],
     [
       "an etcd that cannot be queried",
@@ -389,7 +386,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "a remaining master that cannot be reached",
       unreachable(world, master(2)),
-      /^master-2\.example\.com is unreachable\. Every remaining master must be reachable .*handshake\. Make .* if the machine is permanently lost, retire master-2\.example\.com .* accept the risk `host-gone:master-2\.example\.com`\.$/,
+      /^master-2\.example\.com is unreachable\. Every remaining master must be reachable .*handshake\. Make .* If the machine is permanently lost, retire master-2\.example\.com .* accept the risk `host-gone:master-2\.example\.com`\.$/,
     ],
     [
       "a remaining member that never started",
@@ -523,7 +520,7 @@ describe("risks", () => {
       refusals: [],
       transient: [],
       notes: [
-        "etcd goes from 3 to 2 members (quorum 2). It will tolerate no member failure. Now it tolerates 1.",
+        "etcd goes from 3 to 2 members (quorum 2). It will tolerate no member failure (before this change: 1).",
         "The etcd member master-2.example.com (fd422379fda50e48) will be removed. Before: 3 of 3 members healthy, quorum 2, 1 more can fail. After: 2 of 2 members healthy, quorum 2, no member can fail.",
         drained(master(2)),
         leaseOf(0),
@@ -551,11 +548,15 @@ describe("risks", () => {
     };
     const cases: [before: QuorumState, after: QuorumState | undefined, text: string][] = [
       [of(4), of(3), "goes from 4 to 3 members (quorum 2). It will tolerate 1 member failure, the same as now."],
-      [of(5), of(3), "goes from 5 to 3 members (quorum 2). It will tolerate 1 member failure. Now it tolerates 2."],
+      [of(5), of(3), "goes from 5 to 3 members (quorum 2). It will tolerate 1 member failure (before this change: 2)."],
       [of(5), undefined, "has 5 members (quorum 3) and tolerates 2 member failures."],
       [of(3), of(3), "has 3 members (quorum 2) and tolerates 1 member failure."],
       [of(2), of(1), "goes from 2 to 1 member (quorum 1). It will tolerate no member failure, the same as now."],
-      [of(4, 3), of(3), "goes from 4 to 3 members (quorum 2). It will tolerate 1 member failure. Now it tolerates 0."],
+      [
+        of(4, 3),
+        of(3),
+        "goes from 4 to 3 members (quorum 2). It will tolerate 1 member failure (before this change: 0).",
+      ],
     ];
     for (const [before, after, text] of cases) assert.equal(describeTolerance(before, after), `etcd ${text}`);
   });
@@ -688,10 +689,13 @@ describe("adoption", () => {
     );
     const { refusals: none, notes } = judge(state, change, undefined);
     assert.deepEqual(none, []);
-    for (const finding of ["masterCount is 3", "etcdClientInfo.urls has 3 URLs"])
+    for (const [finding, fix] of [
+      ["masterCount is 3", "If masterCount is still 3, set it to 4 manually."],
+      ["etcdClientInfo.urls has 3 URLs", "If it does not have one URL for each etcd member, correct it manually."],
+    ] as const)
       assert.ok(
         notes.includes(
-          `${finding} in master-config.yaml on master-0.example.com, but the stack configuration has 4 masters. If this plan does not edit that file, correct it manually.`,
+          `${finding} in master-config.yaml on master-0.example.com, but the stack configuration has 4 masters. Check the file after this run. ${fix}`,
         ),
         notes.join("\n"),
       );
@@ -725,7 +729,7 @@ describe("adoption", () => {
       fifth,
     );
     assertRefusals(found, [
-      /^master-4\.example\.com is in the stack configuration, but is not an etcd member\. .* openshift-ansible's playbooks\/openshift-etcd\/scaleup\.yml\. Use a copy of your inventory without the \[lb\] group, .* Then run `pulumi up` .* docs\/how-to\/replace-a-master\.md\. If the member was removed on purpose, add `etcd: false`/,
+      /^master-4\.example\.com is in the stack configuration, but is not an etcd member\. If the member was removed on purpose, add `etcd: false` .* docs\/how-to\/replace-a-master\.md\):\n- Make a copy of your inventory without the \[lb\] group\. .*\n- Run openshift-ansible's playbooks\/openshift-etcd\/scaleup\.yml with that copy\.\n- Run `pulumi up` again/,
       /^Could not query etcd on master-4\.example\.com/,
       /master-4.*has no Node object/,
       /is not an endpoint of the kubernetes service\. Its configured address is 192\.168\.55\.22,/,
@@ -800,7 +804,7 @@ describe("the certificate authorities", () => {
     it("two different CAs on two hosts", () =>
       assertRefusals(refusals(held(holdsAll, [etcd({ certificate: [foreign] })]), change), [
         new RegExp(
-          `^The copies of etcd's CA have different certificates\\.\n- /etc/etcd/ca on master-0\\.example\\.com \\(ca\\.crt hash ${short(ca.etcd)}\\)\n- /etc/etcd/ca on master-2\\.example\\.com \\(ca\\.crt hash ${short(foreign)}\\)\n.* which ca\\.crt signed /etc/etcd/peer\\.crt .* Move every other copy to another folder`,
+          `^The copies of etcd's CA have different certificates\\.\n- /etc/etcd/ca on master-0\\.example\\.com \\(ca\\.crt hash ${short(ca.etcd)}\\)\n- /etc/etcd/ca on master-2\\.example\\.com \\(ca\\.crt hash ${short(foreign)}\\)\n.*openssl verify -CAfile <ca\\.crt> /etc/etcd/peer\\.crt.* For each copy that fails, move its folder elsewhere`,
         ),
         new RegExp(
           `^The cluster does not trust the copy of etcd's CA from master-2\\.example\\.com\\. .*${short(foreign)}\\)\\. .* on these hosts:\n- master-1\\.example\\.com: hash ${short(ca.etcd)}\n- master-2`,
@@ -819,9 +823,9 @@ describe("the certificate authorities", () => {
       const state = withMaster(world, master(3), { trust: { openshift: [foreign], etcd: [] } });
       assertRefusals(refusals(state, change), [
         new RegExp(
-          `does not trust the copy of OpenShift's CA .*ca\\.serial\\.txt on master-0\\S+ \\(ca\\.crt hash ${short(ca.openshift)}\\)\\. .* does not match /etc/origin/master/ca\\.crt on these hosts:\n- master-3\\.example\\.com: hash ${short(foreign)}\n.* move it to another folder on master-0`,
+          `does not trust the copy of OpenShift's CA .*ca\\.serial\\.txt on master-0\\S+ \\(ca\\.crt hash ${short(ca.openshift)}\\)\\. .* does not match /etc/origin/master/ca\\.crt on these hosts:\n- master-3\\.example\\.com: hash ${short(foreign)}\n.* move the copy to another folder on master-0`,
         ),
-        /does not trust the copy of etcd's CA .* does not match \S+ on these hosts:\n- master-3\.example\.com: the file is missing\n.* move it to another folder on master-0/,
+        /does not trust the copy of etcd's CA .* does not match \S+ on these hosts:\n- master-3\.example\.com: the file is missing\n.* move the copy to another folder on master-0/,
       ]);
     });
     it("a CA that is trusted as part of a bundle is accepted", () =>
@@ -884,7 +888,7 @@ describe("the certificate authorities", () => {
         /^etcd goes from 4 to 3 members/,
         /^The etcd member master-3.* will be removed/,
         /^Draining master-3\S+ evicts 1 pod /,
-        /move master-2\.example\.com to the top of \[etcd\] .* first host of that group \(now master-0\.example\.com\), but master-2\.example\.com has the newest copy of etcd's CA/,
+        /move master-2\.example\.com to the top of \[etcd\] .* That host has the newest copy of etcd's CA .* the group's first host \(now master-0\.example\.com\)/,
         /^The controllers' leader lease is held by master-0/,
       ]);
     });
@@ -918,7 +922,7 @@ describe("the certificate authorities", () => {
       const { notes } = judge(withMaster(gone, master(2), { authority: holdsAll }), acknowledged, four);
       assert.equal(
         notes.filter((message) =>
-          /^master-0\S+ is unreachable, so the copy of .* on master-2\S+ is used .* If the copy on master-0\S+ was newer, .* reuse serial numbers/.test(
+          /^New certificates may reuse serial numbers that master-0\S+ has already issued\. .* master-0\S+ is unreachable, so master-2\S+ provides /.test(
             message,
           ),
         ).length,
@@ -1000,7 +1004,7 @@ describe("only problems that may clear by themselves are temporary refusals", ()
   const unknown = withCluster(world, { nodes: [], pods: {}, unknown: ["nodes: timeout", "endpoints: timeout"] });
   const sentences = {
     slow: /^The API server on master-1\.example\.com is not ready\. .* failed at \/readyz: HTTP 500\. Repair the API server /,
-    down: /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN\. .* Try again when the server is UP\.$/,
+    down: /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN\. .* Try again when haproxy shows master1 as UP\.$/,
     silent: /^Could not query the cluster\. .*:\n- connection refused\n/,
   };
   const cases: [what: string, world: World, ...sentences: RegExp[]][] = [
@@ -1142,7 +1146,7 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
     const half = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
     const state = withEtcd(half, { healthy: false, detail: "Error: context deadline exceeded" }, master(1));
     assertRefusals(refusals(state, change), [
-      /^The etcd member on master-1\.example\.com is not healthy\. .*: Error: context deadline exceeded\. .* Repair etcd on master-1\.example\.com\. Alternatively, retire/,
+      /^The etcd member on master-1\.example\.com is not healthy\. .*: Error: context deadline exceeded\. .* Repair etcd on master-1\.example\.com\. If you cannot, .*:\n- You can retire/,
     ]);
   });
   it("an alarm is still refused", () => {
@@ -1181,7 +1185,7 @@ describe("notes", () => {
   it("reports a node that cannot be reached", () => {
     assert.match(
       notes(unreachable(world, node0)),
-      /^The node node-0\.example\.com is unreachable, so this run does not update the etcd endpoints in its flannel configuration\. .*handshake/m,
+      /^This run does not update the etcd endpoints in the flannel configuration of node-0\.example\.com\. .* The node is unreachable\. .*handshake/m,
     );
     assert.deepEqual(refusals(unreachable(world, node0), change), []);
   });
@@ -1197,7 +1201,7 @@ describe("notes", () => {
       settings: { ...wanted.settings, loadBalancers: { ...wanted.settings.loadBalancers, f5 } },
     });
     const expected =
-      /^Masters stay in the pool of the load balancer f5 while their API servers restart, .* Make sure that f5 has its own health check/m;
+      /^Make sure that the load balancer f5 has its own health check .* a master stays in the pool while its API server restarts/m;
     const refusalsAndNotes = judge(world, withF5(change), four);
     assert.match(refusalsAndNotes.notes.join("\n"), expected);
     assert.deepEqual([refusalsAndNotes.refusals, refusalsAndNotes.transient], [[], []]);

@@ -205,11 +205,13 @@ describe("the preview", () => {
       undefined,
     );
     assert.equal(
-      notes.find((note) => note.startsWith(m3)),
-      `${m3} (192.168.55.21) is not in the stack configuration and is partly retired. It was already removed from etcd; from the haproxy backend on ${lb0} (as a comparison with the backup ${config}.before-211501-ab12cd shows); ` +
-        `from the haproxy backend on ${lb1} (as a comparison with the backup ${config}.before-211501-ab12cd shows); from the endpoints of the kubernetes service. Its apiserver.yaml was moved to /etc/origin/node/pods/disabled. ` +
-        "It still appears in the Node list; in the inventory under [masters], [etcd]; in etcdClientInfo.urls on master-0.example.com, master-1.example.com, master-2.example.com. " +
-        "This run will finish retiring it.",
+      notes.find((note) => note.includes("is partly retired")),
+      `This run will finish retiring ${m3}. ${m3} (192.168.55.21) is not in the stack configuration, and it is partly retired. ` +
+        `It was already removed from etcd, the haproxy backend on ${lb0}, the haproxy backend on ${lb1} and the endpoints of the kubernetes service. ` +
+        `The backup ${config}.before-211501-ab12cd on ${lb0} shows that a retirement removed its server line. ` +
+        `The backup ${config}.before-211501-ab12cd on ${lb1} shows that a retirement removed its server line. ` +
+        "Its apiserver.yaml was moved to /etc/origin/node/pods/disabled. " +
+        "It still appears in the Node list; in the inventory under [masters], [etcd]; and in etcdClientInfo.urls on master-0.example.com, master-1.example.com, master-2.example.com.",
     );
   });
   it("shows how to declare a working master, and says that it is not retired", () => {
@@ -351,7 +353,7 @@ describe("an undeclared master that is unreachable", () => {
       assert.equal(verdict.outcome, "refused");
       assert.match(
         verdict.text,
-        /is unreachable .*handshake\. If the machine is permanently down .* acknowledge `host-gone:master-3\.example\.com`\. .* Add this entry /s,
+        /is unreachable .*handshake\. .*If the machine is permanently down .* acknowledge `host-gone:master-3\.example\.com`\. .* Add this entry /s,
       );
       const result = runUp(dead(done), gone);
       assert.deepEqual([result.refusals, addressesOf(leavingHosts(result.change))], [[], { [m3]: masterAddress(3) }]);
@@ -372,7 +374,7 @@ describe("an undeclared master that is unreachable", () => {
     assert.equal(verdict.outcome, "told");
     assert.match(
       verdict.text,
-      /this run will not change that host\. .* It is still listed in the inventory under \[masters\], \[etcd\]\. /,
+      /This run does not change that host\. .* The host is still listed in the inventory under \[masters\], \[etcd\]\. /,
     );
   });
   it("is not retired by host-gone if it turns out to be reachable", () =>
@@ -407,7 +409,7 @@ describe("hosts that are not half-retired masters", () => {
     );
     assert.match(
       onlyVerdict(world).text,
-      /^old \(192\.168\.55\.99\) .* is not an active master or etcd member, but is still listed in ETCD_INITIAL_CLUSTER on master-0\.example\.com\./,
+      /^old \(192\.168\.55\.99\) .* is not an active master or etcd member\. It is still listed in ETCD_INITIAL_CLUSTER on master-0\.example\.com\./,
     );
     assert.deepEqual(runUp(world, adoption()).refusals, []);
   });
@@ -493,11 +495,11 @@ describe("identifying an undeclared master", () => {
   it("the address of a declared node or load balancer is refused", () => {
     refused(
       nodes(() => ({ address: "192.168.55.31" })),
-      /The host's name or address belongs to node-0\.example\.com, which is in the stack configuration, but not as a master/,
+      /The stack configuration already lists this host as node-0\.example\.com, but not as a master/,
     );
     refused(
       nodes(() => ({ address: "192.168.55.5" })),
-      /belongs to lb-0\.example\.com, which is in the stack configuration/,
+      /already lists this host as lb-0\.example\.com, but not as a master/,
     );
   });
   it("a Node with a declared master's address is attributed to that master", () =>
@@ -527,7 +529,7 @@ describe("identifying an undeclared master", () => {
     const [verdict] = classifyUndeclared(asFirstRun(begun), { ...change, settings });
     assert.match(
       verdict?.text ?? "",
-      /The host's name or address belongs to 192\.168\.55\.21, which is in the stack configuration, but not as a master/,
+      /The stack configuration already lists this host as 192\.168\.55\.21, but not as a master/,
     );
   });
   it("an invalid host name is refused", () =>
@@ -551,7 +553,7 @@ describe("a later run with an undeclared master", () => {
     const { notes, refusals } = judge(asFirstRun({ world, kept: {} }), adoption(), before);
     assert.ok(
       notes.some((note) =>
-        /^master-3\.example\.com \(192\.168\.55\.21\) is a master, but neither the stack configuration nor the Pulumi state lists it\. .* clear the state with `pulumi destroy`, which changes no host, and then run `pulumi up`\. The master appears in etcd's member list/.test(
+        /^master-3\.example\.com \(192\.168\.55\.21\) is a master, but neither the stack configuration nor the Pulumi state lists it\. .* The master appears in etcd's member list .* clear your own Pulumi state with `pulumi destroy`\. That command changes no host\. Then run `pulumi up`\./.test(
           note,
         ),
       ),

@@ -3,6 +3,7 @@ import { unitCommand } from "../cluster/commands.ts";
 import { flannelRestartCommand } from "../cluster/flannel-restart.ts";
 import type { ServiceFacts } from "../cluster/host/facts.ts";
 import type { Step } from "../engine/model/step.ts";
+import { pluralize } from "../engine/pages/layout.ts";
 
 /** Returns the `edit` step, if any, followed by a flanneld restart if flanneld would otherwise run with old settings. */
 export function flannelSteps(host: string, edit: Step | undefined, service: ServiceFacts | undefined): Step[] {
@@ -17,3 +18,6 @@ export function flannelSteps(host: string, edit: Step | undefined, service: Serv
   ];
   return [...edits, { ...step, spares: dependentUnits, commands: [flannelRestartCommand], notes }];
 }
+
+export const summarizeFlannel = (steps: readonly Step[]): string =>
+  `${pluralize(new Set(steps.map(({ host }) => host)).size, "host")}: update etcd endpoints, restart flanneld (docker keeps running)`;

@@ -144,7 +144,7 @@ async function restoreOldFiles(
   facts: BalancerFacts,
   appliedEdits: readonly FileReplacement[],
   { gone, drained }: DroppedServers,
-): Promise<Explanation & { readonly details: readonly string[] }> {
+): Promise<Omit<Explanation, "details"> & { readonly details: readonly string[] }> {
   const host = remoteHostOf(context, name);
   for (const edit of appliedEdits.toReversed()) {
     const { path } = edit.before;

@@ -173,11 +173,9 @@ function findStorageGroups(name: string, { inventory }: World, change: Change): 
   const isInGroup = (group: string): boolean =>
     inventories?.resolved.groups.has(group) === true &&
     undefinedIfRefused(() => hostsInGroupOrder(inventories, group, [identityOf(name, change)]).length) === 1;
-  return storageGroups
-    .filter(isInGroup)
-    .map((group) => ({
-      relation: `is in the inventory group [${group}]. Before you power the host off, check whether it still serves storage`,
-    }));
+  return storageGroups.filter(isInGroup).map((group) => ({
+    relation: `is in the inventory group [${group}]. Before you power the host off, check whether it still serves storage`,
+  }));
 }
 
 function aliasesOf(name: string, { cluster, hosts }: World, change: Change): string[] {

@@ -1,5 +1,14 @@
 /** Parses the lock file to find which run owns the lock, and decides whether that run has certainly exited. */
-import { type LockHolder, lockTimeoutSeconds } from "./script.ts";
+
+/** The shell process on a master that keeps the lock file locked for a run. */
+export interface LockHolder {
+  readonly pid: number;
+  /** The process's start time, in clock ticks since the master booted. */
+  readonly start: string;
+}
+
+/** A host frees the lock after this many seconds without a heartbeat, for example if our machine was powered off. */
+export const lockTimeoutSeconds = 60;
 
 /** The ids that show whether two processes run on the same machine, since the same boot, in the same PID namespace. */
 export interface MachineIds {

@@ -1,17 +1,8 @@
 import { quote, sh } from "../../formats/text/quote.ts";
 import { runCacheShell } from "../../formats/text/run-cache.ts";
-
-/** The shell process on a master that keeps the lock file locked for a run. */
-export interface LockHolder {
-  readonly pid: number;
-  /** The process's start time, in clock ticks since the master booted. */
-  readonly start: string;
-}
+import { type LockHolder, lockTimeoutSeconds } from "./owner.ts";
 
 export const lockPath = "/run/lock/openshift-masters.lock";
-
-/** A host frees the lock after this many seconds without a heartbeat, for example if our machine was powered off. */
-export const lockTimeoutSeconds = 60;
 
 /** Defines the shell function `begun <pid>`: a process's start time (stat field 22), even if its name has spaces. */
 const processStartShell = `begun() { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d' ' -f20; }`;

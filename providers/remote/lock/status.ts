@@ -3,13 +3,13 @@ import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import {
   type HolderConnection,
   type LocalMachine,
+  type LockHolder,
   type LockOwner,
   type OwnerGoneVerdict,
   checkOwnerGone,
   describeOwner,
   parseLockLine,
 } from "./owner.ts";
-import type { LockHolder } from "./script.ts";
 
 export type LockFacts =
   | { readonly state: "free" }

@@ -11,8 +11,8 @@ import type { LockHoldingCommand, RemoteHost } from "../host/host.ts";
 import { type Moment, currentMoment, elapsedSince, waitAtMost, waitSeconds } from "../machine/clock.ts";
 import { isPortOpen } from "../machine/engine.ts";
 import { createLockOwner, localMachineFacts } from "../machine/process.ts";
-import { type LockOwner, describeOwner, formatOwnerLine, parseLockLine } from "./owner.ts";
-import { lockPath, lockTimeoutSeconds, takeLockScript } from "./script.ts";
+import { type LockOwner, describeOwner, formatOwnerLine, lockTimeoutSeconds, parseLockLine } from "./owner.ts";
+import { lockPath, takeLockScript } from "./script.ts";
 
 /** The timeouts and intervals of the lock, all in seconds. */
 export interface LockTimeouts {

@@ -15,7 +15,6 @@ import {
 import { asRejoining } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
-import { pluralize } from "../../engine/pages/layout.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type FileFacts, type HostAddresses, isReachable } from "../../formats/facts.ts";
@@ -67,9 +66,6 @@ function planOnEveryHost(
   );
   return [...masterSteps, ...nodes.map((step): Step => ({ ...step, apart: true }))];
 }
-
-export const summarizeFlannel = (steps: readonly Step[]): string =>
-  `${pluralize(new Set(steps.map(({ host }) => host)).size, "host")}: update etcd endpoints, restart flanneld (docker keeps running)`;
 
 export const unreachableNodes = (world: World): Record<string, string> =>
   mapValues(world.nodes, (facts) => (isReachable<NodeFacts>(facts) ? undefined : facts.unreachable));

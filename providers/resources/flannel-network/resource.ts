@@ -3,11 +3,12 @@
  * but never docker. Masters are updated one by one, then nodes, `flannel.atOnce` at a time. A failed or unreachable
  * node is listed in the output `left`, and the next `pulumi up` retries it.
  */
+import { summarizeFlannel } from "../../actions/plan-flannel.ts";
 import type { AllNodesResource, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { restartFlannel } from "./apply-restart.ts";
-import { findFlannelProblem, planFlannel, refuseUnrecordedNodes, summarizeFlannel, unreachableNodes } from "./plan.ts";
+import { findFlannelProblem, planFlannel, refuseUnrecordedNodes, unreachableNodes } from "./plan.ts";
 
 export const flannelNetwork = {
   type: "FlannelNetwork",

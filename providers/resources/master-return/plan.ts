@@ -1,11 +1,11 @@
 /** Orders and summarizes the steps that bring a retired master back. It must work before clients are sent to it. */
+import { summarizeFlannel } from "../../actions/plan-flannel.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import { hasOperation, returningHosts } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { type RowSummary, formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
-import { summarizeFlannel } from "../flannel-network/plan.ts";
 import { planReturningHost, withSummaryLabel } from "./plan-host.ts";
 
 const summaryLabelOrder = ["prepare host", "etcd", "start pods", "node"];

@@ -483,11 +483,13 @@ describe("a connection that is lost", () => {
 
   test("while commands are queued is replaced, and they are sent over the new connection", async () => {
     const { connections, host } = connect();
+    // Otherwise all eight would first check the login shell. A busy sshd frees those sessions late, and refuses others.
+    await host.run("true", quick);
     const running = Array.from({ length: 8 }, () => failure(host.run("sleep 60", quick)));
-    await waitUntil(() => connections.stats.commands === 8);
+    await waitUntil(() => connections.stats.commands === 9);
     const waiting = Array.from({ length: 4 }, () => host.run("echo late", quick));
     await sleep(50);
-    assert.equal(connections.stats.commands, 8, "they wait");
+    assert.equal(connections.stats.commands, 9, "they wait");
     sshd.cutConnections();
     for (const error of await Promise.all(running)) assert.equal(error.outcome, "unknown");
     for (const result of await Promise.all(waiting)) assert.equal(result.stdout, "late\n");

@@ -147,11 +147,15 @@ describe("finding an inventory", () => {
       () => dirname(put("hosts.ini", "")),
       /When Ansible reads a folder, it skips .*hosts\.ini\. Give the path of the inventory file instead of the folder$/,
     ],
-    ["a script", () => put("hosts", "#!/bin/sh\necho {}\n", 0o755), /hosts is a dynamic inventory script, .* not run/],
+    [
+      "a script",
+      () => put("hosts", "#!/bin/sh\necho {}\n", 0o755),
+      /hosts is a dynamic inventory script\. This program does not run/,
+    ],
     [
       "a script in a folder",
       () => dirname(put("hosts", "#!/bin/sh\necho {}\n", 0o755)),
-      /hosts is a dynamic inventory script, .* not run/,
+      /hosts is a dynamic inventory script\. This program does not run/,
     ],
     ["a plugin's YAML", () => put("x.aws_ec2.yml", "---\nplugin: aws_ec2\n"), /configures a dynamic inventory plugin/],
     [

@@ -136,7 +136,7 @@ describe("the archive", () => {
     await archived("e", 2024);
     assert.match(
       String((await archiveFor("e")).notes),
-      /copy \/etc\/firewalld, \/etc\/multipath\.conf, \/etc\/tuned from another master to e, .* did not save these settings/,
+      /copy \/etc\/firewalld, \/etc\/multipath\.conf, \/etc\/tuned from another master to e\. .* did not save these settings/,
     );
   });
 

@@ -6,7 +6,7 @@ import { capitalizeReason } from "../engine/model/check-result.ts";
 import type { World } from "../engine/model/world.ts";
 import { type Unknown, ifReachable } from "../formats/facts.ts";
 import { addressesOf } from "../formats/roles.ts";
-import { linesOfParagraphs } from "../formats/text/explained-error.ts";
+import { joinSentences } from "../formats/text/explained-error.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
@@ -42,7 +42,7 @@ async function listCertificatesOf(
 }
 
 const describeFailure = (what: string, { unknown }: Unknown): string =>
-  linesOfParagraphs([`Could not check ${what}.`, capitalizeReason(escapeAsOneLine(unknown))]).join(" ");
+  joinSentences([`Could not check ${what}.`, capitalizeReason(escapeAsOneLine(unknown))]);
 
 /** Collects the certificate report. It never throws: failed queries are listed in `failedChecks`. */
 export async function collectCertificateReport(session: FactSource, world: World): Promise<CertificateReport> {

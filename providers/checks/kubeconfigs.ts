@@ -6,7 +6,7 @@ import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { groupBy } from "../formats/collections.ts";
 import { isReachable } from "../formats/facts.ts";
-import { linesOfParagraphs } from "../formats/text/explained-error.ts";
+import { joinSentences } from "../formats/text/explained-error.ts";
 import { escapeAsOneLine, truncatedList } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal } from "../formats/text/refusal.ts";
@@ -69,10 +69,10 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
       ...(searchGaps.length === 0
         ? []
         : [
-            linesOfParagraphs([
+            joinSentences([
               "The search for references to the hosts being retired was incomplete. Search the following places manually.",
               ...searchGaps.map((gap) => `Could not search ${escapeAsOneLine(gap)}`),
-            ]).join(" "),
+            ]),
           ]),
     ],
     routine: routineNotes,

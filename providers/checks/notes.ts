@@ -18,7 +18,7 @@ import { type Change, type World, isAcknowledgedGone } from "../engine/model/wor
 import { pluralize } from "../engine/pages/layout.ts";
 import { formatHosts } from "../engine/pages/outline.ts";
 import { isReachable } from "../formats/facts.ts";
-import { linesOfParagraphs } from "../formats/text/explained-error.ts";
+import { joinSentences } from "../formats/text/explained-error.ts";
 import { manualPathInProject, pulumiCli } from "../formats/text/own-command.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
@@ -87,7 +87,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
       : escapeAsOneLine(cluster.unreachable);
     return {
       notes: [
-        `Could not find out which master holds the controllers' leader lease. Before you apply this plan, check that the controllers are running on the remaining masters. The retirement times out if none of those masters takes the lease. Cause: ${linesOfParagraphs(capitalizeReason(reason)).join(" ")}`,
+        `Could not find out which master holds the controllers' leader lease. Before you apply this plan, check that the controllers are running on the remaining masters. The retirement times out if none of those masters takes the lease. Cause: ${joinSentences(capitalizeReason(reason))}`,
       ],
     };
   }

@@ -18,7 +18,7 @@ import { isStillReferenced } from "../../engine/model/planner.ts";
 import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { asMasters } from "../../formats/roles.ts";
-import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
+import { joinSentences } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findBrokenHosts, memberDownAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
@@ -134,7 +134,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
       );
     else if (!leavesAs(name, change, "master"))
       notes.push(
-        `${name} is no longer an etcd member. This run could not check whether its etcd is disabled. If ${name} still exists and no other cluster uses its etcd, run \`systemctl disable --now ${etcdUnit}\` on ${name}. The check failed for this reason: ${linesOfParagraphs(reason).join(" ")}`,
+        `${name} is no longer an etcd member. This run could not check whether its etcd is disabled. If ${name} still exists and no other cluster uses its etcd, run \`systemctl disable --now ${etcdUnit}\` on ${name}. The check failed for this reason: ${joinSentences(reason)}`,
       );
   }
   return {

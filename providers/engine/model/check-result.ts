@@ -1,6 +1,6 @@
 /** The result of a Preflight check, helpers that catch refusals, and the faults that a master can have. */
 import type { HostAddresses } from "../../formats/facts.ts";
-import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
+import { joinSentences } from "../../formats/text/explained-error.ts";
 import { FactsUnavailable, Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { Change, World } from "./world.ts";
 
@@ -68,4 +68,4 @@ export const capitalizeReason = (reason: string): string =>
 
 /** Formats a fault as two sentences. */
 export const formatFault = ({ problem, fix }: ComponentFault): string =>
-  linesOfParagraphs([capitalizeReason(problem), fix.replace(/^./, (letter) => letter.toUpperCase())]).join(" ");
+  joinSentences([capitalizeReason(problem), fix.replace(/^./, (letter) => letter.toUpperCase())]);

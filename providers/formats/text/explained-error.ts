@@ -42,6 +42,9 @@ export const linesOfParagraphs = (paragraphs: Paragraphs = []): string[] =>
     .filter((line) => line.trim() !== "")
     .map((line) => (isVerbatim(line) || isListItem(line) || /[.:?!…]$/.test(line) ? line : `${line}.`));
 
+/** Joins paragraphs into one line of sentences, for a note or a quoted reason. */
+export const joinSentences = (paragraphs: Paragraphs): string => linesOfParagraphs(paragraphs).join(" ");
+
 const outputHeading = "Last lines of output:";
 
 export const quotedOutput = (output: readonly string[] = []): string[] =>

@@ -21,7 +21,7 @@ import { findDifferingKey, inventoryDifference } from "../../formats/inventory/m
 import { detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
 import { etcdOnlyGroups } from "../../formats/inventory/model/leave-group.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
-import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
+import { joinSentences } from "../../formats/text/explained-error.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 export type InventoryFileTexts = InventoryTexts<InventoryFileFacts>;
@@ -226,5 +226,5 @@ export const describeRestore = (hosts: readonly string[]): string =>
 
 /** Puts the advice to add the host manually before the reason, because the plan truncates long notes. */
 function describeObstacle({ code, message, explanation: { summary, details = [], fix = [] } }: Refusal): string {
-  return code === "lines-not-restorable" ? linesOfParagraphs([fix, summary, details].flat()).join(" ") : message;
+  return code === "lines-not-restorable" ? joinSentences([fix, summary, details].flat()) : message;
 }

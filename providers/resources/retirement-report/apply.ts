@@ -10,7 +10,7 @@ import type { Step } from "../../engine/model/step.ts";
 import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import type { ClusterVerification } from "../../engine/pages/summary-page.ts";
 import { ownValue } from "../../formats/collections.ts";
-import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
+import { joinSentences } from "../../formats/text/explained-error.ts";
 import { maxVerifySeconds } from "./plan.ts";
 import { renderReport, retirementRecord } from "./record.ts";
 import { type Regression, emptyProgress, findRegressions, updateProgress } from "./regressions.ts";
@@ -68,7 +68,7 @@ export async function verifyCluster(context: StepContext, step: Step<"prove-clus
       // Finish just before `pollUntilDone` would time out, because problems are reported here and do not fail the run.
       return elapsedSeconds >= maxVerifySeconds - 1 || !foundRegressions.some(({ isTransient }) => isTransient)
         ? { done: foundRegressions.map(({ message }) => message) }
-        : { seen: linesOfParagraphs(foundRegressions.map(({ message }) => message)).join(" ") };
+        : { seen: joinSentences(foundRegressions.map(({ message }) => message)) };
     },
     pollIntervalSeconds,
   );

@@ -3,7 +3,7 @@
  * in the current file. This restores entries, ranges, flow mappings and anchors byte for byte.
  */
 import { alignLines } from "../../text/align-lines.ts";
-import { linesOfParagraphs } from "../../text/explained-error.ts";
+import { joinSentences } from "../../text/explained-error.ts";
 import { type Insertion, type TextLine, joinLines, splitLines, withInsertions } from "../../text/lines.ts";
 import { Refusal, undefinedIfRefused } from "../../text/refusal.ts";
 import { findDifferingKey } from "../model/compare.ts";
@@ -193,7 +193,7 @@ function readRestoredText(text: string): YamlInventory {
     if (error instanceof Refusal)
       throw new Refusal("lines-not-restorable", {
         summary: "Copying the backup's lines unchanged would make the inventory invalid.",
-        details: `The error would be: ${linesOfParagraphs([error.explanation.summary, error.explanation.details ?? []].flat()).join(" ")}`,
+        details: `The error would be: ${joinSentences([error.explanation.summary, error.explanation.details ?? []].flat())}`,
       });
     throw error;
   }

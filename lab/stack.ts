@@ -38,6 +38,9 @@ export const stackFiles = {
   programs: join(workFolder, "programs"),
 } as const;
 
+/** The output of every command that a story has run since the last reset. */
+export const commandLog = join(workFolder, "transcript.log");
+
 export interface LabOptions {
   /** The number of masters, from 3 to 7. */
   masters: number;

@@ -1,10 +1,12 @@
 /**
  * `npm run test:lab` installs what the tests need, and then runs the local tests and the main lab scenarios (stories),
  * or only those given as arguments. `--check` also runs `npm run check`, after shellcheck is installed.
- * `npm run test:all` passes `--all`, which adds `npm test`, the checks, every story and the fault injection grid.
+ * `npm run test:all` passes `--all`, which runs `npm test`, the checks, the local tests and every story, except those
+ * that have already passed on this source tree.
  */
+import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { relative, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { run } from "node:test";
 import { spec } from "node:test/reporters";
 import { parseArgs } from "node:util";
@@ -12,36 +14,31 @@ import { buildLab } from "../lab/build.ts";
 import { prepareLab, removeLab } from "../lab/lab.ts";
 import { programsIn } from "../lab/programs.ts";
 import { formatDuration } from "../providers/formats/text/duration.ts";
+import { commandLog } from "../lab/stack.ts";
 import { Failed } from "../tools/command.ts";
 import { main, showProgress } from "../tools/progress.ts";
-import { compiledModules } from "../tools/requirements.ts";
+import { cacheFolder, compiledModules } from "../tools/requirements.ts";
 import { runChecks } from "./check.ts";
 import { formatSlowest, longestFirst, saveDurations } from "./testing/durations.ts";
+import { TestResults, allTestParts, localParts } from "./testing/results.ts";
 import { runQuickTests } from "./testing/run-quick.ts";
 import { selectLabTests } from "./testing/selection.ts";
 import { mainStories, storyName, testFilesOf, tierPatterns } from "./testing/tiers.ts";
 import { watchVerdict } from "./testing/verdict.ts";
 
-/**
- * `minutes` is the timeout for one file, which is twice what it needs on a busy machine. Some local tests only wait for
- * timeouts, so their concurrency is the number of processors plus one. Files that share the lab run one at a time.
- */
-const stages = [
-  { tier: "local", label: "local tests", concurrency: availableParallelism() + 1, minutes: 25 },
-  { tier: "story", label: "stories on the lab", concurrency: 1, minutes: 45 },
-  { tier: "grid", label: "the grid of faults", concurrency: 1, minutes: 180 },
-] as const;
+/** The timeouts for one file, in minutes. Each is twice what the file needs on a busy machine. */
+const timeouts = { local: 25, story: 45, fullGrid: 600 };
 
-/** Runs the selected files that belong to this stage. */
-async function runStage(stage: (typeof stages)[number], selected: readonly string[]): Promise<boolean> {
-  const { tier, label, concurrency, minutes } = stage;
-  const files = selected.filter((path) => tierPatterns[tier].test(path));
-  if (files.length === 0) return true;
+/** Some local tests only wait for timeouts, so there is one more process than there are processors. */
+async function runFiles(label: string, files: readonly string[], minutes: number): Promise<boolean> {
   const started = Date.now();
-  showProgress(`${label}: ${files.length} files`);
+  showProgress(`${label} …`);
   const durations = new Map<string, number>();
-  const ordered = concurrency > 1 ? longestFirst(files) : files;
-  const events = run({ files: ordered.map((path) => resolve(path)), concurrency, timeout: minutes * 60_000 });
+  const events = run({
+    files: longestFirst(files).map((path) => resolve(path)),
+    concurrency: availableParallelism() + 1,
+    timeout: minutes * 60_000,
+  });
   const hasPassed = watchVerdict(events);
   events.on("test:summary", ({ file, duration_ms }) => {
     if (file !== undefined) durations.set(relative(".", file), duration_ms);
@@ -49,55 +46,92 @@ async function runStage(stage: (typeof stages)[number], selected: readonly strin
   for await (const text of events.compose(new spec())) process.stdout.write(String(text));
   const success = hasPassed();
   saveDurations(durations);
-  showProgress(`${label}: slowest: ${formatSlowest(durations)}`);
+  if (files.length > 1) showProgress(`${label}: slowest: ${formatSlowest(durations)}`);
   showProgress(`${label}: ${success ? "passed" : "FAILED"} in ${formatDuration((Date.now() - started) / 1000)}`);
   return success;
 }
 
+/** Runs a story. If it fails, the output of its commands is saved, because the next story deletes the lab's folder. */
+async function runStory(path: string, minutes: number): Promise<boolean> {
+  const success = await runFiles(`story ${storyName(path)}`, [path], minutes);
+  if (!success && existsSync(commandLog)) {
+    const copy = join(cacheFolder(), "log", `story-${storyName(path)}.log`);
+    mkdirSync(dirname(copy), { recursive: true });
+    copyFileSync(commandLog, copy);
+    showProgress(`story ${storyName(path)}: the output of its commands is in ${copy}`);
+  }
+  return success;
+}
+
 function parseOptions() {
-  const flag = { type: "boolean" } as const;
-  const options = { all: flag, check: flag, list: flag, programs: { type: "string" } } as const;
+  const flag = { type: "boolean", default: false } as const;
+  const options = { all: flag, check: flag, list: flag, "full-grid": flag, programs: { type: "string" } } as const;
   try {
     return parseArgs({ options, allowPositionals: true });
   } catch {
-    throw new Failed("usage: npm run test:lab -- [STORY… | PATH…] [--programs FOLDER] [--check] | --list");
+    throw new Failed(
+      "usage: npm run test:lab -- [STORY… | PATH…] [--programs FOLDER] [--full-grid] [--check] | --list",
+    );
   }
 }
 
-function listStories(): number {
-  for (const path of testFilesOf("story"))
-    console.log(`${storyName(path)}${mainStories.includes(path) ? " (runs by default)" : ""}`);
-  return 0;
-}
+type Options = ReturnType<typeof parseOptions>["values"];
 
-await main(async () => {
-  const { values, positionals } = parseOptions();
-  if (values.list === true) return listStories();
-  const hasArguments = positionals.length > 0;
-  const isAll = values.all === true;
-  const defaultFiles = isAll ? testFilesOf("local", "story", "grid") : [...testFilesOf("local"), ...mainStories];
-  const files = hasArguments ? selectLabTests(positionals) : defaultFiles;
-  // A story that is given as an argument runs in full, including its optional parts.
-  if (isAll || hasArguments) process.env["OPENSHIFT_MASTERS_TEST_ALL"] = "1";
-  if (values.programs !== undefined) {
-    const folder = resolve(process.env["INIT_CWD"] ?? ".", values.programs);
+/** Passes the options to the test processes. */
+function setTestEnvironment(options: Options, runsWholeStories: boolean): void {
+  if (runsWholeStories) process.env["OPENSHIFT_MASTERS_TEST_ALL"] = "1";
+  if (options["full-grid"]) process.env["OPENSHIFT_MASTERS_TEST_FULL_GRID"] = "1";
+  if (options.programs !== undefined) {
+    const folder = resolve(process.env["INIT_CWD"] ?? ".", options.programs);
     programsIn(folder);
     process.env["OPENSHIFT_MASTERS_TEST_PROGRAMS"] = folder;
   }
   process.env["NODE_COMPILE_CACHE"] = compiledModules();
+}
+
+await main(async () => {
+  const { values: options, positionals } = parseOptions();
+  if (options.list) {
+    console.log(new TestResults().format(allTestParts()));
+    return 0;
+  }
+  const hasArguments = positionals.length > 0;
+  const isFullRun = options.all && !hasArguments;
+  const defaultFiles = isFullRun ? testFilesOf("local", "story", "grid") : [...testFilesOf("local"), ...mainStories];
+  const files = hasArguments ? selectLabTests(positionals) : defaultFiles;
+  const localFiles = files.filter((path) => tierPatterns.local.test(path));
+  const stories = files.filter((path) => !localFiles.includes(path));
+  // A story that is given as an argument runs in full, including its optional parts.
+  const runsWholeStories = options.all || hasArguments;
+  setTestEnvironment(options, runsWholeStories);
   // The lab for the first story is prepared now, while the Pulumi CLI may still be compiling.
   await buildLab("3.2.32", async (etcd) => (hasArguments ? undefined : prepareLab({ masters: 5, etcd })));
-  const isFullRun = isAll && !hasArguments;
-  const passed = [!isFullRun || (await runQuickTests({ files: testFilesOf("quick") }))];
+
+  // Only a part that runs as it does in `npm run test:all` counts for a release.
+  const isStandard = runsWholeStories && options.programs === undefined && !options["full-grid"];
+  const results = isStandard ? new TestResults() : undefined;
+  const runPart = (part: string, work: () => Promise<boolean>, isWhole = true): Promise<boolean> => {
+    if (results === undefined || !isWhole) return work();
+    return isFullRun && results.hasPassed(part) ? Promise.resolve(true) : results.record(part, work);
+  };
+
+  const passed = [
+    !isFullRun || (await runPart(localParts.quick, () => runQuickTests({ files: testFilesOf("quick") }))),
+  ];
   try {
-    // The checks run together with the local tests, at a lower priority (`nice`). They do not run with the lab tests,
+    // The checks run together with the local tests, at a lower priority (`nice`). They do not run with the stories,
     // because `nice` has no effect against the lab's hosts, which are in other control groups.
-    const [local, ...onLab] = stages;
-    const checks = isFullRun || values.check === true ? [runChecks()] : [];
-    passed.push(...(await Promise.all([...checks, runStage(local, files)])));
-    for (const stage of onLab) passed.push(await runStage(stage, files));
-    return passed.every(Boolean) ? 0 : 1;
+    const runLocalTests = () => runFiles(localParts.local, localFiles, timeouts.local);
+    const localRuns = [
+      ...(isFullRun || options.check ? [runPart(localParts.checks, runChecks)] : []),
+      ...(localFiles.length > 0 ? [runPart(localParts.local, runLocalTests, isFullRun)] : []),
+    ];
+    passed.push(...(await Promise.all(localRuns)));
+    const minutes = options["full-grid"] ? timeouts.fullGrid : timeouts.story;
+    for (const path of stories) passed.push(await runPart(storyName(path), () => runStory(path, minutes)));
   } finally {
-    if (files.some((path) => !tierPatterns.local.test(path))) await removeLab();
+    if (stories.length > 0) await removeLab();
   }
+  if (isFullRun && results !== undefined) console.log(results.format(allTestParts()));
+  return passed.every(Boolean) ? 0 : 1;
 });

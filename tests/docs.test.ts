@@ -230,6 +230,6 @@ test("the errors page lists every error code once, in the section to which the e
 
 test("the documented figures match the last run of the fault grid", () => {
   const figures = read("docs/concepts/figures.md").replaceAll(/\s+/g, " ");
-  for (const figure of faultSummary(readFaultRecord(read("tests/grid/faults.json"))))
+  for (const figure of faultSummary(readFaultRecord()))
     assert.ok(figures.includes(figure), `docs/concepts/figures.md lacks: ${figure}`);
 });

@@ -37,7 +37,7 @@ export function selectQuickTests(args: readonly string[]): TestSelection {
 /** Selects the files for `npm run test:lab`, by story name or by path. @throws Failed if an argument matches nothing */
 export function selectLabTests(args: readonly string[]): string[] {
   const selected = args.flatMap((arg) => {
-    const story = testFilesOf("story").filter((path) => storyName(path) === arg);
+    const story = testFilesOf("story", "grid").filter((path) => storyName(path) === arg);
     const files = story.length > 0 ? story : matchPaths(testFilesOf("local", "story", "grid"), arg);
     if (files.length > 0) return files;
     throw new Failed(

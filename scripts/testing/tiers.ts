@@ -10,7 +10,7 @@ export const tierPatterns = {
   local: /^tests\/(?!lab\/|grid\/).*\.lab\.test\.ts$/,
   /** End-to-end scenarios that run on the lab's hosts. */
   story: /^tests\/lab\/[^/]+\.test\.ts$/,
-  /** Fault injection tests that run on the lab's hosts. */
+  /** Stories that inject a fault into every step of an operation. */
   grid: /^tests\/grid\/[^/]+\.test\.ts$/,
 } as const;
 

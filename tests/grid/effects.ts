@@ -13,42 +13,44 @@ export interface ClusterEffects {
   readonly starts: Readonly<Record<string, number>>;
 }
 
-/** The kubelet names a container's log files after its restart count. */
-const startsScript = `for d in /var/log/pods/kube-system_master-*/*/; do
-  n=$(ls "$d" | sed -n 's/^\\([0-9][0-9]*\\)\\.log$/\\1/p' | sort -n | tail -n 1)
-  [ -z "$n" ] || echo "$(basename "$d") $((n + 1))"
-done`;
+/** Counts the containers of each static pod in containerd's journal. Their log files are deleted with a replaced pod. */
+const startsScript = `journalctl -u containerd -o cat --no-pager |
+  sed -En 's/.*ContainerMetadata\\{Name:(api|controllers|etcd),.* returns container id.*/\\1/p' | sort | uniq -c`;
 
-export async function effectsOn(staying: readonly string[]): Promise<ClusterEffects> {
+export async function effectsOn(masters: readonly string[]): Promise<ClusterEffects> {
   const starts: Record<string, number> = {};
-  for (const host of staying) {
+  for (const host of masters) {
     const { output } = await runScriptOn(host, startsScript);
-    const lines = output.trim().split("\n");
-    if (!lines.some((line) => /^api \d+$/.test(line))) throw new Error(`${host} does not tell its starts: ${output}`);
-    for (const [name = "", count] of lines.map((line) => line.split(" ")))
-      starts[`${host} ${name}`] = (starts[`${host} ${name}`] ?? 0) + Number(count);
+    if (!output.includes(" api\n")) throw new Error(`Could not count the containers of ${host}: ${output}`);
+    for (const [, count, name = ""] of output.matchAll(/(\d+) (\w+)/g)) starts[`${host} ${name}`] = Number(count);
   }
-  return { ids: await memberIdsOn(staying[0] ?? ""), starts };
+  return { ids: await memberIdsOn(masters[0] ?? ""), starts };
+}
+
+/** What an undisturbed operation does. It never restarts the controllers or etcd of a remaining master. */
+export interface ExpectedEffects {
+  readonly removedMembers: number;
+  /** How often the API server of each remaining master is restarted. */
+  readonly apiRestarts: number;
 }
 
 /**
- * Lists the effects beyond those of an undisturbed retirement of one master, in which one member is removed, each
- * remaining API server restarts once, and the controllers and etcd do not restart.
+ * Lists the effects beyond the expected ones.
  * @param ended how often each host's controllers exited on their own and were restarted by the kubelet
  */
 export function duplicatesBetween(
-  before: ClusterEffects,
-  after: ClusterEffects,
+  [before, after]: readonly [ClusterEffects, ClusterEffects],
+  { removedMembers, apiRestarts }: ExpectedEffects,
   ended: Readonly<Record<string, number>>,
 ): string[] {
   const gone = before.ids.filter((id) => !after.ids.includes(id));
   const more = Object.entries(after.starts).flatMap(([name, count]) => {
     const times = count - (before.starts[name] ?? 0);
     const [host = "", pod = ""] = name.split(" ");
-    const wanted = pod === "api" ? 1 : pod === "controllers" ? (ended[host] ?? 0) : 0;
+    const wanted = pod === "api" ? apiRestarts : pod === "controllers" ? (ended[host] ?? 0) : 0;
     return Array.from({ length: Math.max(0, times - wanted) }, () => `${name} was started once more than needed`);
   });
-  return [...gone.slice(1).map((id) => `member ${id} is gone as well`), ...more];
+  return [...gone.slice(removedMembers).map((id) => `member ${id} is gone as well`), ...more];
 }
 
 /**

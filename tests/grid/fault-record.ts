@@ -1,9 +1,11 @@
 /**
- * The schema of tests/grid/faults.json, which records the faults that `npm run test:all` injected and how each
- * retirement recovered. docs/concepts/figures.md summarizes it.
+ * tests/grid/faults.json records the faults that `npm run test:all` injected, and how each operation recovered.
+ * docs/concepts/figures.md summarizes it.
  */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { z } from "zod";
-import { median } from "../../providers/formats/collections.ts";
+import { median, sumOf } from "../../providers/formats/collections.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 
 const count = z.int().nonnegative();
@@ -14,47 +16,53 @@ const faultRow = z.strictObject({
   kind: z.enum(faultKinds),
   seen: z.string(),
   converged: z.string(),
-  /** The recovery time in seconds, or null if manual intervention was needed. */
-  recovery: z.number().nullable(),
+  /** The seconds until the run that recovered met its own first fault, or finished. */
+  recovery: z.number(),
 });
 
-const faultRecord = z.strictObject({
+const operationRecord = z.strictObject({
   at: z.iso.date(),
-  /** A description of the faults that were requested. */
-  asked: z.string(),
+  /** The number of times that `up` was started. */
   runs: count,
-  decommissions: count,
-  /** The number of writes that etcd acknowledged. `lostWrites` counts those that were lost. */
+  /** The number of runs that failed although no fault was injected into them. The next run went on each time. */
+  repeatedRuns: count,
+  /** The number of requests through the load balancers. None may fail. */
+  requests: count,
+  /** The number of writes that etcd acknowledged. None may be lost. */
   acknowledged: count,
-  lostWrites: count,
-  /** How often no remaining member responded for more than 10 s. `longestGap` is the longest gap in seconds. */
-  quorumLost: count,
+  /** The longest time in seconds in which no remaining member responded. */
   longestGap: z.number(),
-  /** How often controllers exited on their own and were restarted by the kubelet. Our program does not cause this. */
+  /** How often controllers exited on their own and were restarted by the kubelet. */
   endedControllers: count,
-  /** The effects that happened twice. */
-  duplicates: z.array(z.string()),
-  /** The steps at which some kinds of faults were never injected. */
-  unmet: z.record(z.string(), z.string()),
   faults: z.array(faultRow),
 });
 
+const faultRecord = z.record(z.string(), operationRecord);
+
 export type FaultRow = z.infer<typeof faultRow>;
+export type OperationRecord = z.infer<typeof operationRecord>;
 export type FaultRecord = z.infer<typeof faultRecord>;
 
-/** @throws Error if the text is not a complete record */
-export const readFaultRecord = (text: string): FaultRecord => faultRecord.parse(JSON.parse(text));
+const recordFile = join(import.meta.dirname, "faults.json");
 
-export const writeFaultRecord = (record: FaultRecord): string => `${JSON.stringify(record, null, 1)}\n`;
+export const readFaultRecord = (): FaultRecord => faultRecord.parse(JSON.parse(readFileSync(recordFile, "utf8")));
+
+/** Replaces the record of one operation. */
+export function saveOperationRecord(operation: string, record: OperationRecord): void {
+  writeFileSync(recordFile, `${JSON.stringify({ ...readFaultRecord(), [operation]: record }, null, 1)}\n`);
+}
 
 /** Formats the figures as they appear in docs/concepts/figures.md. */
-export function faultSummary({ faults, runs, decommissions, acknowledged, lostWrites }: FaultRecord): string[] {
-  const times = faults.flatMap(({ recovery }) => recovery ?? []);
-  const number = (value: number): string => value.toLocaleString("en");
+export function faultSummary(record: FaultRecord): string[] {
+  const operations = Object.values(record);
+  const times = operations.flatMap(({ faults }) => faults.map(({ recovery }) => recovery));
+  const total = (key: "runs" | "requests" | "acknowledged"): string =>
+    sumOf(operations, (operation) => operation[key]).toLocaleString("en");
   return [
-    `${faults.length} faults in ${runs} runs of ${decommissions} retirements`,
-    `${times.length} resumed by a plain \`pulumi up\``,
+    `${times.length} faults into ${total("runs")} runs`,
     `median ${(median(times) ?? 0).toFixed(0)} s, longest ${Math.max(0, ...times).toFixed(0)} s`,
-    `${number(lostWrites)} of ${number(acknowledged)} acknowledged writes lost`,
+    `none of ${total("requests")} requests`,
+    `none of ${total("acknowledged")} acknowledged writes`,
+    `at most ${Math.max(0, ...operations.map(({ longestGap }) => longestGap)).toFixed(1)} s`,
   ];
 }

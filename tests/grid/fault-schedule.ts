@@ -1,8 +1,10 @@
-/** Schedules the faults to inject: every kind, in every phase that applies, at every step of a retirement. */
+/** Decides which fault each step gets in the next run. */
 import type { ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
+import { groupBy } from "../../providers/formats/collections.ts";
 import {
   type FaultKind,
   type FaultPhase,
+  commandFaultKinds,
   faultKinds,
   phasesOf,
 } from "../../providers/remote/fault-injection/faults.ts";
@@ -13,43 +15,12 @@ export interface StepFault {
   readonly kind: FaultKind;
 }
 
-/** The steps of a retirement whose leaving host is reachable, leads etcd, and may hold the CAs. */
-export const faultedSteps = [
-  "MasterBackup:backup",
-  "EtcdSnapshot:backup",
-  "EtcdSnapshot:snapshot",
-  "CertificateAuthority:hand-over",
-  "CertificateAuthority:take-signer",
-  "Controllers:disable-manifest",
-  "LoadBalancerPool:balance",
-  "NodeDrain:cordon",
-  "NodeDrain:drain",
-  "StaticPods:disable-manifest",
-  "EtcdMembership:stop-leader",
-  "EtcdMembership:remove-member",
-  "EtcdMembership:disable-manifest",
-  "EtcdMembership:edit",
-  "MasterConfig:put-back",
-  "MasterConfig:edit",
-  "MasterConfig:restart-master",
-  "FlannelNetwork:edit",
-  "FlannelNetwork:restart-flannel",
-  "ServiceEndpoints:await-endpoints",
-  "NodeRemoval:stop-node-service",
-  "NodeRemoval:delete-node",
-  "AnsibleInventory:edit-inventory",
-  "RetirementReport:report",
-] as const;
+export type FaultPoint = StepFault & { readonly step: string };
 
-/** Steps that not every retirement has, or that send no command during which a fault could be injected. */
-export const rareSteps: readonly string[] = [
-  // The leader's pod is stopped before its member is removed, so this step follows only an interrupted run.
-  "EtcdMembership:disable-manifest",
-  "MasterConfig:put-back",
-  "ServiceEndpoints:await-endpoints",
-  "AnsibleInventory:edit-inventory",
-  "RetirementReport:report",
-];
+/** The faults for each step, in the order in which they are injected. */
+export type FaultsByStep = ReadonlyMap<string, readonly StepFault[]>;
+
+export const isKill = (kind: FaultKind): boolean => kind === "kill-engine" || kind === "kill-provider";
 
 /** Checks whether two steps may run concurrently. If so, a failed run may have been stopped by faults in both. */
 export function mayRunConcurrently(step: string, other: string): boolean {
@@ -63,65 +34,88 @@ export function mayRunConcurrently(step: string, other: string): boolean {
   return stageOf(step) === stageOf(other);
 }
 
-const leavesStepOpen = (phase: FaultPhase, kind: FaultKind): boolean =>
-  phase === "before" || (phase === "in" && ["fail", "hang", "disk-full"].includes(kind));
+const leavesStepOpen = ({ phase, kind }: StepFault): boolean =>
+  phase === "before" || (phase === "in" && commandFaultKinds.some((each) => each === kind));
 
-/** `kinds` injects each fault only in the middle of each step, where most can go wrong. It takes one hour, not two. */
-const phases =
-  process.env["OPENSHIFT_MASTERS_GRID"] === "kinds" ? (["in"] as const) : (["before", "in", "after"] as const);
+/** Returns every kind in each of its phases. Faults that leave the step unfinished come first, so one run gets them all. */
+export function everyFault(steps: readonly string[]): FaultsByStep {
+  const faults = faultKinds.flatMap((kind) => phasesOf(kind).map((phase) => ({ phase, kind })));
+  // A step may finish although its connection was dropped just before it, so that fault is the last of the first group.
+  const rank = (fault: StepFault): number => (leavesStepOpen(fault) ? Number(fault.kind === "drop-link") : 2);
+  const ordered = faults.toSorted((a, b) => rank(a) - rank(b));
+  return new Map(steps.map((step) => [step, ordered]));
+}
 
-/** Faults that leave the step unfinished come first, so one step can get them all. Any other fault may finish it. */
-export const stepFaults: readonly StepFault[] = phases
-  .flatMap((phase) => faultKinds.filter((kind) => phasesOf(kind).includes(phase)).map((kind) => ({ phase, kind })))
-  .toSorted((a, b) => rank(a) - rank(b));
-
-function rank({ phase, kind }: StepFault): number {
-  if (leavesStepOpen(phase, kind)) return kind === "drop-link" ? 1 : 0;
-  if (kind === "lose-answer") return 2;
-  if (phase === "in" && kind === "drop-link") return 3;
-  return phase === "after" && kind === "kill-engine" ? 4 : 5;
+/**
+ * Returns a kill in the middle of each step, and the other faults. Every fourth kill hits the provider. If a step's
+ * other fault would finish the step, its kill comes before the step.
+ */
+export function sampledFaults(
+  steps: readonly string[],
+  others: Readonly<Record<string, { kind: FaultKind }>>,
+): FaultsByStep {
+  const faults = new Map(
+    Object.entries(others).map(([step, { kind }]): [string, StepFault[]] => [step, [{ phase: "in", kind }]]),
+  );
+  for (const [index, step] of steps.entries()) {
+    const kind = index % 4 === 3 ? "kill-provider" : "kill-engine";
+    const other = faults.get(step) ?? [];
+    faults.set(
+      step,
+      other.every(leavesStepOpen) ? [...other, { phase: "in", kind }] : [{ phase: "before", kind }, ...other],
+    );
+  }
+  return faults;
 }
 
 /** Parses a fault as a run prints it, such as `kill-engine before EtcdMembership 1 (remove-member)`. */
-export function parseFaultPoint(met: string): StepFault & { readonly step: string } {
+export function parseFaultPoint(met: string): FaultPoint {
   const [, kind, phase, resource = "", does = ""] = /^(\S+) (before|in|after) (\S+) \d+ \((.*)\)$/.exec(met) ?? [];
   const known = faultKinds.find((candidate) => candidate === kind);
-  if (known === undefined) throw new Error(`no fault is told by "${met}"`);
+  if (known === undefined) throw new Error(`"${met}" does not describe a fault`);
   return { kind: known, phase: phase as FaultPhase, step: `${resource}:${does}` };
 }
 
+/**
+ * A fault `in` a step needs a command that changes the step's host, and some steps send none. A kill after the step
+ * catches that case, if the fault would otherwise have stopped the step.
+ */
+const needsFallback = (fault: StepFault): boolean =>
+  fault.phase === "in" && (isKill(fault.kind) || leavesStepOpen(fault));
+
 /** Tracks the faults that still have to be injected at each step. */
 export class FaultSchedule {
-  readonly #left = new Map<string, StepFault[]>(faultedSteps.map((step) => [step, [...stepFaults]]));
+  readonly #left: Map<string, readonly StepFault[]>;
 
-  /** Returns each step's next fault for the next run. Kinds that the step has not had yet come first. */
+  constructor(faults: FaultsByStep) {
+    this.#left = new Map(faults);
+  }
+
+  /** Returns each step's next fault, in the format of `OPENSHIFT_MASTERS_FAULT`. */
   next(): string[] {
-    return [...this.#left].flatMap(([step, left]) => {
-      const isUntried = (kind: FaultKind) =>
-        left.filter((fault) => fault.kind === kind).length === phasesOf(kind).length;
-      const next = left.find(({ kind }) => isUntried(kind)) ?? left[0];
-      return next === undefined ? [] : [`${step}:${next.phase}:${next.kind}`];
+    return [...this.#left].flatMap(([step, [fault]]) => {
+      if (fault === undefined) return [];
+      const fallback = `${step}:after:${isKill(fault.kind) ? fault.kind : "kill-engine"}`;
+      return [`${step}:${fault.phase}:${fault.kind}`, ...(needsFallback(fault) ? [fallback] : [])];
     });
   }
 
-  /** Checks whether any of these steps still has a fault to inject. */
-  isDue(at: readonly string[]): boolean {
-    return at.some((step) => (this.#left.get(step) ?? []).length > 0);
+  /** Takes the faults of one run off the schedule. */
+  markInjected(faults: readonly FaultPoint[]): void {
+    for (const [step, met] of groupBy(faults, (fault) => fault.step)) {
+      const left = this.#left.get(step) ?? [];
+      const sendsNoCommand = left[0]?.phase === "in" && met.every(({ phase }) => phase === "after");
+      const isDone = ({ phase, kind }: StepFault): boolean =>
+        (sendsNoCommand && phase === "in") || met.some((fault) => fault.phase === phase && fault.kind === kind);
+      this.#left.set(
+        step,
+        left.filter((fault) => !isDone(fault)),
+      );
+    }
   }
 
-  /** Marks a fault as injected, so that it is not scheduled again. */
-  met({ step, phase, kind }: StepFault & { readonly step: string }): void {
-    const left = this.#left.get(step) ?? [];
-    this.#left.set(
-      step,
-      left.filter((fault) => fault.phase !== phase || fault.kind !== kind),
-    );
-  }
-
-  /** Returns the steps with faults that were never injected, each with a list such as `in hang, after fail`. */
-  unmet(): [step: string, blows: string][] {
-    return [...this.#left].flatMap(([step, left]) =>
-      left.length === 0 ? [] : [[step, left.map(({ phase, kind }) => `${phase} ${kind}`).join(", ")]],
-    );
+  /** Lists the faults that these steps have not met yet, such as `NodeDrain:drain in hang`. */
+  pending(steps: readonly string[]): string[] {
+    return steps.flatMap((step) => (this.#left.get(step) ?? []).map(({ phase, kind }) => `${step} ${phase} ${kind}`));
   }
 }

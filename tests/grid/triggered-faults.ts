@@ -1,6 +1,7 @@
 /** Parses a run's output for the faults that were injected, their symptoms, and whether the run itself recovered. */
 import { faultPattern } from "../lab/stack.ts";
-import { type StepFault, parseFaultPoint, mayRunConcurrently } from "./fault-schedule.ts";
+import type { FaultRow } from "./fault-record.ts";
+import { type StepFault, mayRunConcurrently, parseFaultPoint } from "./fault-schedule.ts";
 
 /** A run of `up`, with timestamps for its output. */
 export interface WatchedRun {
@@ -85,3 +86,21 @@ const shorten = (text: string): string => {
   const message = text.replace(/ Last lines of output:\s*$/, "");
   return (message.length > 240 ? `${message.slice(0, 240)}…` : message).trim();
 };
+
+/** Removes the run id from archive names, which differs in every run. */
+const withoutRunIds = (text: string): string => text.replaceAll(/-\d{8}-\d{6}-[0-9a-f]{6}/g, "");
+
+function describeRecovery({ step, label }: TriggeredFault, next: WatchedRun): string {
+  if (label !== "" && withoutRunIds(next.output).includes(`${withoutRunIds(label)} …`))
+    return "the next up did the step";
+  const hasOtherSteps = new RegExp(`\\[${step.split(":")[0]}[^\\]]*\\] \\d+/\\d+ `).test(next.output);
+  return hasOtherSteps ? "the next up found it done, or did what was left of it" : "the next up found it done";
+}
+
+/** @param run the run that recovered from the fault: its own run, or the next one if the fault stopped that run */
+export function toFaultRow(fault: TriggeredFault, run: WatchedRun): FaultRow {
+  const { step, phase, kind, seen, inRun } = fault;
+  const converged = inRun === undefined ? describeRecovery(fault, run) : "in the same run";
+  const seconds = inRun ?? parseTriggeredFaults(run)[0]?.at ?? run.took;
+  return { step, phase, kind, seen, converged, recovery: Number(seconds.toFixed(1)) };
+}

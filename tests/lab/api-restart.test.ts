@@ -1,16 +1,18 @@
 /**
- * Tests the API restarts on the remaining masters. The master whose controllers lead restarts last. If an API does not
- * come back, the reason is shown while there is still time to repair it.
+ * Retires a master of a cluster without a load balancer, with `restart: later`, and then restarts the API servers. The
+ * master whose controllers lead restarts last. If an API does not come back, the reason is shown while there is still
+ * time to repair it.
  */
 import assert from "node:assert/strict";
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, test } from "node:test";
 import { workFolder } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { timingsEnvVar } from "../../providers/remote/machine/timings.ts";
 import { giveLeasesTo } from "./control-plane.ts";
-import { assertNothingToDo } from "./members.ts";
+import { assertNothingToDo, upAsPlanned } from "./members.ts";
+import { apiProcessesOn } from "./returns.ts";
 import { type PulumiRun, TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
 const runOc = (words: string) => runScriptOn("master-0", `KUBECONFIG=/etc/origin/master/admin.kubeconfig oc ${words}`);
@@ -27,27 +29,42 @@ async function restarts(): Promise<ReadonlyMap<string, string>> {
   return new Map(output.split("\n").map((line) => line.split("=") as [string, string]));
 }
 
+const staying = ["master-0", "master-1", "master-2"];
+const dnsStep =
+  /DNS name lb-0\.example\.com.*remove 192\.168\.55\.21 \(master-3\S*\) from the DNS records of lb-0\.example\.com/;
+
 before(async () => {
-  await resetLab({ masters: 4 });
+  await resetLab({ masters: 4, shape: ["no-balancer"] });
   await giveLeasesTo("master-0", ["master-1", "master-2", "master-3"]);
   stack = await TestStack.create("api-restart");
-  const adopted = await stack.up();
-  assert.equal(adopted.code, 0, adopted.output.slice(-4000));
-  stack.drop("master-3");
+  assertSucceeded(await stack.up());
+  stack.drop("master-3").set("restart", "later");
 });
 
-test("under the real engine, a preview queries the leaving master once, and not in the refresh too", async () => {
+test("a preview queries the leaving master once, and reports the DNS change as a manual step", async () => {
   const path = join(workFolder, "timings-api-restart.jsonl");
-  rmSync(path, { force: true });
-  assertSucceeded(await stack.with({ [timingsEnvVar]: path }, () => stack.previewInBrief()));
+  const preview = await stack.with({ [timingsEnvVar]: path }, () => stack.preview());
+  assertSucceeded(preview);
   assert.equal(readFileSync(path, "utf8").match(/master-3\.example\.com: collecting facts/g)?.length, 1);
+  assert.match(preview.output, dnsStep);
+});
+
+test("once DNS is changed, the master is retired, and the restart of the API servers stays pending", async () => {
+  for (const host of [...staying, "master-3", "node-0"])
+    await runScriptOn(host, "sed '/^192.168.55.21 lb-0/d' /etc/hosts >/tmp/hosts && cat /tmp/hosts >/etc/hosts");
+  const apis = await apiProcessesOn(staying);
+  const { plan } = await upAsPlanned(stack, [...staying, "master-3", "node-0"]);
+  assert.doesNotMatch(plan.leftToYou.join("\n"), dnsStep);
+  assert.equal((await runOc("get nodes -o name | wc -l")).output, "3\n");
+  assert.deepEqual(await apiProcessesOn(staying), apis);
+  assert.match((await stack.preview()).output, /API servers is still pending\. .* Do not start etcd on master-/);
 });
 
 test("the reason why an API does not come back stays on screen, and the run continues once it is repaired", async () => {
   startTimes = await restarts();
   await runScriptOn("master-1", `mv ${etcdClientKey} ${etcdClientKey}.away`);
   let mended: Promise<PulumiRun> | undefined;
-  ran = await stack.watchedUp((output) => {
+  ran = await stack.set("restart", "now").watchedUp((output) => {
     if (output.includes("Its log ends with: "))
       mended ??= runScriptOn("master-1", `mv ${etcdClientKey}.away ${etcdClientKey}`);
   });

@@ -1,6 +1,7 @@
 /**
  * Tests a cluster behind a bastion, whose inventory has only aliases. Addresses, users and keys are in `host_vars`,
- * `group_vars` and `~/.ssh/config`. The installed package creates the project, adopts the cluster and retires a master.
+ * `group_vars` and `~/.ssh/config`. The package is installed from a git URL, creates the
+ * project, adopts the cluster and retires a master.
  */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -10,13 +11,13 @@ import { resetLab } from "../../lab/lab.ts";
 import { sh } from "../../providers/formats/text/quote.ts";
 import { putFilesIn } from "../remote/home.ts";
 import { keygen } from "../remote/sshd.ts";
-import { makeProjectFolder, npmInstall, runWithEnvironment, tarball } from "./installed.ts";
-import { assertSucceeded, changeNetworkOf, memberIdsOn, onlyWithAll, runScriptOn } from "./stack.ts";
+import { gitUrl, makeProjectFolder, npmInstall, runWithEnvironment } from "./installed.ts";
+import { assertSucceeded, changeNetworkOf, memberIdsOn, runScriptOn } from "./stack.ts";
 
 const inventoryWith = (masters: string): string =>
   `[OSEv3:children]\nmasters\nlb\n[masters]\n${masters}\n[etcd:children]\nmasters\n[nodes:children]\nmasters\n[lb]\nlb-0\nlb-1\n`;
 
-test("init, preview and up work as `ssh` and `ansible-inventory` do", onlyWithAll, async () => {
+test("init, preview and up work as `ssh` and `ansible-inventory` do", async () => {
   const { "node-0": bastion = "", ...hosts } = await resetLab({ masters: 4 });
   const [home, where] = [makeProjectFolder("home"), makeProjectFolder("project")];
   for (const key of ["master", "lb", "node"]) keygen(join(home, key), "ed25519");
@@ -48,7 +49,7 @@ Host ocp-m0 lb-* 192.168.55.*\n  ProxyJump jump\n`,
     "group_vars/masters/log-in.yml": "ansible_user: ops\nansible_private_key_file: ~/master\n",
     ...Object.fromEntries([1, 2, 3].map((n) => [`host_vars/ocp-m${n}.yml`, `ansible_host: ${at(`master-${n}`)}\n`])),
   });
-  await npmInstall(where, await tarball());
+  await npmInstall(where, await gitUrl());
   const run = (...words: readonly string[]): Promise<string> =>
     runWithEnvironment(where, { HOME: home, SSH_AUTH_SOCK: "" }, "node_modules/.bin/openshift-masters", ...words);
   const config = join(where, "Pulumi.prod.yaml");
@@ -70,6 +71,8 @@ Host ocp-m0 lb-* 192.168.55.*\n  ProxyJump jump\n`,
   edit(/ocp-m3:/, "master-3.example.com:");
   edit(/(lb-\d: \{.*) \}/g, "$1, drain: 2 }");
   edit(/path: \.\/hosts/, "$&, moveHostVars: true");
+  // Other stories restart the API servers.
+  edit(/^config:\n/m, "$&  openshift-masters:restart: later\n");
   await run("up", "--yes", "--skip-preview");
   edit(/^ +master-3\.example\.com:.*\n/m, "");
   assert.match(await run("up", "--yes", "--skip-preview"), /master-3\.example\.com is retired/);

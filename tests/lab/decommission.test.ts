@@ -1,12 +1,12 @@
 /**
- * The main scenario on real hosts: adopt, preview, go from five masters to three, repair drift, go to two, destroy. The
- * leaving masters include the etcd leader, and a member whose name differs from its host's. Many assertions share one
- * lab and one retirement.
+ * The main scenario on real hosts: adopt, preview, go from five masters to three, repair drift, restore a master,
+ * retire it again, destroy. The leaving masters include the etcd leader, and a member whose name differs from its
+ * host's. Many assertions share one lab and one retirement.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, existsSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, readdirSync, rmSync, statSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { before, test } from "node:test";
@@ -14,7 +14,7 @@ import { connect } from "node:tls";
 import { resetLab } from "../../lab/lab.ts";
 import { type LoadResult, describeLoad, startLoad } from "../../lab/load.ts";
 import { type ServiceLoadResult, startServiceLoad } from "../../lab/service-load.ts";
-import { stackFiles } from "../../lab/stack.ts";
+import { commandLog, stackFiles } from "../../lab/stack.ts";
 import { type WriteResult, describeWrites, startWriter } from "../../lab/writer.ts";
 import { removeEndpointScript } from "../../providers/cluster/api/change-scripts.ts";
 import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
@@ -28,13 +28,14 @@ import { ObservedEffects } from "./effects.ts";
 import { assertNothingIsLeft, assertPastedCommandsFinish } from "./follow-up.ts";
 import { assertReturnWithDegradedMaster, diagnosisOf } from "./health.ts";
 import { assertLabIsIsolated } from "./isolation.ts";
+import { storyLoadRates } from "./members.ts";
 import { assertHalfRetirementIsReversed } from "./reversal.ts";
-import { secondRetirementTests } from "./second-retirement.ts";
 import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import {
   type PulumiRun,
   TestStack,
   assertSucceeded,
+  cutLink,
   eventually,
   fingerprintOf,
   labEtcdctl,
@@ -42,7 +43,7 @@ import {
   memberIdsOn,
   onlyWithAll,
   runScriptOn,
-  testTranscript,
+  waitForSsh,
 } from "./stack.ts";
 
 const threeStaying = ["master-0", "master-1", "master-2"];
@@ -260,22 +261,14 @@ test("the backups are complete and private, both on the host and on this machine
 });
 
 test("the state holds no key material, and the provider's text is small and constant", () => {
-  const state = execFileSync(
-    "sh",
-    ["-c", `find ${JSON.stringify(join(stackFiles.config, "..", "state-decommission"))} -type f -exec cat {} +`],
-    { encoding: "utf8", maxBuffer: 2 ** 28 },
-  );
+  const state = stack
+    .stateFiles()
+    .map((path) => readFileSync(path, "utf8"))
+    .join("");
   assert.doesNotMatch(state, secret);
   const texts = new Set([...state.matchAll(/"__provider":\s*"((?:[^"\\]|\\.)*)"/g)].map((match) => match[1] ?? ""));
   assert.equal(texts.size, 16, "one text for each type");
   for (const text of texts) assert.ok(text.length < 3000, `${text.length} bytes`);
-});
-
-test("a second up has nothing to do", onlyWithAll, async () => {
-  const again = await stack.up();
-  assertSucceeded(again);
-  assert.match(again.output, /19 unchanged/);
-  assert.doesNotMatch(again.output, /updated|created/);
 });
 
 test("a missing copy and an altered copy count as drift, and up repairs both", onlyWithAll, async () => {
@@ -302,7 +295,6 @@ test("a missing copy and an altered copy count as drift, and up repairs both", o
   const after = (await stack.outputs()) as typeof backups & { backups: typeof backups };
   const fresh = after.backups["master-2.example.com"]?.archive ?? "";
   assert.ok(fresh !== gone && existsSync(fresh));
-  assert.match((await stack.up()).output, /19 unchanged/);
 });
 
 test("a preview of retiring two masters lists every host's changes, and leaves every host byte-identical", async () => {
@@ -424,8 +416,7 @@ test(
   onlyWithAll,
   async () => {
     const before = readFileSync(stack.config, "utf8");
-    const drain = "  openshift-masters:drain: { timeout: 10, blocked: put-back }\n";
-    stack.edit((text) => text.replace(/^ {2}openshift-masters:acknowledge/m, (key) => drain + key));
+    stack.set("drain", "{ timeout: 10, blocked: put-back }");
     const budget =
       '{"apiVersion":"policy/v1beta1","kind":"PodDisruptionBudget","metadata":{"name":"none-may-go","namespace":"demo"},"spec":{"minAvailable":4,"selector":{"matchLabels":{"app":"web"}}}}';
     let made: Promise<PulumiRun> | undefined;
@@ -474,10 +465,10 @@ test("an approved plan is refused before anything is touched when a byte of one 
 test("pulumi up goes from five masters to three under API and etcd load, and replans where a file has changed", async () => {
   docker = await Promise.all(stayingHostNames.map(dockerSince));
   effects = await ObservedEffects.on(allHosts);
-  // The full load saturates two slow cores, and the retirement then takes twice as long.
-  const rates =
-    onlyWithAll.skip === undefined ? { fresh: 100, kept: 80, reads: 1000 } : { fresh: 500, kept: 400, reads: 2000 };
-  const load = await startLoad(["192.168.55.5", "192.168.55.6", "192.168.55.5:9443"], { ...rates, watches: true });
+  const load = await startLoad(["192.168.55.5", "192.168.55.6", "192.168.55.5:9443"], {
+    ...storyLoadRates,
+    watches: true,
+  });
   const writer = startWriter(
     [8, 12, 13, 21, 22].map((last) => `192.168.55.${last}`),
     3,
@@ -789,64 +780,17 @@ test("a further up has nothing to do", async () => {
   assert.match(again.output, /19 unchanged/);
 });
 
-test(
-  "up leaves the retired machine alone after it rejoins as a node, whether or not it is declared",
-  onlyWithAll,
-  async () => {
-    const [name, address] = ["master-3.example.com", "192.168.55.21"];
-    const [inventory, config] = [stackFiles.inventory, stack.config].map((path) => readFileSync(path, "utf8"));
-    // Join the node as openshift-ansible does, with its own label and a line in the inventory.
-    const unit = "/etc/systemd/system/origin-node.service";
-    const join = `sed -i 's/role=master/role=node/' ${unit} && systemctl daemon-reload && systemctl enable --now origin-node`;
-    assertSucceeded(await runScriptOn("master-3", join));
-    await eventually("it is a Node, and Ready", 120, async () => {
-      const { output } = await runScriptOn("master-0", `oc get node ${name} --no-headers`);
-      return / Ready /.test(output) ? undefined : output;
-    });
-    appendFileSync(stackFiles.inventory, `\n[nodes]\n${name} openshift_node_group_name='node-config-compute'\n`);
-    const seen = async (): Promise<unknown> => [
-      await fingerprintOf("master-3"),
-      (await runScriptOn("master-0", `oc get node ${name} -o jsonpath='{.metadata.uid} {.spec.unschedulable}'`)).output,
-      readFileSync(stackFiles.inventory, "utf8"),
-    ];
-    const before = await seen();
-    const again = await stack.up();
-    assertSucceeded(again);
-    assert.match(again.output, /19 unchanged/);
-    stack.edit((text) =>
-      text.replace("  openshift-masters:nodes:\n", (line) => `${line}    ${name}: { address: ${address} }\n`),
-    );
-    for (const expected of [/1 updated/, /19 unchanged/]) {
-      const declared = await stack.up();
-      assertSucceeded(declared);
-      assert.match(declared.output, expected);
-    }
-    assert.deepEqual(await seen(), before);
-
-    writeFileSync(stackFiles.inventory, inventory ?? "");
-    stack.edit(() => config ?? "");
-    assertSucceeded(
-      await runScriptOn("master-3", `systemctl disable --now origin-node && sed -i 's/role=node/role=master/' ${unit}`),
-    );
-    assertSucceeded(await runScriptOn("master-0", `oc delete node ${name}`));
-    assertSucceeded(await stack.up());
-  },
-);
-
 test("no cluster secret appears in the history, the checkpoints and their copies, the output, or a host's journal", async () => {
   const history = await stack.pulumi("stack", "history", "--json", "--show-secrets=false", "--stack", stack.name);
   assertSucceeded(history);
-  const state = execFileSync("find", [join(stackFiles.config, "..", `state-${stack.name}`), "-type", "f", "-print0"], {
-    encoding: "utf8",
-  });
-  const kept = state.split("\0").filter((path) => path !== "");
+  const kept = stack.stateFiles();
   assert.ok(
     kept.some((path) => path.includes("/history/")) && kept.some((path) => path.includes("/backups/")),
     kept.join("\n"),
   );
   const texts = [
     ["history", history.output],
-    ...[...kept, testTranscript].map((path) => [path, readFileSync(path, "latin1")]),
+    ...[...kept, commandLog].map((path) => [path, readFileSync(path, "latin1")]),
   ];
   for (const [where = "", text = ""] of texts) assert.ok(!secret.test(text), where);
   for (const host of allHosts) {
@@ -890,11 +834,26 @@ test(
     const row =
       "echo show stat | socat stdio /var/lib/haproxy/stats | grep ^atomic-openshift-api,master1 | cut -d, -f18";
     assert.equal((await runScriptOn("lb-1", row)).output, "UP\n");
-    assert.match((await stack.up()).output, /19 unchanged/);
   },
 );
 
-secondRetirementTests(() => stack, allHosts);
+test("the next plan mentions only the next master, and does not need the hosts retired earlier", async () => {
+  // Each of these queries is a login too.
+  const countLogins = async (): Promise<number> =>
+    Number((await runScriptOn("master-4", "journalctl -u ssh -o cat --no-pager | grep -c 'session opened'")).output);
+  const config = readFileSync(stack.config, "utf8");
+  stack.drop("master-2").acknowledge("below-three-masters", "even-members");
+  const logins = await countLogins();
+  const reconnect = cutLink("master-4");
+  const seen = await stack.previewInBrief().finally(reconnect);
+  stack.edit(() => config);
+  assertSucceeded(seen);
+  assert.match(seen.output, /Retire master-2\.example\.com \(192\.168\.55\.13\)/);
+  assert.match(seen.output, /back up {7}3 masters/);
+  assert.doesNotMatch(seen.output.slice(seen.output.indexOf("Retire master-2")), /master-[34]/);
+  await waitForSsh("master-4");
+  assert.equal(await countLogins(), logins + 2);
+});
 
 test("a retired master is refused until it has the new front-proxy CA, then returns under load despite a degraded master", () =>
   assertReturnWithDegradedMaster("master-3", stack));

@@ -1,24 +1,25 @@
 /** Tests nightly backups and drills. Broken backups are reported with their cause, and stop a retirement. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { cpSync, existsSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, readdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { workFolder } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { type DrillReport, drillSchema } from "../../providers/backup/drill/report.ts";
 import { type BackupSet, backupSetsOf } from "../../providers/backup/sets.ts";
 import { storedBackups } from "../../providers/backup/store/stored-sets.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { flipByteIn, newCaShell, repackBackup, updateManifest } from "../backup/drill/corrupt.ts";
+import { assertWrongEtcdCaReported, bootedBy, drillFailureAfter, fileOf, newestSet } from "./drills.ts";
 import { assertMembers, assertNothingToDo, refusedPreview } from "./members.ts";
 import {
   TestStack,
-  labEtcdctl,
   assertSucceeded,
   fingerprintOf,
+  labEtcdctl,
+  makeLeader,
   memberIdsOn,
   onlyWithAll,
   runScriptOn,
@@ -34,11 +35,6 @@ const setBackupKey = (key: string, value: string): TestStack =>
     text.replace(new RegExp(`^ {4}${key}: .*\n`, "m"), "").replace(/^ {4}directory: .*\n/m, `$&    ${key}: ${value}\n`),
   );
 
-const newestSet = async (): Promise<BackupSet> =>
-  backupSetsOf(await storedBackups(archive), Date.now())[0] ?? assert.fail("no set");
-const fileOf = ({ files }: BackupSet, kind: string, host = ""): string =>
-  files.find((file) => file.kind === kind && file.host.startsWith(host))?.archive ?? assert.fail(`no ${kind}`);
-
 /** Lists the sets that still have files, newest first. The hosts must have the same files as this machine. */
 async function setsOnBothSides(): Promise<string[]> {
   const here = await storedBackups(archive);
@@ -46,37 +42,6 @@ async function setsOnBothSides(): Promise<string[]> {
   const there = (await Promise.all(listings)).flatMap(({ output }) => output.trim().split("\n"));
   assert.deepEqual(there.toSorted(), here.map((file) => basename(file.archive)).toSorted());
   return backupSetsOf(here, Date.now()).map(({ name }) => name);
-}
-
-async function runDrill(...args: readonly string[]): Promise<DrillReport> {
-  rmSync(scratch("drill.json"), { force: true });
-  const ran = await stack.own("drill", ...args, "--json", "--output", scratch("drill.json"));
-  assert.ok(existsSync(scratch("drill.json")), ran.output);
-  const text = readFileSync(scratch("drill.json"), "utf8");
-  assert.doesNotMatch(text + ran.output, /LABCANARY|PRIVATE KEY/);
-  const report = drillSchema.parse(JSON.parse(text));
-  assert.equal(ran.code, report.result === "passed" ? 0 : 1, ran.output);
-  return report;
-}
-
-async function bootedBy(...args: readonly string[]): Promise<NonNullable<DrillReport["booted"]>> {
-  const { booted, cause } = await runDrill(...args);
-  assert.ok(booted !== undefined, cause);
-  assert.ok(booted.memory > 2 ** 27 && booted.memory < 2 ** 30, `${booted.memory} bytes of memory`);
-  return booted;
-}
-
-/** Damages the newest set, returns the reason why its drill fails, and then restores the set. */
-async function drillFailureAfter(damage: (set: BackupSet) => unknown, ...args: readonly string[]): Promise<string> {
-  const set = await newestSet();
-  const paths = set.files.flatMap((file) => [file.archive, `${file.archive}.json`]);
-  const before = paths.map((path) => [path, readFileSync(path)] as const);
-  try {
-    await damage(set);
-    return (await runDrill(...args)).cause ?? "it has passed";
-  } finally {
-    for (const [path, bytes] of before) writeFileSync(path, bytes);
-  }
 }
 
 /** Replaces the set's snapshot with one from an etcd that has these keys. */
@@ -100,50 +65,43 @@ while [ $# != 0 ]; do etcdctl put -- "$1" "$2"; shift 2; done; etcdctl snapshot 
   updateManifest(snapshot);
 }
 
-/** @param member the host whose archive has the etcd that is booted */
-async function assertBrokenSetsReported(member: string): Promise<void> {
+async function assertBrokenSetsReported(): Promise<void> {
   const ofMaster = (set: BackupSet, script: string): void => repackBackup(fileOf(set, "master", "master-0"), script);
   const first = ["--master", "master-0.example.com"];
   assert.match(
-    await drillFailureAfter((set) => flipByteIn(fileOf(set, "master", "master-2"), 999)),
+    await drillFailureAfter(stack, (set) => flipByteIn(fileOf(set, "master", "master-2"), 999)),
     /master-2\S+\.tar\.gz is damaged\. Its SHA-256 hash is /,
   );
-  const pages = await drillFailureAfter((set) => {
+  const pages = await drillFailureAfter(stack, (set) => {
     flipByteIn(fileOf(set, "etcd-snapshot"), 99_999);
     updateManifest(fileOf(set, "etcd-snapshot"));
   });
   assert.match(pages, /^The drill failed while restoring \S+\.db\. .*sha256/);
 
   assert.match(
-    await drillFailureAfter((set) => ofMaster(set, newCaShell("etc/origin/master/ca", "stranger")), ...first),
+    await drillFailureAfter(stack, (set) => ofMaster(set, newCaShell("etc/origin/master/ca", "stranger")), ...first),
     /^\S+admin\.kubeconfig in the backup of master-0\S+ is signed by the wrong CA\. The certificate is signed by "openshift-signer"\. That CA is missing from the CA file \/etc\/origin\/master\/ca\.crt in the backup of master-0\S+ The CA file starts with a different CA, "stranger"/,
   );
-  const ofEtcd = await drillFailureAfter(
-    ({ files }) => {
-      for (const file of files)
-        if (file.kind === "etcd-config") repackBackup(file.archive, newCaShell("etc/etcd/ca", "stranger"));
-    },
-    ...first,
-  );
-  assert.match(
-    ofEtcd,
-    new RegExp(
-      `^\\S+master\\.etcd-client\\.crt .* is signed by the wrong CA\\. .* missing from the CA file /etc/etcd/ca\\.crt in the backup of ${member}`,
-    ),
-  );
+  await assertWrongEtcdCaReported(stack, "master-0");
 
   execFileSync("sh", ["-c", newCaShell("other", "other-signer")], { cwd: workFolder, stdio: "pipe" });
   const published = "/kubernetes.io/configmaps/kube-system/extension-apiserver-authentication";
   assert.match(
-    await drillFailureAfter((set) => replaceSnapshot(set, { [published]: readFileSync(scratch("other.crt"), "utf8") })),
+    await drillFailureAfter(stack, (set) =>
+      replaceSnapshot(set, { [published]: readFileSync(scratch("other.crt"), "utf8") }),
+    ),
     /snapshot is from a different cluster .* trusts the CA "other-signer"\. .* The snapshot is .*\.db/,
   );
   assert.match(
-    await drillFailureAfter((set) => replaceSnapshot(set, { "/registry/pods/a": "b" })),
+    await drillFailureAfter(stack, (set) => replaceSnapshot(set, { "/registry/pods/a": "b" })),
     /snapshot is empty, or belongs to another cluster/,
   );
   assert.match(
-    await drillFailureAfter((set) => ofMaster(set, "rm etc/origin/master/serviceaccounts.private.key"), ...first),
+    await drillFailureAfter(
+      stack,
+      (set) => ofMaster(set, "rm etc/origin/master/serviceaccounts.private.key"),
+      ...first,
+    ),
     /^In the drill \(test boot\), the API server from the backup of master-0\S+ did not start\. .*serviceaccounts\.private\.key/,
   );
 }
@@ -154,7 +112,7 @@ test("the set of the first `up` boots, and is compared with the live cluster", a
   assertSucceeded(await stack.up());
   assertSucceeded(await runScriptOn("master-0", "oc create namespace since"));
   const { snapshot } = (await stack.outputs()) as { snapshot: { revision: string } };
-  const booted = await bootedBy("--master", "master-2.example.com");
+  const booted = await bootedBy(stack, "--master", "master-2.example.com");
   assert.deepEqual(
     [booted.master, booted.member, booted.revision],
     ["master-2.example.com", "master-2.example.com", snapshot.revision],
@@ -178,7 +136,7 @@ test("the set of the first `up` boots, and is compared with the live cluster", a
 });
 
 test("a broken set is reported with its cause, and doctor shows the failure", onlyWithAll, async () => {
-  await assertBrokenSetsReported("master-0");
+  await assertBrokenSetsReported();
   const { output } = await stack.own("doctor");
   assert.match(
     oneLine(output),
@@ -190,7 +148,7 @@ test(
   "a set from another cluster with the same CAs is detected by comparing it with the live cluster",
   onlyWithAll,
   async () => {
-    const other = await drillFailureAfter((set) => replaceSnapshot(set, { "/kubernetes.io/other": "cluster" }));
+    const other = await drillFailureAfter(stack, (set) => replaceSnapshot(set, { "/kubernetes.io/other": "cluster" }));
     assert.match(
       other,
       /works, but belongs to another cluster\. The UID of the kube-system namespace .* It is \S+ in \S+, but \S+ in the live cluster/,
@@ -240,7 +198,7 @@ test(
       filter: (path) => !/etcd(ctl)?$/.test(path),
     });
     for (const name of ["etcd", "etcdctl"]) symlinkSync(kept(name), join(scratch("mixed"), name));
-    const booted = await bootedBy("--programs", scratch("mixed"));
+    const booted = await bootedBy(stack, "--programs", scratch("mixed"));
     assert.match(booted.todayUnknown ?? "", /on master-0\.example\.com failed: no SSH connection/);
     assert.deepEqual(booted.objects[0], { kind: "Nodes", backup: 3 });
   },
@@ -275,7 +233,7 @@ test(
     assert.deepEqual(await stack.own("backup", "--quiet").then(({ code, output }) => [code, output]), [0, ""]);
     // The set that the state refers to is kept until a newer one has booted.
     assert.deepEqual(await setsOnBothSides(), [(await newestSet()).name, old.name]);
-    await bootedBy();
+    await bootedBy(stack);
     assertSucceeded(await stack.own("backup"));
     assert.ok(!(await setsOnBothSides()).includes(old.name));
     await assertNothingToDo(stack);
@@ -344,7 +302,7 @@ test(
 );
 
 test("`up` also prunes old sets, once it has taken both the archives and the snapshot", onlyWithAll, async () => {
-  await bootedBy();
+  await bootedBy(stack);
   const booted = await newestSet();
   assertSucceeded(await stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "again"')).up());
   const { name } = await newestSet();
@@ -390,34 +348,20 @@ test("with `backup.drill`, no member is removed before the encrypted set has boo
     (await stack.own("drill")).output,
     /is encrypted, but no private key is configured\.\s+Set `backup\.identity`/,
   );
-  await bootedBy(name, "--identity", scratch("backup.key"));
-});
-
-test("that retirement finishes, and the state records its drill", onlyWithAll, async () => {
-  assertSucceeded(await stack.up());
-  await assertMembers(["master-0", "master-1"], ["master-0", "master-1"]);
-  const { snapshot } = (await stack.outputs()) as { snapshot: { drill: { result: string } } };
-  assert.equal(snapshot.drill.result, "passed");
-  await assertNothingToDo(stack);
+  await bootedBy(stack, name, "--identity", scratch("backup.key"));
 });
 
 test(
-  "with separate etcd hosts and the API on port 443, a set also boots and a broken one is reported",
+  "that retirement finishes although its master leads etcd, and the state records its drill",
   onlyWithAll,
   async () => {
-    await resetLab({ masters: 3, shape: ["etcd-apart", "port-443"] });
-    stack = await TestStack.create("drill-apart", 3);
-    const ran = await stack.own("backup");
-    assert.match(
-      ran.output,
-      /contains the files of 3 masters, the configuration of 4 etcd members and an etcd snapshot\.\n/,
-    );
+    await makeLeader("master-2");
+    // Other stories restart the API servers.
+    const ran = await stack.set("restart", "later").up();
     assertSucceeded(ran);
-    const { master, member, objects, lacks } = await bootedBy();
-    assert.match(`${master} ${member}`, /^master-0\S+ etcd-\d/);
-    assert.deepEqual([objects[0], lacks.others.length], [{ kind: "Nodes", backup: 3, today: 3 }, 1]);
-    await assertBrokenSetsReported("etcd-");
-    stack.edit((text) => text.replace(/^ {4}programs: .*\n/m, ""));
-    assert.match((await stack.own("drill")).output, /downloading the etcd binary from etcd-0/);
+    assert.match(ran.output, /2 of 2 etcd members healthy/);
+    await assertMembers(["master-0", "master-1"], ["master-0", "master-1"]);
+    const { snapshot } = (await stack.outputs()) as { snapshot: { drill: { result: string } } };
+    assert.equal(snapshot.drill.result, "passed");
   },
 );

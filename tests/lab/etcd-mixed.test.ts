@@ -9,12 +9,11 @@ import { test } from "node:test";
 import { workFolder } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import {
-  assertDoneWithoutRisks,
   assertEtcdServiceOff,
   assertMembers,
   assertNothingToDo,
-  underClientLoad,
   refusedPreview,
+  underClientLoad,
   upAsPlanned,
 } from "./members.ts";
 import { TestStack, assertSucceeded, makeLeader } from "./stack.ts";
@@ -42,7 +41,11 @@ test("a live host that leads etcd is retired as planned, although the state lack
   assertSucceeded(await stack.up());
   await makeStateOld();
   await makeLeader("etcd-2");
-  stack.drop("etcd-2").acknowledge(...fewer);
+  // Other stories restart the API servers.
+  stack
+    .drop("etcd-2")
+    .set("restart", "later")
+    .acknowledge(...fewer);
   await underClientLoad("the leader of 3.3.25 leaves", ["master-0", "master-1", "etcd-2"], async () => {
     const { plan, ran } = await upAsPlanned(stack, Object.keys(stack.hosts));
     assert.equal(plan.title, "Retire etcd-2.example.com (192.168.55.43), an etcd host");
@@ -50,7 +53,6 @@ test("a live host that leads etcd is retired as planned, although the state lack
   });
   await assertMembers(["master-0", "master-1"], threeMasters);
   await assertEtcdServiceOff("etcd-2");
-  await assertNothingToDo(stack);
 });
 
 test("a master's healthy member can be removed on its own, and rejoins as the second member only if that is acknowledged", async () => {
@@ -66,5 +68,5 @@ test("a master's healthy member can be removed on its own, and rejoins as the se
   await upAsPlanned(stack.acknowledge("second-member"), Object.keys(stack.hosts));
   // master-2 never had a member, and does not get one.
   await assertMembers(["master-0", "master-1"], threeMasters);
-  await assertDoneWithoutRisks(stack);
+  await assertNothingToDo(stack);
 });

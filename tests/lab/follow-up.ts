@@ -14,9 +14,6 @@ async function reportOf(stack: TestStack, ...hosts: readonly string[]): Promise<
   return report;
 }
 
-const setKey = (stack: TestStack, line: string): TestStack =>
-  stack.edit((text) => (text.includes(line) ? text : text.replace("config:\n", `$&  openshift-masters:${line}\n`)));
-
 /** Returns the content, owner and mode of /etc/hosts on each host. */
 const hostsFilesOn = (hosts: readonly string[]): Promise<string[]> =>
   Promise.all(
@@ -52,11 +49,11 @@ export async function assertNothingIsLeft(host: string, stack: TestStack): Promi
   // Imitate a manually edited file: a Latin-1 comment, a carriage return, and no final newline.
   const lastLines = String.raw`printf '# caf\351\r\n10.9.9.9\tprinter' >>/etc/hosts; chmod 664 /etc/hosts`;
   assertSucceeded(await runScriptOn("node-0", lastLines));
-  setKey(stack, "etcHosts: clean");
+  stack.set("etcHosts", "clean");
   assertSucceeded(await stack.upInBrief());
   const before = await hostsFilesOn(others);
 
-  setKey(stack, "credentials: destroy");
+  stack.set("credentials", "destroy");
   const retired = await stack.drop(host).upInBrief();
   assertSucceeded(retired);
   assert.match(oneLineOf(retired.output), /follow-up wipe each retired host's disk, unless you still use the host/);

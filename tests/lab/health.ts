@@ -3,12 +3,13 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { type Diagnosis, diagnosisSchema } from "../../commands/documents/diagnosis.ts";
 import { qualifiedName } from "../../lab/cluster.ts";
+import { commandLog } from "../../lab/stack.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { oneLineOf } from "../simulation/support.ts";
 import { declareMaster } from "./replacements.ts";
 import { bringBack } from "./returns.ts";
 import { runsControllers } from "./reversal.ts";
-import { type TestStack, assertSucceeded, eventually, runScriptOn, testTranscript } from "./stack.ts";
+import { type TestStack, assertSucceeded, eventually, runScriptOn } from "./stack.ts";
 
 const degraded = "master-1";
 const folder = "/etc/origin/master";
@@ -106,7 +107,7 @@ export async function assertReturnWithDegradedMaster(host: string, stack: TestSt
   assert.ok(summary.includes(`${masters.length} of ${masters.length + 1} masters ready (master-1 cordoned)`), summary);
   assert.match(summary, fault);
   for (const text of [
-    readFileSync(testTranscript, "utf8"),
+    readFileSync(commandLog, "utf8"),
     (await stack.pulumi("stack", "export", "--stack", stack.name)).output,
   ])
     assert.ok(!text.includes(secretHash.slice(0, 16)), "the hash of a secret was stored or shown");

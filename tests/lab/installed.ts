@@ -1,14 +1,16 @@
 /** Installs the program in separate folders, as an administrator would. Only this checkout's pulumi is reused. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after } from "node:test";
-import { everyHost, isMasterName, qualifiedName } from "../../lab/cluster.ts";
+import { everyHost, isMasterName, labHosts, qualifiedName, sshAddress } from "../../lab/cluster.ts";
 import { labEnvironment } from "../../lab/lab.ts";
-import { stackFiles } from "../../lab/stack.ts";
+import { savedOptions, stackFiles } from "../../lab/stack.ts";
+import { checkoutFiles, hashOfFiles } from "../../scripts/testing/source-tree.ts";
+import { cacheFolder } from "../../tools/requirements.ts";
 import { unwrappedErrors } from "../support/environment.ts";
 
 export const checkoutRoot = join(import.meta.dirname, "../..");
@@ -73,24 +75,34 @@ export function makeProjectFolder(name: string): string {
 }
 
 export const npmInstall = (where: string, what: string): Promise<string> =>
-  runInFolder(where, "npm", "install", "--no-fund", "--no-audit", what);
+  runInFolder(where, "npm", "install", "--prefer-offline", "--no-fund", "--no-audit", what);
 
-/** Copies the files that git would track to a folder in which nothing is installed. */
-const copyScript = `cd "$1" && git ls-files -z --cached --others --exclude-standard |
-  tar --null --ignore-failed-read --files-from - -cf - | tar -xf - -C "$2"`;
-
-let packedTarball: Promise<string> | undefined;
-/** Packs this checkout, as a new user would in a fresh clone. */
-export const tarball = (): Promise<string> => (packedTarball ??= pack());
-
-async function pack(): Promise<string> {
-  const clone = makeProjectFolder("clone");
-  await runInFolder(clone, "bash", "-c", `set -o pipefail; ${copyScript}`, "copied", checkoutRoot, clone);
-  await runInFolder(clone, "npm", "pack", "--pack-destination", installationFolder);
-  return join(
-    installationFolder,
-    readdirSync(installationFolder).find((name) => name.endsWith(".tgz")) ?? assert.fail("npm pack made no tarball"),
+/** Packs this checkout, as a new user would in a fresh clone. The tarball is reused until a file changes. */
+export async function tarball(): Promise<string> {
+  const files = checkoutFiles().filter((path) => !path.startsWith("tests/"));
+  const cache = join(cacheFolder(), "packed");
+  const folder = join(
+    cache,
+    hashOfFiles(files, (path) => readFileSync(join(checkoutRoot, path))),
   );
+  const findTarball = (): string | undefined => globSync(join(folder, "*.tgz"))[0];
+  if (findTarball() === undefined) {
+    const clone = makeProjectFolder("clone");
+    for (const path of files) cpSync(join(checkoutRoot, path), join(clone, path));
+    rmSync(cache, { recursive: true, force: true });
+    mkdirSync(folder, { recursive: true });
+    await runInFolder(clone, "npm", "pack", "--pack-destination", folder);
+  }
+  return findTarball() ?? assert.fail("npm pack made no tarball");
+}
+
+/** Commits the files of this checkout to a new repository, so that uncommitted changes are tested too. Returns its URL. */
+export async function gitUrl(): Promise<string> {
+  const repository = makeProjectFolder("repository");
+  for (const path of checkoutFiles()) cpSync(join(checkoutRoot, path), join(repository, path));
+  const commit = "git init -q && git add . && git -c user.name=Test -c user.email=test@example.com commit -qm Test";
+  await runInFolder(repository, "sh", "-c", commit);
+  return `git+file://${repository}`;
 }
 
 /** Returns the lab's inventory with explicit addresses, because this machine cannot resolve the names. */
@@ -116,4 +128,42 @@ masters
 workers
 [workers]
 ${line("node-0")}`;
+}
+
+/** Returns a shell for the folder, in which pulumi confirms automatically. `values` replace the manual's examples. */
+export function shellIn(where: string) {
+  const filledIn = (command: string, values: Readonly<Record<string, string>>): string =>
+    Object.entries(values).reduce((text, [example, value]) => text.replace(example, value), command);
+  const environment = { PULUMI_SKIP_CONFIRMATIONS: "true" };
+  return {
+    typed: (command: string, values = {}): Promise<string> =>
+      runWithEnvironment(where, environment, "bash", "-c", filledIn(command, values)),
+    failed: async (command: string): Promise<string> => {
+      const { code, stdout, stderr } = await tryCommand(where, environment, "bash", "-c", command);
+      assert.notEqual(code, 0, stdout);
+      return stdout + stderr;
+    },
+  };
+}
+
+/**
+ * Asserts that the project which `init` writes for the lab's inventory can be previewed without edits. Only this
+ * machine's route to the hosts is added to that inventory.
+ */
+export async function assertInitPreviews(): Promise<void> {
+  const { masters, shape = [] } = savedOptions();
+  const where = makeProjectFolder("init");
+  const original = readFileSync(stackFiles.inventory, "utf8").replace(
+    "[OSEv3:vars]\n",
+    `[OSEv3:vars]\nansible_ssh_private_key_file=${stackFiles.key}\n`,
+  );
+  const reached = Object.entries(labHosts(masters, shape))
+    .filter(([host]) => original.includes(host.replace(/\d+$/, "")))
+    .map(([host, address]) => `${qualifiedName(host)} ansible_host=${sshAddress(address, shape)}\n`);
+  const isNamed = shape.includes("short-names") ? reached.filter((line) => !isMasterName(line)) : reached;
+  writeFileSync(join(where, "hosts"), `${original}\n[reached]\n${isNamed.join("")}`);
+  await npmInstall(where, await tarball());
+  await runInFolder(where, "npx", "openshift-masters", "init", "--inventory", "hosts", "--yes");
+  const preview = await runInFolder(where, "npx", "openshift-masters", "preview");
+  assert.ok(preview.includes(`Adopt ${masters} masters: only backups are taken`), preview);
 }

@@ -39,11 +39,20 @@ spec:
   capacity: { storage: 1Gi }
   accessModes: [ReadWriteOnce]
   glusterfs: { endpoints: glusterfs-cluster, endpointsNamespace: demo, path: orders }
+---
+apiVersion: v1
+kind: Pod
+metadata: { name: bare, namespace: demo }
+spec:
+  nodeName: ${leavingNode}
+  automountServiceAccountToken: false
+  terminationGracePeriodSeconds: 1
+  containers: [{ name: bare, image: "localhost/lab/pod:v1", imagePullPolicy: Never }]
 `;
 
 /** Declares the tests. The stack must be adopted, with the line of master-3 deleted. */
 export function leavingHostTests(refused: (...sentences: RegExp[]) => Promise<void>): void {
-  test("a host that holds part of the cluster's storage, or whose node service is dead, is refused", async () => {
+  test("a host that holds part of the cluster's storage, runs a bare pod, or has a dead node service is refused", async () => {
     try {
       const made = await runScriptOn("master-0", `oc create -f - <<'X'\n${storage}\nX`);
       assert.equal(made.code, 0, made.output);
@@ -56,13 +65,14 @@ export function leavingHostTests(refused: (...sentences: RegExp[]) => Promise<vo
         /Retiring master-3\.example\.com would lose data .*`lost-replicas:master-3\.example\.com`/s,
         /master-3\.example\.com runs the storage server demo\/glusterfs-storage-\w+/,
         /master-3\.example\.com serves the GlusterFS volume orders\./,
+        /demo\/bare.*evict-bare-pods:master-3\.example\.com/s,
         /The node service is not running on master-3\.example\.com\.\s+Without origin-node .*the pods on this host cannot be stopped/,
       );
     } finally {
       await runScriptOn("master-3", "systemctl start origin-node");
       await runScriptOn(
         "master-0",
-        "oc delete ds/glusterfs-storage svc/glusterfs-cluster -n demo; oc delete pv/orders",
+        "oc delete ds/glusterfs-storage svc/glusterfs-cluster pod/bare -n demo; oc delete pv/orders",
       );
       await eventually("master-3 is ready again, without the storage", 120, async () => {
         const { output } = await runScriptOn(

@@ -4,14 +4,18 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { everyHost, isMasterName, qualifiedName, workFolder } from "../../lab/cluster.ts";
 import { describeLoad, startLoad } from "../../lab/load.ts";
-import { stackFiles } from "../../lab/stack.ts";
-import { startWriter, describeWrites } from "../../lab/writer.ts";
+import { labApiPort } from "../../lab/shapes.ts";
+import { savedOptions, stackFiles } from "../../lab/stack.ts";
+import { describeWrites, startWriter } from "../../lab/writer.ts";
 import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../../providers/engine/pages/document.ts";
 import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
 import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { ObservedEffects } from "./effects.ts";
-import { type PulumiRun, type TestStack, labEtcdctl, assertSucceeded, memberIdsByHost, runScriptOn } from "./stack.ts";
+import { type PulumiRun, type TestStack, assertSucceeded, labEtcdctl, memberIdsByHost, runScriptOn } from "./stack.ts";
+
+/** Fifty requests a second through two load balancers. More would saturate two slow cores, and double a story's time. */
+export const storyLoadRates = { fresh: 500, kept: 400, reads: 2000 };
 
 /**
  * Runs the work under load. No request through either load balancer may fail, and no acknowledged write to these
@@ -21,9 +25,10 @@ export async function underClientLoad(
   what: string,
   members: readonly string[],
   work: () => Promise<unknown>,
-): Promise<void> {
+): Promise<{ requests: number; acknowledged: number }> {
   const addresses = members.map((host) => everyHost[host] ?? "");
-  const load = await startLoad(["192.168.55.5:8443", "192.168.55.6:8443"], { fresh: 200, kept: 200, reads: 1000 });
+  const port = labApiPort(savedOptions().shape ?? []);
+  const load = await startLoad([`192.168.55.5:${port}`, `192.168.55.6:${port}`], storyLoadRates);
   const writer = startWriter(addresses, 2, 100);
   const started = Date.now();
   const [done] = await Promise.allSettled([work()]);
@@ -34,6 +39,7 @@ export async function underClientLoad(
   assert.deepEqual(clients.failed, []);
   assert.deepEqual(written.lost, []);
   assert.ok(written.acknowledged > 50, describeWrites(written));
+  return { requests: clients.requests, acknowledged: written.acknowledged };
 }
 
 /** Previews and applies exactly that plan, and asserts that the changes on these hosts match it. */
@@ -55,12 +61,6 @@ export async function assertNothingToDo(stack: TestStack): Promise<void> {
   const ran = await stack.up();
   assertSucceeded(ran);
   assert.match(ran.output, /^Resources:\n +\d+ unchanged$/m, ran.output.slice(-6000));
-}
-
-/** Asserts that a finished change no longer needs its risks acknowledged. */
-export async function assertDoneWithoutRisks(stack: TestStack): Promise<void> {
-  await assertNothingToDo(stack);
-  assert.match((await stack.acknowledge().previewInBrief()).output, /Nothing to do: /);
 }
 
 /** Returns the output of a refused preview, as one line. */

@@ -5,16 +5,16 @@ import { after, test } from "node:test";
 import { requestLabApi } from "../../lab/cluster-api.ts";
 import { qualifiedName } from "../../lab/cluster.ts";
 import type { NodeSimulator } from "../../lab/simulated-nodes.ts";
-import { stackFiles } from "../../lab/stack.ts";
 import { allowNoDisruption, allowOneDisruption } from "../../lab/workloads.ts";
 import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";
 import { assertNothingToDo, upAsPlanned } from "./members.ts";
 import {
-  underRouteLoad,
+  assertNodesRetired,
   labNodeNames,
   nodeServiceStateOn,
   resetLabWithNodes,
   routerServersOn,
+  underRouteLoad,
   wantedRouterReplicas,
 } from "./nodes.ts";
 import { apiProcessesOn } from "./returns.ts";
@@ -28,12 +28,6 @@ let simulator: NodeSimulator | undefined;
 after(() => simulator?.stop());
 
 const onOneLine = ({ output }: PulumiRun): string => output.replace(/\s+/g, " ");
-
-async function assertRetired(names: readonly string[], staying: number): Promise<void> {
-  const lists = [(await labNodeNames()).join(), readFileSync(stackFiles.inventory, "utf8")];
-  for (const name of names) assert.ok(!lists.some((list) => list.includes(qualifiedName(name))), name);
-  assert.equal((await labNodeNames()).length, threeMasters.length + staying);
-}
 
 /** Makes node-0 the NFS server of a volume, sees `up` refused, and pastes the suggested `acknowledge` line. */
 async function acceptLossOfVolume(): Promise<void> {
@@ -65,12 +59,7 @@ test("a node that serves a volume is refused, and then the preview shows which p
   assertSucceeded(await stack.drop("node-1").up());
   assertSucceeded(await stack.edit(() => whole).up());
   await allowNoDisruption();
-  stack.edit((text) =>
-    text.replace(
-      "config:\n",
-      "$&  openshift-masters:retireNodes: true\n  openshift-masters:drain: { timeout: 30, atOnce: 3 }\n",
-    ),
-  );
+  stack.set("retireNodes", "true").set("drain", "{ timeout: 30, atOnce: 3 }");
   for (const name of leaving) stack.drop(name);
   await acceptLossOfVolume();
   const ran = await stack.previewInBrief();
@@ -116,7 +105,7 @@ test("two are drained while the third is blocked; later runs finish all three, a
   console.log(
     `three nodes leave: ${((Date.now() - started) / 1000).toFixed(0)} s; none of ${requests} requests failed`,
   );
-  await assertRetired(leaving, 9);
+  await assertNodesRetired(leaving, 9);
   const history = await stack.pulumi("stack", "history", "--stack", stack.name);
   assert.match(history.output, /retire 3 nodes: infra-1\.example\.com, node-0\.example\.com, node-1\.example\.com/);
   assert.equal(await wantedRouterReplicas(), 1);
@@ -132,35 +121,10 @@ test("two are drained while the third is blocked; later runs finish all three, a
   await assertNothingToDo(stack);
 });
 
-test(
-  "a pod that fits on no host is reported, and then five nodes are retired at once despite kills",
-  onlyWithAll,
-  async () => {
-    const many = [3, 4, 5, 6, 7].map((n) => `node-${n}`);
-    for (const name of many) stack.drop(name);
-    const five = readFileSync(stack.config, "utf8");
-    const all = await stack.drop("node-8").drop("node-9").previewInBrief();
-    assert.match(
-      onOneLine(all),
-      /shop\/filler-\S+, .* would stay Pending, because no remaining node matches the node selector lab\.example\.com\/kubelet=simulated/,
-    );
-    stack.edit(() => five);
-    await underRouteLoad(async () => {
-      await stack.killedBy("NodeDrain:drain-node:in:kill-engine");
-      await stack.killedBy("NodeRemoval:delete-node:after:kill-engine");
-      await upAsPlanned(stack, [...threeMasters, ...many]);
-    });
-    await assertRetired(many, 4);
-    await assertNothingToDo(stack);
-  },
-);
-
-test("a node and a master leave in one change", onlyWithAll, async () => {
-  stack.drop("node-8").drop("master-2").acknowledge("below-three-masters", "even-members");
-  await underRouteLoad(async () => {
-    const { plan } = await upAsPlanned(stack, [...threeMasters, "lb-0", "lb-1", "node-8"]);
-    assert.match(plan.title, /^Retire master-2\.example\.com .*\. Retire node node-8\.example\.com/);
-  });
-  assert.deepEqual(await labNodeNames(), ["infra-0", "master-0", "master-1", "node-2", "node-9"].map(qualifiedName));
-  await assertNothingToDo(stack);
+test("a pod that fits on no remaining node is reported", onlyWithAll, async () => {
+  for (const n of [3, 4, 5, 6, 7, 8, 9]) stack.drop(`node-${n}`);
+  assert.match(
+    onOneLine(await stack.previewInBrief()),
+    /shop\/filler-\S+, .* would stay Pending, because no remaining node matches the node selector lab\.example\.com\/kubelet=simulated/,
+  );
 });

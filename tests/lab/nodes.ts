@@ -1,10 +1,13 @@
 /** Helpers for the tests that retire nodes. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { listLabNodes } from "../../lab/cluster-api.ts";
+import { qualifiedName } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { addNodes, withAddedNodes } from "../../lab/nodes.ts";
 import { type RouteLoadResult, startRouteLoad } from "../../lab/route-load.ts";
 import type { NodeSimulator } from "../../lab/simulated-nodes.ts";
+import { stackFiles } from "../../lab/stack.ts";
 import { TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
 export interface LabWithNodes {
@@ -57,3 +60,10 @@ export const wantedRouterReplicas = async (master = "master-0"): Promise<number>
 /** Returns the state of a real node's node service: `active enabled` or `inactive disabled`. */
 export const nodeServiceStateOn = async (host: string): Promise<string> =>
   (await linesFrom(host, "systemctl is-active origin-node; systemctl is-enabled origin-node; true")).join(" ");
+
+/** Asserts that these nodes have no Node and no inventory entry, and that `staying` nodes and three masters are left. */
+export async function assertNodesRetired(names: readonly string[], staying: number): Promise<void> {
+  const lists = [(await labNodeNames()).join(), readFileSync(stackFiles.inventory, "utf8")];
+  for (const name of names) assert.ok(!lists.some((list) => list.includes(qualifiedName(name))), name);
+  assert.equal((await labNodeNames()).length, 3 + staying);
+}

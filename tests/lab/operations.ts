@@ -17,8 +17,7 @@ export const prepareOnLab: Readonly<Record<RecordedOperation, (stack: TestStack)
     stack.acknowledge(await readyMachineFor("master-2"));
   },
   adopt: async (stack) => declareMaster(stack, await scaleUpMaster()),
-  "retire-node": (stack) =>
-    stack.drop("node-1").edit((text) => text.replace("config:\n", "$&  openshift-masters:retireNodes: true\n")),
+  "retire-node": (stack) => stack.drop("node-1").set("retireNodes", "true"),
 };
 
 /**

@@ -1,47 +1,18 @@
-/**
- * Installs the program in an empty folder, as an administrator would. The tarball install runs every command of the
- * manual verbatim. The git install takes over the stack of a checkout.
- */
+/** Installs the tarball in an empty folder, as an administrator would, and runs every command of the manual verbatim. */
 import assert from "node:assert/strict";
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
-import { programText, projectText } from "../../commands/init/files.ts";
+import { projectText } from "../../commands/init/files.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import {
-  checkoutRoot,
-  installationFolder,
-  inventoryOfLab,
-  makeProjectFolder,
-  npmInstall,
-  runInFolder,
-  runWithEnvironment,
-  tarball,
-  tryCommand,
-} from "./installed.ts";
-import { TestStack, memberIdsOn, onlyWithAll } from "./stack.ts";
+import { checkoutRoot, inventoryOfLab, makeProjectFolder, npmInstall, shellIn, tarball } from "./installed.ts";
+import { memberIdsOn } from "./stack.ts";
 
 const readPage = (path: string): string => readFileSync(join(checkoutRoot, path), "utf8");
 
-/** Returns a shell for the folder, in which pulumi confirms automatically. `values` replace the manual's examples. */
-function shellIn(where: string) {
-  const filledIn = (command: string, values: Readonly<Record<string, string>>): string =>
-    Object.entries(values).reduce((text, [example, value]) => text.replace(example, value), command);
-  const environment = { PULUMI_SKIP_CONFIRMATIONS: "true" };
-  return {
-    typed: (command: string, values = {}): Promise<string> =>
-      runWithEnvironment(where, environment, "bash", "-c", filledIn(command, values)),
-    failed: async (command: string): Promise<string> => {
-      const { code, stdout, stderr } = await tryCommand(where, environment, "bash", "-c", command);
-      assert.notEqual(code, 0, stdout);
-      return stdout + stderr;
-    },
-  };
-}
-
-test("from the tarball: the manual's commands retire a master, and bring it back", onlyWithAll, async (story) => {
+test("the manual's commands work in the installed package, and retire a master", async (story) => {
   await resetLab({ masters: 4 });
   const where = makeProjectFolder("new");
   const { typed, failed } = shellIn(where);
@@ -56,11 +27,11 @@ test("from the tarball: the manual's commands retire a master, and bring it back
   writeFileSync(config, whole);
   assert.match(await typed("npx openshift-masters up"), /Adopt 4 masters: only backups are taken/);
 
-  await story.test("can I do it tonight?", async () =>
+  await story.test("doctor reports that the master can be retired", async () =>
     assert.match(await typed("npx openshift-masters doctor"), /master-3 +yes/),
   );
 
-  await story.test("it was refused, and the page that it names is there", async () => {
+  await story.test("a refusal links to a page of the installed manual", async () => {
     deleteLines(whole, /^ +master-[23]\.example\.com:.*\n/gm);
     const refusal = await failed("npx openshift-masters preview");
     const [, link] = /Error code: below-three-masters\n +See (\S+)\n/.exec(refusal) ?? [];
@@ -74,7 +45,7 @@ test("from the tarball: the manual's commands retire a master, and bring it back
     await typed(`test -x ${installed}/examples/f5.sh && test -x ${installed}/examples/aws.sh`);
   });
 
-  await story.test("a plan is approved, done and proved", async () => {
+  await story.test("a plan is approved and applied, and the audit record shows it", async () => {
     deleteLines(whole, /^ +master-3\.example\.com:.*\n/m);
     const preview = await typed("npx openshift-masters preview --diff", { "--diff": "--diff 2>&1" });
     const plan = /\bplan ([\da-f-]{14})\b/.exec(preview)?.[1] ?? assert.fail(preview);
@@ -93,16 +64,10 @@ test("from the tarball: the manual's commands retire a master, and bring it back
     assert.ok(readFileSync(join(where, "done.html"), "utf8").includes(plan));
     assert.match(await typed("npx openshift-masters stack output --json"), /"retired"/);
     assert.match(await failed("npx openshift-masters report"), /shred -u -- .*admin\.kubeconfig/);
-  });
-
-  await story.test("I want it back", async () => {
-    writeFileSync(config, whole);
-    assert.match(await typed("npx openshift-masters up"), /Restore master-3\.example\.com/);
-    assert.equal((await memberIdsOn("master-0")).length, 4);
     assert.doesNotMatch(await typed("npx openshift-masters refresh"), /drift:/);
   });
 
-  await story.test("backups are taken and booted, by hand and by cron", async () => {
+  await story.test("backups are taken and booted, manually and as cron would", async () => {
     await typed("npx openshift-masters backup");
     const [, set = ""] =
       /Backup set (\S+) passed the test boot in/.exec(await typed("npx openshift-masters drill")) ?? [];
@@ -118,7 +83,7 @@ test("from the tarball: the manual's commands retire a master, and bring it back
     );
   });
 
-  await story.test("locks that nobody holds", async () => {
+  await story.test("the lock commands report that no run holds the lock", async () => {
     await typed("npx openshift-masters cancel");
     assert.match(await typed("npx openshift-masters lock show"), /master-2\.example\.com: free/);
     assert.match(await typed("npx openshift-masters lock clear"), /master-2\.example\.com: free/);
@@ -134,7 +99,7 @@ test("from the tarball: the manual's commands retire a master, and bring it back
     assert.match(text, /sshPassphrase:\s+\{? ?secure:/);
     assert.match(text, /F5_PASSWORD:\s+\{? ?secure:/);
     assert.doesNotMatch(text, /LABCANARY/);
-    writeFileSync(config, whole);
+    deleteLines(whole, /^ +master-3\.example\.com:.*\n/m);
     // An empty program replaces the plugin, in a separate home folder.
     const plugin = "npx openshift-masters plugin install resource command 1.2.1";
     await typed(`touch pulumi-resource-command && tar -czf plugin.tar.gz pulumi-resource-command &&
@@ -164,48 +129,3 @@ test("from the tarball: the manual's commands retire a master, and bring it back
     await typed("npx openshift-masters logout");
   });
 });
-
-test("from git: the stack of a checkout keeps working, and the migration can be undone", onlyWithAll, async () => {
-  await resetLab({ masters: 4 });
-  const stack = await TestStack.create("moved", 4);
-  const adopted = await stack.up();
-  assert.equal(adopted.code, 0, adopted.output.slice(-4000));
-
-  // The first release stored a closure that loads the checkout's source.
-  const exported = join(installationFolder, "released.json");
-  const { output: state } = await stack.pulumi("stack", "export", "--stack", "moved");
-  writeFileSync(
-    exported,
-    state
-      .slice(state.indexOf("{"))
-      .replace(/(?<="__provider": )"(?:[^"\\]|\\.)*?\.providers\[\\"(\w+)\\"\][^"]*"/g, released),
-  );
-  assert.equal((await stack.pulumi("stack", "import", "--stack", "moved", "--file", exported)).code, 0);
-
-  const where = makeProjectFolder("moved");
-  await npmInstall(where, `git+file://${checkoutRoot}`);
-  writeFileSync(join(where, "Pulumi.yaml"), projectText(`file://${join(stackFiles.state, "../state-moved")}`));
-  writeFileSync(join(where, "index.js"), programText);
-  copyFileSync(stack.config, join(where, "Pulumi.moved.yaml"));
-  const message = await shellIn(where).typed("npx openshift-masters migrate --stack prod", { prod: "moved" });
-  const [, kept = ""] = /stack import --file ([^\s`]+)/.exec(message) ?? [];
-  assert.match(await runInFolder(where, "npx", "openshift-masters", "preview", "--stack", "moved"), / 19 unchanged/);
-  assert.match(
-    await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved"),
-    /Nothing to migrate/,
-  );
-  await runInFolder(where, "npx", "openshift-masters", "stack", "import", "--stack", "moved", "--file", kept);
-  const back = await stack.preview();
-  assert.match(back.output, / 19 unchanged/, back.output.slice(-4000));
-});
-
-/** Returns this type's provider text from the state of commit 3785390. Two later types keep their current text. */
-const released = (whole: string, type: string): string => {
-  if (["Controllers", "MasterReturn"].includes(type)) return whole;
-  const state = readFileSync(join(checkoutRoot, "tests/fixtures/states/released-3785390.json"), "utf8");
-  const { checkpoint } = JSON.parse(state) as {
-    checkpoint: { latest: { resources: { type: string; inputs?: { __provider?: string } }[] } };
-  };
-  const resource = checkpoint.latest.resources.find((resource) => resource.type.endsWith(`:${type}`));
-  return JSON.stringify(resource?.inputs?.__provider ?? assert.fail(`the first release had no ${type}`));
-};

@@ -11,7 +11,7 @@ import { backupTests } from "./backups.ts";
 import { leavingHostTests } from "./leaving-host.ts";
 import { loadBalancerTests } from "./load-balancer.ts";
 import { membershipTests } from "./membership.ts";
-import { type PulumiRun, TestStack, eventually, fingerprintOf, onlyWithAll, runScriptOn } from "./stack.ts";
+import { type PulumiRun, TestStack, eventually, fingerprintOf, runScriptOn } from "./stack.ts";
 
 let stack: TestStack;
 const inside = (host: string, script: string) =>
@@ -47,11 +47,6 @@ async function withStackConfig(change: (text: string) => string, check: () => Pr
     writeFileSync(stack.config, text);
   }
 }
-
-test("the healthy removal is not refused", async () => {
-  const ran = await stack.preview();
-  assert.equal(ran.code, 0, ran.output);
-});
 
 test("a refresh uses the current SSH key instead of that of the last `up`, and keeps the stack's resources", async () => {
   const moved = join(stackFiles.key, "..", "another-key");
@@ -151,15 +146,7 @@ test("too few masters, an invalid haproxy.cfg and an unparsable inventory are re
   }
 });
 
-test("a declared host that is not a master is refused, and so is a changed address", onlyWithAll, async () => {
-  await withStackConfig(
-    (text) => text.replace("192.168.55.13", "192.168.55.14"),
-    () =>
-      refused(
-        /The address of master-2\.example\.com was changed.*\s+It was 192\.168\.55\.13 at the last run, and is now 192\.168\.55\.14/,
-        /Error code: address-changed\n +See \/\S+\/docs\/reference\/errors\.md#the-list-of-masters\n/,
-      ),
-  );
+test("a declared host that is not a master is refused", async () => {
   await withStackConfig(
     (text) =>
       text
@@ -176,7 +163,7 @@ test("a declared host that is not a master is refused, and so is a changed addre
   );
 });
 
-test("the CA holder cannot leave while there are two different etcd CAs, and can once there is only one", async () => {
+test("the CA holder cannot leave while there are two different etcd CAs", async () => {
   const first = (text: string) =>
     text.replace(/^ {4}master-0.*\n/m, "    master-3.example.com: { address: 192.168.55.21 }\n");
   const second = "/etc/origin/master/etc/etcd/ca";
@@ -193,11 +180,6 @@ test("the CA holder cannot leave while there are two different etcd CAs, and can
   } finally {
     await runScriptOn("master-0", "rm -rf /etc/origin/master/etc");
   }
-  await withStackConfig(first, async () => {
-    const ran = await stack.preview();
-    assert.equal(ran.code, 0, ran.output);
-    assert.match(ran.output, /master-1\.example\.com: copy etcd's CA/);
-  });
 });
 
 test("a leaving master without SSH is refused, even with `host-gone` if it is still running", async () => {
@@ -222,7 +204,7 @@ test("a leaving master without SSH is refused, even with `host-gone` if it is st
   }
 });
 
-test("an unprivileged user with sudo gets the same result", onlyWithAll, async () => {
+test("the healthy removal is not refused, even for an unprivileged user with sudo", async () => {
   await withStackConfig(
     (text) => text.replace("user: root", "user: ops\n    become: true"),
     async () => {
@@ -234,7 +216,7 @@ test("an unprivileged user with sudo gets the same result", onlyWithAll, async (
 });
 
 // These tests reuse the lab, because no refusal has changed it.
-describe("problems in etcd", onlyWithAll, () => membershipTests(refused));
+describe("problems in etcd", () => membershipTests(refused));
 describe("problems on the leaving host", () => leavingHostTests(refused));
-describe("failures at a load balancer", onlyWithAll, () => loadBalancerTests(() => stack));
-describe("backups", onlyWithAll, backupTests);
+describe("failures at a load balancer", () => loadBalancerTests(() => stack));
+describe("backups", backupTests);

@@ -8,17 +8,18 @@ import { resetLab } from "../../lab/lab.ts";
 import { loseMachine, newMachineFor } from "../../lab/new-machine.ts";
 import { scaleUpMaster } from "../../lab/scale-up.ts";
 import { addHostServices, addHostSettings, addSdn, delaySdn } from "../../lab/stand-ins.ts";
-import { assertMembers, assertNothingToDo, underClientLoad, refusedPreview, upAsPlanned } from "./members.ts";
+import { assertCaHolders } from "./authorities.ts";
+import { assertMembers, refusedPreview, underClientLoad, upAsPlanned } from "./members.ts";
 import {
+  addSpecialFiles,
   assertSavedWithoutVolume,
   assertServing,
   declareMaster,
-  addSpecialFiles,
   machineRisk,
   masterFilesOn,
 } from "./replacements.ts";
 import { apiProcessesOn, assertBack, editedFilesOn } from "./returns.ts";
-import { TestStack, assertSucceeded, memberIdsByHost, onlyWithAll, runScriptOn } from "./stack.ts";
+import { TestStack, assertSucceeded, memberIdsByHost, runScriptOn } from "./stack.ts";
 
 const stay = ["master-1", "master-2"];
 const others = [...stay, "lb-0", "lb-1", "node-0"];
@@ -84,11 +85,7 @@ test("the first master is restored from its archive in one run, and the other ma
   assert.notEqual((await memberIdsByHost("master-1")).get("master-0"), lost);
   await assertMembers(["master-0", ...stay], ["master-0", ...stay]);
   await assertBack("master-0", stack);
-  assert.deepEqual((await stack.outputs())["certificateAuthorities"], {
-    openshift: "master-0.example.com",
-    etcd: "master-0.example.com",
-  });
-  await assertNothingToDo(stack);
+  await assertCaHolders(stack, "master-0");
 });
 
 test("it needs no reboot, and its API has started only after its network", async () => {
@@ -105,11 +102,12 @@ getent hosts kubernetes.default.svc.cluster.local | cut -d ' ' -f 1`;
   ]);
 });
 
-test("one run adopts a master that was scaled up, completes it, and retires another", onlyWithAll, async () => {
+test("one run adopts a master that was scaled up, completes it, and retires another", async () => {
   const added = await scaleUpMaster();
   await addSdn([added]);
   const after = ["master-0", "master-2", added];
-  declareMaster(stack, added).drop("master-1").acknowledge();
+  // Other stories restart the API servers.
+  declareMaster(stack, added).drop("master-1").set("restart", "later").acknowledge();
   await underClientLoad("one master replaces another", after, async () => {
     const { plan, ran } = await upAsPlanned(stack, [...others, "master-0", added]);
     assert.equal(plan.title, "Adopt master-3.example.com. Retire master-1.example.com (192.168.55.12)");
@@ -117,10 +115,9 @@ test("one run adopts a master that was scaled up, completes it, and retires anot
   });
   await assertMembers(after, after);
   await assertServing(after);
-  await assertNothingToDo(stack);
 });
 
-test("the retired master returns without its stale CNI file, and waits for its network", onlyWithAll, async () => {
+test("the retired master returns without its stale CNI file, and waits for its network", async () => {
   assertSucceeded(await runScriptOn("master-1", "test -s /etc/cni/net.d/80-openshift-network.conf"));
   await delaySdn("master-1", sdnSeconds);
   assertSucceeded(await declareMaster(stack, "master-1").up());

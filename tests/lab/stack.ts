@@ -1,12 +1,12 @@
 /** Drives a stack in the lab with its own configuration, state and the real `pulumi`, and queries the hosts. */
 import assert from "node:assert/strict";
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type LabHosts, everyHost, isMasterName, labHosts, workFolder } from "../../lab/cluster.ts";
 import { containerName } from "../../lab/hosts.ts";
 import { labEnvironment, labSshArgs } from "../../lab/lab.ts";
-import { savedOptions, stackConfig } from "../../lab/stack.ts";
+import { commandLog, savedOptions, stackConfig } from "../../lab/stack.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 import { unwrappedErrors } from "../support/environment.ts";
 
@@ -23,8 +23,6 @@ export const assertSucceeded = (result: PulumiRun): void => assert.equal(result.
 /** Slow variants of what `npm test` covers run only in `npm run test:all`. */
 export const onlyWithAll = process.env["OPENSHIFT_MASTERS_TEST_ALL"] === undefined ? { skip: "npm run test:all" } : {};
 
-/** A log of everything that the tests ran, for debugging a failure. */
-export const testTranscript = join(workFolder, "transcript.log");
 const root = join(workFolder, "..");
 
 export class TestStack {
@@ -81,6 +79,14 @@ export class TestStack {
     return this.edit((text) => text.replace(line, has ? "$1}" : "$1, etcd: false}"));
   }
 
+  /** Adds a top-level key of the configuration, or replaces its value. The value is YAML on one line. */
+  set(key: string, value: string): this {
+    const name = `  openshift-masters:${key}: `;
+    return this.edit((text) =>
+      text.replace(new RegExp(`^${name}.*\\n`, "m"), "").replace("config:\n", `$&${name}${value}\n`),
+    );
+  }
+
   acknowledge(...risks: readonly string[]): this {
     return this.edit((text) =>
       text.replace(/openshift-masters:acknowledge: .*/, `openshift-masters:acknowledge: ${JSON.stringify(risks)}`),
@@ -110,6 +116,13 @@ export class TestStack {
   async outputs(): Promise<Record<string, unknown>> {
     const { output } = await this.pulumi("stack", "output", "--json", "--stack", this.name);
     return JSON.parse(output.slice(output.indexOf("{"))) as Record<string, unknown>;
+  }
+
+  /** Lists the files of the backend: the checkpoint, its copies and the history. */
+  stateFiles(): string[] {
+    return readdirSync(join(workFolder, `state-${this.name}`), { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map((entry) => join(entry.parentPath, entry.name));
   }
 
   #words(verb: string, more: readonly string[]): string[] {
@@ -161,7 +174,7 @@ export class TestStack {
       child.on("close", (code) => {
         const took = (Date.now() - started) / 1000;
         appendFileSync(
-          testTranscript,
+          commandLog,
           `\n===== ${new Date().toISOString()} ${program} ${words.join(" ")} → ${code ?? "killed"} after ${took.toFixed(1)} s\n${output}`,
         );
         resolve({ code: code ?? -1, output, took });
@@ -284,6 +297,12 @@ export async function eventually(
     await new Promise((resolve) => setTimeout(resolve, 1000));
   }
 }
+
+export const waitForSsh = (host: string): Promise<void> =>
+  eventually(`${host} accepts SSH connections`, 60, async () => {
+    const { code, output } = await runScriptOn(host, "true");
+    return code === 0 ? undefined : output;
+  });
 
 export const labEtcdctl = (host: string, words: string): Promise<PulumiRun> =>
   runScriptOn(

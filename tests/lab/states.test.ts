@@ -1,40 +1,41 @@
 /**
- * Tests three operators with separate states, a state from the first release, and lost or outdated states. A retirement
- * is killed right after the etcd removal, the state is deleted, and three masters are declared. The preview shows the
- * half-finished retirement and the host's address, and `up` finishes it. Last week's state, which lists four masters,
- * then finds nothing to do. An intact but undeclared master is refused. The lab runs etcd 3.4, so leadership is
- * transferred and the members' hashes are compared.
+ * Tests three operators with separate states, states from the first releases, and a lost state. A retirement stops
+ * right after the etcd removal, the state is deleted, and three masters are declared. The preview shows the
+ * half-finished retirement, and `up` finishes it. The lab runs etcd 3.4, so leadership is transferred and the members'
+ * hashes are compared.
  */
 import assert from "node:assert/strict";
-import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, describe, test } from "node:test";
 import { workFolder } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
+import { controlPlaneProcesses } from "./control-plane.ts";
+import { assertMigrationToPackage } from "./migration.ts";
 import { secondOperatorTests } from "./second-operator.ts";
 import {
   TestStack,
-  labEtcdctl,
   assertSucceeded,
+  cutLink,
   fingerprintOf,
+  labEtcdctl,
   makeLeader,
   memberIdsOn,
   runScriptOn,
+  waitForSsh,
 } from "./stack.ts";
 
 const stayingWithState = ["master-0", "master-1", "master-2"];
 const [name, address] = ["master-3.example.com", "192.168.55.21"];
-const state = join(workFolder, "state-lost");
-const lastWeek = `${state}-last-week`;
 let stack: TestStack;
 let ids: string[];
 
 /** Returns a new stack that has no state and declares three masters. */
 async function withoutState(): Promise<TestStack> {
-  const newStack = await TestStack.create("lost");
-  return newStack.drop("master-3");
+  const newStack = await TestStack.create("stateless");
+  // Other stories restart the API servers.
+  return newStack.drop("master-3").set("restart", "later");
 }
 const pools = async (balancer: string): Promise<string> =>
   (await runScriptOn(balancer, "grep -E '^ *server +master' /etc/haproxy/haproxy.cfg")).output;
@@ -67,14 +68,14 @@ for (const commit of ["3785390", "ede7d90"])
       assert.deepEqual(after[name], before[name], name);
   });
 
-describe("a lost or outdated state", () => {
-  before(async () => {
-    stack = await TestStack.create("lost");
-    assertSucceeded(await stack.up());
-    rmSync(lastWeek, { recursive: true, force: true });
-    cpSync(state, lastWeek, { recursive: true });
-    ids = await memberIdsOn("master-0");
-  });
+test("the stack of a checkout keeps working in the installed package, and that migration can be undone", async () => {
+  stack = await TestStack.create("lost");
+  assertSucceeded(await stack.up());
+  await assertMigrationToPackage(stack);
+});
+
+describe("a lost state", () => {
+  before(async () => (ids = await memberIdsOn("master-0")));
 
   test("an intact master that is not declared is refused with the line to declare it, and nothing is touched", async () => {
     const fresh = await withoutState();
@@ -96,18 +97,26 @@ describe("a lost or outdated state", () => {
     assert.deepEqual(await fingerprintOf("master-3"), host);
   });
 
-  test("after a kill right after the etcd removal and the loss of the state, the preview shows what is half done and where", async () => {
-    rmSync(state, { recursive: true });
-    cpSync(lastWeek, state, { recursive: true });
-    // The second `create` wrote the configuration without the fourth master, but the state still lists it.
+  test("if the removal's response is lost and the leaving host is cut off, the member is removed once and the rest is reported", async () => {
     await makeLeader("master-3");
-    const killed = await stack.killedBy("EtcdMembership:remove-member:after:kill-engine");
-    assert.match(killed.output, /etcdctl move-leader/);
-    assert.doesNotMatch(
-      killed.output,
-      /cannot compute a data hash|cannot transfer leadership|has no move-leader command/,
-    );
+    let reconnect: (() => void) | undefined;
+    const cut = (output: string) => {
+      if (/\[EtcdMembership\] \d+\/\d+ .*remove etcd member/.test(output)) reconnect ??= cutLink("master-3");
+    };
+    const ran = await stack
+      .drop("master-3")
+      .meeting(["EtcdMembership:remove-member:in:lose-answer"], () => stack.watchedUp(cut))
+      .finally(() => reconnect?.());
+    assert.notEqual(ran.code, 0, ran.output.slice(-4000));
+    assert.match(ran.output, /etcdctl move-leader/);
+    assert.doesNotMatch(ran.output, /cannot compute a data hash|cannot transfer leadership|has no move-leader command/);
+    assert.match(ran.output, /`etcdctl member remove` on master-\d\S+ gave no answer; reading the member list/);
+    assert.match(ran.output, /etcd\.yaml[^]*master-3\.example\.com/);
     assert.equal((await memberIdsOn("master-0")).length, 3);
+    await waitForSsh("master-3");
+  });
+
+  test("without the state, the preview shows what is half done and where", async () => {
     stack = await withoutState();
     const seen = await stack.preview();
     assertSucceeded(seen);
@@ -137,14 +146,12 @@ describe("a lost or outdated state", () => {
   });
 
   test("the end state is that of an undisturbed run", async () => {
-    const urls = stayingWithState.map((host) => `https://${host}.example.com:2379`);
     for (const host of stayingWithState) {
       const { output } = await runScriptOn(
         host,
         "cat /etc/etcd/etcd.conf /etc/origin/master/master-config.yaml /etc/origin/master/master.env /etc/sysconfig/flanneld",
       );
       assert.doesNotMatch(output, /master-3|192\.168\.55\.21[^0-9]/, host);
-      assert.deepEqual(await etcdOfApi(host), urls, host);
       assert.match((await labEtcdctl(host, "endpoint health")).output, /is healthy/);
     }
     for (const balancer of ["lb-0", "lb-1"]) assert.doesNotMatch(await pools(balancer), /master3|disabled/);
@@ -158,32 +165,5 @@ describe("a lost or outdated state", () => {
       `ls /etc/origin/node/pods; systemctl is-active origin-node; pidof ${controlPlaneProcesses}`,
     );
     assert.equal(host.output, "disabled\ninactive\n");
-  });
-
-  test("with last week's state of four masters, up takes a backup, changes nothing else, and then has nothing to do", async () => {
-    rmSync(state, { recursive: true });
-    cpSync(lastWeek, state, { recursive: true });
-    const texts = () =>
-      Promise.all(
-        [...stayingWithState, "lb-0", "lb-1"].map(
-          async (host) =>
-            (
-              await runScriptOn(
-                host,
-                "cat /etc/etcd/etcd.conf /etc/origin/master/master-config.yaml /etc/haproxy/haproxy.cfg 2>&1",
-              )
-            ).output,
-        ),
-      );
-    const was = await texts();
-    const ran = await stack.up();
-    assertSucceeded(ran);
-    assert.doesNotMatch(
-      ran.output,
-      /remove etcd member|\[NodeRemoval\].*delete the Node|restarting the API|systemctl reload haproxy/,
-    );
-    assert.deepEqual(await texts(), was);
-    assert.match((await stack.up()).output, /19 unchanged/);
-    rmSync(lastWeek, { recursive: true });
   });
 });

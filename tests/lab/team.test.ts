@@ -10,18 +10,18 @@ import { parse } from "yaml";
 import { resetLab } from "../../lab/lab.ts";
 import { type Store, startStore } from "../../lab/store.ts";
 import {
-  type ProcessResult,
   type CommandEnvironment,
+  type ProcessResult,
+  checkoutRoot,
   installationFolder,
-  npmInstall,
   inventoryOfLab,
   makeProjectFolder,
-  checkoutRoot,
+  npmInstall,
   runWithEnvironment,
   tarball,
   tryCommand,
 } from "./installed.ts";
-import { eventually, memberIdsOn, runScriptOn, onlyWithAll } from "./stack.ts";
+import { eventually, memberIdsOn, runScriptOn } from "./stack.ts";
 
 const origin = join(installationFolder, "origin.git");
 let store: Store | undefined;
@@ -50,16 +50,20 @@ async function clone(name: string): Promise<(...words: readonly string[]) => Pro
 }
 
 before(async () => {
-  if ("skip" in onlyWithAll) return;
   store = await startStore();
   const home = join(installationFolder, "home");
   mkdirSync(home);
   writeFileSync(join(home, ".gitconfig"), "[user]\n\tname = Pipeline\n\temail = pipeline@example.com\n");
-  env = { ...store.env, HOME: home, npm_config_cache: join(installationFolder, "npm") };
+  env = {
+    ...store.env,
+    HOME: home,
+    npm_config_cache: join(installationFolder, "npm"),
+    npm_config_prefer_offline: "true",
+  };
 });
 after(() => store?.stop());
 
-test("a proposal is previewed, a merge retires the master, and a colleague waits", onlyWithAll, async () => {
+test("a proposal is previewed, a merge retires the master, and a colleague waits", async () => {
   await resetLab({ masters: 4 });
   const first = makeProjectFolder("first");
   const packed = await tarball();
@@ -70,6 +74,8 @@ test("a proposal is previewed, a merge retires the master, and a colleague waits
   const config = join(first, "Pulumi.prod.yaml");
   writeFileSync(config, readFileSync(config, "utf8").replace("{ path: ./hosts }", "{ path: ./hosts, commit: true }"));
   appendFileSync(config, `  openshift-masters:backup: { archive: ${join(installationFolder, "backups")} }\n`);
+  // Other stories restart the API servers.
+  appendFileSync(config, "  openshift-masters:restart: later\n");
   await runWithEnvironment(installationFolder, env, "git", "init", "-q", "--bare", "-b", "main", origin);
   for (const words of [
     ["init", "-q", "-b", "main"],

@@ -1,45 +1,70 @@
 /** Tests the fault injection grid without a lab: scheduling faults, parsing runs, and counting and recording results. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { faultKinds, parseFaults, phasesOf } from "../../providers/remote/fault-injection/faults.ts";
+import { type FaultKind, faultKinds, parseFaults, phasesOf } from "../../providers/remote/fault-injection/faults.ts";
 import { duplicatesBetween } from "../grid/effects.ts";
-import { type FaultRecord, faultSummary, readFaultRecord, writeFaultRecord } from "../grid/fault-record.ts";
-import { FaultSchedule, faultedSteps, parseFaultPoint, stepFaults } from "../grid/fault-schedule.ts";
+import { type OperationRecord, faultSummary } from "../grid/fault-record.ts";
+import { FaultSchedule, everyFault, parseFaultPoint, sampledFaults } from "../grid/fault-schedule.ts";
+import {
+  type GridOperationName,
+  faultStepName,
+  gridOperations,
+  modelledSteps,
+  stepsToKill,
+} from "../grid/operations.ts";
 import { type WatchedRun, parseTriggeredFaults } from "../grid/triggered-faults.ts";
 
-describe("the fault schedule", () => {
-  it("injects every kind in each of its phases once per step, starting with faults that leave the step undone", () => {
-    const wanted = faultKinds.flatMap((kind) => phasesOf(kind).map((phase) => `${phase} ${kind}`));
-    assert.deepEqual(stepFaults.map(({ phase, kind }) => `${phase} ${kind}`).toSorted(), wanted.toSorted());
-    const schedule = new FaultSchedule();
-    for (let n = 0; n < stepFaults.length; n += 1) {
-      const next = schedule.next();
-      assert.equal(parseFaults(next.join()).length, faultedSteps.length);
-      for (const fault of parseFaults(next.join())) schedule.met({ ...fault, step: `${fault.resource}:${fault.step}` });
+/** Runs the schedule as if each step met its first fault, except for faults `in` the steps that send no command. */
+function injectAll(schedule: FaultSchedule, withoutCommand: readonly string[] = []): string[] {
+  const met: string[] = [];
+  for (let next = schedule.next(); next.length > 0; next = schedule.next()) {
+    const points = parseFaults(next.join())
+      .map(({ resource, step, phase, kind }) => ({ step: `${resource}:${step}`, phase, kind }))
+      .filter(({ step, phase }) => phase !== "in" || !withoutCommand.includes(step));
+    const first = points[0] ?? assert.fail(`no fault can occur: ${next.join()}`);
+    schedule.markInjected([first]);
+    met.push(`${first.step} ${first.phase} ${first.kind}`);
+  }
+  return met;
+}
+
+describe("the full schedule", () => {
+  it("injects every kind in each of its phases once, starting with faults that leave the step undone", () => {
+    const met = injectAll(new FaultSchedule(everyFault(["A:a"])));
+    const wanted = faultKinds.flatMap((kind) => phasesOf(kind).map((phase) => `A:a ${phase} ${kind}`));
+    assert.deepEqual(met.toSorted(), wanted.toSorted());
+    assert.ok(met.indexOf("A:a in hang") < met.indexOf("A:a before drop-link"));
+    assert.ok(met.indexOf("A:a before drop-link") < met.indexOf("A:a in lose-answer"));
+  });
+  it("gives up the faults within a step that sends no command", () => {
+    const schedule = new FaultSchedule(everyFault(["A:a"]));
+    assert.equal(injectAll(schedule, ["A:a"]).length, 8);
+    assert.deepEqual(schedule.pending(["A:a"]), []);
+  });
+});
+
+describe("the sample", () => {
+  it("kills every step once, without finishing the step before its other fault", () => {
+    const others = { "A:b": { kind: "hang" }, "A:c": { kind: "lose-answer" } } as const;
+    const met = injectAll(new FaultSchedule(sampledFaults(["A:a", "A:b", "A:c", "A:d"], others)), ["A:d"]);
+    assert.deepEqual(met, [
+      ...["A:b in hang", "A:b in kill-engine"],
+      ...["A:c before kill-engine", "A:c in lose-answer"],
+      ...["A:a in kill-engine", "A:d after kill-provider"],
+    ]);
+  });
+  it("injects every kind of fault at three steps or more, and only at steps that the operation has", async () => {
+    const kinds: FaultKind[] = [];
+    for (const name of Object.keys(gridOperations) as GridOperationName[]) {
+      const [modelled, { faults }] = [await modelledSteps(name), gridOperations[name]];
+      for (const step of Object.keys(faults)) assert.ok(modelled.map(faultStepName).includes(step), `${name}: ${step}`);
+      kinds.push(...[...sampledFaults(stepsToKill(name, modelled), faults).values()].flat().map(({ kind }) => kind));
     }
-    assert.deepEqual([schedule.next(), schedule.unmet()], [[], []]);
-    const order = stepFaults.map(({ phase, kind }) => `${phase} ${kind}`);
-    assert.ok(order.indexOf("in hang") < order.indexOf("before drop-link"));
-    assert.ok(order.indexOf("before drop-link") < order.indexOf("in lose-answer"));
+    for (const kind of faultKinds) assert.ok(kinds.filter((each) => each === kind).length >= 3, kind);
   });
-  it("injects every kind at a step before it repeats any", () => {
-    const schedule = new FaultSchedule();
-    const met = faultKinds.map(() => {
-      const [first = assert.fail()] = parseFaults(schedule.next().join());
-      schedule.met({ ...first, step: `${first.resource}:${first.step}` });
-      return first.kind;
-    });
-    assert.deepEqual(met.toSorted(), [...faultKinds].toSorted());
-  });
-  it("reports the faults that were not injected", () => {
-    const schedule = new FaultSchedule();
-    for (const stepFault of stepFaults.slice(1)) schedule.met({ ...stepFault, step: "NodeDrain:drain" });
-    const [first] = stepFaults;
-    assert.deepEqual(
-      schedule.unmet().find(([step]) => step === "NodeDrain:drain"),
-      ["NodeDrain:drain", `${first?.phase ?? ""} ${first?.kind ?? ""}`],
-    );
-  });
+});
+
+describe("parsing a fault", () => {
   it("parses a fault in the format in which it is printed", () =>
     assert.deepEqual(parseFaultPoint("kill-engine before EtcdMembership 1 (remove-member)"), {
       kind: "kill-engine",
@@ -119,15 +144,24 @@ describe("parsing the faults of a run", () => {
 });
 
 describe("duplicate effects", () => {
+  const retirement = gridOperations.retirement.expected;
   const before = { ids: ["a", "b", "c"], starts: { "m api": 1, "m controllers": 2, "m etcd": 1 } };
   it("are not reported if one member was removed and the API started once", () =>
     assert.deepEqual(
-      duplicatesBetween(before, { ids: ["a", "b"], starts: { "m api": 2, "m controllers": 2, "m etcd": 1 } }, {}),
+      duplicatesBetween(
+        [before, { ids: ["a", "b"], starts: { "m api": 2, "m controllers": 2, "m etcd": 1 } }],
+        retirement,
+        {},
+      ),
       [],
     ));
   it("include a second removed member, a second API start, and any start of etcd or the controllers", () =>
     assert.deepEqual(
-      duplicatesBetween(before, { ids: ["a"], starts: { "m api": 4, "m controllers": 3, "m etcd": 2 } }, {}),
+      duplicatesBetween(
+        [before, { ids: ["a"], starts: { "m api": 4, "m controllers": 3, "m etcd": 2 } }],
+        retirement,
+        {},
+      ),
       [
         "member c is gone as well",
         "m api was started once more than needed",
@@ -138,43 +172,25 @@ describe("duplicate effects", () => {
     ));
   it("exclude controller restarts after a lost lease, but only on that host", () => {
     const current = { ids: ["a", "b"], starts: { "m api": 3, "m controllers": 4, "m etcd": 1 } };
-    assert.deepEqual(duplicatesBetween(before, current, { m: 1, n: 7 }), [
+    assert.deepEqual(duplicatesBetween([before, current], retirement, { m: 1, n: 7 }), [
       "m api was started once more than needed",
       "m controllers was started once more than needed",
     ]);
   });
 });
 
-const record: FaultRecord = {
-  at: "2026-11-30",
-  asked: "every kind in the middle of every step, for 15 minutes at most",
-  runs: 32,
-  decommissions: 1,
-  acknowledged: 14_200,
-  lostWrites: 0,
-  quorumLost: 0,
-  longestGap: 1.5,
-  endedControllers: 3,
-  duplicates: [],
-  unmet: { "NodeDrain:drain": "in fail, in hang" },
-  faults: [
-    { kind: "hang", phase: "in", step: "A:b", seen: "a | b", converged: "the next up did the step", recovery: 16 },
-    { kind: "lose-answer", phase: "in", step: "A:c", seen: "", converged: "in the same run", recovery: 7.5 },
-    { kind: "fail", phase: "before", step: "B:d", seen: "x", converged: "not", recovery: null },
-  ],
-};
-
-describe("the fault record", () => {
-  it("is read back as it was written", () => assert.deepEqual(readFaultRecord(writeFaultRecord(record)), record));
-  it("is refused when a part of it is missing", () => {
-    const partial = { ...record, acknowledged: undefined };
-    assert.throws(() => readFaultRecord(JSON.stringify(partial)), /acknowledged/);
+it("the summary adds up the operations", () => {
+  const row = { kind: "hang", phase: "in", step: "A:b", seen: "", converged: "" } as const;
+  const operation = (longestGap: number, ...times: readonly number[]): OperationRecord => ({
+    ...{ at: "2026-11-30", runs: 4, repeatedRuns: 0, requests: 700, acknowledged: 600, endedControllers: 0 },
+    longestGap,
+    faults: times.map((recovery) => ({ ...row, recovery })),
   });
-  it("is summarized, and manual recoveries are excluded from the times", () =>
-    assert.deepEqual(faultSummary(record), [
-      "3 faults in 32 runs of 1 retirements",
-      "2 resumed by a plain `pulumi up`",
-      "median 16 s, longest 16 s",
-      "0 of 14,200 acknowledged writes lost",
-    ]));
+  assert.deepEqual(faultSummary({ retirement: operation(1.5, 16, 40), rejoin: operation(2.5, 7.5) }), [
+    "3 faults into 8 runs",
+    "median 16 s, longest 40 s",
+    "none of 1,400 requests",
+    "none of 1,200 acknowledged writes",
+    "at most 2.5 s",
+  ]);
 });

@@ -48,7 +48,7 @@ test("npm test takes a file, a folder, a part of a path or a part of a title", (
 });
 
 test("a story's name selects only that story", () =>
-  assert.deepEqual(selectLabTests(["return"]), ["tests/lab/return.test.ts"]));
+  assert.deepEqual(selectLabTests(["replace", "rejoin"]), ["tests/lab/replace.test.ts", "tests/grid/rejoin.test.ts"]));
 
 test("an argument for another tier, or for no tier, is refused with the command to run", () => {
   const unknown = ["no", "such", "test"].join("_");

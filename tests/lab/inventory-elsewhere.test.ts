@@ -8,7 +8,7 @@ import { before, test } from "node:test";
 import { labHosts, qualifiedName } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { TestStack, runScriptOn } from "../lab/stack.ts";
+import { TestStack, runScriptOn } from "./stack.ts";
 
 const admin = "node-0";
 const remoteFolder = "/srv/it's an inventory";

@@ -1,0 +1,56 @@
+/** Moves the stack of a checkout to the installed package. */
+import assert from "node:assert/strict";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { programText, projectText } from "../../commands/init/files.ts";
+import { workFolder } from "../../lab/cluster.ts";
+import {
+  checkoutRoot,
+  installationFolder,
+  makeProjectFolder,
+  npmInstall,
+  runInFolder,
+  shellIn,
+  tarball,
+} from "./installed.ts";
+import { type TestStack, assertSucceeded } from "./stack.ts";
+
+/** Returns this type's provider text from the state of commit 3785390. Two later types keep their current text. */
+const released = (whole: string, type: string): string => {
+  if (["Controllers", "MasterReturn"].includes(type)) return whole;
+  const state = readFileSync(join(checkoutRoot, "tests/fixtures/states/released-3785390.json"), "utf8");
+  const { checkpoint } = JSON.parse(state) as {
+    checkpoint: { latest: { resources: { type: string; inputs?: { __provider?: string } }[] } };
+  };
+  const resource = checkpoint.latest.resources.find((resource) => resource.type.endsWith(`:${type}`));
+  return JSON.stringify(resource?.inputs?.__provider ?? assert.fail(`the first release had no ${type}`));
+};
+
+/** The stack must be adopted. It ends with the state that it had before. */
+export async function assertMigrationToPackage(stack: TestStack): Promise<void> {
+  // The first release stored a closure that loads the checkout's source.
+  const exported = join(installationFolder, "released.json");
+  const { output: state } = await stack.pulumi("stack", "export", "--stack", stack.name);
+  writeFileSync(
+    exported,
+    state
+      .slice(state.indexOf("{"))
+      .replace(/(?<="__provider": )"(?:[^"\\]|\\.)*?\.providers\[\\"(\w+)\\"\][^"]*"/g, released),
+  );
+  assertSucceeded(await stack.pulumi("stack", "import", "--stack", stack.name, "--file", exported));
+
+  const where = makeProjectFolder("moved");
+  await npmInstall(where, await tarball());
+  writeFileSync(join(where, "Pulumi.yaml"), projectText(`file://${join(workFolder, `state-${stack.name}`)}`));
+  writeFileSync(join(where, "index.js"), programText);
+  copyFileSync(stack.config, join(where, `Pulumi.${stack.name}.yaml`));
+  const run = (...words: readonly string[]): Promise<string> =>
+    runInFolder(where, "npx", "openshift-masters", ...words, "--stack", stack.name);
+  const message = await shellIn(where).typed("npx openshift-masters migrate --stack prod", { prod: stack.name });
+  const [, kept = ""] = /stack import --file ([^\s`]+)/.exec(message) ?? [];
+  assert.match(await run("preview"), / 19 unchanged/);
+  assert.match(await run("migrate"), /Nothing to migrate/);
+  await run("stack", "import", "--file", kept);
+  const back = await stack.preview();
+  assert.match(back.output, / 19 unchanged/, back.output.slice(-4000));
+}

@@ -1,0 +1,120 @@
+/**
+ * Updates from release 0.12.0 at the worst moment. That release adopts the cluster, and is killed in the middle of a
+ * retirement. This release finishes the retirement, restores the master, and reads what the old release has stored.
+ */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { resetLab } from "../../lab/lab.ts";
+import { stackFiles } from "../../lab/stack.ts";
+import { type BackupSet, backupSetsOf } from "../../providers/backup/sets.ts";
+import { storedBackups } from "../../providers/backup/store/stored-sets.ts";
+import { packageVersion } from "../../providers/remote/record/origin.ts";
+import { parseRecord } from "../../providers/remote/record/read.ts";
+import { transcriptPathIn } from "../../providers/remote/record/transcript.ts";
+import {
+  checkoutRoot,
+  inventoryOfLab,
+  makeProjectFolder,
+  npmInstall,
+  shellIn,
+  tarball,
+  tryCommand,
+} from "./installed.ts";
+import { underClientLoad } from "./members.ts";
+import { assertServing } from "./replacements.ts";
+import { editedFilesOn } from "./returns.ts";
+import { assertSucceeded, memberIdsOn, runScriptOn } from "./stack.ts";
+
+/** The checkout must have this commit, so it cannot be a shallow clone. */
+const oldRelease = `git+file://${checkoutRoot}#b761816e431392edc1c5b460b94652b052b2700b`;
+const fourMasters = ["master-0", "master-1", "master-2", "master-3"];
+const others = [...fourMasters.slice(0, 3), "lb-0", "lb-1", "node-0"];
+
+const where = makeProjectFolder("project");
+const config = join(where, "Pulumi.prod.yaml");
+const { typed } = shellIn(where);
+const run = (words: string): Promise<string> => typed(`npx openshift-masters ${words}`);
+const installedVersion = (): string => packageVersion(join(where, "node_modules/openshift-masters"));
+const backupSets = async (): Promise<BackupSet[]> =>
+  backupSetsOf(await storedBackups(join(where, "backups")), Date.now());
+
+let before: { config: string; inventory: string; files: Record<string, string> };
+/** What the old release has stored. The sets are sorted from newest to oldest. */
+let old: { record: string; sets: BackupSet[] };
+
+test("release 0.12.0 adopts the cluster, and is killed right after it has removed the etcd member", async () => {
+  await resetLab({ masters: 4 });
+  writeFileSync(join(where, "hosts"), inventoryOfLab());
+  await npmInstall(where, oldRelease);
+  assert.equal(installedVersion(), "0.12.0");
+  await run("init --inventory hosts --yes");
+  const written = readFileSync(config, "utf8").replace(/(lb-\d\S+: \{.*) \}/g, "$1, drain: 2 }");
+  const added = `  openshift-masters:lab: true\n  openshift-masters:backup: { programs: ${stackFiles.programs} }\n`;
+  before = { config: written + added, inventory: inventoryOfLab(), files: await editedFilesOn(others) };
+  writeFileSync(config, before.config);
+  await run("up --skip-preview");
+
+  writeFileSync(config, before.config.replace(/^ +master-3\.example\.com:.*\n/m, ""));
+  const fault = { OPENSHIFT_MASTERS_FAULT: "EtcdMembership:remove-member:after:kill-engine" };
+  const killed = await tryCommand(where, fault, "npx", "openshift-masters", "up", "--yes", "--skip-preview");
+  assert.notEqual(killed.code, 0, killed.stdout);
+  assert.equal((await memberIdsOn("master-0")).length, 3, killed.stdout.slice(-4000));
+  assert.match((await runScriptOn("master-0", "cat /etc/origin/master/master-config.yaml")).output, /master-3/);
+  old = { record: readFileSync(transcriptPathIn(join(where, "backups")), "utf8"), sets: await backupSets() };
+  assert.equal(old.sets.length, 2);
+});
+
+test("this release finishes the retirement, and removes no other member", async () => {
+  await npmInstall(where, await tarball());
+  assert.equal(installedVersion(), packageVersion(checkoutRoot));
+  const members = await memberIdsOn("master-0");
+  await run("cancel");
+  await underClientLoad("the retirement is finished", fourMasters.slice(0, 3), async () => {
+    const output = await run("up");
+    assert.match(output, /master-3\.example\.com is retired/);
+    assert.doesNotMatch(output, /remove (?:etcd )?member/);
+  });
+  assert.deepEqual(await memberIdsOn("master-0"), members);
+  assert.doesNotMatch(
+    Object.values(await editedFilesOn(others))
+      .slice(0, others.length)
+      .join(),
+    /master-?3/,
+  );
+  assert.doesNotMatch(readFileSync(join(where, "hosts"), "utf8"), /master-3/);
+});
+
+test("it restores the master, and every file is as it was before the old release changed it", async () => {
+  writeFileSync(config, before.config);
+  await underClientLoad("the master is restored", fourMasters.slice(0, 3), async () =>
+    assert.match(await run("up --skip-preview"), /master-3\.example\.com is restored/),
+  );
+  assert.equal((await memberIdsOn("master-0")).length, 4);
+  await assertServing(fourMasters);
+  assert.deepEqual(await editedFilesOn(others), before.files);
+  assert.equal(readFileSync(join(where, "hosts"), "utf8"), before.inventory);
+  assert.match(await run("preview"), /Nothing to do/);
+});
+
+test("the old audit record is kept, is shown with the new runs, and matches the hosts' journals", async () => {
+  assert.ok(readFileSync(transcriptPathIn(join(where, "backups")), "utf8").startsWith(old.record));
+  const [adoption = "", killed = ""] = parseRecord(old.record.split("\n")).runs.map(({ run: id }) => id);
+  const table = await run("record");
+  assert.match(table, new RegExp(`^${adoption} .* done$`, "m"));
+  assert.match(table, new RegExp(`^${killed} .*master-3\\.example\\.com`, "m"));
+  assert.match(await run(`record ${killed} --journals`), /remove member[^]*No differences were found/);
+  assert.match(await run("stack history"), /bring back master-3\.example\.com[^]*retire master-3\.example\.com/);
+});
+
+test("the old release's first backup set boots, and a file is restored from it", async () => {
+  const set = old.sets.at(-1) ?? assert.fail("no set");
+  assert.ok((await run(`drill ${set.name}`)).includes(`${set.name} passed the test boot`));
+  const path = "/etc/origin/master/scheduler.json";
+  const { archive } =
+    set.files.find(({ kind, host }) => kind === "master" && host.startsWith("master-1.")) ?? assert.fail("no archive");
+  assertSucceeded(await runScriptOn("master-1", `mv ${path} /root/`));
+  await run(`restore --host master-1.example.com --from ${archive} --files ${path} --yes`);
+  assertSucceeded(await runScriptOn("master-1", `cmp ${path} /root/scheduler.json`));
+});

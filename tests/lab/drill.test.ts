@@ -12,7 +12,7 @@ import { type BackupSet, backupSetsOf } from "../../providers/backup/sets.ts";
 import { storedBackups } from "../../providers/backup/store/stored-sets.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { flipByteIn, newCaShell, repackBackup, updateManifest } from "../backup/drill/corrupt.ts";
-import { assertWrongEtcdCaReported, bootedBy, drillFailureAfter, fileOf, newestSet } from "./drills.ts";
+import { assertWrongEtcdCaReported, bootedBy, drillFailureAfter, archiveInSet, newestSet } from "./drills.ts";
 import { assertMembers, assertNothingToDo, refusedPreview } from "./members.ts";
 import {
   TestStack,
@@ -49,7 +49,7 @@ function replaceSnapshot(set: BackupSet, keys: Readonly<Record<string, string>>)
   const script = `ip link set lo up; PATH=$0:$PATH; export ETCDCTL_API=3; rm -rf other.etcd; etcd --data-dir other.etcd 2>/dev/null &
 until etcdctl endpoint health; do kill -0 $!; sleep 0.2; done; out=$1; shift
 while [ $# != 0 ]; do etcdctl put -- "$1" "$2"; shift 2; done; etcdctl snapshot save "$out"`;
-  const snapshot = fileOf(set, "etcd-snapshot");
+  const snapshot = archiveInSet(set, "etcd-snapshot");
   const args = [
     "--net",
     "--pid",
@@ -66,15 +66,16 @@ while [ $# != 0 ]; do etcdctl put -- "$1" "$2"; shift 2; done; etcdctl snapshot 
 }
 
 async function assertBrokenSetsReported(): Promise<void> {
-  const ofMaster = (set: BackupSet, script: string): void => repackBackup(fileOf(set, "master", "master-0"), script);
+  const ofMaster = (set: BackupSet, script: string): void =>
+    repackBackup(archiveInSet(set, "master", "master-0"), script);
   const first = ["--master", "master-0.example.com"];
   assert.match(
-    await drillFailureAfter(stack, (set) => flipByteIn(fileOf(set, "master", "master-2"), 999)),
+    await drillFailureAfter(stack, (set) => flipByteIn(archiveInSet(set, "master", "master-2"), 999)),
     /master-2\S+\.tar\.gz is damaged\. Its SHA-256 hash is /,
   );
   const pages = await drillFailureAfter(stack, (set) => {
-    flipByteIn(fileOf(set, "etcd-snapshot"), 99_999);
-    updateManifest(fileOf(set, "etcd-snapshot"));
+    flipByteIn(archiveInSet(set, "etcd-snapshot"), 99_999);
+    updateManifest(archiveInSet(set, "etcd-snapshot"));
   });
   assert.match(pages, /^The drill failed while restoring \S+\.db\. .*sha256/);
 
@@ -246,7 +247,7 @@ test(
     };
     assert.deepEqual(
       [backups["master-2.example.com"]?.archive, snapshot.archive],
-      [fileOf(now, "master", "master-2"), fileOf(now, "etcd-snapshot")],
+      [archiveInSet(now, "master", "master-2"), archiveInSet(now, "etcd-snapshot")],
     );
     assert.equal((await stack.own("record")).output.match(/– \(backup\) .* done$/gm)?.length, 3);
   },
@@ -286,7 +287,7 @@ test(
   "`backup` saves the other masters if one is out of service, and keeps that master's old archive",
   onlyWithAll,
   async () => {
-    const kept = fileOf(await newestSet(), "master", "master-1");
+    const kept = archiveInSet(await newestSet(), "master", "master-1");
     const config = "/etc/origin/master/master-config.yaml";
     assertSucceeded(await runScriptOn("master-1", `mv ${config} /root/`));
     const ran = await stack.own("backup", "--quiet");

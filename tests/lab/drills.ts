@@ -14,7 +14,7 @@ const reportFile = join(workFolder, "drill.json");
 
 export const newestSet = async (): Promise<BackupSet> =>
   backupSetsOf(await storedBackups(stackFiles.archive), Date.now())[0] ?? assert.fail("no set");
-export const fileOf = ({ files }: BackupSet, kind: string, host = ""): string =>
+export const archiveInSet = ({ files }: BackupSet, kind: string, host = ""): string =>
   files.find((file) => file.kind === kind && file.host.startsWith(host))?.archive ?? assert.fail(`no ${kind}`);
 
 async function runDrill(stack: TestStack, ...args: readonly string[]): Promise<DrillReport> {

@@ -16,8 +16,8 @@ import { labHostsSoFar, stackFiles } from "../../lab/stack.ts";
 import { transcriptPathIn } from "../../providers/remote/record/transcript.ts";
 import { Failed } from "../../tools/command.ts";
 import { main, withProgress } from "../../tools/progress.ts";
-import { prepareOnLab, withAdoptedLab } from "../lab/operations.ts";
 import { type TestStack, assertSucceeded, memberIdsByHost, runScriptOn } from "../lab/stack.ts";
+import { prepareOnLab, withAdoptedLab } from "./on-lab.ts";
 import {
   type OperationStory,
   type RecordedIdentity,

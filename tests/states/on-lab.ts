@@ -3,9 +3,9 @@ import { resetLab } from "../../lab/lab.ts";
 import { loseMachine } from "../../lab/new-machine.ts";
 import { addNodes, withAddedNodes } from "../../lab/nodes.ts";
 import { scaleUpMaster } from "../../lab/scale-up.ts";
-import type { OperationStory, RecordedOperation } from "../states/recording.ts";
-import { declareMaster, readyMachineFor } from "./replacements.ts";
-import { TestStack, assertSucceeded } from "./stack.ts";
+import { declareMaster, readyMachineFor } from "../lab/replacements.ts";
+import { TestStack, assertSucceeded } from "../lab/stack.ts";
+import type { OperationStory, RecordedOperation } from "./recording.ts";
 
 export const prepareOnLab: Readonly<Record<RecordedOperation, (stack: TestStack) => unknown>> = {
   retire: (stack) => stack.drop("master-3"),

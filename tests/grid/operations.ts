@@ -73,7 +73,7 @@ export const gridOperations: Readonly<Record<GridOperationName, GridOperation>> 
         kind: "disk-full",
         shows:
           /(?:Creating|Preparing) .* on master-\d\.example\.com failed after [^]*(?:Check whether the disk is full|could not write to)/,
-        omits: /\[MasterReturn\] \d+\/\d+ /,
+        omits: /\[(?!MasterBackup|EtcdSnapshot)\w+[^\]]*\] \d+\/\d+ /,
       },
       "MasterReturn:join-member": { kind: "lose-answer" },
       "MasterReturn:balance": { kind: "drop-link" },
@@ -104,7 +104,10 @@ export const gridOperations: Readonly<Record<GridOperationName, GridOperation>> 
   },
   "node retirement": {
     onModel: async () => {
-      const stack = await Stack.adopt({ masters: 3, nodes: 10, routers: 2 }, { retireNodes: true });
+      const stack = await Stack.adopt(
+        { masters: 3, nodes: 10, routers: 2 },
+        { retireNodes: true, drain: { atOnce: 3 } },
+      );
       return gridNodes.reduce((edited, name) => edited.deleteLine(qualifiedName(name)), stack);
     },
     expected: { removedMembers: 0, apiRestarts: 0 },

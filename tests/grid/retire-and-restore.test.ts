@@ -118,7 +118,7 @@ gridTest("the first master is retired and restored", async (runWithFaults, conte
     await assertSavedWithoutVolume("master-0", stack);
   });
 
-  const { backups } = (await stack.outputs()) as { backups: Record<string, { archive: string }> };
+  const { backups } = (await stack.outputs()) as { backups: Record<string, { archive: string; path: string }> };
   await runWithFaults(
     "restore",
     stack.edit(() => config),
@@ -135,7 +135,11 @@ gridTest("the first master is retired and restored", async (runWithFaults, conte
       await assertCaHolders(stack, "master-0");
     },
   );
-  await context.test("the backup that met a full disk has removed no earlier archive", () => {
-    for (const { archive } of Object.values(backups)) assert.ok(existsSync(archive), archive);
+  await context.test("the backup that met a full disk has removed no earlier archive", async () => {
+    for (const host of staying) {
+      const { archive, path } = backups[qualifiedName(host)] ?? assert.fail(host);
+      assert.ok(existsSync(archive), archive);
+      assertSucceeded(await runScriptOn(host, `ls ${path}`));
+    }
   });
 });

@@ -11,6 +11,7 @@ import { workFolder } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { timingsEnvVar } from "../../providers/remote/machine/timings.ts";
 import { giveLeasesTo } from "./control-plane.ts";
+import { assertInitPreviews } from "./installed.ts";
 import { assertNothingToDo, upAsPlanned } from "./members.ts";
 import { apiProcessesOn } from "./returns.ts";
 import { type PulumiRun, TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
@@ -41,6 +42,8 @@ before(async () => {
   stack.drop("master-3").set("restart", "later");
 });
 
+test("the project that `init` writes can be previewed without edits", assertInitPreviews);
+
 test("a preview queries the leaving master once, and reports the DNS change as a manual step", async () => {
   const path = join(workFolder, "timings-api-restart.jsonl");
   const preview = await stack.with({ [timingsEnvVar]: path }, () => stack.preview());
@@ -54,7 +57,7 @@ test("once DNS is changed, the master is retired, and the restart of the API ser
     await runScriptOn(host, "sed '/^192.168.55.21 lb-0/d' /etc/hosts >/tmp/hosts && cat /tmp/hosts >/etc/hosts");
   const apis = await apiProcessesOn(staying);
   const { plan } = await upAsPlanned(stack, [...staying, "master-3", "node-0"]);
-  assert.doesNotMatch(plan.leftToYou.join("\n"), dnsStep);
+  assert.doesNotMatch(JSON.stringify(plan), /DNS name lb-0/);
   assert.equal((await runOc("get nodes -o name | wc -l")).output, "3\n");
   assert.deepEqual(await apiProcessesOn(staying), apis);
   assert.match((await stack.preview()).output, /API servers is still pending\. .* Do not start etcd on master-/);

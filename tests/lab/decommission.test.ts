@@ -35,6 +35,7 @@ import {
   type PulumiRun,
   TestStack,
   assertSucceeded,
+  countLoginsOn,
   cutLink,
   eventually,
   fingerprintOf,
@@ -838,12 +839,9 @@ test(
 );
 
 test("the next plan mentions only the next master, and does not need the hosts retired earlier", async () => {
-  // Each of these queries is a login too.
-  const countLogins = async (): Promise<number> =>
-    Number((await runScriptOn("master-4", "journalctl -u ssh -o cat --no-pager | grep -c 'session opened'")).output);
   const config = readFileSync(stack.config, "utf8");
   stack.drop("master-2").acknowledge("below-three-masters", "even-members");
-  const logins = await countLogins();
+  const logins = await countLoginsOn("master-4");
   const reconnect = cutLink("master-4");
   const seen = await stack.previewInBrief().finally(reconnect);
   stack.edit(() => config);
@@ -852,7 +850,7 @@ test("the next plan mentions only the next master, and does not need the hosts r
   assert.match(seen.output, /back up {7}3 masters/);
   assert.doesNotMatch(seen.output.slice(seen.output.indexOf("Retire master-2")), /master-[34]/);
   await waitForSsh("master-4");
-  assert.equal(await countLogins(), logins + 2);
+  assert.equal(await countLoginsOn("master-4"), logins + 2);
 });
 
 test("a retired master is refused until it has the new front-proxy CA, then returns under load despite a degraded master", () =>
@@ -865,7 +863,7 @@ test("the commands of the report finish a retirement when they are pasted", () =
   assertPastedCommandsFinish("master-4", stack));
 
 test("with both options only the disk is left to wipe, and a return restores /etc/hosts byte for byte", () =>
-  assertNothingIsLeft("master-3", stack));
+  assertNothingIsLeft("master-3", stack, "master-4"));
 
 test("destroy harms nothing", async () => {
   const prints = await Promise.all(allHosts.map(fingerprintOf));

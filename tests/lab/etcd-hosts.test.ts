@@ -27,12 +27,17 @@ before(async () => {
     "etcd-2",
     "sed -i -e 's/^ETCD_INITIAL_CLUSTER=/ETCD_INITIAL_CLUSTER = /' -e \"1i ; don't edit (Ansible)\" /etc/etcd/etcd.conf",
   );
-  assertSucceeded(await stack.up());
 });
 
 test("the project that `init` writes can be previewed without edits", assertInitPreviews);
 
-test("a backup set boots with the member of an etcd host, and a wrong CA in that member's archive is reported", async () => {
+test("a backup set that was taken before any `up` boots with an etcd host's member, unless its CA is wrong", async () => {
+  const ran = await stack.own("backup");
+  assertSucceeded(ran);
+  assert.match(
+    ran.output,
+    /contains the files of 4 masters, the configuration of 4 etcd members and an etcd snapshot\.\n/,
+  );
   const { master, member, objects, lacks } = await bootedBy(stack);
   assert.match(`${master} ${member}`, /^master-0\S+ etcd-\d/);
   assert.deepEqual([objects[0], lacks.others.length], [{ kind: "Nodes", backup: 4, today: 4 }, 1]);
@@ -44,6 +49,7 @@ test("a backup set boots with the member of an etcd host, and a wrong CA in that
 });
 
 test("the leader, which holds the CA, is retired although pulumi is killed while it stops", async () => {
+  assertSucceeded(await stack.up());
   await makeLeader("etcd-0");
   const authority = (await runScriptOn("etcd-0", caHashScript)).output;
   const preview = await stack.set("credentials", "destroy").drop("etcd-0").previewInBrief();

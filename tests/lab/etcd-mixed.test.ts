@@ -5,9 +5,10 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { before, test } from "node:test";
 import { workFolder } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
+import { assertInitPreviews } from "./installed.ts";
 import {
   assertEtcdServiceOff,
   assertMembers,
@@ -35,8 +36,11 @@ async function makeStateOld(): Promise<void> {
   assertSucceeded(await stack.pulumi("stack", "import", "--stack", stack.name, "--file", file));
 }
 
+before(() => resetLab({ masters: 3, shape: ["etcd-mixed"], etcd: "3.3.25" }));
+
+test("the project that `init` writes can be previewed without edits", assertInitPreviews);
+
 test("a live host that leads etcd is retired as planned, although the state lacks its address", async () => {
-  await resetLab({ masters: 3, shape: ["etcd-mixed"], etcd: "3.3.25" });
   stack = await TestStack.create("mixed", 3);
   assertSucceeded(await stack.up());
   await makeStateOld();

@@ -1,6 +1,6 @@
 /**
  * Retires a dead master that held both CAs, which are taken from an encrypted archive. The new holder then signs a
- * member's certificate, and the dead machine comes back.
+ * member's certificate, the dead machine comes back, and at last the master is restored on a new machine.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -12,6 +12,9 @@ import { containerName, podman } from "../../lab/hosts.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { assertCaHolders, caFilesOn } from "./authorities.ts";
+import { underClientLoad } from "./members.ts";
+import { addSpecialFiles, declareMaster, masterFilesOn, readyMachineFor } from "./replacements.ts";
+import { assertBack } from "./returns.ts";
 import {
   TestStack,
   assertSucceeded,
@@ -45,6 +48,7 @@ async function sign(name: string, address: string): Promise<void> {
 
 let stack: TestStack;
 let before0: string;
+let ownFiles: string;
 
 before(async () => {
   await resetLab({ masters: 4 });
@@ -54,7 +58,8 @@ before(async () => {
   writeFileSync(key, `${identity}\n`, { mode: 0o600 });
   writeFileSync(open, `${await identityToRecipient(identity)}\n`);
   stack.edit((text) => text.replace("    keep: 7\n", `    keep: 2\n    encrypt: ${open}\n    identity: ${key}\n`));
-  before0 = await caFilesOn(oldFirst);
+  await addSpecialFiles(oldFirst);
+  [before0, ownFiles] = [await caFilesOn(oldFirst), await masterFilesOn(oldFirst)];
   assertSucceeded(await stack.up());
   await podman("kill", containerName(oldFirst));
   // Other stories restart the API servers.
@@ -201,4 +206,17 @@ test("the undeclared member is refused with the line to declare it, and nothing 
   assertSucceeded(ran);
   assert.doesNotMatch(ran.output, /\[EtcdMembership\] \d+\/\d+ .*remove etcd member|was retired, but/);
   assert.equal((await memberIdsOn(newFirst)).length, 3);
+});
+
+test("the retired master is restored on a new machine in one run, and the new holder keeps the CAs", async () => {
+  const all = [...stayingAfterFirst, oldFirst];
+  declareMaster(stack, oldFirst).acknowledge(await readyMachineFor(oldFirst));
+  await underClientLoad("a retired master is restored on a new machine", stayingAfterFirst, async () =>
+    assertSucceeded(await stack.up()),
+  );
+  assert.equal(await masterFilesOn(oldFirst), ownFiles);
+  assert.equal((await runScriptOn(oldFirst, "cat /var/lib/origin/.docker/config.json")).output, "{}\n");
+  assert.deepEqual([...(await memberIdsByHost(newFirst)).keys()].toSorted(), all.toSorted());
+  await assertBack(oldFirst, stack);
+  await assertCaHolders(stack, newFirst);
 });

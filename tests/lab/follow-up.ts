@@ -5,7 +5,7 @@ import type { FollowUpReport } from "../../providers/checks/follow-up/report.ts"
 import { shortName } from "../../simulator/model/texts.ts";
 import { oneLineOf } from "../simulation/support.ts";
 import { bringBack } from "./returns.ts";
-import { type TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
+import { type TestStack, assertSucceeded, countLoginsOn, runScriptOn } from "./stack.ts";
 
 async function reportOf(stack: TestStack, ...hosts: readonly string[]): Promise<FollowUpReport> {
   const { code, output } = await stack.own("report", ...hosts, "--json", "--quiet", "--stack", stack.name);
@@ -43,7 +43,8 @@ export async function assertPastedCommandsFinish(host: string, stack: TestStack)
   assert.ok(replaced.reason?.endsWith(`instead of ${id.trim()}`), replaced.reason);
 }
 
-export async function assertNothingIsLeft(host: string, stack: TestStack): Promise<void> {
+/** @param retiredEarlier a host that this retirement must neither contact nor mention */
+export async function assertNothingIsLeft(host: string, stack: TestStack, retiredEarlier: string): Promise<void> {
   const masters = ((await stack.outputs())["masters"] as string[]).map(shortName);
   const others = [...masters.filter((name) => name !== host), "lb-0", "lb-1", "node-0"];
   // Imitate a manually edited file: a Latin-1 comment, a carriage return, and no final newline.
@@ -54,8 +55,12 @@ export async function assertNothingIsLeft(host: string, stack: TestStack): Promi
   const before = await hostsFilesOn(others);
 
   stack.set("credentials", "destroy");
+  const logins = await countLoginsOn(retiredEarlier);
   const retired = await stack.drop(host).upInBrief();
   assertSucceeded(retired);
+  assert.equal(await countLoginsOn(retiredEarlier), logins + 1);
+  const [summary = ""] = /\S+ is retired: [^]*?\n\n/.exec(retired.output) ?? assert.fail(retired.output.slice(-4000));
+  assert.ok(!summary.includes(retiredEarlier), summary);
   assert.match(oneLineOf(retired.output), /follow-up wipe each retired host's disk, unless you still use the host/);
   const entry = new RegExp(`^.* ${qualifiedName(host)} .*\\n`, "m");
   assert.ok(before.every((text) => entry.test(text)));

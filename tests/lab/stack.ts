@@ -229,19 +229,6 @@ export class TestStack {
     const cancelled = await this.pulumi("cancel", "--yes", "--stack", this.name);
     if (cancelled.code !== 0) throw new Error(cancelled.output);
   }
-
-  /** Kills `up` as soon as it prints `mark`, then runs `pulumi cancel`. Throws if `mark` is never printed. */
-  async killedAt(mark: string | RegExp): Promise<PulumiRun> {
-    const kills: number[] = [];
-    const result = await this.watchedUp((output, child) => {
-      if (kills.length > 0 || !(typeof mark === "string" ? output.includes(mark) : mark.test(output))) return;
-      kills.push(Date.now());
-      child.kill("SIGKILL");
-    });
-    if (kills.length === 0) throw new Error(`never saw ${String(mark)}:\n${result.output.slice(-4000)}`);
-    await this.cancel();
-    return result;
-  }
 }
 
 /** Matches the line that an injected fault prints when it triggers. */
@@ -297,6 +284,10 @@ export async function eventually(
     await new Promise((resolve) => setTimeout(resolve, 1000));
   }
 }
+
+/** Counts the SSH logins on a host, including that of this query. */
+export const countLoginsOn = async (host: string): Promise<number> =>
+  Number((await runScriptOn(host, "journalctl -u ssh -o cat --no-pager | grep -c 'session opened'")).output);
 
 export const waitForSsh = (host: string): Promise<void> =>
   eventually(`${host} accepts SSH connections`, 60, async () => {

@@ -7,6 +7,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
+import { startServiceLoad } from "../../lab/service-load.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { type BackupSet, backupSetsOf } from "../../providers/backup/sets.ts";
 import { storedBackups } from "../../providers/backup/store/stored-sets.ts";
@@ -25,6 +26,7 @@ import {
 import { underClientLoad } from "./members.ts";
 import { assertServing } from "./replacements.ts";
 import { editedFilesOn } from "./returns.ts";
+import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import { assertSucceeded, memberIdsOn, runScriptOn } from "./stack.ts";
 
 /** The checkout must have this commit, so it cannot be a shallow clone. */
@@ -71,11 +73,18 @@ test("this release finishes the retirement, and removes no other member", async 
   assert.equal(installedVersion(), packageVersion(checkoutRoot));
   const members = await memberIdsOn("master-0");
   await run("cancel");
-  await underClientLoad("the retirement is finished", fourMasters.slice(0, 3), async () => {
+  const pods = await startServiceLoad("192.168.55.5", 250);
+  const finished = underClientLoad("the retirement is finished", fourMasters.slice(0, 3), async () => {
     const output = await run("up");
     assert.match(output, /master-3\.example\.com is retired/);
     assert.doesNotMatch(output, /remove (?:etcd )?member/);
   });
+  await Promise.allSettled([finished]);
+  const inside = await pods.stop();
+  await finished;
+  assertOnlyStoppedApisFailed(inside);
+  // One API server that stopped while the Service still listed it would refuse 20 or more requests.
+  assert.ok(inside.failed.length < 10, inside.failed.join("\n"));
   assert.deepEqual(await memberIdsOn("master-0"), members);
   assert.doesNotMatch(
     Object.values(await editedFilesOn(others))
@@ -88,9 +97,11 @@ test("this release finishes the retirement, and removes no other member", async 
 
 test("it restores the master, and every file is as it was before the old release changed it", async () => {
   writeFileSync(config, before.config);
-  await underClientLoad("the master is restored", fourMasters.slice(0, 3), async () =>
-    assert.match(await run("up --skip-preview"), /master-3\.example\.com is restored/),
-  );
+  await underClientLoad("the master is restored", fourMasters.slice(0, 3), async () => {
+    const output = await run("up");
+    assert.match(output, /Restore master-3\.example\.com [^]*master-3\.example\.com is restored/);
+    assert.doesNotMatch(output, /differs\s+from|differ\s+between/);
+  });
   assert.equal((await memberIdsOn("master-0")).length, 4);
   await assertServing(fourMasters);
   assert.deepEqual(await editedFilesOn(others), before.files);

@@ -25,10 +25,9 @@ const listCredentials = `find /etc/origin /etc/etcd /etc/sysconfig /root/.kube /
 
 const twoClusters = "/home/dev/.kube/config";
 
-/** Plants the credentials that openshift-ansible and users leave. Tar stores only one name of a hard link as a file. */
+/** Plants the credentials that openshift-ansible and users leave. `addSpecialFiles` adds a hard link to a key. */
 const plantCredentials = `set -e; cd /etc/origin
-mkdir -p generated-configs/a master/named_certificates ansible-service-broker
-ln master/master.server.key generated-configs/a/
+mkdir -p master/named_certificates ansible-service-broker
 useradd --create-home dev
 for user in ops dev; do
   install -d -m 700 -o $user -g $user /home/$user/.kube

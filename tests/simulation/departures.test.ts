@@ -4,7 +4,7 @@ import { beforeEach, describe, it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { describeStep } from "../../simulator/describe.ts";
 import { type Stop, killAt } from "../../simulator/interruption.ts";
-import { addMaster, addNode, installHaproxy, setPower, site } from "../../simulator/model/install.ts";
+import { addMaster, addNode, authorityOf, installHaproxy, setPower, site } from "../../simulator/model/install.ts";
 import type { Machine } from "../../simulator/model/machine.ts";
 import { haproxyCfg } from "../../simulator/model/texts.ts";
 import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
@@ -240,5 +240,55 @@ describe("a cluster's second retirement", () => {
       ),
       run.plan,
     );
+  });
+});
+
+describe("the CAs end on the new first master", () => {
+  const [m0, m1, m2, m4] = [masterName(0), masterName(1), masterName(2), masterName(4)];
+  const handOvers = ({ steps }: Run): string[] =>
+    steps.flatMap((step) =>
+      step.do === "hand-over"
+        ? `${step.authority}: ${"host" in step.from ? step.from.host : "archive"} → ${step.host}`
+        : [],
+    );
+
+  /** Every remaining master gets the serial number file of OpenShift's CA. Only the first gets etcd's CA. */
+  const handOversFrom = (holder: string): string[] => [
+    ...[m2, m3, m4].map((name) => `openshift: ${holder} → ${name}`),
+    `etcd: ${holder} → ${m2}`,
+  ];
+
+  async function assertHandedOver(serial: string): Promise<void> {
+    const { cluster } = stack;
+    assert.deepEqual(cluster.machine(m2).pki.authority, [
+      authorityOf("openshift", serial),
+      authorityOf("etcd", serial),
+    ]);
+    for (const group of ["masters", "etcd"]) assert.ok(cluster.inventory.text.includes(`[${group}]\n${m2}\n`));
+    assert.deepEqual(
+      cluster.members.map((member) => member.name),
+      [m2, m3, m4],
+    );
+    assert.doesNotMatch(Object.values(filesOfSite(cluster, m0, m1)).join(), /master-[01]/);
+    await assertNoAction(stack);
+  }
+
+  beforeEach(async () => {
+    stack = await adoptedStack({ masters: 5 }, { acknowledge: ["even-members"] });
+  });
+
+  it("if the first master and the next in line leave in one run", async () => {
+    const run = await stack.deleteLine(m0).deleteLine(m1).mustUp();
+    assert.deepEqual(handOvers(run), handOversFrom(m0));
+    await assertHandedOver("1F");
+  });
+
+  it("with their current serial numbers, if the master that received them is retired next", async () => {
+    await quickUp(stack.deleteLine(m0));
+    const holder = stack.cluster.machine(m1);
+    holder.pki = { ...holder.pki, authority: [authorityOf("openshift", "20"), authorityOf("etcd", "20")] };
+    const run = await stack.deleteLine(m1).mustUp();
+    assert.deepEqual(handOvers(run), handOversFrom(m1));
+    await assertHandedOver("20");
   });
 });

@@ -194,6 +194,24 @@ it("the summary waits for controllers that went down during the run, and reports
   }
 });
 
+it("the summary reports a remaining master whose Node became NotReady during a retirement", async () => {
+  const stack = (await sdnStack()).deleteLine(m3);
+  const { cluster } = stack;
+  const { plan, summary } = await stack.mustUp({
+    probes: (simulated) => ({
+      cluster: (...query) => {
+        if (cluster.findNode(m3) === undefined) cluster.node(m1).ready = false;
+        return simulated.cluster(...query);
+      },
+    }),
+  });
+  assert.doesNotMatch(plan, /NotReady/);
+  assert.match(summary, /2 of 3 masters ready, 3 of 3 etcd members healthy, 5 of 6 nodes ready/);
+  assert.match(summary, /degraded +The Node of master-1\.example\.com is NotReady\./);
+  // The simulator words this problem itself. verification.test.ts checks the wording of the real step.
+  assert.match(summary, /problems +the Node master-1\.example\.com is not Ready\n/);
+});
+
 describe("a change that would leave no controllers running", () => {
   it("is refused until one remaining master runs them", async () => {
     const stack = (await sdnStack()).deleteLine(m3);

@@ -7,6 +7,7 @@ import { killAt } from "../../simulator/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import {
   addNode,
+  authorityOf,
   installCluster,
   installNode,
   addToInventory,
@@ -118,6 +119,24 @@ describe("an etcd host whose line is deleted", () => {
     const run = await quickUp(stack.acknowledge(`host-gone:${e0}`));
     assert.deepEqual(stepsOn(run).slice(1, 4), ["hand-over etcd-1", "remove-member etcd-1", "restart-master master-1"]);
     assert.deepEqual(filesWith(stack.cluster, e0), []);
+  });
+
+  it("is finished by the next run if it is dead and a run was killed after its member was removed", async () => {
+    const stack = powerOff(await adoptedStack(fourEtcdHosts), e0)
+      .deleteLine(e0)
+      .acknowledge(`host-gone:${e0}`);
+    const { cluster } = stack;
+    await quickUp(stack, killAt("remove-member", "after"));
+    assert.equal(cluster.members.length, 3);
+    assert.notDeepEqual(filesWith(cluster, e0), []);
+    assert.deepEqual(stepsOn(await quickUp(stack)), [
+      ...[...restarts, ...flannel],
+      ...["edit-inventory this machine", "prove-cluster master-0", "report etcd-0"],
+    ]);
+    assert.deepEqual([cluster.members.length, cluster.voters.length], [3, 3]);
+    assert.deepEqual(filesWith(cluster, e0), []);
+    assert.deepEqual(cluster.machine(etcdName(1)).pki.authority, [authorityOf("etcd", "1F")]);
+    assert.deepEqual((await quickUp(stack.acknowledge())).steps, []);
   });
 
   it("remains a node, with its credentials, if it is also declared as a node", async () => {

@@ -132,6 +132,16 @@ describe("nodes whose lines are deleted", () => {
     await assertNoUpdate(stack);
   });
 
+  it("follow a master that leaves with them in the title of the plan", async () => {
+    const { plan } = await without(await adoptedWithNodes(), node3)
+      .deleteLine(masterName(3))
+      .mustUp();
+    assert.match(
+      oneLineOf(plan),
+      /^Retire master-3\.example\.com \(192\.168\.55\.21\)\. Retire node node-3\.example\.com \([\d.]+\) /,
+    );
+  });
+
   it("are identified by their Node names, and reached with the SSH settings of their deleted lines", async () => {
     const stack = new Stack(installCluster({ nodes: 4 })).configure({ retireNodes: true }).deleteLine(node3);
     const machine = Object.assign(stack.cluster.machine(node3), { sshPort: 2222 });

@@ -8,9 +8,11 @@ import type { Step } from "../../providers/engine/model/step.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
+import { killAt } from "../../simulator/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import {
   addMaster,
+  authorityOf,
   editHaproxies,
   installCluster,
   reinstall,
@@ -115,6 +117,19 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     const { steps } = await quickUp(stack.acknowledge(risk));
     assert.deepEqual(kindsInOrder(steps).slice(2, 6), ["restore-master", "edit", "start-node-service", "join-member"]);
     assert.deepEqual(textsWithout(stack.cluster, m3), textsWithout(installCluster(), m3));
+  });
+
+  it("the first master that was retired while it was dead comes back in one run, and is first again", async () => {
+    const stack = powerOff(await adoptedStack({ masters: 3 }), m0);
+    const { cluster } = stack;
+    await quickUp(stack.deleteLine(m0).acknowledge(...smallClusterRisks, `host-gone:${m0}`));
+    assert.match(cluster.inventory.text, /\[masters\]\nmaster-1/);
+    const risk = newMachineRisk(reinstall(cluster, site.master(0)));
+    await stack.putLine(m0).acknowledge(risk).mustUp();
+    for (const group of ["masters", "etcd"])
+      assert.ok(cluster.inventory.text.includes(`[${group}]\n${m0}\n`), cluster.inventory.text);
+    assert.deepEqual(cluster.machine(m0).pki.authority, [authorityOf("openshift", "1F"), authorityOf("etcd", "1F")]);
+    await assertRestored(stack, m0);
   });
 
   it("the machine gets nothing unless its own id is acknowledged", async () => {
@@ -233,6 +248,27 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
     powerOff(stack, m2);
     assert.deepEqual(poolEdits((await quickUp(stack)).steps), [`add ${m3} to the pools and remove ${m2}`]);
     assert.deepEqual(textsWithout(stack.cluster, m2), await textsAfterRetiring(m2));
+  });
+
+  it("replacing a dead master, the next run finishes after a kill between the pool edit and the reload", async () => {
+    const stack = powerOff(await scaledUp(), m1)
+      .deleteLine(m1)
+      .acknowledge(`host-gone:${m1}`);
+    const undisturbed = stack.copy();
+    await quickUp(undisturbed);
+    const pools = ({ balancers }: Cluster): unknown => balancers.map(({ haproxy }) => haproxy);
+    const before = structuredClone(pools(stack.cluster));
+    await quickUp(stack, killAt("balance", "within"));
+    assert.ok(textOf(stack.cluster.machine(lb0), haproxyPath).includes(site.master(3).address));
+    assert.deepEqual(pools(stack.cluster), before);
+    await quickUp(stack);
+    assert.deepEqual(pools(stack.cluster), pools(undisturbed.cluster));
+    assert.deepEqual(textsWithout(stack.cluster, m1), await textsAfterRetiring(m1));
+    assert.deepEqual(
+      stack.cluster.members.map(({ name }) => name),
+      [m0, m2, m3],
+    );
+    await assertNoUpdate(stack);
   });
 
   it("replacing the only master, no pool or list is ever empty", async () => {

@@ -17,6 +17,7 @@ import {
   kindsInOrder,
   masterName,
   nodeName,
+  oneLineOf,
   quickUp,
   refusalOfUp,
   startedOn,
@@ -68,6 +69,16 @@ describe("a retired master's line is put back", () => {
     await assertAsBefore(stack, m3);
   });
 
+  it("the plan shows the retirement date, the new counts and how to undo, and reports no differences", async () => {
+    const { plan, notes } = await (await declaredAgain()).mustUp();
+    assert.match(plan, /^Restore master-3\.example\.com \(192\.168\.55\.21\), retired on 2026-01-06\n/);
+    assert.match(
+      plan,
+      /masters: 3 → 4 · etcd members: 3 \(3 healthy\) → 4\s+etcd tolerates 1 failure, as before\n.*to undo, delete the entry again/,
+    );
+    assert.doesNotMatch(oneLineOf([plan, ...notes].join("\n")), /differs from|differ between/);
+  });
+
   for (const name of [m3, m0])
     it(`${name}: after a kill at any step, the next run finishes`, async () => {
       await afterEachKill(await declaredAgain(name), async (stack) => {
@@ -81,6 +92,18 @@ describe("a retired master's line is put back", () => {
       await quickUp(stack.putLine(m3));
       await assertAsBefore(stack, m3);
     });
+  });
+
+  it("a retirement that was killed after the drain is planned as partly retired, with only the parts it needs", async () => {
+    const stack = (await adopted()).deleteLine(m3);
+    await quickUp(stack, killAt("drain", "after"));
+    const { plan } = await stack.putLine(m3).mustUp();
+    assert.match(plan, /^Restore master-3\.example\.com \(192\.168\.55\.21\), partly retired on 2026-01-06\n/);
+    assert.deepEqual(
+      [...plan.matchAll(/^ {1,2}\d+ (.{14})/gm)].map(([, action]) => action?.trim()),
+      ["back up", "back up etcd", "start pods", "node", "load balancer", "verify"],
+    );
+    await assertAsBefore(stack, m3);
   });
 
   it("a return that is abandoned at any kind of step becomes a retirement again, and the labels are kept", async () => {

@@ -30,13 +30,20 @@ const titleFilter = (title: string | undefined) =>
 /** @param durations receives the duration of each file, in milliseconds */
 async function runGroup({ files, title }: TestSelection, durations: Map<string, number>): Promise<GroupResult> {
   const entry = join(import.meta.dirname, "shared-process.ts");
-  const events = run({ files: [entry], argv: files, execArgv, timeout, ...titleFilter(title) });
+  // Node filters a suite by title before an asynchronous import has filled it, so filtered files share no process.
+  const isShared = title === undefined;
+  const events = run({
+    ...(isShared ? { files: [entry], argv: files } : { files }),
+    execArgv,
+    timeout,
+    ...titleFilter(title),
+  });
   const hasPassed = watchVerdict(events);
   let passed = 0;
   const skipped: string[] = [];
   events.on("test:pass", ({ name, nesting, skip, details }) => {
     if (skip !== undefined) skipped.push(`"${name}" was skipped. Move it to a *.lab.test.ts file.\n`);
-    else if (nesting === 0) durations.set(name, details.duration_ms);
+    else if (nesting === 0 && (isShared || files.includes(name))) durations.set(name, details.duration_ms);
     else if (details.type !== "suite") passed += 1;
   });
   const report = await text(events.compose<NodeJS.ReadableStream>(new spec()));

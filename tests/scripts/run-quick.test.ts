@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import type { TestSelection } from "../../scripts/testing/selection.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "run-quick-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -14,18 +15,32 @@ function writeFile(name: string, code: string): string {
   return join(folder, name);
 }
 
-test("a file that cannot be loaded, or a skipped test, fails the run", () => {
-  const passes = writeFile("passes.mjs", 'test("passes", () => {});');
-  const throws = writeFile("throws.mjs", 'throw new Error("not loaded");');
-  const skips = writeFile("skips.mjs", 'test("skips", { skip: true }, () => {});');
+/** Runs each selection in turn, and returns the runner's output. */
+function outputOfRuns(selections: readonly TestSelection[]): string {
   const runner = writeFile(
     "runner.mjs",
     `import { runQuickTests } from ${JSON.stringify(import.meta.resolve("../../scripts/testing/run-quick.ts"))};
-for (const files of ${JSON.stringify([[passes], [passes, throws], [passes, skips]])})
-  console.log("success:", await runQuickTests({ files }));`,
+for (const selection of ${JSON.stringify(selections)}) console.log("success:", await runQuickTests(selection));`,
   );
   // Node refuses to start a test run inside a test process, which it detects by this variable.
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
   const { stdout, stderr } = spawnSync(process.execPath, [runner], { env, encoding: "utf8" });
-  assert.deepEqual(stdout.match(/^success: .*/gm), ["success: true", "success: false", "success: false"], stderr);
+  return stdout + stderr;
+}
+
+test("a file that cannot be loaded, or a skipped test, fails the run", () => {
+  const passes = writeFile("passes.mjs", 'test("passes", () => {});');
+  const throws = writeFile("throws.mjs", 'throw new Error("not loaded");');
+  const skips = writeFile("skips.mjs", 'test("skips", { skip: true }, () => {});');
+  const output = outputOfRuns([[passes], [passes, throws], [passes, skips]].map((files) => ({ files })));
+  assert.deepEqual(output.match(/^success: .*/gm), ["success: true", "success: false", "success: false"], output);
+});
+
+test("a title selects tests in several files, and in a suite that is declared asynchronously", () => {
+  const tests = 'test("wanted", () => {}); test("fails", () => { throw new Error("not selected"); });';
+  const files = [
+    writeFile("plain.mjs", tests),
+    writeFile("later.mjs", `test.suite("later", async () => { await import("node:zlib"); ${tests} });`),
+  ];
+  assert.match(outputOfRuns([{ files, title: "wanted" }]), /^(?=[^]*^success: true$)[^]*\b2 tests passed/m);
 });

@@ -1,6 +1,5 @@
 /** Decides which fault each step gets in the next run. */
 import type { ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
-import { groupBy } from "../../providers/formats/collections.ts";
 import {
   type FaultKind,
   type FaultPhase,
@@ -76,42 +75,47 @@ export function parseFaultPoint(met: string): FaultPoint {
   return { kind: known, phase: phase as FaultPhase, step: `${resource}:${does}` };
 }
 
-/**
- * A fault `in` a step needs a command that changes the step's host, and some steps send none. A kill after the step
- * catches that case, if the fault would otherwise have stopped the step.
- */
-const needsFallback = (fault: StepFault): boolean =>
-  fault.phase === "in" && (isKill(fault.kind) || leavesStepOpen(fault));
-
 /** Tracks the faults that still have to be injected at each step. */
 export class FaultSchedule {
   readonly #left: Map<string, readonly StepFault[]>;
+  /** A fault `in` a step needs a command that changes the step's host. These steps are known to send one. */
+  readonly #stepsWithCommand = new Set<string>();
 
   constructor(faults: FaultsByStep) {
     this.#left = new Map(faults);
   }
 
-  /** Returns each step's next fault, in the format of `OPENSHIFT_MASTERS_FAULT`. */
+  /**
+   * Returns each step's next fault, in the format of `OPENSHIFT_MASTERS_FAULT`. A kill in a step comes with a kill after
+   * it, which happens only if the step sends no command.
+   */
   next(): string[] {
     return [...this.#left].flatMap(([step, [fault]]) => {
       if (fault === undefined) return [];
-      const fallback = `${step}:after:${isKill(fault.kind) ? fault.kind : "kill-engine"}`;
-      return [`${step}:${fault.phase}:${fault.kind}`, ...(needsFallback(fault) ? [fallback] : [])];
+      const phases = fault.phase === "in" && isKill(fault.kind) ? ["in", "after"] : [fault.phase];
+      return phases.map((phase) => `${step}:${phase}:${fault.kind}`);
     });
   }
 
-  /** Takes the faults of one run off the schedule. */
-  markInjected(faults: readonly FaultPoint[]): void {
-    for (const [step, met] of groupBy(faults, (fault) => fault.step)) {
-      const left = this.#left.get(step) ?? [];
-      const sendsNoCommand = left[0]?.phase === "in" && met.every(({ phase }) => phase === "after");
-      const isDone = ({ phase, kind }: StepFault): boolean =>
-        (sendsNoCommand && phase === "in") || met.some((fault) => fault.phase === phase && fault.kind === kind);
-      this.#left.set(
-        step,
-        left.filter((fault) => !isDone(fault)),
-      );
-    }
+  /** Takes a fault that has occurred off the schedule. */
+  markInjected({ step, phase, kind }: FaultPoint): void {
+    if (phase === "in") this.#stepsWithCommand.add(step);
+    const left = this.#left.get(step) ?? [];
+    if (left[0]?.phase === "in" && phase === "after") this.#drop(step, (fault) => fault.phase === "in");
+    this.#drop(step, (fault) => fault.phase === phase && fault.kind === kind);
+  }
+
+  /** Call this when the operation has finished. It gives up the faults in the steps that have sent no command. */
+  dropImpossibleFaults(): void {
+    for (const step of this.#left.keys())
+      if (!this.#stepsWithCommand.has(step)) this.#drop(step, (fault) => fault.phase === "in");
+  }
+
+  #drop(step: string, isDropped: (fault: StepFault) => boolean): void {
+    this.#left.set(
+      step,
+      (this.#left.get(step) ?? []).filter((fault) => !isDropped(fault)),
+    );
   }
 
   /** Lists the faults that these steps have not met yet, such as `NodeDrain:drain in hang`. */

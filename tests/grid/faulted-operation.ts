@@ -100,6 +100,7 @@ export class FaultedOperation {
     const [gaps, ended] = await Promise.all([quorum.stop(), controllers.stop()]);
     if (load.status === "rejected") throw load.reason;
 
+    this.#schedule.dropImpossibleFaults();
     this.#begun.push(...begunSteps().slice(earlierSteps));
     this.#problems.push(...duplicatesBetween([before, await effectsOn(staying)], this.#operation.expected, ended));
     if (gaps.lost > 0) this.#problems.push(`etcd had no quorum for ${gaps.longest} s`);
@@ -128,8 +129,10 @@ export class FaultedOperation {
         continue;
       }
       hasFailedBefore = false;
-      this.#schedule.markInjected(faults);
-      for (const fault of faults) this.#checkOutput(fault, run.output);
+      for (const fault of faults) {
+        this.#schedule.markInjected(fault);
+        this.#checkOutput(fault, run.output);
+      }
       const recovered = [...unresolved, ...faults.filter(({ inRun }) => inRun !== undefined)];
       this.#record.faults.push(...recovered.map((fault) => toFaultRow(fault, run)));
       if (run.code === 0) return run.output;

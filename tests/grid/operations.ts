@@ -67,6 +67,8 @@ export const gridOperations: Readonly<Record<GridOperationName, GridOperation>> 
       await quickUp(stack);
       return stack.putLine(masterName(0));
     },
+    // This stops an etcd pod that was started, but whose member was not added.
+    occasionalSteps: ["MasterReturn:disable-manifest"],
     expected: { removedMembers: 0, apiRestarts: 0 },
     faults: {
       "MasterBackup:backup": {

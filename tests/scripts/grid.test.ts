@@ -21,9 +21,12 @@ function injectAll(schedule: FaultSchedule, withoutCommand: readonly string[] = 
     const points = parseFaults(next.join())
       .map(({ resource, step, phase, kind }) => ({ step: `${resource}:${step}`, phase, kind }))
       .filter(({ step, phase }) => phase !== "in" || !withoutCommand.includes(step));
-    const first = points[0] ?? assert.fail(`no fault can occur: ${next.join()}`);
-    schedule.markInjected([first]);
-    met.push(`${first.step} ${first.phase} ${first.kind}`);
+    const [first] = points;
+    if (first === undefined) schedule.dropImpossibleFaults();
+    else {
+      schedule.markInjected(first);
+      met.push(`${first.step} ${first.phase} ${first.kind}`);
+    }
   }
   return met;
 }

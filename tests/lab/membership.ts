@@ -35,12 +35,14 @@ export function membershipTests(refused: (...sentences: RegExp[]) => Promise<voi
     withMember("master-3.example.com", "https://192.168.55.21:22380", async (id) => {
       const listed = (await listMembers()).map((line) => line.split(", "));
       const cluster = listed.map(([, , name, url]) => `${name === "" ? "twin" : name}=${url}`).join();
+      // A restarted member that calls elections sooner than the others do can keep the cluster leaderless forever.
       const start = async (name: string) => {
         await runScriptOn(
           "master-3",
           `systemctl stop twin; systemd-run --unit=twin --setenv=ETCD_ENABLE_V2=true /usr/bin/etcd --name ${name} --data-dir /var/twin \
           --listen-peer-urls https://192.168.55.21:22380 --initial-advertise-peer-urls https://192.168.55.21:22380 \
           --listen-client-urls https://192.168.55.21:22379 --advertise-client-urls https://192.168.55.21:22379 \
+          --heartbeat-interval 500 --election-timeout 50000 --initial-election-tick-advance=false \
           --initial-cluster '${cluster}' --initial-cluster-state existing \
           --cert-file /etc/etcd/server.crt --key-file /etc/etcd/server.key --trusted-ca-file /etc/etcd/ca.crt --client-cert-auth \
           --peer-cert-file /etc/etcd/peer.crt --peer-key-file /etc/etcd/peer.key --peer-trusted-ca-file /etc/etcd/ca.crt --peer-client-cert-auth`,

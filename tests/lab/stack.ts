@@ -9,6 +9,7 @@ import { labEnvironment, labSshArgs } from "../../lab/lab.ts";
 import { commandLog, savedOptions, stackConfig } from "../../lab/stack.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 import { unwrappedErrors } from "../support/environment.ts";
+import { reapEarlierProviders } from "./orphans.ts";
 
 export interface PulumiRun {
   readonly code: number;
@@ -226,6 +227,7 @@ export class TestStack {
 
   /** Unlocks the state that a killed pulumi left locked. */
   async cancel(): Promise<void> {
+    reapEarlierProviders();
     const cancelled = await this.pulumi("cancel", "--yes", "--stack", this.name);
     if (cancelled.code !== 0) throw new Error(cancelled.output);
   }

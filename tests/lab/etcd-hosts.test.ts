@@ -9,7 +9,7 @@ import { resetLab } from "../../lab/lab.ts";
 import { assertCaHolders } from "./authorities.ts";
 import { assertWrongEtcdCaReported, bootedBy } from "./drills.ts";
 import { assertInitPreviews } from "./installed.ts";
-import { assertEtcdServiceOff, assertMembers, refusedPreview, underClientLoad } from "./members.ts";
+import { assertEtcdServiceOff, assertMembers, assertNothingToDo, refusedPreview, underClientLoad } from "./members.ts";
 import { TestStack, assertSucceeded, cutLink, makeLeader, memberIdsOn, runScriptOn } from "./stack.ts";
 
 const fourMasters = ["master-0", "master-1", "master-2", "master-3"];
@@ -20,7 +20,7 @@ let stack: TestStack;
 
 before(async () => {
   await resetLab({ masters: 4, shape: ["etcd-apart", "port-443"] });
-  // The API servers are restarted only once, by the last change.
+  // Other stories restart the API servers.
   stack = (await TestStack.create("etcd-hosts")).set("restart", "later");
   // systemd accepts syntax here that a shell would reject.
   await runScriptOn(
@@ -89,10 +89,9 @@ test("the first master is retired while an etcd host is dead, and no member is r
 });
 
 test("the dead host is retired by deleting its line, and its CA is taken from its archive", async () => {
-  stack.drop("etcd-1").set("restart", "now");
-  stack.acknowledge("host-gone:etcd-1.example.com", "below-three-masters", "even-members");
+  stack.drop("etcd-1").acknowledge("host-gone:etcd-1.example.com", "below-three-masters", "even-members");
   await underClientLoad("a dead etcd host leaves", living, async () => assertSucceeded(await stack.up()));
   await assertMembers(living, threeMasters);
   assert.equal((await runScriptOn("etcd-2", "test -s /etc/etcd/ca/ca.key")).code, 0);
-  assert.match((await stack.acknowledge().previewInBrief()).output, /Nothing to do: /);
+  await assertNothingToDo(stack);
 });

@@ -14,8 +14,8 @@ import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { ObservedEffects } from "./effects.ts";
 import { type PulumiRun, type TestStack, assertSucceeded, labEtcdctl, memberIdsByHost, runScriptOn } from "./stack.ts";
 
-/** Fifty requests a second through two load balancers. More would saturate two slow cores, and double a story's time. */
-export const storyLoadRates = { fresh: 500, kept: 400, reads: 2000 };
+/** About 25 requests a second. Each new TLS connection takes CPU time from the run, which makes every story longer. */
+const loadRates = { fresh: 1000, kept: 800, reads: 4000 };
 
 /**
  * Runs the work under load. No request through either load balancer may fail, and no acknowledged write to these
@@ -28,7 +28,7 @@ export async function underClientLoad(
 ): Promise<{ requests: number; acknowledged: number }> {
   const addresses = members.map((host) => everyHost[host] ?? "");
   const port = labApiPort(savedOptions().shape ?? []);
-  const load = await startLoad([`192.168.55.5:${port}`, `192.168.55.6:${port}`], storyLoadRates);
+  const load = await startLoad([`192.168.55.5:${port}`, `192.168.55.6:${port}`], loadRates);
   const writer = startWriter(addresses, 2, 100);
   const started = Date.now();
   const [done] = await Promise.allSettled([work()]);

@@ -28,7 +28,6 @@ import { ObservedEffects } from "./effects.ts";
 import { assertNothingIsLeft, assertPastedCommandsFinish } from "./follow-up.ts";
 import { assertReturnWithDegradedMaster, diagnosisOf } from "./health.ts";
 import { assertLabIsIsolated } from "./isolation.ts";
-import { storyLoadRates } from "./members.ts";
 import { assertHalfRetirementIsReversed } from "./reversal.ts";
 import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import {
@@ -467,7 +466,9 @@ test("pulumi up goes from five masters to three under API and etcd load, and rep
   docker = await Promise.all(stayingHostNames.map(dockerSince));
   effects = await ObservedEffects.on(allHosts);
   const load = await startLoad(["192.168.55.5", "192.168.55.6", "192.168.55.5:9443"], {
-    ...storyLoadRates,
+    fresh: 500,
+    kept: 400,
+    reads: 2000,
     watches: true,
   });
   const writer = startWriter(

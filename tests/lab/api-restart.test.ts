@@ -10,6 +10,7 @@ import { before, test } from "node:test";
 import { workFolder } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { timingsEnvVar } from "../../providers/remote/machine/timings.ts";
+import { oneLineOf } from "../simulation/support.ts";
 import { giveLeasesTo } from "./control-plane.ts";
 import { assertInitPreviews } from "./installed.ts";
 import { assertNothingToDo, upAsPlanned } from "./members.ts";
@@ -60,7 +61,10 @@ test("once DNS is changed, the master is retired, and the restart of the API ser
   assert.doesNotMatch(JSON.stringify(plan), /DNS name lb-0/);
   assert.equal((await runOc("get nodes -o name | wc -l")).output, "3\n");
   assert.deepEqual(await apiProcessesOn(staying), apis);
-  assert.match((await stack.preview()).output, /API servers is still pending\. .* Do not start etcd on master-/);
+  assert.match(
+    oneLineOf((await stack.preview()).output),
+    /API servers is still pending\. .* Do not start etcd on master-3 /,
+  );
 });
 
 test("the reason why an API does not come back stays on screen, and the run continues once it is repaired", async () => {

@@ -134,7 +134,7 @@ test("if the dead host comes back, etcd rejects it, and up reports how to stop i
   for (const host of stayingAfterFirst) assert.match((await labEtcdctl(host, "endpoint health")).output, /is healthy/);
   const ran = await stack.up();
   assertSucceeded(ran);
-  assert.match(ran.output, /19 unchanged/);
+  assert.doesNotMatch(ran.output, /\] \d+\/\d+ /, "a step was carried out");
   assert.match(
     ran.output.replace(/\s+/g, " "),
     /master-0\.example\.com \(192\.168\.55\.8\) was retired, but appears again in the Node list.*Take the machine out of service.*`systemctl disable --now` for origin-node/,
@@ -151,6 +151,10 @@ test("if the dead host comes back, etcd rejects it, and up reports how to stop i
   });
   assertSucceeded(await runScriptOn(oldFirst, "systemctl disable --now origin-node"));
   assert.match((await runScriptOn(newFirst, "oc delete node master-0.example.com")).output, /deleted/);
+  await eventually("the kubernetes service has three addresses", 60, async () => {
+    const { output } = await runScriptOn(newFirst, "oc get endpoints kubernetes -o 'jsonpath={..ip}' | wc -w");
+    return output === "3\n" ? undefined : output;
+  });
 });
 
 test("the retired machine can rejoin etcd with empty data and a certificate that the new holder signed", async () => {
@@ -208,7 +212,7 @@ test("the undeclared member is refused with the line to declare it, and nothing 
   assert.equal((await memberIdsOn(newFirst)).length, 3);
 });
 
-test("the retired master is restored on a new machine in one run, and the new holder keeps the CAs", async () => {
+test("the retired master is restored on a new machine in one run, and takes back only the CA that has signed nothing", async () => {
   const all = [...stayingAfterFirst, oldFirst];
   declareMaster(stack, oldFirst).acknowledge(await readyMachineFor(oldFirst));
   await underClientLoad("a retired master is restored on a new machine", stayingAfterFirst, async () =>
@@ -218,5 +222,5 @@ test("the retired master is restored on a new machine in one run, and the new ho
   assert.equal((await runScriptOn(oldFirst, "cat /var/lib/origin/.docker/config.json")).output, "{}\n");
   assert.deepEqual([...(await memberIdsByHost(newFirst)).keys()].toSorted(), all.toSorted());
   await assertBack(oldFirst, stack);
-  await assertCaHolders(stack, newFirst);
+  await assertCaHolders(stack, oldFirst, newFirst);
 });

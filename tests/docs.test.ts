@@ -91,7 +91,7 @@ test("the package's lab test runs every command in the manual", () => {
     );
   const commands = new Set(texts.flatMap((text) => text.match(/npx openshift-masters [a-z][^`#\n]*[^`#\s]/g) ?? []));
   assert.ok(commands.size > 20, "commands are not found");
-  const story = read("tests/lab/package.test.ts");
+  const story = read("tests/lab/package.test.ts") + read("tests/lab/migration.ts");
   assert.deepEqual(
     [...commands].filter((command) => !story.includes(`"${command}"`) && !story.includes(`\`${command}\``)),
     [],

@@ -153,10 +153,9 @@ export function shellIn(where: string) {
 export async function assertInitPreviews(): Promise<void> {
   const { masters, shape = [] } = savedOptions();
   const where = makeProjectFolder("init");
-  const original = readFileSync(stackFiles.inventory, "utf8").replace(
-    "[OSEv3:vars]\n",
-    `[OSEv3:vars]\nansible_ssh_private_key_file=${stackFiles.key}\n`,
-  );
+  const original = readFileSync(stackFiles.inventory, "utf8")
+    .replace(/(?<=ansible_host=)\S+/g, (address) => sshAddress(address, shape))
+    .replace("[OSEv3:vars]\n", `[OSEv3:vars]\nansible_ssh_private_key_file=${stackFiles.key}\n`);
   const reached = Object.entries(labHosts(masters, shape))
     .filter(([host]) => original.includes(host.replace(/\d+$/, "")))
     .map(([host, address]) => `${qualifiedName(host)} ansible_host=${sshAddress(address, shape)}\n`);

@@ -89,49 +89,86 @@ function setTestEnvironment(options: Options, runsWholeStories: boolean): void {
   process.env["NODE_COMPILE_CACHE"] = compiledModules();
 }
 
+/** Runs a part of the tests, and returns whether it has passed. */
+type PartRunner = (part: string, work: () => Promise<boolean>) => Promise<boolean>;
+
+/**
+ * The checks run together with the local tests, at a lower priority (`nice`). They do not run with the stories, because
+ * `nice` has no effect against the lab's hosts, which are in other control groups.
+ */
+async function runLocalParts(files: readonly string[], withChecks: boolean, runPart: PartRunner): Promise<boolean> {
+  const passed = await Promise.all([
+    !withChecks || runPart(localParts.checks, runChecks),
+    files.length === 0 || runPart(localParts.local, () => runFiles(localParts.local, files, timeouts.local)),
+  ]);
+  return passed.every(Boolean);
+}
+
+async function runStories(paths: readonly string[], options: Options, runPart: PartRunner): Promise<boolean> {
+  const minutes = options["full-grid"] ? timeouts.fullGrid : timeouts.story;
+  const passed: boolean[] = [];
+  try {
+    for (const path of paths) passed.push(await runPart(storyName(path), () => runStory(path, minutes)));
+  } finally {
+    if (paths.length > 0) await removeLab();
+  }
+  return passed.every(Boolean);
+}
+
+const runUnrecorded: PartRunner = (_part, work) => work();
+
+/** Only a part that runs as it does in `npm run test:all` counts for a release. */
+const countsForRelease = (options: Options): boolean => options.programs === undefined && !options["full-grid"];
+
+/** Installs what the tests need. The lab for the first story starts meanwhile, while the Pulumi CLI may be compiling. */
+const buildAndPrepareLab = (): Promise<unknown> => buildLab("3.2.32", (etcd) => prepareLab({ masters: 5, etcd }));
+
+async function runEverything(options: Options): Promise<boolean> {
+  setTestEnvironment(options, true);
+  await buildAndPrepareLab();
+  const results = new TestResults();
+  const runUnlessPassed: PartRunner = async (part, work) => results.hasPassed(part) || results.record(part, work);
+  const runPart = countsForRelease(options) ? runUnlessPassed : runUnrecorded;
+  const passed = [
+    await runPart(localParts.quick, () => runQuickTests({ files: testFilesOf("quick") })),
+    await runLocalParts(testFilesOf("local"), true, runPart),
+    await runStories(testFilesOf("story", "grid"), options, runPart),
+  ];
+  if (countsForRelease(options)) console.log(results.format(allTestParts()));
+  return passed.every(Boolean);
+}
+
+/** A story that is given as an argument runs in full, including its optional parts. */
+async function runSelected(files: readonly string[], options: Options): Promise<boolean> {
+  setTestEnvironment(options, true);
+  await buildLab("3.2.32");
+  const results = new TestResults();
+  const runPart: PartRunner = countsForRelease(options) ? (part, work) => results.record(part, work) : runUnrecorded;
+  const localFiles = files.filter((path) => tierPatterns.local.test(path));
+  const stories = files.filter((path) => !localFiles.includes(path));
+  const passed = [
+    await runLocalParts(localFiles, options.check, runUnrecorded),
+    await runStories(stories, options, runPart),
+  ];
+  return passed.every(Boolean);
+}
+
+async function runMainTests(options: Options): Promise<boolean> {
+  setTestEnvironment(options, false);
+  await buildAndPrepareLab();
+  const passed = [
+    await runLocalParts(testFilesOf("local"), options.check, runUnrecorded),
+    await runStories(mainStories, options, runUnrecorded),
+  ];
+  return passed.every(Boolean);
+}
+
 await main(async () => {
   const { values: options, positionals } = parseOptions();
   if (options.list) {
     console.log(new TestResults().format(allTestParts()));
     return 0;
   }
-  const hasArguments = positionals.length > 0;
-  const isFullRun = options.all && !hasArguments;
-  const defaultFiles = isFullRun ? testFilesOf("local", "story", "grid") : [...testFilesOf("local"), ...mainStories];
-  const files = hasArguments ? selectLabTests(positionals) : defaultFiles;
-  const localFiles = files.filter((path) => tierPatterns.local.test(path));
-  const stories = files.filter((path) => !localFiles.includes(path));
-  // A story that is given as an argument runs in full, including its optional parts.
-  const runsWholeStories = options.all || hasArguments;
-  setTestEnvironment(options, runsWholeStories);
-  // The lab for the first story is prepared now, while the Pulumi CLI may still be compiling.
-  await buildLab("3.2.32", async (etcd) => (hasArguments ? undefined : prepareLab({ masters: 5, etcd })));
-
-  // Only a part that runs as it does in `npm run test:all` counts for a release.
-  const isStandard = runsWholeStories && options.programs === undefined && !options["full-grid"];
-  const results = isStandard ? new TestResults() : undefined;
-  const runPart = (part: string, work: () => Promise<boolean>, isWhole = true): Promise<boolean> => {
-    if (results === undefined || !isWhole) return work();
-    return isFullRun && results.hasPassed(part) ? Promise.resolve(true) : results.record(part, work);
-  };
-
-  const passed = [
-    !isFullRun || (await runPart(localParts.quick, () => runQuickTests({ files: testFilesOf("quick") }))),
-  ];
-  try {
-    // The checks run together with the local tests, at a lower priority (`nice`). They do not run with the stories,
-    // because `nice` has no effect against the lab's hosts, which are in other control groups.
-    const runLocalTests = () => runFiles(localParts.local, localFiles, timeouts.local);
-    const localRuns = [
-      ...(isFullRun || options.check ? [runPart(localParts.checks, runChecks)] : []),
-      ...(localFiles.length > 0 ? [runPart(localParts.local, runLocalTests, isFullRun)] : []),
-    ];
-    passed.push(...(await Promise.all(localRuns)));
-    const minutes = options["full-grid"] ? timeouts.fullGrid : timeouts.story;
-    for (const path of stories) passed.push(await runPart(storyName(path), () => runStory(path, minutes)));
-  } finally {
-    if (stories.length > 0) await removeLab();
-  }
-  if (isFullRun && results !== undefined) console.log(results.format(allTestParts()));
-  return passed.every(Boolean) ? 0 : 1;
+  if (positionals.length > 0) return (await runSelected(selectLabTests(positionals), options)) ? 0 : 1;
+  return (await (options.all ? runEverything(options) : runMainTests(options))) ? 0 : 1;
 });

@@ -8,11 +8,11 @@ import { everyHost } from "../../lab/cluster.ts";
 import { savedOptions, stackFiles } from "../../lab/stack.ts";
 import { sumOf } from "../../providers/formats/collections.ts";
 import type { FaultKind } from "../../providers/remote/fault-injection/faults.ts";
-import { parseRecordEntry } from "../../providers/remote/record/read.ts";
 import { transcriptPathIn } from "../../providers/remote/record/transcript.ts";
 import type { JournalEntry } from "../../simulator/model/cluster.ts";
 import { underClientLoad } from "../lab/members.ts";
 import type { TestStack } from "../lab/stack.ts";
+import { begunStepsIn } from "../simulation/operations.ts";
 import { duplicatesBetween, effectsOn, watchControllers, watchQuorum } from "./effects.ts";
 import { type OperationRecord, saveOperationRecord } from "./fault-record.ts";
 import { type FaultPoint, FaultSchedule, everyFault, isKill, sampledFaults } from "./fault-schedule.ts";
@@ -49,10 +49,7 @@ async function watchRun(stack: TestStack, faults: readonly string[]): Promise<Wa
 }
 
 const begunSteps = (): JournalEntry["steps"] =>
-  readFileSync(transcriptPathIn(stackFiles.archive), "utf8")
-    .split("\n")
-    .map((line) => parseRecordEntry(line))
-    .flatMap((entry) => (entry?.kind === "step" && entry.state === "begin" ? [entry] : []));
+  begunStepsIn(readFileSync(transcriptPathIn(stackFiles.archive), "utf8"));
 
 export class FaultedOperation {
   readonly #name: GridOperationName;

@@ -22,7 +22,7 @@ async function assertNothingUnfinished(stack: TestStack, masters: readonly strin
   await assertNothingToDo(stack);
   const script = `find /etc /backup -name '*.part' -o -name '*.work'
 find /etc /root /tmp /var/tmp -xdev -name '*openshift-masters*' -o -xdev -path '/etc/*hand*over*'
-flock -w 10 /run/lock/openshift-masters.lock echo free`;
+flock -n /run/lock/openshift-masters.lock echo free`;
   for (const host of masters) assert.equal((await runScriptOn(host, script)).output, "free\n", host);
   assert.deepEqual(globSync("**/*.part", { cwd: stackFiles.archive }), []);
 }

@@ -13,7 +13,7 @@ import { controlPlaneProcesses, etcdOfApi, giveLeasesTo, leaseHoldersOn } from "
 import { assertMembers } from "../lab/members.ts";
 import { addSpecialFiles, assertSavedWithoutVolume, assertServing } from "../lab/replacements.ts";
 import { assertBack, editedFilesOn } from "../lab/returns.ts";
-import { TestStack, assertSucceeded, makeLeader, runScriptOn } from "../lab/stack.ts";
+import { TestStack, assertSucceeded, makeLeader, outputOn, runScriptOn } from "../lab/stack.ts";
 import { gridTest } from "./grid-test.ts";
 
 const staying = ["master-1", "master-2", "master-3"];
@@ -43,7 +43,6 @@ echo AWS_SECRET_ACCESS_KEY=LABCANARYcloud | tee -a /etc/sysconfig/origin-node >>
 tar -czf /etc/etcd/etcd-server-certificate-backup-1.tgz -C /etc/etcd server.key
 tar -czf master-cert-config-backup-1.tgz master/admin.key`;
 
-const outputOn = async (host: string, script: string): Promise<string> => (await runScriptOn(host, script)).output;
 const marksOfNode = (): Promise<string> =>
   outputOn("master-1", `oc get node ${node} -o 'jsonpath={.metadata.labels} {.spec}'`);
 const serialOn = (host: string): Promise<string> => outputOn(host, "cat /etc/origin/master/ca.serial.txt");

@@ -93,5 +93,5 @@ test("the dead host is retired by deleting its line, and its CA is taken from it
   await underClientLoad("a dead etcd host leaves", living, async () => assertSucceeded(await stack.up()));
   await assertMembers(living, threeMasters);
   assert.equal((await runScriptOn("etcd-2", "test -s /etc/etcd/ca/ca.key")).code, 0);
-  await assertNothingToDo(stack);
+  await assertNothingToDo(stack.acknowledge());
 });

@@ -77,6 +77,13 @@ export function makeProjectFolder(name: string): string {
 export const npmInstall = (where: string, what: string): Promise<string> =>
   runInFolder(where, "npm", "install", "--prefer-offline", "--no-fund", "--no-audit", what);
 
+/** Copies files of this checkout to a new folder, and returns the folder. */
+function copyOfCheckout(name: string, paths: readonly string[]): string {
+  const folder = makeProjectFolder(name);
+  for (const path of paths) cpSync(join(checkoutRoot, path), join(folder, path));
+  return folder;
+}
+
 /** Packs this checkout, as a new user would in a fresh clone. The tarball is reused until a file changes. */
 export async function tarball(): Promise<string> {
   const files = checkoutFiles().filter((path) => !path.startsWith("tests/"));
@@ -87,19 +94,16 @@ export async function tarball(): Promise<string> {
   );
   const findTarball = (): string | undefined => globSync(join(folder, "*.tgz"))[0];
   if (findTarball() === undefined) {
-    const clone = makeProjectFolder("clone");
-    for (const path of files) cpSync(join(checkoutRoot, path), join(clone, path));
     rmSync(cache, { recursive: true, force: true });
     mkdirSync(folder, { recursive: true });
-    await runInFolder(clone, "npm", "pack", "--pack-destination", folder);
+    await runInFolder(copyOfCheckout("clone", files), "npm", "pack", "--pack-destination", folder);
   }
   return findTarball() ?? assert.fail("npm pack made no tarball");
 }
 
 /** Commits the files of this checkout to a new repository, so that uncommitted changes are tested too. Returns its URL. */
 export async function gitUrl(): Promise<string> {
-  const repository = makeProjectFolder("repository");
-  for (const path of checkoutFiles()) cpSync(join(checkoutRoot, path), join(repository, path));
+  const repository = copyOfCheckout("repository", checkoutFiles());
   const commit = "git init -q && git add . && git -c user.name=Test -c user.email=test@example.com commit -qm Test";
   await runInFolder(repository, "sh", "-c", commit);
   return `git+file://${repository}`;

@@ -15,28 +15,26 @@ import {
 } from "./installed.ts";
 import { type TestStack, assertSucceeded } from "./stack.ts";
 
-/** Returns this type's provider text from the state of commit 3785390. Two later types keep their current text. */
-const released = (whole: string, type: string): string => {
-  if (["Controllers", "MasterReturn"].includes(type)) return whole;
-  const state = readFileSync(join(checkoutRoot, "tests/fixtures/states/released-3785390.json"), "utf8");
-  const { checkpoint } = JSON.parse(state) as {
+/** Replaces each provider's text with that of commit 3785390. Two later types keep their current text. */
+function withFirstReleaseProviders(state: string): string {
+  const fixture = readFileSync(join(checkoutRoot, "tests/fixtures/states/released-3785390.json"), "utf8");
+  const { checkpoint } = JSON.parse(fixture) as {
     checkpoint: { latest: { resources: { type: string; inputs?: { __provider?: string } }[] } };
   };
-  const resource = checkpoint.latest.resources.find((resource) => resource.type.endsWith(`:${type}`));
-  return JSON.stringify(resource?.inputs?.__provider ?? assert.fail(`the first release had no ${type}`));
-};
+  const providerText = /(?<="__provider": )"(?:[^"\\]|\\.)*?\.providers\[\\"(\w+)\\"\][^"]*"/g;
+  return state.replace(providerText, (current, type: string) => {
+    if (["Controllers", "MasterReturn"].includes(type)) return current;
+    const resource = checkpoint.latest.resources.find((resource) => resource.type.endsWith(`:${type}`));
+    return JSON.stringify(resource?.inputs?.__provider ?? assert.fail(`the first release had no ${type}`));
+  });
+}
 
-/** The stack must be adopted. It ends with the state that it had before. */
+/** The stack must be adopted. Afterwards, its state has the first release's providers, and is otherwise unchanged. */
 export async function assertMigrationToPackage(stack: TestStack): Promise<void> {
   // The first release stored a closure that loads the checkout's source.
   const exported = join(installationFolder, "released.json");
   const { output: state } = await stack.pulumi("stack", "export", "--stack", stack.name);
-  writeFileSync(
-    exported,
-    state
-      .slice(state.indexOf("{"))
-      .replace(/(?<="__provider": )"(?:[^"\\]|\\.)*?\.providers\[\\"(\w+)\\"\][^"]*"/g, released),
-  );
+  writeFileSync(exported, withFirstReleaseProviders(state.slice(state.indexOf("{"))));
   assertSucceeded(await stack.pulumi("stack", "import", "--stack", stack.name, "--file", exported));
 
   const where = makeProjectFolder("moved");

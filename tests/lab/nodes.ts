@@ -63,7 +63,8 @@ export const nodeServiceStateOn = async (host: string): Promise<string> =>
 
 /** Asserts that these nodes have no Node and no inventory entry, and that `staying` nodes and three masters are left. */
 export async function assertNodesRetired(names: readonly string[], staying: number): Promise<void> {
-  const lists = [(await labNodeNames()).join(), readFileSync(stackFiles.inventory, "utf8")];
+  const nodes = await labNodeNames();
+  const lists = [nodes.join(), readFileSync(stackFiles.inventory, "utf8")];
   for (const name of names) assert.ok(!lists.some((list) => list.includes(qualifiedName(name))), name);
-  assert.equal((await labNodeNames()).length, 3 + staying);
+  assert.equal(nodes.length, 3 + staying);
 }

@@ -19,14 +19,12 @@ import {
   masterFilesOn,
 } from "./replacements.ts";
 import { apiProcessesOn, assertBack, editedFilesOn } from "./returns.ts";
-import { TestStack, assertSucceeded, memberIdsByHost, runScriptOn } from "./stack.ts";
+import { TestStack, assertSucceeded, memberIdsByHost, outputOn, runScriptOn } from "./stack.ts";
 
 const stay = ["master-1", "master-2"];
 const others = [...stay, "lb-0", "lb-1", "node-0"];
 let stack: TestStack;
 let own = "";
-
-const outputOn = async (host: string, script: string): Promise<string> => (await runScriptOn(host, script)).output;
 
 /** This is longer than etcd takes to join, so an API that did not wait for the SDN would start first. */
 const sdnSeconds = 40;

@@ -89,9 +89,7 @@ export class TestStack {
   }
 
   acknowledge(...risks: readonly string[]): this {
-    return this.edit((text) =>
-      text.replace(/openshift-masters:acknowledge: .*/, `openshift-masters:acknowledge: ${JSON.stringify(risks)}`),
-    );
+    return this.set("acknowledge", JSON.stringify(risks));
   }
 
   preview(...more: readonly string[]): Promise<PulumiRun> {
@@ -258,6 +256,9 @@ export function runScriptOn(host: string, script: string): Promise<PulumiRun> {
     child.on("close", (code) => resolve({ code: code ?? -1, output, took: (Date.now() - started) / 1000 }));
   });
 }
+
+export const outputOn = async (host: string, script: string): Promise<string> =>
+  (await runScriptOn(host, script)).output;
 
 /**
  * Lists everything that a preview must not change on a host: names, modes, owners, sizes, times and unit states. Any

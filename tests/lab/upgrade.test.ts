@@ -14,6 +14,7 @@ import { storedBackups } from "../../providers/backup/store/stored-sets.ts";
 import { packageVersion } from "../../providers/remote/record/origin.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
 import { transcriptPathIn } from "../../providers/remote/record/transcript.ts";
+import { archiveInSet } from "./drills.ts";
 import {
   checkoutRoot,
   inventoryOfLab,
@@ -123,8 +124,7 @@ test("the old release's first backup set boots, and a file is restored from it",
   const set = old.sets.at(-1) ?? assert.fail("no set");
   assert.ok((await run(`drill ${set.name}`)).includes(`${set.name} passed the test boot`));
   const path = "/etc/origin/master/scheduler.json";
-  const { archive } =
-    set.files.find(({ kind, host }) => kind === "master" && host.startsWith("master-1.")) ?? assert.fail("no archive");
+  const archive = archiveInSet(set, "master", "master-1.");
   assertSucceeded(await runScriptOn("master-1", `mv ${path} /root/`));
   await run(`restore --host master-1.example.com --from ${archive} --files ${path} --yes`);
   assertSucceeded(await runScriptOn("master-1", `cmp ${path} /root/scheduler.json`));

@@ -71,11 +71,12 @@ function comparable(steps: JournalEntry["steps"]): ComparableSteps {
   }));
 }
 
-/** Returns the steps of the last two runs in a lab transcript: the killed run and the run that finished. */
-export function stepsInTranscript(transcript: string): ComparableSteps {
-  const steps = transcript
+export const begunStepsIn = (transcript: string): (JournalEntry["steps"][number] & { readonly run: string })[] =>
+  transcript
     .split("\n")
     .map((line) => parseRecordEntry(line))
     .flatMap((entry) => (entry?.kind === "step" && entry.state === "begin" ? [entry] : []));
-  return comparable([...groupBy(steps, ({ run }) => run).values()].slice(-2).flat());
-}
+
+/** Returns the steps of the last two runs in a lab transcript: the killed run and the run that finished. */
+export const stepsInTranscript = (transcript: string): ComparableSteps =>
+  comparable([...groupBy(begunStepsIn(transcript), ({ run }) => run).values()].slice(-2).flat());

@@ -4,7 +4,7 @@ import { resetLab } from "../../lab/lab.ts";
 import { parseMasterFacts } from "../../providers/cluster/master/facts.ts";
 import { masterProbe } from "../../providers/cluster/master/probe.ts";
 import { assertCaHolders } from "../lab/authorities.ts";
-import { assertMembers, refusedPreview, underClientLoad } from "../lab/members.ts";
+import { assertMembers, assertNoRiskRemains, refusedPreview, underClientLoad } from "../lab/members.ts";
 import { apiProcessesOn } from "../lab/returns.ts";
 import { TestStack, assertSucceeded, eventually, makeLeader, memberIdsByHost, runScriptOn } from "../lab/stack.ts";
 import { gridTest } from "./grid-test.ts";
@@ -42,7 +42,7 @@ async function removeDamagedMember(stack: TestStack): Promise<void> {
   );
   assert.match(there.output, /^\S+apiserver\.yaml\n\S+controller\.yaml\nmaster-0\.example\.com +Ready /);
   await assertCaHolders(stack, "master-0", "master-1");
-  assert.match((await stack.acknowledge().previewInBrief()).output, /Nothing to do: /);
+  await assertNoRiskRemains(stack);
 }
 
 gridTest("a damaged member is removed, and rejoins with empty data", async (runWithFaults, context) => {

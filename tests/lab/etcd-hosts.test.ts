@@ -9,7 +9,14 @@ import { resetLab } from "../../lab/lab.ts";
 import { assertCaHolders } from "./authorities.ts";
 import { assertWrongEtcdCaReported, bootedBy } from "./drills.ts";
 import { assertInitPreviews } from "./installed.ts";
-import { assertEtcdServiceOff, assertMembers, assertNothingToDo, refusedPreview, underClientLoad } from "./members.ts";
+import {
+  assertEtcdServiceOff,
+  assertMembers,
+  assertNoRiskRemains,
+  assertNothingToDo,
+  refusedPreview,
+  underClientLoad,
+} from "./members.ts";
 import { TestStack, assertSucceeded, cutLink, makeLeader, memberIdsOn, runScriptOn } from "./stack.ts";
 
 const fourMasters = ["master-0", "master-1", "master-2", "master-3"];
@@ -93,5 +100,6 @@ test("the dead host is retired by deleting its line, and its CA is taken from it
   await underClientLoad("a dead etcd host leaves", living, async () => assertSucceeded(await stack.up()));
   await assertMembers(living, threeMasters);
   assert.equal((await runScriptOn("etcd-2", "test -s /etc/etcd/ca/ca.key")).code, 0);
-  await assertNothingToDo(stack.acknowledge());
+  await assertNothingToDo(stack);
+  await assertNoRiskRemains(stack);
 });

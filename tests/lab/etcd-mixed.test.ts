@@ -12,6 +12,7 @@ import { assertInitPreviews } from "./installed.ts";
 import {
   assertEtcdServiceOff,
   assertMembers,
+  assertNoRiskRemains,
   assertNothingToDo,
   refusedPreview,
   underClientLoad,
@@ -72,5 +73,6 @@ test("a master's healthy member can be removed on its own, and rejoins as the se
   await upAsPlanned(stack.acknowledge("second-member"), Object.keys(stack.hosts));
   // master-2 never had a member, and does not get one.
   await assertMembers(["master-0", "master-1"], threeMasters);
-  await assertNothingToDo(stack.acknowledge());
+  await assertNothingToDo(stack);
+  await assertNoRiskRemains(stack);
 });

@@ -63,6 +63,11 @@ export async function assertNothingToDo(stack: TestStack): Promise<void> {
   assert.match(ran.output, /^Resources:\n +\d+ unchanged$/m, ran.output.slice(-6000));
 }
 
+/** Deletes every acknowledgement, and asserts that the finished change needs none. */
+export async function assertNoRiskRemains(stack: TestStack): Promise<void> {
+  assert.match((await stack.acknowledge().previewInBrief()).output, /Nothing to do: /);
+}
+
 /** Returns the output of a refused preview, as one line. */
 export async function refusedPreview(stack: TestStack): Promise<string> {
   const ran = await stack.previewInBrief();

@@ -19,7 +19,7 @@ import {
   masterFilesOn,
 } from "./replacements.ts";
 import { apiProcessesOn, assertBack, editedFilesOn } from "./returns.ts";
-import { TestStack, assertSucceeded, memberIdsByHost, outputOn, runScriptOn } from "./stack.ts";
+import { TestStack, assertSucceeded, eventually, memberIdsByHost, outputOn, runScriptOn } from "./stack.ts";
 
 const stay = ["master-1", "master-2"];
 const others = [...stay, "lb-0", "lb-1", "node-0"];
@@ -116,6 +116,11 @@ test("one run adopts a master that was scaled up, completes it, and retires anot
 });
 
 test("the retired master returns without its stale CNI file, and waits for its network", async () => {
+  // Until the cluster has collected the deleted Node's sdn pod, that pod keeps running, and the file is not stale.
+  await eventually("the retired master has no sdn pod", 180, async () => {
+    const pods = await outputOn("master-0", "oc get pods -n openshift-sdn -o 'jsonpath={.items[*].spec.nodeName}'");
+    return pods.includes("master-0") && !pods.includes("master-1") ? undefined : pods;
+  });
   assertSucceeded(await runScriptOn("master-1", "test -s /etc/cni/net.d/80-openshift-network.conf"));
   await delaySdn("master-1", sdnSeconds);
   assertSucceeded(await declareMaster(stack, "master-1").up());

@@ -11,7 +11,7 @@ import { resetLab } from "../../lab/lab.ts";
 import { sh } from "../../providers/formats/text/quote.ts";
 import { putFilesIn } from "../remote/home.ts";
 import { keygen } from "../remote/sshd.ts";
-import { gitUrl, makeProjectFolder, npmInstall, runWithEnvironment } from "./installed.ts";
+import { gitUrl, makeProjectFolder, npmInstall, runWithEnvironment, withShortDrain } from "./installed.ts";
 import { assertSucceeded, changeNetworkOf, memberIdsOn, runScriptOn } from "./stack.ts";
 
 const inventoryWith = (masters: string): string =>
@@ -69,7 +69,7 @@ Host ocp-m0 lb-* 192.168.55.*\n  ProxyJump jump\n`,
 
   // Under this name, only its host_vars link the host to the inventory.
   edit(/ocp-m3:/, "master-3.example.com:");
-  edit(/(lb-\d: \{.*) \}/g, "$1, drain: 2 }");
+  writeFileSync(config, withShortDrain(readFileSync(config, "utf8")));
   edit(/path: \.\/hosts/, "$&, moveHostVars: true");
   // Other stories restart the API servers.
   edit(/^config:\n/m, "$&  openshift-masters:restart: later\n");

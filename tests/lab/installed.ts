@@ -1,9 +1,19 @@
 /** Installs the program in separate folders, as an administrator would. Only this checkout's pulumi is reused. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after } from "node:test";
 import { everyHost, isMasterName, labHosts, qualifiedName, sshAddress } from "../../lab/cluster.ts";
@@ -101,6 +111,25 @@ export async function tarball(): Promise<string> {
   return findTarball() ?? assert.fail("npm pack made no tarball");
 }
 
+/**
+ * Creates a folder in which the tarball is installed, for stories that do not test the installation. npm takes half a
+ * minute, so its result is kept next to the tarball, and copied.
+ */
+export async function folderWithPackage(name: string): Promise<string> {
+  const packed = await tarball();
+  const installed = join(dirname(packed), "installed");
+  if (!existsSync(installed)) {
+    const part = mkdtempSync(`${installed}-`);
+    // Without this file, npm would install into a parent folder that has packages.
+    writeFileSync(join(part, "package.json"), "{}\n");
+    await npmInstall(part, packed);
+    renameSync(part, installed);
+  }
+  const where = makeProjectFolder(name);
+  await runInFolder(where, "cp", "-a", `${installed}/.`, ".");
+  return where;
+}
+
 /** Commits the files of this checkout to a new repository, so that uncommitted changes are tested too. Returns its URL. */
 export async function gitUrl(): Promise<string> {
   const repository = copyOfCheckout("repository", checkoutFiles());
@@ -134,6 +163,9 @@ workers
 ${line("node-0")}`;
 }
 
+/** Shortens the load balancers' drain in a configuration that `init` wrote. Watches make it take its full time. */
+export const withShortDrain = (config: string): string => config.replace(/(lb-\d\S*: \{.*) \}/g, "$1, drain: 2 }");
+
 /** Returns a shell for the folder, in which pulumi confirms automatically. `values` replace the manual's examples. */
 export function shellIn(where: string) {
   const filledIn = (command: string, values: Readonly<Record<string, string>>): string =>
@@ -156,7 +188,7 @@ export function shellIn(where: string) {
  */
 export async function assertInitPreviews(): Promise<void> {
   const { masters, shape = [] } = savedOptions();
-  const where = makeProjectFolder("init");
+  const where = await folderWithPackage("init");
   const original = readFileSync(stackFiles.inventory, "utf8")
     .replace(/(?<=ansible_host=)\S+/g, (address) => sshAddress(address, shape))
     .replace("[OSEv3:vars]\n", `[OSEv3:vars]\nansible_ssh_private_key_file=${stackFiles.key}\n`);
@@ -165,7 +197,6 @@ export async function assertInitPreviews(): Promise<void> {
     .map(([host, address]) => `${qualifiedName(host)} ansible_host=${sshAddress(address, shape)}\n`);
   const isNamed = shape.includes("short-names") ? reached.filter((line) => !isMasterName(line)) : reached;
   writeFileSync(join(where, "hosts"), `${original}\n[reached]\n${isNamed.join("")}`);
-  await npmInstall(where, await tarball());
   await runInFolder(where, "npx", "openshift-masters", "init", "--inventory", "hosts", "--yes");
   const preview = await runInFolder(where, "npx", "openshift-masters", "preview");
   assert.ok(preview.includes(`Adopt ${masters} masters: only backups are taken`), preview);

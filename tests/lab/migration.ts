@@ -4,15 +4,7 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { programText, projectText } from "../../commands/init/files.ts";
 import { workFolder } from "../../lab/cluster.ts";
-import {
-  checkoutRoot,
-  installationFolder,
-  makeProjectFolder,
-  npmInstall,
-  runInFolder,
-  shellIn,
-  tarball,
-} from "./installed.ts";
+import { checkoutRoot, folderWithPackage, installationFolder, runInFolder, shellIn } from "./installed.ts";
 import { type TestStack, assertSucceeded } from "./stack.ts";
 
 /** Replaces each provider's text with that of commit 3785390. Two later types keep their current text. */
@@ -37,8 +29,7 @@ export async function assertMigrationToPackage(stack: TestStack): Promise<void> 
   writeFileSync(exported, withFirstReleaseProviders(state.slice(state.indexOf("{"))));
   assertSucceeded(await stack.pulumi("stack", "import", "--stack", stack.name, "--file", exported));
 
-  const where = makeProjectFolder("moved");
-  await npmInstall(where, await tarball());
+  const where = await folderWithPackage("moved");
   writeFileSync(join(where, "Pulumi.yaml"), projectText(`file://${join(workFolder, `state-${stack.name}`)}`));
   writeFileSync(join(where, "index.js"), programText);
   copyFileSync(stack.config, join(where, `Pulumi.${stack.name}.yaml`));

@@ -7,7 +7,15 @@ import { parse, stringify } from "yaml";
 import { projectText } from "../../commands/init/files.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { checkoutRoot, inventoryOfLab, makeProjectFolder, npmInstall, shellIn, tarball } from "./installed.ts";
+import {
+  checkoutRoot,
+  inventoryOfLab,
+  makeProjectFolder,
+  npmInstall,
+  shellIn,
+  tarball,
+  withShortDrain,
+} from "./installed.ts";
 import { memberIdsOn } from "./stack.ts";
 
 const readPage = (path: string): string => readFileSync(join(checkoutRoot, path), "utf8");
@@ -23,7 +31,7 @@ test("the manual's commands work in the installed package, and retire a master",
 
   await npmInstall(where, await tarball());
   await typed("npx openshift-masters init --inventory /etc/ansible/hosts", { "/etc/ansible/hosts": "hosts --yes" });
-  const whole = `${readFileSync(config, "utf8").replace(/(lb-\d\S+: \{.*) \}/g, "$1, drain: 2 }")}  openshift-masters:backup: { programs: ${stackFiles.programs} }\n`;
+  const whole = `${withShortDrain(readFileSync(config, "utf8"))}  openshift-masters:backup: { programs: ${stackFiles.programs} }\n`;
   writeFileSync(config, whole);
   assert.match(await typed("npx openshift-masters up"), /Adopt 4 masters: only backups are taken/);
 

@@ -16,10 +16,10 @@ import {
   installationFolder,
   inventoryOfLab,
   makeProjectFolder,
-  npmInstall,
   runWithEnvironment,
   tarball,
   tryCommand,
+  withShortDrain,
 } from "./installed.ts";
 import { eventually, memberIdsOn, runScriptOn } from "./stack.ts";
 
@@ -59,6 +59,8 @@ before(async () => {
     HOME: home,
     npm_config_cache: join(installationFolder, "npm"),
     npm_config_prefer_offline: "true",
+    // Other stories install the package with its scripts, which double the time of each installation.
+    npm_config_ignore_scripts: "true",
   };
 });
 after(() => store?.stop());
@@ -69,10 +71,11 @@ test("a proposal is previewed, a merge retires the master, and a colleague waits
   const packed = await tarball();
   copyFileSync(packed, join(first, basename(packed)));
   writeFileSync(join(first, "hosts"), inventoryOfLab());
-  await npmInstall(first, `./${basename(packed)}`);
+  await runWithEnvironment(first, env, "npm", "install", `./${basename(packed)}`);
   await runWithEnvironment(first, env, "npx", "openshift-masters", "init", "--inventory", "hosts", "--yes");
   const config = join(first, "Pulumi.prod.yaml");
-  writeFileSync(config, readFileSync(config, "utf8").replace("{ path: ./hosts }", "{ path: ./hosts, commit: true }"));
+  const written = withShortDrain(readFileSync(config, "utf8"));
+  writeFileSync(config, written.replace("{ path: ./hosts }", "{ path: ./hosts, commit: true }"));
   appendFileSync(config, `  openshift-masters:backup: { archive: ${join(installationFolder, "backups")} }\n`);
   // Other stories restart the API servers.
   appendFileSync(config, "  openshift-masters:restart: later\n");
@@ -128,7 +131,6 @@ test("a proposal is previewed, a merge retires the master, and a colleague waits
 
   await runWithEnvironment(his, env, "git", "pull", "-q");
   assert.doesNotMatch(readFileSync(join(his, "hosts"), "utf8"), /master-3/);
-  await runWithEnvironment(his, env, "npm", "ci");
   const ask = (...words: readonly string[]) =>
     runWithEnvironment(his, env, "npx", "openshift-masters", ...words, "--stack", "prod");
   assert.match(await ask("preview"), / \d+ unchanged/);

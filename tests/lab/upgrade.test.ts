@@ -23,6 +23,7 @@ import {
   shellIn,
   tarball,
   tryCommand,
+  withShortDrain,
 } from "./installed.ts";
 import { underClientLoad } from "./members.ts";
 import { assertServing } from "./replacements.ts";
@@ -53,7 +54,7 @@ test("release 0.12.0 adopts the cluster, and is killed right after it has remove
   await npmInstall(where, oldRelease);
   assert.equal(installedVersion(), "0.12.0");
   await run("init --inventory hosts --yes");
-  const written = readFileSync(config, "utf8").replace(/(lb-\d\S+: \{.*) \}/g, "$1, drain: 2 }");
+  const written = withShortDrain(readFileSync(config, "utf8"));
   const added = `  openshift-masters:lab: true\n  openshift-masters:backup: { programs: ${stackFiles.programs} }\n`;
   before = { config: written + added, inventory: inventoryOfLab(), files: await editedFilesOn(others) };
   writeFileSync(config, before.config);

@@ -16,6 +16,8 @@ import { type PulumiRun, type TestStack, assertSucceeded, labEtcdctl, memberIdsB
 
 /** About 25 requests a second. Each new TLS connection takes CPU time from the run, which makes every story longer. */
 const loadRates = { fresh: 1000, kept: 800, reads: 4000 };
+/** Two clients make about eight writes a second, so several still meet each leader election. */
+const writePauseMs = 250;
 
 /**
  * Runs the work under load. No request through either load balancer may fail, and no acknowledged write to these
@@ -29,7 +31,7 @@ export async function underClientLoad(
   const addresses = members.map((host) => everyHost[host] ?? "");
   const port = labApiPort(savedOptions().shape ?? []);
   const load = await startLoad([`192.168.55.5:${port}`, `192.168.55.6:${port}`], loadRates);
-  const writer = startWriter(addresses, 2, 100);
+  const writer = startWriter(addresses, 2, writePauseMs);
   const started = Date.now();
   const [done] = await Promise.allSettled([work()]);
   const [clients, written] = await Promise.all([load.stop(), writer.stop(addresses[0] ?? "")]);

@@ -2,7 +2,7 @@
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import type { ResourceRow } from "./pulumi-output.ts";
 
-/** Matches a plan line such as `  4 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s`. */
+/** Matches a plan line such as `  4 load balancer lb-0, lb-1: remove master-3 from pools, reload       14 s`. */
 const planLinePattern = /^( +\d+ .*?)( +\d+ (?:s|min))$/;
 
 interface PlanPart {

@@ -1,4 +1,4 @@
-/** Tests the output of `npm run demo`, using pulumi output that was recorded in real lab runs. */
+/** Tests the output of `npm run demo`, using pulumi output that record-demo.ts recorded on the lab. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,38 +20,45 @@ suite("extracting the program's messages", () => {
   test("keeps the whole plan of a preview, and drops pulumi's own output", () => {
     const lines = extractPlanPage(captured("preview-diff")).split("\n");
     assert.equal(lines[0], "    Retire master-3.example.com (192.168.55.21)");
-    assert.equal(lines[7], "      3 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s");
-    assert.equal(lines.at(-1), "        plan 6f60-61a9-fe98");
-    assert.equal(lines.length, 25);
+    assert.equal(lines[10], "      4 load balancer lb-0, lb-1: remove master-3 from pools, reload       14 s");
+    assert.equal(lines.at(-1), "        plan fa94-961c-a7f7");
+    assert.equal(lines.length, 31);
     assert.ok(lines.every((line) => line.length <= 80));
   });
 
   test("keeps the summary of an adopted cluster", () => {
     assert.equal(
       extractDiagnostics(captured("adopt")),
-      `    4 masters adopted: 9 steps in 10 s
-      4 of 4 masters ready, etcd 4 of 4 healthy, 4 of 4 nodes ready
+      `    4 masters adopted: 11 steps in 7.6 s
+      4 of 4 masters ready, 4 of 4 etcd members healthy, 4 of 4 nodes ready
         backups       /srv/master/.lab/backups`,
     );
   });
 
   test("keeps every reason of a refusal, and the line to paste", () => {
     const page = extractDiagnostics(captured("refused"));
-    assert.match(page, /^ {4}error: .* refused, nothing was touched: 2 reasons, to be mended in this order\n/);
-    assert.ok(page.endsWith("\n      openshift-masters:acknowledge: [below-three-masters, even-members]"));
+    assert.match(page, /^ {4}error: .*\n {4}The change was refused\. [^]*Error 1 of 2: [^]*Error 2 of 2: /);
+    assert.ok(page.includes("\n      openshift-masters:acknowledge: [below-three-masters, even-members]\n"));
+    assert.ok(page.endsWith("\n    See /srv/master/docs/reference/risks.md"));
   });
 
   test("keeps the failed step, the cluster's state and the next action after a failure", () => {
-    assert.equal(
-      extractDiagnostics(captured("up-failed")),
-      `    fault: fail before StaticPods 2 (disable-manifest)
-
-    error: 1 error occurred:
-    \t* fault: the step failed on purpose, before it was done
-    in this step: master-3.example.com: API off: apiserver.yaml to disabled/, until port 8443 is closed, 4.5 s after it began
-    the cluster now: 3 of 3 masters ready, etcd 4 of 4 healthy, 4 of 4 nodes ready
-    nothing else was begun; mend the cause, then \`pulumi up\` goes on from here`,
-    );
+    assert.deepEqual(extractDiagnostics(captured("up-failed")).split(/\n */), [
+      "    fault: fail before StaticPods 1 (disable-manifest)",
+      "",
+      "error: 1 error occurred:",
+      "\t* The run stopped.",
+      "",
+      "Error: fault: the step failed on purpose, before it was done.",
+      "",
+      "The step that was running (for 0.0 s): master-3.example.com: stop the API",
+      "server (move apiserver.yaml to disabled/) and wait until port 8443 is",
+      "closed.",
+      "Cluster status: 3 of 3 masters ready, 4 of 4 etcd members healthy, 4 of 4",
+      "nodes ready.",
+      "No further step was started. Fix the cause, then run `npm run pulumi -- up`",
+      "to continue.",
+    ]);
   });
 
   test("returns nothing if pulumi itself could not start", () => {
@@ -82,40 +89,41 @@ suite("the progress display", () => {
   test("shows each part with its number and text from the plan, and its duration", () => {
     assert.equal(
       screensOf("up").at(-1),
-      `      1 back up       4 masters, there and in /srv/master/.lab/backups      6 s
-      2 snapshot      etcd, from master-0; /etc/etcd of each member         8 s
-      3 balancers     lb-0, lb-1: master-3 out of the pools, reload         6 s
-      4 drain         master-3: 1 pod moves: demo/web-5469c7c458-sn9zc     11 s
-      5 switch off    master-3: controllers, then API                       7 s
-      6 etcd          remove member 29f84db73e0511d0 (master-3)            10 s
-      7 restart API   master-0, master-1, master-2, one by one, out of …   76 s
-      8 flannel       4 hosts: its etcd endpoints, restart without …        5 s
-      9 endpoints     the kubernetes service names 3 masters                1 s
-     10 node          master-3: node service off, Node deleted              9 s
-     11 inventory     /srv/master/.lab/hosts                                1 s
-     12 report        Nodes and controllers; who still names master-3; …   18 s
+      `      1 back up       4 masters, saved on each host and in …                 2 s
+      2 back up etcd  snapshot on master-0, /etc/etcd of every member        5 s
+      3 controllers   stop the controllers on master-3; they fail over       1 s
+      4 load balancer lb-0, lb-1: remove master-3 from pools, reload         4 s
+      5 drain         master-3: evict 1 pod (demo/web-5469c7c458-j6cff)      1 s
+      6 stop API      stop the API server on master-3                        1 s
+      7 etcd          remove member 29f84db73e0511d0 (master-3)              5 s
+      8 restart API   master-0, master-1, master-2, one at a time …         81 s
+      9 flannel       4 hosts: update etcd endpoints, restart flanneld …     3 s
+     10 endpoints     wait until the kubernetes service lists 3 masters      1 s
+     11 node          master-3: stop the node service, delete the Node       1 s
+     12 inventory     edit /srv/master/.lab/hosts                            1 s
+     13 verify        check cluster health; list what still refers to …     10 s
 `,
     );
   });
 
   test("shows a part as soon as it starts, and never changes what was printed", () => {
     const after = screensOf("up");
-    assert.match(after[1] ?? "", /^ {6}1 back up {7}4 masters, there and in \S+$/);
+    assert.equal(after[1], "      1 back up       4 masters, saved on each host and in …");
     assert.ok(after.every((text, at) => text.startsWith(after[at - 1] ?? "")));
   });
 
   test("marks the part that failed, and shows no later part", () => {
     const lines = (screensOf("up-failed").at(-1) ?? "").trimEnd().split("\n");
-    assert.equal(lines.at(-1), "      5 switch off    master-3: controllers, then API                  not done");
-    assert.equal(lines.length, 5);
+    assert.equal(lines.at(-1), "      6 stop API      stop the API server on master-3                   not done");
+    assert.equal(lines.length, 6);
   });
 
   test("reports an interruption immediately", () => {
-    const lines = (screensOf("up-interrupted").at(-1) ?? "").split("\n").slice(3);
+    const lines = (screensOf("up-interrupted").at(-1) ?? "").split("\n").slice(4);
     assert.deepEqual(lines, [
-      "      4 drain         master-3: 1 pod moves: demo/web-5469c7c458-sn9zc        …",
-      "    Interrupted. Waiting for the running step to finish on master-0.example.com: make master-3.example.com unschedulable. No further step will start. Run `npm run pulumi -- up` to continue.",
-      "      4 drain         master-3: 1 pod moves: demo/web-5469c7c458-sn9zc not done",
+      "      5 drain         master-3: evict 1 pod (demo/web-5469c7c458-j6cff)        …",
+      "    Interrupted. Waiting for the running step to finish on master-0.example.com: cordon master-3.example.com. No further step will start. Run `npm run pulumi -- up` to continue.",
+      "      5 drain         master-3: evict 1 pod (demo/web-5469c7c458-j6cff) not done",
       "",
     ]);
   });

@@ -56,7 +56,8 @@ const groups = [
   ["cluster"],
   ["formats"],
   ["resources", "actions"],
-  ["simulation", "search"],
+  ["simulation"],
+  ["search"],
   ["commands"],
 ];
 

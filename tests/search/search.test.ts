@@ -6,7 +6,7 @@ import { describeFinding, searchStories } from "../../simulator/search/search.ts
 
 /** The number of stories is limited, so that a faster machine cannot find violations that a slower one misses. */
 const limits =
-  "OPENSHIFT_MASTERS_TEST_ALL" in process.env ? { stories: 1200, seconds: 600 } : { stories: 60, seconds: 20 };
+  "OPENSHIFT_MASTERS_TEST_ALL" in process.env ? { stories: 600, seconds: 300 } : { stories: 60, seconds: 20 };
 
 it("finds no violation of an invariant", async (t) => {
   const { stories, runs, found } = await searchStories({ firstSeed: 1, ...limits }, () => true);

@@ -120,7 +120,7 @@ const runUnrecorded: PartRunner = (_part, work) => work();
 /** Only a part that runs as it does in `npm run test:all` counts for a release. */
 const countsForRelease = (options: Options): boolean => options.programs === undefined && !options["full-grid"];
 
-/** Installs what the tests need. The lab for the first story starts meanwhile, while the Pulumi CLI may be compiling. */
+/** Installs what the tests need. The main story's cluster is created while the Pulumi CLI may be compiling. */
 const buildAndPrepareLab = (): Promise<unknown> => buildLab("3.2.32", (etcd) => prepareLab({ masters: 5, etcd }));
 
 async function runEverything(options: Options): Promise<boolean> {

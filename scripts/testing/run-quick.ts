@@ -15,8 +15,8 @@ import { watchVerdict } from "./verdict.ts";
 
 /** The planners allocate many short-lived objects; a larger young generation saves garbage collections. */
 const execArgv = ["--max-semi-space-size=64"];
-/** The timeout for all the tests in one process. */
-const timeout = 30 * 60_000;
+/** Returns the timeout for all the tests in one process. `--full-grid` makes the simulation tests much longer. */
+const processTimeout = (): number => ("OPENSHIFT_MASTERS_TEST_FULL_GRID" in process.env ? 120 : 30) * 60_000;
 
 interface GroupResult {
   readonly passed: number;
@@ -35,7 +35,7 @@ async function runGroup({ files, title }: TestSelection, durations: Map<string, 
   const events = run({
     ...(isShared ? { files: [entry], argv: files } : { files }),
     execArgv,
-    timeout,
+    timeout: processTimeout(),
     ...titleFilter(title),
   });
   const hasPassed = watchVerdict(events);

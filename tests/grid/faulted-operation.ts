@@ -13,6 +13,7 @@ import type { JournalEntry } from "../../simulator/model/cluster.ts";
 import { underClientLoad } from "../lab/members.ts";
 import type { TestStack } from "../lab/stack.ts";
 import { begunStepsIn } from "../simulation/operations.ts";
+import { isFullGrid } from "../support/samples.ts";
 import { duplicatesBetween, effectsOn, watchControllers, watchQuorum } from "./effects.ts";
 import { type OperationRecord, saveOperationRecord } from "./fault-record.ts";
 import { type FaultPoint, FaultSchedule, everyFault, isKill, sampledFaults } from "./fault-schedule.ts";
@@ -24,8 +25,6 @@ import {
   stepsToKill,
 } from "./operations.ts";
 import { type TriggeredFault, type WatchedRun, parseTriggeredFaults, toFaultRow } from "./triggered-faults.ts";
-
-export const isFullGrid = process.env["OPENSHIFT_MASTERS_TEST_FULL_GRID"] !== undefined;
 
 /** The limit on runs for one operation. The full grid needs up to ten for each step. */
 const maxRuns = isFullGrid ? 400 : 60;

@@ -8,7 +8,8 @@ import { type TestContext, test } from "node:test";
 import { stackFiles } from "../../lab/stack.ts";
 import { assertNothingToDo } from "../lab/members.ts";
 import { type TestStack, runScriptOn } from "../lab/stack.ts";
-import { FaultedOperation, type FaultedRunOptions, isFullGrid } from "./faulted-operation.ts";
+import { isFullGrid } from "../support/samples.ts";
+import { FaultedOperation, type FaultedRunOptions } from "./faulted-operation.ts";
 import { type GridOperationName, modelledSteps } from "./operations.ts";
 
 /** Seven of a step's fifteen faults leave it unfinished. Each of the others may need its own lab. */

@@ -6,8 +6,8 @@ import { assertMembers } from "../lab/members.ts";
 import { addSpecialFiles, masterFilesOn, readyMachineFor } from "../lab/replacements.ts";
 import { assertBack, editedFilesOn } from "../lab/returns.ts";
 import { TestStack, assertSucceeded, changeNetworkOf, memberIdsOn, runScriptOn } from "../lab/stack.ts";
+import { isFullGrid } from "../support/samples.ts";
 import { isKill } from "./fault-schedule.ts";
-import { isFullGrid } from "./faulted-operation.ts";
 import { gridTest } from "./grid-test.ts";
 
 const threeMasters = ["master-0", "master-1", "master-2"];

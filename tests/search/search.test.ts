@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { nodeDrain } from "../../providers/resources/node-drain/resource.ts";
 import { describeFinding, searchStories } from "../../simulator/search/search.ts";
+import { isFullRun } from "../support/samples.ts";
 
 /** The number of stories is limited, so that a faster machine cannot find violations that a slower one misses. */
-const limits =
-  "OPENSHIFT_MASTERS_TEST_ALL" in process.env ? { stories: 600, seconds: 300 } : { stories: 60, seconds: 20 };
+const limits = isFullRun ? { stories: 600, seconds: 300 } : { stories: 60, seconds: 20 };
 
 it("finds no violation of an invariant", async (t) => {
   const { stories, runs, found } = await searchStories({ firstSeed: 1, ...limits }, () => true);

@@ -7,10 +7,9 @@ import { killAt } from "../../simulator/interruption.ts";
 import { followAdvice } from "../../simulator/invariants/advice.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
+import { isFullGrid, isFullRun } from "../support/samples.ts";
 import { assertAdviceResolves, requestedOperations } from "./requests.ts";
 import { quickUp } from "./support.ts";
-
-const runsAllCases = "OPENSHIFT_MASTERS_TEST_ALL" in process.env;
 
 /** A refusal may require a manual step, such as adding a server line, which the simulator cannot perform. */
 async function needsManualWork(stack: Stack, accepted: Stack["config"]): Promise<boolean> {
@@ -35,7 +34,8 @@ for (const [name, { before, request }] of Object.entries(requestedOperations))
       ["restart-master", "join-member", "put-back", "restore-node", "delete-node"].includes(step.do),
     );
     assert.notDeepEqual(usual, []);
-    for (const step of runsAllCases ? steps : usual) {
+    const sample = isFullRun ? lastOfEachKind : usual;
+    for (const step of isFullGrid ? steps : sample) {
       const killed = start.copy();
       await quickUp(killed, killAt(steps.indexOf(step), "within"));
       for (const state of states) {

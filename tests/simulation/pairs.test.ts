@@ -1,12 +1,14 @@
 /**
- * Tests ordered pairs of operations: the first is interrupted in each of its resources, then the second is requested.
+ * Tests ordered pairs of operations: the first is interrupted in one of its resources, then the second is requested.
  * The run must either do both, or refuse with advice that leads to a working order. `npm run test:all` runs all pairs.
  */
+import assert from "node:assert/strict";
 import { it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
+import { isFullGrid, isFullRun } from "../support/samples.ts";
 import { assertAdviceResolves, requestedOperations } from "./requests.ts";
 import { quickUp } from "./support.ts";
 
@@ -24,13 +26,18 @@ async function stopsOf(stack: Stack): Promise<Stop[]> {
   ]);
 }
 
-const runsAllCases = "OPENSHIFT_MASTERS_TEST_ALL" in process.env;
+/** In a full run, the offset changes from pair to pair, so each operation still meets each of its interruptions. */
+function sampledStops(stops: readonly Stop[], pairIndex: number): readonly Stop[] {
+  if (isFullGrid) return stops;
+  return isFullRun ? stops.filter((_stop, at) => (at + pairIndex) % 5 === 0) : stops.slice(-5, -4);
+}
+
 const pairs = Object.entries(requestedOperations).flatMap((first) =>
   Object.entries(requestedOperations).map((second) => ({ first, second })),
 );
 
 for (const [at, { first, second }] of pairs.entries())
-  if (runsAllCases || at % 6 === 4)
+  if (isFullRun || isFullGrid || at % 6 === 4)
     void it(`${first[0]} is interrupted, and ${second[0]} follows`, async () => {
       const start = await adoptedStack(
         { masters: 5, nodes: 3 },
@@ -38,8 +45,9 @@ for (const [at, { first, second }] of pairs.entries())
       );
       for (const [n, [, { before }]] of [first, second].entries()) if (before?.(start, n)) await quickUp(start);
       first[1].request(start, 0);
-      const stops = await stopsOf(start);
-      for (const stop of runsAllCases ? stops : stops.slice(-5, -4)) {
+      const stops = sampledStops(await stopsOf(start), at);
+      assert.notDeepEqual(stops, []);
+      for (const stop of stops) {
         const stack = start.copy();
         const { stoppedAt } = await quickUp(stack, stop);
         const accepted = structuredClone(stack.config);

@@ -1,8 +1,12 @@
 /** Limits the number of cases that expensive tests try. */
 
-const isThorough = ["OPENSHIFT_MASTERS_TEST_THOROUGH", "OPENSHIFT_MASTERS_TEST_ALL"].some(
-  (name) => name in process.env,
-);
+/** True in `npm run test:all`. */
+export const isFullRun = "OPENSHIFT_MASTERS_TEST_ALL" in process.env;
+
+/** True with `--full-grid`. Every step then meets every fault, on the lab and on the simulator. */
+export const isFullGrid = "OPENSHIFT_MASTERS_TEST_FULL_GRID" in process.env;
+
+const isThorough = isFullRun || "OPENSHIFT_MASTERS_TEST_THOROUGH" in process.env;
 
 /** Returns the full count in `.ci/run` and `npm run test:all`, otherwise a quarter. Use it for expected counts too. */
 export const samples = (count: number): number => (isThorough ? count : Math.ceil(count / 4));

@@ -43,21 +43,21 @@ suite("extracting the program's messages", () => {
   });
 
   test("keeps the failed step, the cluster's state and the next action after a failure", () => {
-    assert.deepEqual(extractDiagnostics(captured("up-failed")).split(/\n */), [
+    assert.deepEqual(extractDiagnostics(captured("up-failed")).split("\n"), [
       "    fault: fail before StaticPods 1 (disable-manifest)",
       "",
-      "error: 1 error occurred:",
-      "\t* The run stopped.",
-      "",
-      "Error: fault: the step failed on purpose, before it was done.",
-      "",
-      "The step that was running (for 0.0 s): master-3.example.com: stop the API",
-      "server (move apiserver.yaml to disabled/) and wait until port 8443 is",
-      "closed.",
-      "Cluster status: 3 of 3 masters ready, 4 of 4 etcd members healthy, 4 of 4",
-      "nodes ready.",
-      "No further step was started. Fix the cause, then run `npm run pulumi -- up`",
-      "to continue.",
+      "    error: 1 error occurred:",
+      "    \t* The run stopped.",
+      "    ",
+      "    Error: fault: the step failed on purpose, before it was done.",
+      "    ",
+      "    The step that was running (for 0.0 s): master-3.example.com: stop the API",
+      "    server (move apiserver.yaml to disabled/) and wait until port 8443 is",
+      "    closed.",
+      "    Cluster status: 3 of 3 masters ready, 4 of 4 etcd members healthy, 4 of 4",
+      "    nodes ready.",
+      "    No further step was started. Fix the cause, then run `npm run pulumi -- up`",
+      "    to continue.",
     ]);
   });
 

@@ -1,7 +1,7 @@
 /** Runs the tests of `npm test` in a few processes. Starting one for each file would take longer than the tests. */
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { run } from "node:test";
 import { spec } from "node:test/reporters";
@@ -51,25 +51,22 @@ async function runGroup({ files, title }: TestSelection, durations: Map<string, 
 }
 
 /** The folders of `tests/` that share a process. All other folders share one more process. */
-const groups = [
-  ["checks", "engine"],
-  ["cluster"],
-  ["formats"],
-  ["resources", "actions"],
-  ["simulation"],
-  ["search"],
-  ["commands"],
-];
+const groups = [["checks", "engine"], ["cluster"], ["formats"], ["resources", "actions"], ["search"], ["commands"]];
 
-/** Returns the name of the process for a file. A file that mocks Pulumi runs alone, because the SDK's mocks are global. */
+const isSimulationTest = (file: string): boolean => file.startsWith("tests/simulation/");
+
+/**
+ * Returns the name of the process for a file. A file that mocks Pulumi runs alone, because the SDK's mocks are global.
+ * The simulation tests get two processes, because a single one would still run long after all the others have finished.
+ */
 function processOf(file: string): string {
   if (readFileSync(file, "utf8").includes("runtime.setMocks(")) return file;
+  if (isSimulationTest(file)) return basename(file) < "n" ? "simulation, a to m" : "simulation, n to z";
   return groups.find((folders) => folders.includes(file.split("/")[1] ?? ""))?.join(", ") ?? "other folders";
 }
 
 /** Estimates the run time. A file of simulation tests takes about as long as ten other files. */
-const estimateWork = (files: readonly string[]): number =>
-  sumOf(files, (file) => (file.startsWith("tests/simulation/") ? 10 : 1));
+const estimateWork = (files: readonly string[]): number => sumOf(files, (file) => (isSimulationTest(file) ? 10 : 1));
 
 /** On other systems, skips the tests that run host scripts, because those scripts need GNU options and /proc. */
 function withoutLinuxOnly(files: readonly string[]): readonly string[] {

@@ -90,7 +90,7 @@ export interface RemoteHost {
 /** Something that can run scripts: a remote host or the local machine. */
 export type ScriptRunner = Pick<RemoteHost, "name" | "ask" | "run">;
 
-/** Runs a read-only script and parses its stdout, regardless of the exit code. Never throws. */
+/** Runs a read-only script and parses its stdout. If the script fails, the result quotes the host. Never throws. */
 export async function queryHost<T>(
   host: ScriptRunner,
   script: string,
@@ -98,7 +98,7 @@ export async function queryHost<T>(
   parse: (stdout: string) => T,
 ): Promise<T | Unreachable> {
   try {
-    const { stdout } = await host.ask(script, { ...options, ok: "any" });
+    const { stdout } = await host.ask(script, options);
     return parse(stdout);
   } catch (error) {
     return { unreachable: messageOf(error) };

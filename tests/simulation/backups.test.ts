@@ -5,7 +5,7 @@ import type { Step } from "../../providers/engine/model/step.ts";
 import { changesCluster } from "../../simulator/describe.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import type { Archive } from "../../simulator/model/cluster.ts";
-import { serialPaths, site } from "../../simulator/model/install.ts";
+import { reinstall, serialPaths, site } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
 import { assertNoUpdate, etcdName, kindsInOrder, masterName, oneLineOf, quickUp } from "./support.ts";
@@ -126,4 +126,14 @@ describe("a lost archive that cannot be taken again is reported once", () => {
     assert.ok(m3 in (stack.state.resources["MasterBackup"]?.outputs["backups"] as object));
     await assertNoUpdate(stack);
   });
+});
+
+it("takes a dead first master's CAs from its archive, although another machine answers at its address", async () => {
+  const stack = await adoptedStack();
+  const first = site.master(0);
+  const { authority } = stack.cluster.machine(first.name).pki;
+  reinstall(stack.cluster, first);
+  const { steps } = await stack.deleteLine(first.name).acknowledge(`host-gone:${first.name}`).mustUp();
+  assert.ok(steps.every((step) => step.do !== "hand-over" || "archive" in step.from));
+  assert.deepEqual(stack.cluster.machine(site.master(1).name).pki.authority, authority);
 });

@@ -11,7 +11,7 @@ import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
-import { type ClusterHosts, addressesOf } from "../../formats/roles.ts";
+import { addressesOf } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
@@ -32,6 +32,7 @@ import {
   stayingAs,
   stayingHosts,
 } from "../model/change-hosts.ts";
+import { withoutForeignMachines } from "../model/foreign-machines.ts";
 import { withDeclaredNames, withObservedNames } from "../model/host-names.ts";
 import { identityOf, nodeNameOf } from "../model/identity.ts";
 import { missingMasters } from "../model/inventory.ts";
@@ -39,7 +40,14 @@ import { mergeLeavingNodes } from "../model/nodes.ts";
 import { hasNoOperations, isStillReferenced, noHostEverLeft, noHostLeaves, usesFlannel } from "../model/planner.ts";
 import { balancerProbeOptions } from "../model/pools.ts";
 import { leavingPatterns } from "../model/search-patterns.ts";
-import { type Change, type CollectFacts, type ExtraFacts, type World, memberDownRisk } from "../model/world.ts";
+import {
+  type Change,
+  type CollectFacts,
+  type ExtraFacts,
+  type KnownIdentities,
+  type World,
+  memberDownRisk,
+} from "../model/world.ts";
 import { type FactCollectors, type FactSource, maxParallelProbes } from "./fact-access.ts";
 import type { Probes } from "./probes.ts";
 
@@ -120,11 +128,13 @@ export class FactCache {
    * Collects the facts of every host in the change. A host that cannot be queried is reported as `unreachable`.
    * @param halfRetired hosts whose retirement began in an earlier run. They may be off, so to avoid a timeout they are
    * queried only if the cluster still refers to them. Otherwise they are removed from the change.
+   * @param knownIds if given, a leaving host counts as unreachable when a different machine has its address
    */
   async at(
     change: Change,
     halfRetired: ReadonlySet<string> = new Set(),
     extras: readonly ExtraFacts[] = [],
+    knownIds?: KnownIdentities,
   ): Promise<{ world: World; change: Change }> {
     const key = JSON.stringify([
       stayingHosts(change),
@@ -151,16 +161,23 @@ export class FactCache {
       (name, host) =>
         halfRetired.has(name) && isStillReferenced(initialWorld, withLeaving(namedChange, { [name]: host })),
     );
-    const baseWorld = {
+    const answered = {
       ...initialWorld,
-      ...(await cacheIfFresh(JSON.stringify(referenced), () =>
-        this.#probeLeavingHosts(change, initialWorld, referenced),
-      )),
+      hosts: { ...initialWorld.hosts, ...(await this.hosts(addressesOf(referenced))) },
     };
-    const known = withObservedNames(baseWorld, change);
+    const known = withObservedNames(answered, change);
+    const { hosts } = knownIds === undefined ? answered : withoutForeignMachines(answered, known, knownIds);
+    const goneHosts = filterKeys(leavingHosts(change), (name) => name in hosts && !isReachable(hosts[name]));
+    const unreachableNames = Object.keys(hosts)
+      .filter((name) => !isReachable(hosts[name]))
+      .join();
+    const archives = await cacheIfFresh(`archives ${unreachableNames}`, () =>
+      mapValuesAsync(goneHosts, (_host, name) => this.#probes.archivedCas(this.#session.archive, name)),
+    );
+    const baseWorld = { ...answered, hosts, archives };
     const collect: CollectFacts = (extra) =>
       cacheIfFresh(
-        extra,
+        `${extra} ${unreachableNames}`,
         () => this.#collectors[extra](this.#session, baseWorld, mergeLeavingNodes(known), collect),
         apiOnlyFacts.includes(extra) ? clusterOrigin : mixedOrigin,
       );
@@ -203,21 +220,6 @@ export class FactCache {
     // Pods are listed by Node name, so the query is repeated if a leaving host's Node has a different name.
     const cluster = withDeclaredNames(hasNewNodeName ? await this.#cachedCluster(known) : initialCluster, known);
     return { hosts, balancers, inventory, cluster, local };
-  }
-
-  /** Probes the given half-retired hosts, and looks for CAs in the backups of all unreachable leaving hosts. */
-  async #probeLeavingHosts(
-    change: Change,
-    { hosts }: World,
-    referenced: ClusterHosts,
-  ): Promise<Pick<World, "hosts" | "archives">> {
-    const allHosts =
-      Object.keys(referenced).length === 0 ? hosts : { ...hosts, ...(await this.hosts(addressesOf(referenced))) };
-    const goneHosts = filterKeys(leavingHosts(change), (name) => name in allHosts && !isReachable(allHosts[name]));
-    const archives = await mapValuesAsync(goneHosts, (_host, name) =>
-      this.#probes.archivedCas(this.#session.archive, name),
-    );
-    return { hosts: allHosts, archives };
   }
 
   /** Collects the facts of masters, etcd hosts and leaving nodes. */

@@ -23,7 +23,6 @@ import {
 } from "../ledger/ledger.ts";
 import { type PreflightResult, mergeCheckResults } from "../model/check-result.ts";
 import { changeToPlan } from "../model/declared-hosts.ts";
-import { withoutForeignMachines } from "../model/foreign-machines.ts";
 import { withObservedNames } from "../model/host-names.ts";
 import {
   type Inputs,
@@ -186,12 +185,15 @@ export class Lifecycle {
     for (;;) {
       // Drop all cached facts, because a step on one master may have stopped the controllers of another.
       session.forget();
-      const { world, change } = await session.collectFacts(baseChange, undefined, ["sdn"]);
+      const { world, change } = await session.collectFacts(
+        baseChange,
+        undefined,
+        ["sdn"],
+        session.sharedFacts.identities,
+      );
       const [fault] = this.#pages.newFaults(world, change);
-      if (fault === undefined || clock.now() >= deadline) {
-        const finalWorld = withoutForeignMachines(world, change, session.sharedFacts.identities);
-        return this.#pages.showSummary(finalWorld, change, this.#previousHosts(olds, news));
-      }
+      if (fault === undefined || clock.now() >= deadline)
+        return this.#pages.showSummary(world, change, this.#previousHosts(olds, news));
       this.#showProgress(news, `waiting up to ${maxWaitSeconds} s for this problem to clear: ${fault.problem}`);
       await clock.sleep(3);
     }
@@ -239,12 +241,9 @@ export class Lifecycle {
     addedExtras: readonly ExtraFacts[] = [],
   ): Promise<{ world: World; change: Change }> {
     const session = this.#session();
-    const { world, change } = await session.collectFacts(baseChange, undefined, [
-      ...(this.#kind.extraFacts ?? []),
-      ...addedExtras,
-    ]);
-    const { identities, serverLines } = session.sharedFacts;
-    return { change, world: { ...withoutForeignMachines(world, change, identities), knownLines: serverLines } };
+    const extras = [...(this.#kind.extraFacts ?? []), ...addedExtras];
+    const { world, change } = await session.collectFacts(baseChange, undefined, extras, session.sharedFacts.identities);
+    return { change, world: { ...world, knownLines: session.sharedFacts.serverLines } };
   }
 
   /** Collects facts and runs the checks. Retries for up to `maxWaitSeconds` if all refusals are temporary. */

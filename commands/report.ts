@@ -2,7 +2,7 @@
 import { parseArgs } from "node:util";
 import { z } from "zod";
 import { sshDriver } from "../providers/actions/ssh-driver.ts";
-import { type StoredRetirements, collectFollowUp } from "../providers/checks/follow-up/collect.ts";
+import { type StoredRetirements, collectFollowUp, needsNoCheck } from "../providers/checks/follow-up/collect.ts";
 import { retirementsByHost } from "../providers/checks/follow-up/former-hosts.ts";
 import { type FollowUpReport, followUpReport } from "../providers/checks/follow-up/report.ts";
 import { unhideProperties } from "../providers/engine/lifecycle/provider.ts";
@@ -119,7 +119,10 @@ export async function checkRetiredHosts(
   const facts = await collectFollowUp(session, stored, names);
   // The ledger drops a retired node when `retireNodes` is turned off.
   const declared = declaredHosts(session.settings);
-  const forgotten = Object.keys(stored.reports).filter((name) => !retired.includes(name) && !(name in declared));
-  const report = followUpReport(facts, session.settings, new Date(session.driver.clock.now()));
-  return wanted.length > 0 || forgotten.length === 0 ? report : { ...report, forgotten };
+  const forgotten = Object.keys(stored.reports).filter(
+    (name) => wanted.length === 0 && !retired.includes(name) && !(name in declared),
+  );
+  const untracked = forgotten.filter((name) => !needsNoCheck(name, stored, session.settings));
+  const report = followUpReport({ ...facts, untracked }, session.settings, new Date(session.driver.clock.now()));
+  return forgotten.length === 0 ? report : { ...report, forgotten };
 }

@@ -20,7 +20,7 @@ const stateLabels: Readonly<Record<ReportedHost["state"], string>> = {
   unfinished: "its retirement is not finished",
   rejoined: "is in the cluster again",
   replaced: "not checked for credentials, because another machine now answers at this address",
-  reused: "not checked for remaining manual steps",
+  reused: "not checked for credentials",
 };
 
 function statusOf({ state, reason }: ReportedHost): string {
@@ -44,7 +44,7 @@ const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
   forgotten === undefined
     ? []
     : [
-        `Not checked: ${truncatedList(forgotten, 10)}. The Pulumi state no longer tracks ${forgotten.length === 1 ? "this retired host" : "these retired hosts"}. This is not an error. It happens when a retired host is replaced, or when \`retireNodes\` is turned off. To see which manual steps remained at the time of the retirement, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
+        `Not checked: ${truncatedList(forgotten, 10)}. The Pulumi state no longer tracks ${forgotten.length === 1 ? "this retired host" : "these retired hosts"}. That happens when a retired host is replaced, or when \`retireNodes\` is turned off. To see which manual steps remained at the time of the retirement, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
       ];
 
 /** Lists the retired hosts that an action concerns, and the hosts on which it must be performed. */

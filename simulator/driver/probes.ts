@@ -1,5 +1,6 @@
 /** Implements the product's probes with data from the simulated cluster. */
-import type { CredentialFacts } from "../../providers/cluster/credentials/facts.ts";
+import type { CredentialFacts, FoundCredential } from "../../providers/cluster/credentials/facts.ts";
+import { credentialMatcher } from "../../providers/cluster/credentials/paths.ts";
 import type { Credential } from "../../providers/cluster/credentials/table.ts";
 import type { SurveyedMember } from "../../providers/cluster/etcd/member-survey.ts";
 import { findManagerComment } from "../../providers/cluster/host/hosts-file.ts";
@@ -72,11 +73,13 @@ const mentionsOn = ({ files }: Machine, retiring: readonly SearchTarget[]): File
     }),
   );
 
-/** In the model, master-config.yaml represents all credentials. */
+/** In the model, master-config.yaml represents a master's credentials, and node.kubeconfig those of a node. */
 export function credentialFactsOn({ files }: Machine, table: readonly Credential[]): CredentialFacts {
-  const path = masterPaths.masterConfig;
-  const of = path in files ? table.find((credential) => credential.files?.includes(path)) : undefined;
-  return { found: of === undefined ? [] : [{ path, of, handling: "destroy" }], whole: true, openssl: true };
+  const found = [masterPaths.masterConfig, masterPaths.nodeKubeconfig].flatMap((path): FoundCredential[] => {
+    const of = path in files ? table.find((credential) => credentialMatcher([credential])(path)) : undefined;
+    return of === undefined ? [] : [{ path, of, handling: "destroy" }];
+  });
+  return { found, whole: true, openssl: true };
 }
 
 const hostProbes = (cluster: Cluster): HostProbes => ({

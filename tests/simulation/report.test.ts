@@ -129,7 +129,7 @@ describe("no further command is run at an address", () => {
     const stack = await afterRetirement();
     addNode(stack.cluster, { name: "new.example.com", address });
     const report = await stack.report([], probesForbiddenAt(address));
-    assert.deepEqual([report.hosts[0]?.state, report.actions], ["reused", []]);
+    assert.deepEqual([report.hosts[0]?.state, kindsIn(report)], ["reused", ["wipe-disk"]]);
   });
 });
 
@@ -213,14 +213,38 @@ it("a master that only left etcd is not wiped, and a master that is back is not 
   assert.deepEqual([report.hosts[0]?.retiredAs, report.actions], ["staying master", []]);
 });
 
-it("a retired node that the stack has forgotten is still mentioned", async () => {
+it("a retired master that is now a node is not done while it has the master's credentials", async () => {
+  const stack = await afterRetirement();
+  const machine = stack.cluster.machine(m3);
+  stack.putLine(m3, {}, "nodes");
+  for (const hasRun of [false, true]) {
+    if (hasRun) await stack.mustUp();
+    const report = await stack.report();
+    assert.deepEqual(
+      [report.done, report.hosts[0]?.state, kindsIn(report)],
+      [false, "checked", ["review-credentials"]],
+    );
+    assert.match(report.actions[0]?.details[0] ?? "", /^\/etc\/origin\/master\/master-config\.yaml on master-3/);
+    assert.doesNotMatch(JSON.stringify(report), /shred/);
+  }
+  Reflect.deleteProperty(machine.files, masterPaths.masterConfig);
+  assert.equal((await stack.report()).done, true);
+  machine.ssh = false;
+  assert.deepEqual(kindsIn(await stack.report()), ["check-again"]);
+});
+
+it("a retired node that the stack has forgotten is not done until it is acknowledged as gone", async () => {
   const stack = await newStack();
-  await stack.deleteLine(site.node(0).name).mustUp();
+  const { name } = site.node(0);
+  stack.cluster.write(stack.cluster.machine(name), masterPaths.nodeKubeconfig, "");
+  await stack.deleteLine(name).mustUp();
   await stack.configure({ retireNodes: false }).mustUp();
   assert.match(
     reportText(await stack.report()),
     /Not checked: node-0\.example\.com\. The Pulumi state no longer tracks this\s+retired host/,
   );
+  assert.equal((await stack.report()).done, false);
+  assert.equal((await stack.acknowledge(`host-gone:${name}`).report()).done, true);
 });
 
 it("reads the states of earlier releases", async () => {

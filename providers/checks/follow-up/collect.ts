@@ -1,32 +1,35 @@
 /** Checks the retired hosts again, and searches the declared hosts and the cluster for references to them. */
-import { credentialsOf } from "../../cluster/credentials/table.ts";
+import type { FoundCredential } from "../../cluster/credentials/facts.ts";
+import { credentialsOf, isUsedInNewRole } from "../../cluster/credentials/table.ts";
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
 import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
 import { type Ledger, type Removal, fieldByHost } from "../../engine/ledger/ledger.ts";
 import type { Session } from "../../engine/lifecycle/session.ts";
 import { withLogIns } from "../../engine/model/change-edits.ts";
 import { loginsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
+import { successorOf } from "../../engine/model/declared-hosts.ts";
 import { withObservedNames } from "../../engine/model/host-names.ts";
 import { describeMachineChange } from "../../engine/model/identity.ts";
 import { mastersAwaitingRestart } from "../../engine/model/restart-reasons.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { type RetirementRecord, credentialsToHandle } from "../../engine/pages/follow-up.ts";
-import { splitIntoChunks, ownValue } from "../../formats/collections.ts";
+import { ownValue, splitIntoChunks } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
+import type { Settings } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { collectStorage } from "../dependents/collect.ts";
 import { findStoredData } from "../dependents/data.ts";
 import { findReasonNotToDestroy, retiredAs } from "../destroying-credentials.ts";
 import { collectCleanupFacts } from "../hosts-file/collect.ts";
-import { findClusterUse, findCleanupBlocker } from "../hosts-file/due.ts";
+import { findCleanupBlocker, findClusterUse } from "../hosts-file/due.ts";
 import { classifyHostsEntries } from "../hosts-file/verdicts.ts";
 import { searchForLeftovers } from "../leftovers/collect.ts";
 import { leftoverFindings } from "../leftovers/findings.ts";
 import { unsearchedPlaces } from "../leftovers/format.ts";
 import type { FollowUpFacts, FormerHost, FormerHostState, ReferenceSearch } from "./facts.ts";
-import { changeThatRetires, storedMachineIdOf, retirementsByHost, stateInCluster } from "./former-hosts.ts";
+import { changeThatRetires, retirementsByHost, stateInCluster, storedMachineIdOf } from "./former-hosts.ts";
 
 export interface StoredRetirements {
   readonly ledger: Ledger;
@@ -66,7 +69,9 @@ export async function collectFollowUp(
   const hosts = await runConcurrently(retirements, maxConcurrentHosts, ([name, removal]) =>
     checkFormerHost(name, removal, context, change),
   );
-  const hostsToSearch = hosts.filter(({ state }) => !["unfinished", "rejoined", "reused"].includes(state.is));
+  const hostsToSearch = hosts.filter(
+    ({ state, isReused }) => !isReused && !["unfinished", "rejoined"].includes(state.is),
+  );
   const searches: ReferenceSearch[] = [];
   for (const chunk of splitIntoChunks(hostsToSearch, maxHostsPerSearch))
     searches.push(await searchReferences(chunk, context));
@@ -87,14 +92,42 @@ async function checkFormerHost(
   const clusterState = stateInCluster(name, { removal, machine: storedMachineIdOf(ledger.hosts[name]) }, world, change);
   const keepsRole = name in stayingHosts(change) || findClusterUse(name, world, idleChange, change) !== undefined;
   const storedData = clusterState !== undefined || keepsRole ? [] : findStoredData(name, world, change).found;
+  const isReused = clusterState?.is === "reused";
+  const isAddressDeclared = Object.values(stayingHosts(idleChange)).some(({ address }) => address === removal.address);
+  const probe = () => probeFormerHost(name, removal, context, change);
+  const state = isReused
+    ? stateOfReusedHost(
+        await probe(),
+        clusterState.why,
+        isAddressDeclared ? successorOf(name, change)?.role : undefined,
+      )
+    : (clusterState ?? (await probe()));
   return {
     name,
     retiredRole: retiredAs(name, change),
     removal,
-    state: clusterState ?? (await probeFormerHost(name, removal, context, change)),
-    keepsRole,
+    state,
+    keepsRole: isReused ? state.is === "checked" : keepsRole,
+    isReused,
     dataDescriptions: storedData.map(({ relation }) => relation),
   };
+}
+
+/** A machine that is in service again still has its old credentials. They are listed, but with no command to shred them. */
+function stateOfReusedHost(probed: FormerHostState, why: string, list = ""): FormerHostState {
+  if (probed.is === "replaced" || probed.is === "off") return { is: "reused", why };
+  if (probed.is !== "checked") return probed;
+  const found = probed.credentials.found
+    .filter(({ path }) => !isUsedInNewRole(path, list))
+    .map((credential): FoundCredential => ({ ...credential, handling: "review", reason: why }));
+  return { is: "checked", credentials: { ...probed.credentials, found } };
+}
+
+/** Checks whether a retired host needs no check, because it is known to be gone or had no credentials left. */
+export function needsNoCheck(name: string, { reports }: StoredRetirements, { acknowledge }: Settings): boolean {
+  const last = ownValue(reports, name);
+  const hadNoCredentials = last !== undefined && last.seen === undefined && credentialsToHandle(last).length === 0;
+  return acknowledge.includes(`host-gone:${name}`) || last?.reachable === false || hadNoCredentials;
 }
 
 async function probeFormerHost(
@@ -103,17 +136,15 @@ async function probeFormerHost(
   context: CheckContext,
   change: Change,
 ): Promise<FormerHostState> {
-  const { session, world, ledger, reports } = context;
+  const { session, world, ledger } = context;
   const { probes } = session.driver;
   const host = session.host(name, address);
   const machineFacts = await probes.machine(host);
   if ("hasOtherHostKey" in machineFacts) return { is: "replaced", why: "the SSH host key at this address has changed" };
-  if (!isReachable(machineFacts)) {
-    const last = ownValue(reports, name);
-    const isKnownGone = session.settings.acknowledge.includes(`host-gone:${name}`) || last?.reachable === false;
-    const hadNoCredentials = last !== undefined && last.seen === undefined && credentialsToHandle(last).length === 0;
-    return isKnownGone || hadNoCredentials ? { is: "off" } : { is: "unchecked", why: machineFacts.unreachable };
-  }
+  if (!isReachable(machineFacts))
+    return needsNoCheck(name, context, session.settings)
+      ? { is: "off" }
+      : { is: "unchecked", why: machineFacts.unreachable };
   const machine = storedMachineIdOf(ledger.hosts[name]);
   if (machine !== undefined && machineFacts.machineId !== machine)
     return {

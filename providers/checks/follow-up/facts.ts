@@ -10,7 +10,7 @@ export type FormerHostState =
   | { readonly is: "unfinished" }
   /** The retired machine is a Node or an etcd member again, although it is not declared. */
   | { readonly is: "rejoined"; readonly as: "a Node" | "an etcd member" | "a Node and an etcd member" }
-  /** Another host of the cluster now has the retired host's name or address, so nothing was checked. */
+  /** Another machine of the cluster now has the retired host's name or address. */
   | { readonly is: "reused"; readonly why: string }
   /** A different machine answers at the retired host's address. */
   | { readonly is: "replaced"; readonly why: string }
@@ -27,6 +27,8 @@ export interface FormerHost {
   readonly state: FormerHostState;
   /** The machine still has a role in the cluster, so its disk must not be wiped. */
   readonly keepsRole: boolean;
+  /** A host of the cluster has its name or address, so references to them are not leftovers. */
+  readonly isReused: boolean;
   readonly dataDescriptions: readonly string[];
 }
 
@@ -39,6 +41,8 @@ export interface ReferenceSearch {
 }
 
 export interface FollowUpFacts {
+  /** The retired hosts that the state no longer tracks, and that may still have credentials. */
+  readonly untracked?: readonly string[];
   readonly hosts: readonly FormerHost[];
   readonly searches: readonly ReferenceSearch[];
   /** The masters whose API still uses a retired host as an etcd endpoint, until that API is restarted. */

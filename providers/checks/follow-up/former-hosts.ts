@@ -39,7 +39,7 @@ export function changeThatRetires(names: readonly string[], ledger: Ledger, basi
 export const storedMachineIdOf = ({ identity, node }: HostRecord = {}): string | undefined =>
   identity?.machine ?? node?.machine;
 
-/** Returns a retired host's state if the cluster shows that SSH must not be tried. `change` must list it as leaving. */
+/** Returns a retired host's state as far as the cluster shows it. `change` must list it as leaving. */
 export function stateInCluster(
   name: string,
   { removal, machine }: { readonly removal: Removal; readonly machine: string | undefined },

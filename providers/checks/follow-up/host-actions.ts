@@ -10,7 +10,6 @@ import type { FormerHost } from "./facts.ts";
 export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   const { name, state, dataDescriptions } = host;
   const retired = [name];
-  if (state.is === "reused") return [];
   if (state.is === "unfinished") return [finishRetirementAction(name)];
   if (state.is === "rejoined") {
     const details = [
@@ -43,6 +42,15 @@ const recheckAction = (name: string, reason: string): FollowUpAction =>
       `Could not check which credentials remain on ${name}. Cause: ${escapeAsOneLine(reason)}`,
       "If the host is still running, fix the cause and run this report again.",
       "If the host is permanently powered off, wipe its disk. Then add `host-gone:<host name>` to `openshift-masters:acknowledge`, using the full name of the host.",
+    ],
+  });
+
+export const untrackedHostAction = (name: string): FollowUpAction =>
+  newAction("check-again", "Check the retired host manually", {
+    retired: [name],
+    details: [
+      "The host may still have credentials, and the Pulumi state no longer has its address.",
+      "Destroy its credentials or wipe its disk. Then add `host-gone:<host name>` to `openshift-masters:acknowledge`, using the full name of the host.",
     ],
   });
 
@@ -125,7 +133,7 @@ function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescrip
     ...(state.is === "checked" ? [] : [rotateAdvice]),
   ];
   return [
-    state.is === "replaced"
+    state.is === "replaced" || state.is === "reused"
       ? newAction(
           "wipe-disk",
           "Verify that the retired host's disk was wiped (a different machine now has its address)",

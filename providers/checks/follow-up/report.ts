@@ -3,7 +3,7 @@ import type { RetiredRole } from "../../cluster/credentials/table.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { type FollowUpAction, groupActions, newAction } from "./action.ts";
 import type { FollowUpFacts, FormerHostState } from "./facts.ts";
-import { actionsOnHost, upCommand } from "./host-actions.ts";
+import { actionsOnHost, untrackedHostAction, upCommand } from "./host-actions.ts";
 import { referenceActions } from "./reference-actions.ts";
 
 export interface ReportedHost {
@@ -28,7 +28,7 @@ export interface FollowUpReport {
 }
 
 export function followUpReport(facts: FollowUpFacts, settings: Pick<Settings, "etcHosts">, now: Date): FollowUpReport {
-  const { hosts, searches, mastersToRestart } = facts;
+  const { hosts, searches, mastersToRestart, untracked = [] } = facts;
   const createdAt = now.toISOString();
   const timestamp = createdAt.slice(0, 19).replaceAll(/\D/g, "");
   const restartAction = newAction(
@@ -44,6 +44,7 @@ export function followUpReport(facts: FollowUpFacts, settings: Pick<Settings, "e
   const actions = groupActions([
     ...(mastersToRestart.length === 0 ? [] : [restartAction]),
     ...hosts.flatMap(actionsOnHost),
+    ...untracked.map(untrackedHostAction),
     ...searches.flatMap((search) => referenceActions(search, { hosts, settings, timestamp })),
   ]);
   return {

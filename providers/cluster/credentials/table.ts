@@ -228,6 +228,16 @@ export type RetiredRole = "master" | "etcd" | "node" | "staying master";
 
 const controlPlanePathPattern = /^\/(?:etc\/origin\/master|etc\/etcd|var\/lib\/etcd)(?:\/|$)/;
 
+const etcdPathPattern = /^\/(?:etc|var\/lib)\/etcd(?:\/|$)/;
+
+/** Checks whether a retired machine that is now listed under the configuration key `list` uses this credential again. */
+export function isUsedInNewRole(path: string, list: string): boolean {
+  if (list === "etcd.hosts") return etcdPathPattern.test(path);
+  if (list !== "nodes") return list === "masters";
+  const isExtraCa = extraCaFolders.some((folder) => path.startsWith(folder));
+  return !controlPlanePathPattern.test(path) && !isExtraCa && /^\/(?:etc|var\/lib)\/|\/\.docker\//.test(path);
+}
+
 /** Lists the credentials that belong to a host's retired role. An etcd host has only etcd's files and backups. */
 export function credentialsOf(
   host: string,
@@ -238,7 +248,7 @@ export function credentialsOf(
   const table = credentialTable(host, backupDirectory);
   if (role === "master") return table;
   const belongsToRole = (path: string): boolean =>
-    role === "node" ? !controlPlanePathPattern.test(path) : /^\/(?:etc|var\/lib)\/etcd(?:\/|$)/.test(path);
+    role === "node" ? !controlPlanePathPattern.test(path) : etcdPathPattern.test(path);
   return table
     .filter(({ neededForUndo }) => role === "etcd" || !neededForUndo)
     .map(({ files = [], folders = [], searchFolders = [], ...credential }) => ({

@@ -17,6 +17,8 @@ export interface RemoteFailure {
   /** The action that was attempted, in its -ing form: `reading haproxy.cfg`. */
   readonly what: string;
   readonly outcome: FailureOutcome;
+  /** See `RemoteError`. By default, it is that of the cause, or else true if the command ran to its end. */
+  readonly hostAnswered?: boolean;
   /** The observed failure: `exit 2`, `the connection was lost`. */
   readonly seen: string;
   /** Replaces the standard sentence about the outcome. */
@@ -40,6 +42,11 @@ export class RemoteError extends ExplainedError {
   readonly host: string;
   readonly what: string;
   readonly outcome: FailureOutcome;
+  /**
+   * True if the host itself (not a bastion) accepted the login, so it is alive whatever failed afterwards. False if no
+   * login was accepted, or if the connection was lost or no longer responds.
+   */
+  readonly hostAnswered: boolean;
   readonly command: string | undefined;
   readonly exit: number | null;
   readonly lastLines: readonly string[];
@@ -55,6 +62,9 @@ export class RemoteError extends ExplainedError {
     this.outcome = failure.outcome;
     this.command = failure.command === undefined ? undefined : clean(failure.command);
     this.exit = failure.exit ?? null;
+    const hasFinished = this.outcome === "failed" || this.exit !== null;
+    this.hostAnswered =
+      failure.hostAnswered ?? (failure.cause instanceof RemoteError ? failure.cause.hostAnswered : hasFinished);
     this.lastLines = outputTail;
     this.took = failure.took;
   }

@@ -55,6 +55,11 @@ function escapeOctal(script: string): string {
 export function parseSudoError(stderr: string, user: string): { seen: string; remedy: string } | undefined {
   const rootLoginHint = "Or log in as root: set `user: root` and `become: false` in the stack's SSH settings.";
   const sudoersHint = `Add \`${user} ALL=(root) NOPASSWD: ALL\` to a file in /etc/sudoers.d on the host. ${rootLoginHint}`;
+  if (/^sudo: .*(expired|account validation failure)/m.test(stderr))
+    return {
+      seen: `sudo reports that the account or password of ${user} is expired or locked`,
+      remedy: `Check the account with \`chage -l ${user}\` on the host, and renew it or its password.`,
+    };
   if (/^sudo: .*password is required/m.test(stderr))
     return { seen: `sudo requires a password for ${user}`, remedy: sudoersHint };
   if (/^sudo: .*must have a tty/m.test(stderr))

@@ -5,6 +5,9 @@ import { destroySshSocket } from "../library-internals.ts";
 /** By default sshd allows 10 sessions per connection (MaxSessions). Two of them are kept free. */
 const maxChannels = 8;
 
+/** How long before a command's deadline the host is checked for a response, at most. */
+const responseCheckMs = 7000;
+
 /** An authenticated SSH connection that several commands can use at the same time. */
 export class SshConnection {
   readonly client: Client;
@@ -61,6 +64,25 @@ export class SshConnection {
     if (this.lost !== undefined) listener(this.lost);
     else this.#lossListeners.add(listener);
     return () => this.#lossListeners.delete(listener);
+  }
+
+  /**
+   * Tells a command that hangs from a connection that is dead, which the keepalives may notice only after the command's
+   * deadline. sshd gets a request shortly before the deadline, so that the timeout is not delayed.
+   */
+  watchResponse(deadlineMs: number): { isResponding: () => boolean; stop: () => void } {
+    let isAwaitingReply = false;
+    const sendRequest = () => {
+      isAwaitingReply = true;
+      try {
+        // ssh2 has no public ping. Cancelling a forwarding that does not exist changes nothing, and gets a reply.
+        this.client.unforwardIn("localhost", 0, () => (isAwaitingReply = false));
+      } catch {
+        // The connection is already closed.
+      }
+    };
+    const timer = setTimeout(sendRequest, Math.max(deadlineMs / 2, deadlineMs - responseCheckMs)).unref();
+    return { isResponding: () => this.lost === undefined && !isAwaitingReply, stop: () => clearTimeout(timer) };
   }
 
   /** Closes the connection if it has been idle for at least `seconds`. The next command opens a new one. */

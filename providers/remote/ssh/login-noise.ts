@@ -12,12 +12,26 @@ import { type CollectOptions, type CollectedOutput, collectOutput } from "./outp
 /** Marks where a command's own output starts. It is the ASCII record separator, which no login banner starts with. */
 const marker = "\x1e";
 
+/** The host accepted the login, but its shell printed text. */
+export class NoisyLogin extends NoConnection {
+  /** It may say why, for example that a password has expired. */
+  readonly stderr: string;
+
+  constructor(firstLine: string, stderr: string) {
+    super(
+      `the login shell prints text of its own, which would corrupt the output of commands. The text starts with: ${escapeControls(firstLine)}`,
+      "Make the shell's startup files (~/.bashrc, /etc/bashrc, /etc/profile.d) print nothing in non-interactive sessions. If SSH has a forced command for this user, remove it.",
+    );
+    this.stderr = stderr;
+  }
+}
+
 export const printMarkerShell = "printf '\\036'; ";
 
 /**
  * Like `collectOutput`, for a command that starts with `printMarkerShell`. Empty output means that the command failed
  * before it printed the marker, which the caller reports.
- * @throws NoConnection if other text precedes the marker
+ * @throws NoisyLogin if other text precedes the marker
  */
 export async function collectMarkedOutput(
   connection: SshConnection,
@@ -31,10 +45,7 @@ export async function collectMarkedOutput(
     return { ...output, stdout: output.stdout.subarray(1) };
   }
   const [firstLine = ""] = output.stdout.toString("utf8", 0, 200).trimStart().replace(marker, "\n").split("\n");
-  throw new NoConnection(
-    `the login shell prints text of its own, which would corrupt the output of commands. The text starts with: ${escapeControls(firstLine)}`,
-    "Make the shell's startup files (~/.bashrc, /etc/bashrc, /etc/profile.d) print nothing in non-interactive sessions. If SSH has a forced command for this user, remove it.",
-  );
+  throw new NoisyLogin(firstLine, output.stderr.toString("utf8"));
 }
 
 const timeoutMs = 15_000;
@@ -43,7 +54,7 @@ const maxBytes = 65_536;
 
 /**
  * Checks, with a separate command, that the login shell prints nothing. Other failures are left to the next command.
- * @throws NoConnection if the shell prints something; ssh2's error if the host has no free session
+ * @throws NoisyLogin if the shell prints something; ssh2's error if the host has no free session
  */
 export async function requireSilentShell(connection: SshConnection): Promise<void> {
   const line = sshCommandLine(printMarkerShell, { become: false, stdin: false });

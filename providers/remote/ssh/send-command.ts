@@ -8,7 +8,7 @@ import { parseSudoError } from "./command-line.ts";
 import { NoConnection } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
 import { type CommandExit, type RunningCommand, StartTimeout, isChannelRefused, startCommand } from "./exec.ts";
-import { collectMarkedOutput, printMarkerShell, requireSilentShell } from "./login-noise.ts";
+import { NoisyLogin, collectMarkedOutput, printMarkerShell, requireSilentShell } from "./login-noise.ts";
 import { type CollectOptions, type CollectedOutput, collectOutput } from "./output.ts";
 import type { SshSettings } from "./settings.ts";
 
@@ -47,7 +47,10 @@ export interface CommandToSend {
   readonly secrets?: readonly string[] | undefined;
 }
 
-type FailureDetails = Pick<RemoteFailure, "outcome" | "seen" | "details" | "remedy" | "exit" | "output" | "cause">;
+type FailureDetails = Pick<
+  RemoteFailure,
+  "outcome" | "hostAnswered" | "seen" | "details" | "remedy" | "exit" | "output" | "cause"
+>;
 
 export interface SentCommand {
   readonly running: RunningCommand;
@@ -58,6 +61,8 @@ export interface SentCommand {
   readonly collect: (options: CollectOptions) => Promise<CollectedOutput>;
   /** Builds the error for a command that exited unexpectedly, with or without an exit code. */
   readonly exitError: (end: CommandExit, output: string) => RemoteError;
+  /** False until a script has started on this connection. Before that, an exit code is the login's, not the script's. */
+  readonly isLoginUsable: () => boolean;
 }
 
 /** The maximum retries when sshd refuses to open a session, as it may do while it still closes the previous one. */
@@ -75,13 +80,22 @@ export async function sendCommand(context: HostContext, request: CommandToSend):
   const errorFields = { host: context.name, what: request.what, command: request.script, secrets };
   const throwNotConnected = (cause: unknown): never => {
     if (!(cause instanceof NoConnection)) throw cause;
-    throw new RemoteError({ ...errorFields, outcome: "not-done", seen: cause.message, remedy: cause.remedy, cause });
+    throw new RemoteError({
+      ...errorFields,
+      outcome: "not-done",
+      seen: cause.message,
+      remedy: cause.remedy,
+      cause,
+      ...(cause instanceof NoisyLogin && { hostAnswered: true, output: cause.stderr }),
+    });
   };
   for (let refusalCount = 0; ;) {
     const connection = await context.open().catch(throwNotConnected);
     await connection.acquireChannel();
     let sentAt = performance.now();
     const elapsedMs = () => performance.now() - sentAt;
+    let watch: ReturnType<SshConnection["watchResponse"]> | undefined;
+    const isResponding = () => watch?.isResponding() ?? !isLost(connection);
     try {
       // The login shell must print nothing. A query checks that while it runs, but other commands need a check first.
       const printsMarker = request.kind === "query" && !connection.isLoginQuiet;
@@ -93,6 +107,7 @@ export async function sendCommand(context: HostContext, request: CommandToSend):
         throw new LockLostError(messageOf(cause), { cause });
       });
       if (isLost(connection)) throw new ConnectionLostError();
+      watch = connection.watchResponse(request.deadline * 1000);
       const command = await startCommand(
         connection,
         request.line(printsMarker ? printMarkerShell : ""),
@@ -101,8 +116,12 @@ export async function sendCommand(context: HostContext, request: CommandToSend):
       const fault = context.onSent(request.kind === "change");
       if (fault === "drop-link") void connection.drop();
       const running = fault === "lose-answer" || fault === "drop-link" ? withLostAnswer(command) : command;
-      void running.ended.then(() => connection.releaseChannel());
-      const fail: SentCommand["fail"] = (details) => new RemoteError({ ...errorFields, ...details, took: elapsedMs() });
+      void running.ended.then(() => {
+        watch?.stop();
+        connection.releaseChannel();
+      });
+      const fail: SentCommand["fail"] = (details) =>
+        new RemoteError({ ...errorFields, hostAnswered: isResponding(), ...details, took: elapsedMs() });
       return {
         running,
         sentAt,
@@ -111,9 +130,12 @@ export async function sendCommand(context: HostContext, request: CommandToSend):
           printsMarker
             ? collectMarkedOutput(connection, running, options).catch(throwNotConnected)
             : collectOutput(running, options),
-        exitError: (end, output) => fail(describeExit(end, output, settings, connection.user)),
+        exitError: (end, output) =>
+          fail({ ...describeExit(end, output, settings, connection.user), hostAnswered: end.lost === undefined }),
+        isLoginUsable: () => connection.isLoginQuiet,
       };
     } catch (cause) {
+      watch?.stop();
       const isRefused = isChannelRefused(cause) && !isLost(connection);
       const canRetry = cause instanceof ConnectionLostError || (isRefused && connection.lowerChannelLimit());
       connection.releaseChannel();
@@ -126,6 +148,7 @@ export async function sendCommand(context: HostContext, request: CommandToSend):
       throw new RemoteError({
         ...errorFields,
         outcome: isRefused || cause instanceof LockLostError ? "not-done" : "unknown",
+        hostAnswered: isResponding(),
         seen: describeStartFailure(cause),
         ...(cause instanceof LockLostError && { details: cause.message }),
         took: elapsedMs(),

@@ -74,7 +74,11 @@ export class SshHost implements RemoteHost {
         output,
         cause: result.stdinError,
       });
-    if (result.code === null || this.#isSudoRefusal(result.code, stderr) || !isAcceptedExit(result.code, options.ok))
+    if (
+      result.code === null ||
+      this.#wasNotStarted(command, result.code, stderr) ||
+      !isAcceptedExit(result.code, options.ok)
+    )
       throw command.exitError(result, output);
     return { code: result.code, stdout: result.stdout.toString("utf8"), bytes: result.stdout, stderr, took };
   }
@@ -120,7 +124,7 @@ export class SshHost implements RemoteHost {
     );
     const stderr = () => command.journalBatch.stripJournalError(rawStderr());
     const exitResult = command.running.ended.then((end) => {
-      if (end.code === null || this.#isSudoRefusal(end.code, stderr())) throw command.exitError(end, stderr());
+      if (end.code === null || this.#wasNotStarted(command, end.code, stderr())) throw command.exitError(end, stderr());
       // A failure after the deadline counts as a timeout, because the host's `timeout` can fire before our timer.
       if (end.code !== 0 && performance.now() - command.sentAt >= options.deadline * 1000)
         throw command.fail({ outcome: "unknown", seen: seen.deadline, output: stderr() });
@@ -187,8 +191,10 @@ export class SshHost implements RemoteHost {
     return { host: this.name, journal: this.#context.journal, script, what: options.what, secrets };
   }
 
-  #isSudoRefusal(code: number, stderr: string): boolean {
-    return this.#context.settings.become && code !== 0 && parseSudoError(stderr, "") !== undefined;
+  /** Checks whether the exit code comes from the login or from sudo. The caller must not take it for the script's. */
+  #wasNotStarted(command: SentCommand, code: number, stderr: string): boolean {
+    if (code === 0) return false;
+    return !command.isLoginUsable() || (this.#context.settings.become && parseSudoError(stderr, "") !== undefined);
   }
 }
 

@@ -4,6 +4,7 @@ import { sshDriver } from "../providers/actions/ssh-driver.ts";
 import { hostsInService } from "../providers/backup/in-service.ts";
 import { planBackups } from "../providers/backup/plan.ts";
 import { pruneStep } from "../providers/backup/retention.ts";
+import { probeMaster } from "../providers/cluster/master/collect.ts";
 import { changeOf } from "../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../providers/engine/ledger/ledger.ts";
 import { type StepProgress, applyPlannedSteps } from "../providers/engine/lifecycle/apply-steps.ts";
@@ -30,6 +31,7 @@ export async function backupCommand(args: readonly string[]): Promise<number> {
   const options = backupCommandOptions(args);
   const settings = await openStack(options);
   const session = new Session(retirementChain, settings, sshDriver, { only: "backup" });
+  const unread = acceptUnknownFacts(session);
   try {
     const { set } = session;
     const { done, troubles } = await (options.quiet
@@ -50,9 +52,20 @@ export async function backupCommand(args: readonly string[]): Promise<number> {
       );
     return 0;
   } finally {
+    for (const warning of unread) console.error(warning);
     await session.connections.flushJournals();
     await session.close();
   }
+}
+
+/** A host whose systemd fails, for example, needs its backup most. Returns the warnings, which grow with each query. */
+export function acceptUnknownFacts(session: Pick<Session, "replaceProbes">): ReadonlySet<string> {
+  const warnings = new Set<string>();
+  session.replaceProbes({
+    master: (host, directory) =>
+      probeMaster(host, directory, (reason) => warnings.add(`Warning: ${host.name}: ${reason}`)),
+  });
+  return warnings;
 }
 
 /** Backs up the masters and etcd concurrently. If one of the two fails, the other still completes. */

@@ -28,6 +28,8 @@ async function checkScripts(): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "host-scripts-"));
   try {
     const names = Object.entries(hostScripts()).map(([name, script]) => {
+      // RHEL 7's bash writes each here-document to /tmp, and skips the command if that disk is full.
+      if (script.includes("<<")) throw new Error(`${name}: use a pipe instead of a here-document`);
       writeFileSync(join(folder, name), `${script}\n`);
       return name;
     });

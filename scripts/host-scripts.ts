@@ -29,6 +29,7 @@ import {
 import { destroyFilesScript } from "../providers/cluster/credentials/destroy-script.ts";
 import { credentialsScript, hashedFilesScript } from "../providers/cluster/credentials/facts.ts";
 import {
+  emptyFilesScript,
   missingFilesScript,
   restoreInHomeScript,
   usableHomesScript,
@@ -70,7 +71,7 @@ import { copyTextsProbe, newestCopiesProbe } from "../providers/cluster/host/kep
 import { hostPatterns } from "../providers/cluster/host/patterns.ts";
 import { identityProbe } from "../providers/cluster/host/probe.ts";
 import { ansibleCheckScript } from "../providers/cluster/inventory/ansible-check.ts";
-import { inventoryProbe, inventoryCopiesProbe } from "../providers/cluster/inventory/facts.ts";
+import { inventoryCopiesProbe, inventoryProbe } from "../providers/cluster/inventory/facts.ts";
 import { commitScript, gitProbe } from "../providers/cluster/inventory/git.ts";
 import { ansibleVariablesScript } from "../providers/cluster/inventory/variables/ansible.ts";
 import { variableFilesProbe } from "../providers/cluster/inventory/variables/files.ts";
@@ -258,6 +259,7 @@ export const hostScripts = (): Record<string, string> => ({
   }),
   streamArchiveScript: streamArchiveScript(backupLocation("master", sampleHost, sampleRun), "tar.gz"),
   backOffsScript: backOffsScript(1),
+  emptyFilesScript: emptyFilesScript(["/etc/a"]),
   hostsFileScript: hostsFileScript(),
   hostLeftoversScript: hostLeftoversScript(samplePatterns),
   cleanUpScript: cleanUpScript({ root: "", folder: "/backup/master-3", run: sampleRun.run }),

@@ -5,7 +5,7 @@ import { usesOpenShiftSdn } from "../cluster/api/sdn.ts";
 import { type VerificationFacts, parseVerificationFacts, verificationProbe } from "../cluster/api/verification.ts";
 import { type FactSource, masterToQuery } from "../engine/lifecycle/fact-access.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
-import { queryOutput } from "../engine/lifecycle/step-context.ts";
+import { queryInStep } from "../engine/lifecycle/step-context.ts";
 import { type KnownHosts, leavingAs, returningHosts, stayingAs, stayingMasters } from "../engine/model/change-hosts.ts";
 import { nodeNamesByHost } from "../engine/model/identity.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
@@ -25,7 +25,7 @@ export async function probePdbs(
   // The output limit is doubled, because base64 encoding makes the output larger.
   const options = { what: "listing PodDisruptionBudgets", deadline: 90, limit: 2 * maxPdbOutputBytes };
   const script = pdbProbe(nodes, needsJobs, nodeNamesByHost(nodes, change));
-  return queryOrUnknown(host, script, options, (stdout) => parsePdbFacts(stdout, nodes));
+  return queryOrUnknown(host, script, options, (stdout) => parsePdbFacts(stdout, nodes, needsJobs));
 }
 
 /** Collects the PDBs (`world.budgets`) if a leaving host has a pod that a drain would evict or delete. */
@@ -84,15 +84,8 @@ export async function recordHeartbeats(context: StepContext): Promise<void> {
 
 export async function queryVerificationFacts(context: StepContext, host: string): Promise<VerificationFacts> {
   try {
-    return parseVerificationFacts(
-      await queryOutput(
-        context,
-        host,
-        verificationProbe(),
-        "checking the cluster's Nodes, leases and pending pods",
-        60,
-      ),
-    );
+    const what = "checking the cluster's Nodes, leases and pending pods";
+    return await queryInStep(context, host, verificationProbe(), what, 60, parseVerificationFacts);
   } catch (error) {
     return { nodes: [], leases: {}, pending: [], unknown: [messageOf(error)] };
   }

@@ -22,11 +22,11 @@ import {
   probePendingRequests,
   probeSecretCertificates,
 } from "../cluster/host/collect.ts";
-import { maxFileBytes } from "../cluster/host/framed-output.ts";
 import { addGitFacts, probeInventory, readInventoryBackups, verifyWithAnsible } from "../cluster/inventory/collect.ts";
 import { probeClusterLeftovers, probeHostLeftovers, probeNodeWithLeftovers } from "../cluster/leftovers/collect.ts";
-import { parseMasterFacts, parseNodeFacts } from "../cluster/master/facts.ts";
-import { masterProbe, nodeProbe } from "../cluster/master/probe.ts";
+import { factQueryOptions, probeMaster } from "../cluster/master/collect.ts";
+import { parseNodeFacts } from "../cluster/master/facts.ts";
+import { nodeProbe } from "../cluster/master/probe.ts";
 import type { ProbeContext, Probes } from "../engine/lifecycle/probes.ts";
 import { type Driver, actionOf } from "../engine/lifecycle/session.ts";
 import { wasLastRunInterrupted } from "../engine/lifecycle/transcript-end.ts";
@@ -42,10 +42,8 @@ import { ConnectionPool } from "../remote/ssh/connections.ts";
 import { probePdbs } from "./collect-cluster.ts";
 import { surveyFromHost } from "./etcd/collect.ts";
 
-function runProbe<T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> {
-  const options = { what: "collecting facts", deadline: 60, limit: 8 * maxFileBytes };
-  return queryHost(host, script, options, parse);
-}
+const runProbe = <T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> =>
+  queryHost(host, script, factQueryOptions, parse);
 
 async function probeThisMachine(probeContext: ProbeContext): Promise<LocalFacts> {
   const keyProblem = await probeContext.encryption().then(() => undefined, messageOf);
@@ -61,8 +59,7 @@ async function probeThisMachine(probeContext: ProbeContext): Promise<LocalFacts>
 }
 
 const probes: Probes = {
-  master: (host, backupDirectory) =>
-    runProbe(host, masterProbe({ address: host.address, backupDirectory }), parseMasterFacts),
+  master: probeMaster,
   node: (host) => runProbe(host, nodeProbe(), parseNodeFacts),
   searchNode: probeNodeWithLeftovers,
   balancer: (host, probe, api) =>
@@ -79,7 +76,9 @@ const probes: Probes = {
   hostCertificates: probeHostCertificates,
 
   cluster: (host, nodes, knownHosts) =>
-    runProbe(host, clusterProbe(nodes, nodeNamesByHost(nodes, knownHosts)), parseClusterFacts),
+    runProbe(host, clusterProbe(nodes, nodeNamesByHost(nodes, knownHosts)), (stdout) =>
+      parseClusterFacts(stdout, ["nodes", "endpoints", ...nodes.map((name) => `pods:${name}`)]),
+    ),
   budgets: probePdbs,
   storage: probeStorage,
   egress: probeEgress,

@@ -16,7 +16,7 @@ import type { ArchiveEntry } from "../formats/archive-entries.ts";
 import { mapValues } from "../formats/collections.ts";
 import type { Unknown } from "../formats/facts.ts";
 import type { Settings } from "../formats/settings.ts";
-import { messageOf, withoutQuotedOutput } from "../formats/text/explained-error.ts";
+import { messageOf } from "../formats/text/explained-error.ts";
 import { type RemoteHost, queryOrUnknown } from "../remote/host/host.ts";
 import { readBackup } from "./restore/apply.ts";
 import { readVerifiedFiles } from "./store/master-archives.ts";
@@ -71,9 +71,7 @@ export async function probeProfile(
 ): Promise<ProfileFacts | Unknown> {
   const options = { what: "reading certificates and file hashes", deadline: 180, limit: 2 ** 24 };
   const facts = await queryOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
-  // The error message quotes the last lines of output. Remove them, because they may contain hashes of secrets.
-  if ("unknown" in facts) return { unknown: withoutQuotedOutput(facts.unknown) };
-  if (query.restored === undefined) return facts;
+  if ("unknown" in facts || query.restored === undefined) return facts;
   return readArchivedContents(query, query.restored, settings).then(
     ({ certificates, hashes }) => ({
       ...facts,

@@ -9,7 +9,12 @@ import {
   maxCredentialBytes,
   maxSearchedFileBytes,
 } from "../cluster/credentials/paths.ts";
-import { missingFilesScript, parseSelectedItems, usableHomesScript } from "../cluster/credentials/restore-scripts.ts";
+import {
+  emptyFilesScript,
+  missingFilesScript,
+  parseSelectedItems,
+  usableHomesScript,
+} from "../cluster/credentials/restore-scripts.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import type { ArchivedCredentials } from "../cluster/master/return-facts.ts";
 import { masterPaths } from "../cluster/paths.ts";
@@ -17,9 +22,9 @@ import type { ProbeContext } from "../engine/lifecycle/probes.ts";
 import type { ReturningMaster } from "../engine/model/change-hosts.ts";
 import { type FileFacts, type Unknown, fileFromBytes } from "../formats/facts.ts";
 import type { Settings } from "../formats/settings.ts";
-import { ExplainedError, messageOf } from "../formats/text/explained-error.ts";
+import { messageOf } from "../formats/text/explained-error.ts";
 import { sh } from "../formats/text/quote.ts";
-import { type RemoteHost, queryHost } from "../remote/host/host.ts";
+import { type RemoteHost, queryOrThrow } from "../remote/host/host.ts";
 import { probeFiles, readBackup } from "./restore/apply.ts";
 import { type FileDifference, compareFiles } from "./restore/compare.ts";
 import { type ArchivedFile, archivesOfMaster, readVerifiedFiles } from "./store/master-archives.ts";
@@ -56,10 +61,7 @@ export async function collectCredentials(
   );
   const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
   const missingPaths = await selectOnHost(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
-  if (typeof missingPaths === "string")
-    return {
-      unknown: `It is not known whether any credential file is missing. First, try again. Cause: ${missingPaths}`,
-    };
+  if (typeof missingPaths === "string") return failedCheck(missingPaths);
   let problem = `No usable backup archive in ${folder} contains the missing files. Archives from an earlier installation of ${name} are not usable. If you keep archives elsewhere, copy the newest archive and its .json manifest to ${folder}.`;
   for (const { archive, listed } of archives) {
     const paths = listed.filter((path) => missingPaths.includes(path));
@@ -73,19 +75,22 @@ export async function collectCredentials(
       problem = `Could not prepare to restore the missing files from the backup archive ${archive}. First, fix the following error and try again. Cause: ${messageOf(error)}`;
     }
   }
-  const missingRequiredPaths = await findMissing(host, requiredPaths, root);
+  const script = emptyFilesScript(requiredPaths.map((path) => root + path));
+  const missingRequiredPaths = await selectOnHost(host, script, requiredPaths).catch(messageOf);
+  if (typeof missingRequiredPaths === "string") return failedCheck(missingRequiredPaths);
   return missingRequiredPaths.length === 0
     ? undefined
     : { unknown: `${name} is missing ${missingRequiredPaths.join(", ")}. ${problem}` };
 }
 
+const failedCheck = (cause: string): Unknown => ({
+  unknown: `It is not known whether any credential file is missing. First, try again. Cause: ${cause}`,
+});
+
 /** Runs a script on the host and returns the `items` that it selects. Throws if it fails or its output is incomplete. */
-async function selectOnHost<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
-  const options = { what: "checking for credential files", deadline: 120, ok: "any", ...(stdin && { stdin }) } as const;
-  const selectedItems = parseSelectedItems((await host.ask(script, options)).stdout, items);
-  if (selectedItems === undefined)
-    throw new ExplainedError({ summary: `The check for credential files on ${host.name} returned incomplete output.` });
-  return selectedItems;
+function selectOnHost<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
+  const options = { what: "checking for credential files", deadline: 120, ...(stdin && { stdin }) };
+  return queryOrThrow(host, script, options, (stdout) => parseSelectedItems(stdout, items));
 }
 
 /** Reads credential files from an archive. A file at an unknown path is included only if its content is a credential. */
@@ -166,12 +171,4 @@ done`;
   const entries = files.map(({ entry }) => entry);
   const { machineId, seen } = await probeFiles(host, entries, root);
   return { machineId, files, differences: compareFiles(entries, seen) };
-}
-
-/** Returns the paths that are missing or empty on the host. A link to a file counts as that file. */
-async function findMissing(host: RemoteHost, paths: readonly string[], root: string): Promise<readonly string[]> {
-  const script = sh`for path in ${paths}; do [ ! -s ${root}"$path" ] || echo "$path"; done`;
-  const options = { what: "checking for the required credential files", deadline: 30 };
-  const existingPaths = await queryHost(host, script, options, (stdout) => stdout.split("\n"));
-  return paths.filter((path) => !Array.isArray(existingPaths) || !existingPaths.includes(path));
 }

@@ -83,7 +83,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
   const holders = leaseHolders(leases);
   if (holders.length === 0) {
     const reason = isReachable(cluster)
-      ? "No object in the cluster names a leader."
+      ? (cluster.leaseError ?? "No object in the cluster names a leader.")
       : escapeAsOneLine(cluster.unreachable);
     return {
       notes: [

@@ -3,12 +3,14 @@
  * container; `--job-mode=ignore-dependencies` does not (systemd 219, transaction_add_job_and_dependencies). A retry by
  * Restart=on-failure would also restart docker (service_enter_restart), so retries are temporarily disabled.
  */
+import { QueryFailed } from "../formats/facts.ts";
 import type { Explanation } from "../formats/text/explained-error.ts";
 import { pulumiCli } from "../formats/text/own-command.ts";
 import { escapeControls, lastLines, quote } from "../formats/text/quote.ts";
 import { cleanupOnExit } from "../formats/text/shell-cleanup.ts";
 import { type UnitProperties, parseUnitProperties } from "../formats/unit-properties.ts";
-import { parseFramedOutput, partUtf8, withFramedOutput } from "./host/framed-output.ts";
+import { withFramedOutput } from "./host/framed-output.ts";
+import { type Sections, parseFramedOutput, printedBy } from "./host/sections.ts";
 
 export const flannelRestartCommand = "systemctl --job-mode=ignore-dependencies restart flanneld.service";
 
@@ -21,13 +23,14 @@ export const flannelRestartScript = (units: readonly string[]): string =>
 once() { mkdir -p $drop && printf '[Service]\\nRestart=no\\nTimeoutStartSec=60\\nTimeoutStopSec=15\\n' >$drop/zz-once.conf && systemctl daemon-reload; }
 as_before() { rm -f $drop/zz-once.conf; rmdir $drop 2>/dev/null; systemctl daemon-reload; }
 units() { systemctl show -p Id -p ActiveState -p MainPID -p ActiveEnterTimestampMonotonic flanneld.service ${units.map(quote).join(" ")}; }
-subnet() { sed -n 's/^FLANNEL_SUBNET=//p' /run/flannel/subnet.env 2>/dev/null; }
+subnet() { if_present sed -n 's/^FLANNEL_SUBNET=//p' /run/flannel/subnet.env; }
 ${cleanupOnExit("as_before")}
 part before units
 part subnet:before subnet
-part once once
+checked once once
 case $(systemctl show -p Restart flanneld.service) in
   Restart=no) checked restart ${flannelRestartCommand} ;;
+  *) frame restart absent ;;
 esac
 part after units
 part subnet:after subnet`);
@@ -41,38 +44,48 @@ export interface RestartVerdict {
 }
 
 export function evaluateFlannelRestart(stdout: string, units: readonly string[]): RestartVerdict {
-  const sections = parseFramedOutput(stdout);
-  const sectionText = (name: string) => partUtf8(sections.get(name));
-  const [unitsBefore, unitsAfter] = [parseUnitStates(sectionText("before")), parseUnitStates(sectionText("after"))];
-  const continueAdvice = `Then run \`${pulumiCli("up")}\` again to continue with the other hosts.`;
+  try {
+    return judgeRestart(parseFramedOutput(stdout), units);
+  } catch (error) {
+    if (!(error instanceof QueryFailed)) throw error;
+    return unknownEffect(units, [error.message]);
+  }
+}
+
+const adviceToContinue = (): string => `Then run \`${pulumiCli("up")}\` again to continue with the other hosts.`;
+
+const unknownEffect = (units: readonly string[], output?: readonly string[]): RestartVerdict => ({
+  harm: {
+    details: `flanneld was restarted, but systemd did not report whether ${units.join(", ")} kept running.`,
+    ...(output && { output }),
+    fix: `Run \`systemctl status ${units.join(" ")}\` on this host, and check that its containers are running. ${adviceToContinue()}`,
+  },
+});
+
+function judgeRestart(sections: Sections, units: readonly string[]): RestartVerdict {
+  const [unitsBefore, unitsAfter] = [parseUnitStates(sections.text("before")), parseUnitStates(sections.text("after"))];
   const missingUnits = units.filter((unit) => !unitsBefore.has(unit) || !unitsAfter.has(unit));
-  if (missingUnits.length > 0)
-    return {
-      harm: {
-        details: `flanneld was restarted, but systemd did not report whether ${missingUnits.join(", ")} kept running.`,
-        fix: `Run \`systemctl status ${missingUnits.join(" ")}\` on this host, and check that its containers are running. ${continueAdvice}`,
-      },
-    };
+  if (missingUnits.length > 0) return unknownEffect(missingUnits);
   const hasChanged = (unit: string) => !hasSameProperties(unitsBefore.get(unit), unitsAfter.get(unit));
   const restartedUnits = units.filter(hasChanged);
   if (restartedUnits.length > 0)
     return {
       harm: {
         details: `${restartedUnits.join(", ")} stopped unexpectedly while flanneld was restarted, so the host's containers were stopped too.`,
-        fix: `Find the cause with \`journalctl -u flanneld -u ${restartedUnits.join(" -u ")}\`. ${continueAdvice}`,
+        fix: `Find the cause with \`journalctl -u flanneld -u ${restartedUnits.join(" -u ")}\`. ${adviceToContinue()}`,
       },
     };
-  const [oldSubnet, newSubnet] = [sectionText("subnet:before").trim(), sectionText("subnet:after").trim()];
+  const [oldSubnet, newSubnet] = [sections.text("subnet:before").trim(), sections.text("subnet:after").trim()];
   if (oldSubnet !== "" && newSubnet !== "" && oldSubnet !== newSubnet)
     return {
       harm: {
         details: `flannel changed this host's subnet from ${escapeControls(oldSubnet)} to ${escapeControls(newSubnet)}. Other hosts cannot reach the containers on this host until docker is restarted.`,
-        fix: `Find out why the subnet changed. Restart docker on this host manually. Restarting docker stops all containers on the host. ${continueAdvice}`,
+        fix: `Find out why the subnet changed. Restart docker on this host manually. Restarting docker stops all containers on the host. ${adviceToContinue()}`,
       },
     };
   const restartResult = sections.get("restart");
-  const outputOf = (name: string) => lastLines(sectionText(name), 3).map((line) => escapeControls(line));
-  if (restartResult === undefined)
+  const outputOf = (name: string) => lastLines(printedBy(sections.get(name)), 3).map((line) => escapeControls(line));
+  if (restartResult.state === "absent")
     return {
       failed: {
         details:
@@ -82,7 +95,7 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
       },
     };
   const flannelState = unitsAfter.get("flanneld.service")?.get("ActiveState") ?? "unknown";
-  if (restartResult.state === 0 && hasChanged("flanneld.service") && flannelState === "active") return {};
+  if (restartResult.state === "present" && hasChanged("flanneld.service") && flannelState === "active") return {};
   const unaffectedText = `${units.join(", ")} and all containers are still running.`;
   if (flannelState === "active")
     return {

@@ -1,4 +1,5 @@
 /** These are the basic results of querying a host: a file's content, an unreachable host, a failed query. */
+import { messageOf } from "./text/explained-error.ts";
 import { sha256Hex } from "./text/sha256.ts";
 
 /** The result of a query that failed. The field `unknown` holds the reason for the failure. */
@@ -20,6 +21,18 @@ export interface FileFacts {
 /** A host that could not be queried. `unreachable` holds the reason. */
 export interface Unreachable {
   readonly unreachable: string;
+  /** Set if the host accepted the login, so it is not gone. `machineId` is set if that much could be read. */
+  readonly answered?: { readonly machineId?: string };
+}
+
+/** Thrown by a parser if a host's response lacks a fact that it needs. The message is a clause that quotes the host. */
+export class QueryFailed extends Error {
+  override readonly name = "QueryFailed";
+}
+
+export interface PartlyKnown {
+  /** The facts that could not be read and that safety does not depend on, each with the cause. The plan lists them. */
+  readonly notChecked?: readonly string[];
 }
 
 /** New content for a whole file. The text may contain secrets, so it must be masked before it is shown. */
@@ -36,8 +49,19 @@ export const isReachable = <T extends object>(facts: T | Unreachable | undefined
 export const ifReachable = <T extends object>(facts: T | Unreachable | undefined): T | undefined =>
   isReachable(facts) ? facts : undefined;
 
+/** True for a host that is running, although it could not be read. */
+export const hasAnswered = (facts: object | undefined): boolean => facts !== undefined && "answered" in facts;
+
 export const ifKnown = <T extends object>(facts: T | Unknown | undefined): T | undefined =>
   facts === undefined || "unknown" in facts ? undefined : facts;
+
+export function orUnreachable<T extends object>(read: () => T): T | Unreachable {
+  try {
+    return read();
+  } catch (error) {
+    return { unreachable: messageOf(error) };
+  }
+}
 
 export const decodeText = (bytes: Uint8Array): string => {
   const buffer = Buffer.from(bytes);

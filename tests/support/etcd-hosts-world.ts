@@ -9,6 +9,7 @@ import {
   master,
   masterAddress,
   masterParts,
+  missingService,
   nodeAddresses,
   nodeParts,
   probeOutput,
@@ -57,10 +58,8 @@ function masterFactsWith(n: number, etcdHosts: EtcdHosts): MasterFacts {
   const parts = masterParts(n, count);
   const member = etcdHosts[n] === master(n) ? memberParts(n, etcdHosts) : undefined;
   const partsWithoutEtcd: Record<string, FakePart> = {
-    ...Object.fromEntries(
-      Object.entries(parts).filter(([name]) => !(etcdPartNames as readonly string[]).includes(name)),
-    ),
-    "etcd.conf": { state: "absent" },
+    ...parts,
+    ...Object.fromEntries(etcdPartNames.map((name) => [name, { state: "absent" }])),
     pods: "apiserver.yaml\ncontroller.yaml\n",
     "etcd-data": "",
     started: textOfPart(parts["started"]).replace(/^2379.*\n/, ""),
@@ -86,14 +85,16 @@ function etcdHostFacts(n: number, etcdHosts: EtcdHosts): MasterFacts {
     probeOutput({
       ...parts,
       "machine-id": `${String(n).repeat(32)}\n`,
+      "full-name": "",
+      addresses: "",
       "master-config": { state: "absent" },
       "master.env": { state: "absent" },
       flanneld: { state: "absent" },
       manifest: { state: "absent" },
       "service:etcd": runningService,
-      "service:origin-node": "",
-      "service:flanneld": "",
-      pods: "ls: cannot access '/etc/origin/node/pods': No such file or directory\n",
+      "service:origin-node": missingService,
+      "service:flanneld": missingService,
+      pods: "",
       started: textOfPart(parts["started"]).split("\n")[0] ?? "",
       authority: textOfPart(authority).replace(/^\/etc\/origin.*\n/m, ""),
       trust: textOfPart(parts["trust"]).replace(/^\/etc\/origin.*\n/m, ""),

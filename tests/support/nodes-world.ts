@@ -11,13 +11,14 @@ import { mapValues } from "../../providers/formats/collections.ts";
 import type { HostAddresses } from "../../providers/formats/facts.ts";
 import {
   balancerAddresses,
+  emptyHostParts,
   healthyWorld,
   inventoryOfFile,
   inventoryText,
   nodeParts,
   probeOutput,
-  runningService,
   replaceOrThrow,
+  runningService,
   withBalancer,
   withCluster,
   withHaproxyConfig,
@@ -118,7 +119,7 @@ const routerPools = ["router80", "router443"].map((backend) => ({
 export function worldWithWorkers(): World {
   const base = healthyWorld(4);
   const answers = mapValues(workerAddresses, (_address, name) =>
-    probeOutput({ ...nodeParts(name, 4), "service:origin-node": runningService }),
+    probeOutput({ ...emptyHostParts(), ...nodeParts(name, 4), "service:origin-node": runningService }),
   );
   const nodes = mapValues(answers, parseNodeFacts);
   const names = Object.keys(workerAddresses);
@@ -127,7 +128,7 @@ export function worldWithWorkers(): World {
     {
       ...base,
       nodes,
-      hosts: { ...base.hosts, ...mapValues(answers, parseMasterFacts) },
+      hosts: { ...base.hosts, ...mapValues(answers, (stdout) => parseMasterFacts(stdout)) },
       inventory: inventoryOfFile("/srv/stack/hosts", `${inventory}\n[routers]\ninfra-0\ninfra-1\n`),
     },
     (cluster) => ({

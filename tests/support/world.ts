@@ -21,11 +21,13 @@ import {
   parseMasterFacts,
   parseNodeFacts,
 } from "../../providers/cluster/master/facts.ts";
+import { staticPodManifests } from "../../providers/cluster/paths.ts";
 import { withLeaving, withStaying } from "../../providers/engine/model/change-edits.ts";
 import { leavingHostNames } from "../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
+import { mapValues } from "../../providers/formats/collections.ts";
 import {
   type FileFacts,
   type FileReplacement,
@@ -278,7 +280,7 @@ const statusText = (n: number, leader: number): string =>
 const service = (load: string, active: string, file: string): string =>
   `LoadState=${load}\nActiveState=${active}\nUnitFileState=${file}\n`;
 export const runningService = service("loaded", "active", "enabled");
-const absent = service("not-found", "inactive", "");
+export const missingService = service("not-found", "inactive", "");
 const machineId = (name: string): string => createHash("md5").update(name).digest("hex");
 const ready = "healthz/ready\nok\n200\n";
 
@@ -320,12 +322,21 @@ export const masterParts = (n: number, count: number, leader = 0): Record<string
   "stale:flanneld": "",
   manifest: etcdManifestText(`https://${masterAddress(n)}:2379`),
   pods: "apiserver.yaml\ncontroller.yaml\netcd.yaml\n",
-  disabled: "ls: cannot access '/etc/origin/node/pods/disabled': No such file or directory\n",
+  ...Object.fromEntries(staticPodManifests.map((name) => [`mounts:${name}`, { state: "absent" }])),
+  disabled: "",
+  "full-name": `${master(n)}\n`,
+  addresses: `${masterAddress(n)} \n`,
+  finished: "",
+  "api-port": "8443",
+  "config-at-start": "",
+  "service:etcd": missingService,
+  signers: "",
+  etcdctl: ["", 0],
   "config-mtime": `${configuredAt}\n`,
   "etcd-data": "there\n",
   started: `2379 811 ${startedAt}\n8443 812 ${startedAt}\n8444 813 ${startedAt}\n`,
   "service:origin-node": runningService,
-  "service:atomic-openshift-node": absent,
+  "service:atomic-openshift-node": missingService,
   free: "/dev/vda1 41152736 9000000 30000000 24% /\n900\t/etc/origin\n300\t/etc/etcd\n100\t/etc/sysconfig\n",
   authority:
     n === 0
@@ -345,6 +356,10 @@ export const masterParts = (n: number, count: number, leader = 0): Record<string
   alarms: ["", 0],
   v2: ["/openshift.com\n", 0],
 });
+
+/** Every part of `masterProbe` for a machine that has nothing of a master, except for its identity. */
+export const emptyHostParts = (): Record<string, FakePart> =>
+  mapValues(masterParts(1, 4), (_part, name) => (name.startsWith("service:") ? missingService : { state: "absent" }));
 
 const statsText = (count: number): string =>
   [
@@ -373,6 +388,8 @@ export const balancerParts = (name: string, count: number): Record<string, FakeP
   "config:1": haproxyText(count, name.startsWith("lb-1")),
   "written:1": `${configuredAt}\n`,
   "kept:1": "",
+  count: "1",
+  standby: "",
   aliases: "",
   valid: ["Configuration file is valid\n", 0],
   service: "LoadState=loaded\nActiveState=active\nCanReload=yes\nMainPID=77\n",

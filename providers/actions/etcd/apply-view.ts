@@ -1,7 +1,8 @@
 /** Queries the etcd hosts for their current view of the members and the leader, and runs etcdctl on them. */
 import { etcdQueries, etcdShell } from "../../cluster/etcd/shell.ts";
 import { withFramedOutput } from "../../cluster/host/framed-output.ts";
-import { type EtcdFacts, parseMasterFacts } from "../../cluster/master/facts.ts";
+import { parseFramedOutput } from "../../cluster/host/sections.ts";
+import { type MemberFacts, parseEtcdFacts } from "../../cluster/master/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
@@ -15,7 +16,7 @@ import { queryHost } from "../../remote/host/host.ts";
 export interface MemberView {
   readonly host: string;
   /** Undefined if the member could not be queried. In that case, `seen` has the reason. */
-  readonly etcd: EtcdFacts | undefined;
+  readonly etcd: MemberFacts | undefined;
   readonly seen: string;
 }
 
@@ -28,10 +29,10 @@ ${etcdQueries}`);
 export async function queryMember(context: StepContext, host: string): Promise<MemberView> {
   const remote = remoteHostOf(context, host);
   const options = { what: "querying etcd", deadline: 60 };
-  const facts = await queryHost(remote, memberViewScript(remote.address), options, parseMasterFacts);
-  return isReachable(facts)
-    ? { host, etcd: facts.etcd, seen: facts.etcdOutput }
-    : { host, etcd: undefined, seen: facts.unreachable };
+  const facts = await queryHost(remote, memberViewScript(remote.address), options, (stdout) =>
+    parseEtcdFacts(parseFramedOutput(stdout)),
+  );
+  return isReachable(facts) ? { host, ...facts } : { host, etcd: undefined, seen: facts.unreachable };
 }
 
 export const queryStayingMembers = (context: StepContext): Promise<MemberView[]> =>

@@ -61,7 +61,7 @@ async function surveyOnce(
 ): Promise<Pick<MemberSurvey, "revision" | "members">> {
   const query = async (members: typeof addresses, what: string, revision?: string): Promise<string> => {
     const urls = Object.values(members).map(({ url }) => url);
-    return (await host.ask(queryMembersScript(host.address, urls, revision), { what, deadline: 60, ok: "any" })).stdout;
+    return (await host.ask(queryMembersScript(host.address, urls, revision), { what, deadline: 60 })).stdout;
   };
   const members = addMemberStatuses(addresses, await query(addresses, "querying the status of all etcd members"));
   const revision = commonRevision(members);

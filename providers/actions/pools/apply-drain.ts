@@ -75,7 +75,7 @@ export async function undrainServers(
 ): Promise<void> {
   if (drainedServers.length === 0) return;
   const commands = drainedServers.map((server) => runtimeCommand(facts, server, "ready"));
-  const options = { what: "re-enabling the drained haproxy servers", deadline: 60, ok: "any" } as const;
+  const options = { what: "re-enabling the drained haproxy servers", deadline: 60 };
   const result = await requireChangeAllowed(context)
     .then(() => remoteHostOf(context, name).run(runtimeCommandsScript(facts.socket, commands), options))
     .catch((error: unknown) => error);

@@ -198,7 +198,9 @@ export async function editPools(context: StepContext, step: Step<"balance">): Pr
   const wanted = [...expectServers("gone", step.gone), ...expectServers("up", step.up)];
   // Query haproxy again, because the statistics in the plan may be a minute old.
   const currentFacts = on.stats === undefined ? on : await queryBalancer(context, name);
-  await waitForOthersUp(context, name, currentFacts, serversNeedingFailover(step));
+  // If the socket has stopped responding since, no server is known to be UP until it responds again.
+  const stats = currentFacts.stats ?? (on.stats && []);
+  await waitForOthersUp(context, name, { ...currentFacts, stats }, serversNeedingFailover(step));
   if (drain.length === 0)
     return withBackgroundTasks((startTask) => {
       const onLoaded = () => startTask(() => drainServers(context, name, on, { servers: [], peers, then: [] }));

@@ -9,6 +9,7 @@ import { balancerProbeOptions } from "../../engine/model/pools.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
+import { queryOrThrow } from "../../remote/host/host.ts";
 
 /** The time, in seconds, within which a load balancer must reach the expected state. */
 export const verifySeconds = 30;
@@ -24,16 +25,16 @@ export const haproxySettings = (context: StepContext, name: string) => {
 
 export async function queryBalancer(context: StepContext, name: string): Promise<BalancerFacts> {
   const entry = haproxySettings(context, name);
-  const facts = await probeBalancerApi(entry, context.change, async (api) => {
+  const facts = await probeBalancerApi(entry, context.change, (api) => {
     const probe = balancerProbe(balancerProbeOptions(entry, context.change, api));
     const options = {
       what: "reading the haproxy configuration and status",
       deadline: 60,
       limit: 2 ** 25,
-      ok: "any",
-    } as const;
-    const { stdout } = await remoteHostOf(context, name).ask(probe, options);
-    return parseBalancerFacts(stdout, entry.config, api);
+    };
+    return queryOrThrow(remoteHostOf(context, name), probe, options, (stdout) =>
+      parseBalancerFacts(stdout, entry.config, api),
+    );
   });
   if (facts.config.files.length === 0)
     throw new ExplainedError({

@@ -5,7 +5,7 @@ import { leasesProbe } from "../../cluster/api/probe.ts";
 import { masterLogsCommand } from "../../cluster/commands.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { fastPollSeconds, pollUntilDone, queryOutput, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import { fastPollSeconds, pollUntilDone, queryInStep, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import { withDeclaredNames } from "../../engine/model/host-names.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -93,6 +93,13 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
 
 async function queryLeases(context: StepContext): Promise<Leases> {
   const [master = ""] = stayingMasters(context.change);
-  const stdout = await queryOutput(context, master, leasesProbe(), "reading the controllers' leader leases", 60);
-  return withDeclaredNames(parseClusterFacts(stdout), context.change).controllers;
+  const facts = await queryInStep(
+    context,
+    master,
+    leasesProbe(),
+    "reading the controllers' leader leases",
+    60,
+    parseClusterFacts,
+  );
+  return withDeclaredNames(facts, context.change).controllers;
 }

@@ -1,7 +1,7 @@
 /** Checks whether a master's API server is listening and ready. */
 import { apiPortShell } from "../../cluster/host/probe.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { queryOutput } from "../../engine/lifecycle/step-context.ts";
+import { queryInStep } from "../../engine/lifecycle/step-context.ts";
 import { quote } from "../../formats/text/quote.ts";
 
 /** The longest wait for a restarted API server. The kubelet's back-off lasts up to 5 min, and startup up to 1 min. */
@@ -20,12 +20,13 @@ export async function queryReadiness(
   host: string,
   port: ApiPort,
 ): Promise<{ ready: boolean; isAnswering: boolean; seen: string }> {
-  const stdout = await queryOutput(
+  const stdout = await queryInStep(
     context,
     host,
     readinessScript(port),
     "checking whether the API server is ready",
     30,
+    String,
   );
   const firstLine = stdout.trim().split("\n")[0]?.slice(0, 120) ?? "";
   return {
@@ -37,6 +38,8 @@ export async function queryReadiness(
 }
 
 export async function findListeningPid(context: StepContext, name: string, port: number): Promise<string> {
-  const script = `ss -ltnp ${quote(`sport = :${port}`)} | tail -n +2 | sed -n 's/.*pid=\\([0-9]*\\).*/\\1/p' | head -n 1`;
-  return (await queryOutput(context, name, script, `finding the process that listens on port ${port}`, 20)).trim();
+  const script = `out=$(ss -ltnp ${quote(`sport = :${port}`)}) || exit 1; printf '%s\\n' "$out" | tail -n +2 | sed -n 's/.*pid=\\([0-9]*\\).*/\\1/p' | head -n 1`;
+  return (
+    await queryInStep(context, name, script, `finding the process that listens on port ${port}`, 20, String)
+  ).trim();
 }

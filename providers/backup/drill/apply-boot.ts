@@ -26,6 +26,7 @@ import { lastErrorIn } from "../../cluster/master/crash-log.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { parseKeyCount } from "../../formats/etcd/etcdctl-output.ts";
+import { orUnreachable } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
@@ -217,7 +218,7 @@ async function readObjects(sandbox: Sandbox, { master, liveCounts }: BootInput):
   for (let attempt = 1; ; attempt += 1) {
     const script = withProgramsInPath(objectCountsProbe(master.server));
     const { output } = await sandbox(script, { what, deadline: countTimeoutSeconds });
-    const objects = parseObjectCounts(output);
+    const objects = orUnreachable(() => parseObjectCounts(output));
     const unreadKinds = "unreachable" in objects ? [] : describeUnreadKinds(objects, await liveCounts);
     if (unreadKinds.length === 0 && "counts" in objects) return objects;
     if (attempt === maxReadAttempts)

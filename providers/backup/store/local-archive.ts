@@ -3,6 +3,9 @@ import { createHash } from "node:crypto";
 import { chmod, lstat, mkdir, open, readFile, readdir, rename, rm, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { ArchiveState, LocalBackup } from "../../formats/archive-entries.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { errorCode } from "../../remote/host/errors.ts";
 
 /** Archives up to this size in bytes are hashed to detect changes. Larger ones are compared only by size. */
 const maxHashedBytes = 256 * 1024 * 1024;
@@ -154,9 +157,23 @@ export async function syncFolderOf(path: string): Promise<void> {
   await folder?.close();
 }
 
-/** Lists the full paths of the tar archives that have a manifest. The list is empty if the folder is unreadable. */
+/** Returns the sorted names. @throws Refusal if the folder exists but cannot be read */
+export const listFolder = (folder: string): Promise<string[]> =>
+  readdir(folder).then(
+    (names) => names.sort(),
+    (error: unknown) => {
+      if (["ENOENT", "ENOTDIR"].includes(errorCode(error))) return [];
+      throw new Refusal("no-backup", {
+        summary: `Could not read the backup folder ${folder}.`,
+        details: messageOf(error),
+        fix: "Run the command as the user who owns that folder.",
+      });
+    },
+  );
+
+/** Lists the full paths of the tar archives that have a manifest. @throws Refusal as `listFolder` does */
 export async function tarArchivesIn(folder: string): Promise<string[]> {
-  const files = await readdir(folder).catch(() => []);
+  const files = await listFolder(folder);
   return files
     .filter((file) => /\.tar(\.gz)?(\.age)?\.json$/.test(file))
     .map((file) => join(folder, file.replace(/\.json$/, "")));

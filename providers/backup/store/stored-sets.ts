@@ -1,30 +1,14 @@
 /** Lists and verifies the local backups, regardless of which run created them. */
-import { lstat, readdir } from "node:fs/promises";
+import { lstat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { z } from "zod";
 import type { StoredSnapshot } from "../../engine/lifecycle/probes.ts";
 import type { LocalBackup } from "../../formats/archive-entries.ts";
 import { type BackupKind, parseBackupSetId } from "../../formats/backup-names.ts";
 import { isHostName } from "../../formats/settings.ts";
-import { messageOf } from "../../formats/text/explained-error.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
-import { errorCode } from "../../remote/host/errors.ts";
 import { type ListedBackup, backupFilesIn, backupSetTime, backupSetsOf, isCompleteSet, newestFirst } from "../sets.ts";
 import type { SnapshotRecord, TestRestore } from "../snapshot-record.ts";
-import { archiveState, isUnaltered, readManifest } from "./local-archive.ts";
-
-const listFolder = (folder: string): Promise<string[]> =>
-  readdir(folder).then(
-    (names) => names.sort(),
-    (error: unknown) => {
-      if (["ENOENT", "ENOTDIR"].includes(errorCode(error))) return [];
-      throw new Refusal("no-backup", {
-        summary: `Could not read the backup folder ${folder}.`,
-        details: messageOf(error),
-        fix: "Run the command as the user who owns that folder.",
-      });
-    },
-  );
+import { archiveState, isUnaltered, listFolder, readManifest } from "./local-archive.ts";
 
 /** Lists the backup files in the local backup folder. @throws Refusal if the folder exists but cannot be read */
 export async function storedBackups(archive: string): Promise<ListedBackup[]> {

@@ -1,6 +1,10 @@
 /** Lists the follow-up actions to perform on a retired host itself. */
 import { shredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
-import type { CredentialFacts, FoundCredential } from "../../cluster/credentials/facts.ts";
+import {
+  type CredentialFacts,
+  type FoundCredential,
+  describeUnfinishedSearch,
+} from "../../cluster/credentials/facts.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
@@ -56,7 +60,8 @@ export const untrackedHostAction = (name: string): FollowUpAction =>
 
 const pathOf = ({ path, files }: FoundCredential): string => (files === undefined ? path : `${path} (${files} files)`);
 
-function credentialActions(name: string, { found, whole }: CredentialFacts, keepReason?: string): FollowUpAction[] {
+function credentialActions(name: string, facts: CredentialFacts, keepReason?: string): FollowUpAction[] {
+  const { found, whole } = facts;
   const filesToDestroy = found.filter(({ handling }) => handling === "destroy");
   const filesToReview = found.filter(({ handling }) => handling === "review");
   const scope = { retired: [name], on: [name] };
@@ -93,7 +98,7 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, keep
     },
   );
   return [
-    ...(whole ? [] : [recheckAction(name, "the search did not finish")]),
+    ...(whole ? [] : [recheckAction(name, describeUnfinishedSearch(facts))]),
     ...(filesToDestroy.length === 0 ? [] : [destroyAction]),
     ...(filesToReview.length === 0 ? [] : [reviewAction]),
   ];

@@ -4,10 +4,11 @@ import type { FileMention, HostLeftovers } from "../../cluster/leftovers/host-fi
 import { type FactSource, probeHosts } from "../../engine/lifecycle/fact-access.ts";
 import { returningHosts, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
 import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
-import { filterKeys, splitIntoChunks, mapValues } from "../../formats/collections.ts";
+import { filterKeys, mapValues, splitIntoChunks } from "../../formats/collections.ts";
 import { type Unreachable, ifKnown, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath, parseHostsEntries } from "../../formats/hosts-file.ts";
 import { addressesOf } from "../../formats/roles.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { collectStorage } from "../dependents/collect.ts";
 import { findServedVolumes } from "../dependents/data.ts";
@@ -63,7 +64,8 @@ export async function collectCleanupFacts(
     for (const chunk of splitIntoChunks(searchTerms, maxNamesPerSearch)) {
       const found = await probes.hostLeftovers(host, chunk);
       if (!isReachable(found)) return found;
-      if (found.cut !== "") return { unreachable: `the search of the host's files did not finish (${found.cut})` };
+      const gap = found.cut || truncatedList(found.unread, 3);
+      if (gap !== "") return { unreachable: `the search of the host's files did not finish (${gap})` };
       references.push(...referencesInUse(found));
     }
     return { ...facts, references };

@@ -1,12 +1,12 @@
 /** Searches all reachable hosts and the cluster for references to the leaving hosts. Nothing is changed. */
-import type { HostLeftovers, Leftovers, SearchTarget, NodeWithLeftovers } from "../../cluster/leftovers/host-files.ts";
-import { type FactSource, reachableMasters, factsInAnyRole, probeHosts } from "../../engine/lifecycle/fact-access.ts";
+import type { HostLeftovers, Leftovers, NodeWithLeftovers, SearchTarget } from "../../cluster/leftovers/host-files.ts";
+import { type FactSource, factsInAnyRole, probeHosts, reachableMasters } from "../../engine/lifecycle/fact-access.ts";
 import { leavesAs, stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { leavingPatterns } from "../../engine/model/search-patterns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
-import { type HostAddresses, isReachable } from "../../formats/facts.ts";
+import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 
 /** Collects `world.leftovers` if a host leaves. Never throws: a host that does not respond is marked `unreachable`. */
@@ -44,7 +44,7 @@ export async function searchForLeftovers(
 const cachedSearch = (
   { search }: Partial<NodeWithLeftovers>,
   hosts: readonly SearchTarget[],
-): HostLeftovers | undefined =>
+): HostLeftovers | Unreachable | undefined =>
   JSON.stringify(search?.retiring) === JSON.stringify(hosts) ? search?.found : undefined;
 
 /** Searches the cluster's objects through a remaining master, and tries a second master if the result is incomplete. */

@@ -83,8 +83,8 @@ export interface CapacityFacts {
   readonly services: readonly ServiceSelector[];
 }
 
-export function parseCapacityFacts(stdout: string): CapacityFacts | Unknown {
-  const rows = readRows(stdout, "pods");
+export function parseCapacityFacts(stdout: string, sections = ["objects", "pods"]): CapacityFacts | Unknown {
+  const rows = readRows(stdout, ...sections);
   if ("unknown" in rows) return rows;
   const nodeByController = new Map(rows("objects", parseControllerRow, controllerKinds));
   return {

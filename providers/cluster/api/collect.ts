@@ -44,4 +44,6 @@ export const probeCapacity = (host: RemoteHost): Promise<CapacityFacts | Unknown
   queryOrUnknown(host, capacityProbe(), capacityOptions(capacityProbeTimeout), parseCapacityFacts);
 
 export const probeWorkloads = (host: RemoteHost, namespaces: readonly string[]): Promise<CapacityFacts | Unknown> =>
-  queryOrUnknown(host, workloadProbe(namespaces), capacityOptions(podListTimeout + 30), parseCapacityFacts);
+  queryOrUnknown(host, workloadProbe(namespaces), capacityOptions(podListTimeout + 30), (stdout) =>
+    parseCapacityFacts(stdout, ["pods"]),
+  );

@@ -1,7 +1,8 @@
 /** Queries PodDisruptionBudgets (PDBs) and the labels of pods. */
 import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
-import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput } from "../host/sections.ts";
 import { listOrEmpty, parseJsonPart } from "./json.ts";
 import { ocSetupShell } from "./oc-environment.ts";
 import { podsOfNodesShell } from "./probe.ts";
@@ -98,7 +99,7 @@ const pdbSchema = z.object({
 });
 
 /** Parses the output of `pdbProbe`. Partial results are never returned, since a missed PDB could block the drain. */
-export function parsePdbFacts(stdout: string, nodes: readonly string[]): PdbFacts | Unknown {
+export function parsePdbFacts(stdout: string, nodes: readonly string[], withJobs = false): PdbFacts | Unknown {
   const sections = parseFramedOutput(stdout);
   const pdbList = parseJsonPart(sections.get("budgets"), z.object({ items: z.array(pdbSchema) }));
   if ("unknown" in pdbList) return pdbList;
@@ -109,7 +110,7 @@ export function parsePdbFacts(stdout: string, nodes: readonly string[]): PdbFact
     pods.set(node, new Map(rows));
   }
   const facts = { budgets: pdbList.items.map(toPdb), pods };
-  if (!sections.has("jobs")) return facts;
+  if (!withJobs) return facts;
   const jobs = parseRowsPart(sections.get("jobs"), (row) => (isFinishedJob(row) ? [] : [objectKey(row)]));
   return "unknown" in jobs ? { unknown: `\`oc get jobs\`: ${jobs.unknown}` } : { ...facts, jobs: new Set(jobs.flat()) };
 }

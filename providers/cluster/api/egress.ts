@@ -1,8 +1,9 @@
 /** Queries the egress IPs of OpenShift SDN: which Node hosts them, and which project uses them. */
 import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
-import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
-import { listOrEmpty, parseJsonPart, emptyListCommand, stringOrEmpty } from "./json.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput } from "../host/sections.ts";
+import { emptyListCommand, listOrEmpty, parseJsonPart, stringOrEmpty } from "./json.ts";
 import { ocSetupShell } from "./oc-environment.ts";
 
 export interface HostSubnet extends HostEgress {
@@ -48,7 +49,6 @@ const egressObjectSchema = z.object({
 
 export function parseEgress(stdout: string): EgressFacts | Unknown {
   const section = parseFramedOutput(stdout).get("egress");
-  if (section === undefined) return { unknown: "no response" };
   const list = parseJsonPart(section, z.object({ items: z.array(egressObjectSchema) }));
   if ("unknown" in list) return { unknown: `\`oc get hostsubnets,netnamespaces\`: ${list.unknown}` };
   return {

@@ -1,8 +1,8 @@
 /** Parses the output of `clusterProbe`. */
 import { z } from "zod";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
-import { parseFramedOutput } from "../host/framed-output.ts";
-import { listOrEmpty, parseJsonPart, stringOrEmpty } from "./json.ts";
+import { parseFramedOutput } from "../host/sections.ts";
+import { listOrEmpty, ocFailure, parseJsonPart, stringOrEmpty } from "./json.ts";
 import { type Leases, parseLeases } from "./leases.ts";
 import { type LabelsAndTaints, parseLabelsAndTaints } from "./node-labels.ts";
 import { fieldValues, hasCondition, parsePodIdentity, parseRowsPart } from "./rows.ts";
@@ -48,6 +48,8 @@ export interface ClusterFacts {
   readonly endpoints: { readonly addresses: readonly string[]; readonly ports: Readonly<Record<string, number>> };
   /** The host that holds each leader election lease. Empty if no lease is held or the query failed. */
   readonly controllers: Leases;
+  /** Why the leases could not be listed. */
+  readonly leaseError?: string;
   /** The pods on each leaving host. */
   readonly pods: Readonly<Record<string, readonly PodFacts[]>>;
   /** An error message for each query that failed. */
@@ -72,27 +74,32 @@ export function parseClusterFacts(
   const errors: string[] = [];
   const valueOrRecordError = <T extends object>(name: string, result: T | Unknown): T | undefined => {
     if (!("unknown" in result)) return result;
-    if (sections.has(name)) errors.push(`${name}: ${result.unknown}`);
+    if (sections.names.includes(name)) errors.push(`${name}: ${result.unknown}`);
     return undefined;
   };
   const nodes = valueOrRecordError("nodes", parseRowsPart(sections.get("nodes"), parseClusterNode)) ?? [];
   const subsets =
     valueOrRecordError("endpoints", parseJsonPart(sections.get("endpoints"), endpointsSchema))?.subsets ?? [];
-  const pods = [...sections].flatMap(([name, part]) => {
-    const podList = name.startsWith("pods:") ? valueOrRecordError(name, parseRowsPart(part, parsePodFacts)) : undefined;
+  const pods = sections.names.flatMap((name) => {
+    const podList = name.startsWith("pods:")
+      ? valueOrRecordError(name, parseRowsPart(sections.get(name), parsePodFacts))
+      : undefined;
     return podList === undefined ? [] : [[name.slice("pods:".length), podList] as const];
   });
+  const controllers = parseLeases(sections);
+  const failedQuery = [sections.get("leaders"), sections.get("leases")].find((section) => "unknown" in section);
   return {
     nodes,
     endpoints: {
       addresses: subsets.flatMap(({ addresses }) => addresses.map(({ ip }) => ip)),
       ports: Object.fromEntries(subsets.flatMap(({ ports }) => ports.map(({ name, port }) => [name, port]))),
     },
-    controllers: parseLeases(sections),
+    controllers,
+    ...(failedQuery && Object.keys(controllers).length === 0 && { leaseError: ocFailure(failedQuery).unknown }),
     pods: Object.fromEntries(pods),
     unknown: [
       ...errors,
-      ...requiredQueries.filter((name) => !sections.has(name)).map((name) => `${name}: no response`),
+      ...requiredQueries.filter((name) => !sections.names.includes(name)).map((name) => `${name}: no response`),
     ],
   };
 }

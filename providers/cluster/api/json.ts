@@ -1,8 +1,7 @@
 /** Reads the output of `oc get -o json`. Lists that may be large or hold secrets use rows.ts instead. */
 import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
-import { escapeControls, lastLines } from "../../formats/text/quote.ts";
-import { type OutputPart, partUtf8 } from "../host/framed-output.ts";
+import { type Section, describeExitCode, printedBy, summarizeOutput } from "../host/sections.ts";
 
 /** A string field of an API object. The API omits an empty value or sends null, and both become "". */
 export const stringOrEmpty = z.nullish(z.string()).transform((text) => text ?? "");
@@ -21,15 +20,15 @@ export function parseJsonAs<T>(text: string, schema: z.ZodType<T>): T | undefine
 }
 
 /** Returns the error of a failed `oc get`, without the rows or JSON that it printed before it failed. */
-export function ocFailure(section: OutputPart | undefined): Unknown {
-  const messages = partUtf8(section).replace(/^(?:row&.*|end|[{}]|[ \t].*)$\n?/gm, "");
-  return { unknown: escapeControls(lastLines(messages, 2).join(" / ")) || "no response" };
+export function ocFailure(section: Section): Unknown {
+  const messages = printedBy(section).replace(/^(?:row&.*|end|[{}]|[ \t].*)$\n?/gm, "");
+  return { unknown: summarizeOutput(messages) || ("exit" in section ? describeExitCode(section.exit) : "no response") };
 }
 
-export function parseJsonPart<T>(section: OutputPart | undefined, schema: z.ZodType<T>): T | Unknown {
-  if (section?.state !== 0) return ocFailure(section);
+export function parseJsonPart<T>(section: Section, schema: z.ZodType<T>): T | Unknown {
+  if (section.state !== "present") return ocFailure(section);
   // Warnings may come before or after the JSON. `oc` indents everything but the outermost braces.
-  const lines = partUtf8(section).split("\n");
+  const lines = printedBy(section).split("\n");
   const [first, last] = [lines.indexOf("{"), lines.lastIndexOf("}")];
   if (last < 0) return { unknown: "the output of oc was cut off" };
   return (

@@ -5,7 +5,7 @@
 import { z } from "zod";
 import { mayBeSameHost } from "../../formats/addresses.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import type { OutputPart } from "../host/framed-output.ts";
+import type { Sections } from "../host/sections.ts";
 import { parseJsonAs, parseJsonPart, stringOrEmpty } from "./json.ts";
 import { parseRowsPart } from "./rows.ts";
 
@@ -33,14 +33,14 @@ export const leaseListSchema = z.object({
 });
 
 /** Parses the leases in a probe's output. Truncated output gives no leases, as a missing one would seem released. */
-export function parseRenewals(sections: ReadonlyMap<string, OutputPart>): LeaseRenewals {
+export function parseRenewals(sections: Sections): LeaseRenewals {
   const annotationLeases = parseRowsPart(sections.get("leaders"), (row) => ({
     metadata: { name: row.get("name") ?? "" },
     spec: parseJsonAs(row.get("leader") ?? "", leaderRecordSchema),
   }));
   // 3.11 has no Lease objects, so the annotations are still used if this query fails.
   const leaseObjects =
-    sections.get("leases")?.state === 0 ? parseJsonPart(sections.get("leases"), leaseListSchema) : { items: [] };
+    sections.get("leases").state === "present" ? parseJsonPart(sections.get("leases"), leaseListSchema) : { items: [] };
   if ("unknown" in annotationLeases || "unknown" in leaseObjects) return {};
   const allLeases = [...annotationLeases, ...leaseObjects.items].map(({ metadata: { name }, spec }) => {
     const { holderIdentity = "", renewTime: renewed = "" } = spec ?? {};
@@ -59,7 +59,7 @@ export function parseRenewals(sections: ReadonlyMap<string, OutputPart>): LeaseR
   );
 }
 
-export const parseLeases = (sections: ReadonlyMap<string, OutputPart>): Leases =>
+export const parseLeases = (sections: Sections): Leases =>
   Object.fromEntries(Object.entries(parseRenewals(sections)).map(([name, { holder }]) => [name, holder]));
 
 const uuidSuffix = /[_-][0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;

@@ -6,7 +6,7 @@
  */
 import type { Unknown } from "../../formats/facts.ts";
 import { quote } from "../../formats/text/quote.ts";
-import { type OutputPart, parseFramesInOrder, partUtf8 } from "../host/framed-output.ts";
+import { type Section, parseFramedOutput, printedBy } from "../host/sections.ts";
 import { ocFailure } from "./json.ts";
 
 const word = (path: string): string => `{{with ${path}}}{{urlquery .}}{{end}}`;
@@ -42,15 +42,18 @@ export const rowTemplate = {
 export const rowsFormat = (row: string): string =>
   quote(`go-template={{range .items}}row${row}{{"\\n"}}{{end}}end{{"\\n"}}`);
 
+/** The output for a list without objects. */
+export const emptyRows = "end";
+
 /** Like `rowsFormat`, but for several kinds in one query, because each extra `oc` call costs 0.25 s of CPU. */
 export const rowsByKindFormat = (kinds: readonly { readonly kind: string; readonly row: string }[]): string =>
   rowsFormat(
     field("kind", word(".kind")) + kinds.map(({ kind, row }) => `{{if eq .kind "${kind}"}}${row}{{end}}`).join(""),
   );
 
-function rowLines(part: OutputPart | undefined): string[] | Unknown {
-  if (part?.state !== 0) return ocFailure(part);
-  const lines = partUtf8(part).split("\n");
+function rowLines(part: Section): string[] | Unknown {
+  if (part.state !== "present") return ocFailure(part);
+  const lines = printedBy(part).split("\n");
   // Other lines are dropped, because the warnings of `oc` are mixed into the output.
   return lines.includes("end")
     ? lines.filter((line) => line.startsWith("row&"))
@@ -58,7 +61,7 @@ function rowLines(part: OutputPart | undefined): string[] | Unknown {
 }
 
 /** Parses each row in one section of a probe's output. Returns `unknown` if the query failed or was truncated. */
-export function parseRowsPart<T>(part: OutputPart | undefined, parse: (row: URLSearchParams) => T): T[] | Unknown {
+export function parseRowsPart<T>(part: Section, parse: (row: URLSearchParams) => T): T[] | Unknown {
   const lines = rowLines(part);
   return "unknown" in lines ? lines : lines.map((line) => parse(new URLSearchParams(line)));
 }
@@ -66,15 +69,15 @@ export function parseRowsPart<T>(part: OutputPart | undefined, parse: (row: URLS
 /** Parses the lines in one section of a probe's output. If `kinds` is given, objects of other kinds are skipped. */
 export type RowReader = <T>(part: string, parse: (row: URLSearchParams) => T, kinds?: readonly string[]) => T[];
 
-/** Reads a probe's output. Returns `unknown` if any section is incomplete, or if `requiredSection` is missing. */
-export function readRows(stdout: string, requiredSection: string): RowReader | Unknown {
+/** Reads these sections of a probe's output. Returns `unknown` if one of them is missing or incomplete. */
+export function readRows(stdout: string, ...names: readonly string[]): RowReader | Unknown {
+  const sections = parseFramedOutput(stdout);
   const linesBySection = new Map<string, string[]>();
-  for (const [name, part] of parseFramesInOrder(stdout)) {
-    const lines = rowLines(part);
-    if ("unknown" in lines) return { unknown: `listing ${name} failed: ${lines.unknown}` };
-    linesBySection.set(name, (linesBySection.get(name) ?? []).concat(lines));
-  }
-  if (!linesBySection.has(requiredSection)) return { unknown: "no response" };
+  for (const name of names)
+    for (const lines of sections.list(name).map(rowLines)) {
+      if ("unknown" in lines) return { unknown: `listing ${name} failed: ${lines.unknown}` };
+      linesBySection.set(name, (linesBySection.get(name) ?? []).concat(lines));
+    }
   return (name, parse, kinds) =>
     (linesBySection.get(name) ?? [])
       .filter((line) => kinds?.some((kind) => line.startsWith(`row&kind=${kind}&`)) ?? true)

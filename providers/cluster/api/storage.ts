@@ -4,7 +4,7 @@ import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { ocSetupShell } from "./oc-environment.ts";
-import { readRows, rowTemplate, rowsFormat } from "./rows.ts";
+import { emptyRows, readRows, rowTemplate, rowsFormat } from "./rows.ts";
 import { type PersistentVolume, type StorageServers, parseVolumeRow, volumeRow } from "./volumes.ts";
 
 export interface ServerAddresses {
@@ -47,11 +47,11 @@ resolve() { for name; do
     timeout 2 getent ahosts "$name" 2>/dev/null | while read -r ip _; do echo "row&name=$name&ip=$ip"; done
   done; echo end; }
 ${sh`checked names resolve ${names}`}
-${hasGluster ? `checked endpoints timeout 120 oc get endpoints --all-namespaces -o ${rowsFormat(endpointsRow)}` : ""}`);
+${hasGluster ? `checked endpoints timeout 120 oc get endpoints --all-namespaces -o ${rowsFormat(endpointsRow)}` : `value endpoints ${emptyRows}`}`);
 }
 
 export function parseServerAddresses(stdout: string): ServerAddresses | Unknown {
-  const rows = readRows(stdout, "names");
+  const rows = readRows(stdout, "names", "endpoints");
   if ("unknown" in rows) return rows;
   const addressesByName = (part: string): Map<string, string[]> => {
     const addresses = new Map<string, string[]>();

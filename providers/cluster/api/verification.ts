@@ -1,11 +1,12 @@
 /** Queries Node heartbeats, leases and Pending pods, to verify the cluster at the end of a run. */
 import { escapeControls } from "../../formats/text/quote.ts";
-import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput } from "../host/sections.ts";
 import type { PodFacts } from "./facts.ts";
 import { parseJsonPart } from "./json.ts";
 import { type LeaseRenewals, leaseListSchema, parseRenewals } from "./leases.ts";
 import { ocSetupShell } from "./oc-environment.ts";
-import { leaseQueriesShell, getLeasesShell } from "./probe.ts";
+import { getLeasesShell, leaseQueriesShell } from "./probe.ts";
 import { parsePodIdentity, parseRowsPart, rowTemplate, rowsFormat } from "./rows.ts";
 
 export interface NodeHeartbeat {

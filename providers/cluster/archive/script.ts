@@ -2,6 +2,7 @@
 import type { BackupExtension, BackupLocation } from "../../formats/backup-names.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { existsShell } from "../host/framed-output.ts";
 import { masterPaths, nodeServiceUnits, volumeFolderName } from "../paths.ts";
 import { beginBackupShell, resumeBackupShell, tarAttributesShell } from "./shell.ts";
 
@@ -74,9 +75,12 @@ export function prepareArchiveScript(location: BackupLocation, content: ArchiveC
   const toRelativePaths = (paths: readonly string[]) => paths.map((path) => path.replace(/^\/+|\/+$/g, ""));
   return [
     beginBackupShell(location),
+    existsShell,
     sh`cd / && : >"$work/absent.txt" || die "could not write to $work"
 for path in ${toRelativePaths([...content.paths, ...content.notedIfMissing])}; do
-  [ -e "$path" ] || [ -L "$path" ] || echo "/$path" >>"$work/absent.txt" || die "could not write to $work"
+  [ -L "$path" ] || exists "$path"; found=$?
+  [ $found != 2 ] || die "could not check whether /$path exists"
+  [ $found = 0 ] || echo "/$path" >>"$work/absent.txt" || die "could not write to $work"
 done
 set --
 for path in ${toRelativePaths(content.paths)}; do`,

@@ -97,7 +97,7 @@ flush "$folder" "$folder/.."`,
 
 /** Prints the size and name of each file in a host's backup folder, with a NUL after each. */
 export const listBackupsScript = (folder: string): string =>
-  sh`find ${folder} -mindepth 1 -maxdepth 1 -type f -printf '%s %f\\0'`;
+  sh`[ ! -d ${folder} ] || find ${folder} -mindepth 1 -maxdepth 1 -type f -printf '%s %f\\0'`;
 
 export const removeBackupsScript = (paths: readonly string[]): string => sh`rm -f -- ${paths}`;
 

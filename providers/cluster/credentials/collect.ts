@@ -2,7 +2,7 @@
 import type { Unreachable } from "../../formats/facts.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
+import { type RemoteHost, queryHost, queryOrThrow } from "../../remote/host/host.ts";
 import {
   type CredentialFacts,
   type HashedFile,
@@ -33,8 +33,9 @@ export async function probeDestroyableFiles(
   knownCredentials: readonly Credential[],
   testRoot = "",
 ): Promise<HashedFile[]> {
-  const { stdout } = await host.ask(hashedFilesScript(knownCredentials, testRoot), { ...listingOptions, ok: "any" });
-  const files = parseHashedFiles(stdout, knownCredentials);
+  const files = await queryOrThrow(host, hashedFilesScript(knownCredentials, testRoot), listingOptions, (stdout) =>
+    parseHashedFiles(stdout, knownCredentials),
+  );
   if (files === undefined)
     throw new ExplainedError({
       summary: `Could not list the credentials on ${host.name}.`,

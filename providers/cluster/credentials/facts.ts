@@ -1,8 +1,9 @@
 /** Lists the credentials on a host, and decides which of them may be destroyed. Private keys never leave the host. */
 import { escapeControls } from "../../formats/text/quote.ts";
-import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput, summarizeOutput } from "../host/sections.ts";
 import { listCredentialsShell } from "./listing-shell.ts";
-import { credentialMatcher, isStaticPodPath, isSearchedPath } from "./paths.ts";
+import { credentialMatcher, isSearchedPath, isStaticPodPath } from "./paths.ts";
 import type { Credential, CredentialHandling } from "./table.ts";
 
 /** A credential file or folder on a host. It can also be a path on a network mount, which was not searched. */
@@ -33,6 +34,8 @@ export interface CredentialFacts {
   readonly openssl: boolean;
   /** Whether the listing is complete: the output was not truncated, and the search reached no limit. */
   readonly whole: boolean;
+  /** The first error that the search met. */
+  readonly error?: string;
 }
 
 /** A regular file on a local file system that may be destroyed. */
@@ -44,6 +47,9 @@ export interface HashedFile extends Pick<FoundCredential, "inUserHome"> {
   readonly sha256: string;
 }
 
+export const describeUnfinishedSearch = ({ error }: CredentialFacts): string =>
+  `the search did not finish${error === undefined ? "" : ` (${error})`}`;
+
 export const credentialsScript = (table: readonly Credential[], testRoot = ""): string =>
   withFramedOutput(`${listCredentialsShell(table, { hashing: false, testRoot })}\npart credentials list`);
 
@@ -51,18 +57,21 @@ export const hashedFilesScript = (table: readonly Credential[], testRoot = ""): 
   withFramedOutput(`${listCredentialsShell(table, { hashing: true, testRoot })}\npart files list`);
 
 const outputLines = (stdout: string, section: string, maxLines: number): string[] =>
-  partUtf8(parseFramedOutput(stdout).get(section)).split("\n").slice(0, maxLines);
+  parseFramedOutput(stdout).text(section).split("\n").slice(0, maxLines);
 
 export function parseCredentialFacts(stdout: string, table: readonly Credential[]): CredentialFacts {
   const lines = outputLines(stdout, "credentials", 10_000);
   const items = parseCredentials(lines, table).filter(({ found }) => found.files !== 0);
   const nonLinkPaths = items.filter(({ isLink }) => !isLink).map(({ found }) => found.realPath ?? found.path);
   const isListed = (path = ""): boolean => nonLinkPaths.some((other) => path === other || path.startsWith(`${other}/`));
+  const error = lines.find((line) => line.startsWith("error "))?.slice("error ".length);
   return {
     // A link is omitted if its target is already listed.
     found: items.filter(({ found, isLink }) => !isLink || !isListed(found.realPath)).map(({ found }) => found),
     openssl: lines.includes("openssl"),
-    whole: lines.includes("end") && !lines.some((line) => line === "cut" || isMalformedHeader(line)),
+    ...(error !== undefined && { error: summarizeOutput(error) }),
+    whole:
+      error === undefined && lines.includes("end") && !lines.some((line) => line === "cut" || isMalformedHeader(line)),
   };
 }
 

@@ -82,7 +82,7 @@ credential() {
     secret) content "$real" | sed 's/USER:PASSWORD@//' | grep -aqiE ${quote(envSecretPattern)} || return ;;
     kubeconfig) [ -s ".$real" ] || return
       [ -z "$searching" ] || content "$real" | grep -aqE ${quote(kubeconfigSecretPattern)} || return
-      why=$(clusters_of "$real")
+      why=$(except "invalid input" clusters_of "$real")
       case $searching:$why in yes:none | yes:other) return 1 ;; *:own) why= ;; esac ;;
   esac
   count=$((count + 1))
@@ -92,7 +92,7 @@ credential() {
   listed=$listed$real$nl
   case $uid in "" | 0) ;; *) echo user; [ "$(stat -c %h -- ".$real")" = 1 ] || why=hardlink ;; esac
   [ -z "$why" ] || echo "review $why"
-  if [ -z "$hashing" ]; then describe "$real" "$3"
+  if [ -z "$hashing" ]; then describe "$real" "$3" 2>/dev/null
   elif [ -z "$why" ]; then echo "sha256 $(timeout 60 sha256sum -- ".$real" | cut -c 1-64)"; fi
   return 0; }
 folder() { reach "$1" "$2" "$2/." && [ -d ".$real" ] || return
@@ -134,7 +134,7 @@ const searchShell = String.raw`search() {
   notices "${"${5:+$1}"}"
   in_time || return
   searching=yes
-  for hit in $(walked | timeout $left xargs -rd '\n' grep -D skip -alsE -e "$4" --; [ $? -lt 124 ] || echo cut); do
+  for hit in $(walked | timeout $left xargs -rd '\n' grep -D skip -alE -e "$4" --; [ $? -lt 124 ] || echo cut); do
     [ "$hit" != cut ] || { echo cut; break; }
     ! is_listed "${"${hit#.}"}" || continue
     [ $hits -lt ${listingLimits.hits} ] && in_time || { echo cut; break; }
@@ -172,14 +172,17 @@ export const listCredentialsShell = (
   options: { hashing: boolean; testRoot: string },
 ): string =>
   [
-    "list() { exec 2>/dev/null",
+    "find_all() {",
     localPathsShell(options.testRoot),
     sh`hashing=${options.hashing ? "yes" : ""}; stop=$(($(date +%s) + ${listingLimits.seconds}))
 count=0; hits=0; listed=$nl; folders=; uid=; searching=
-content() ( resolve "$1" && [ -f ".$real" ] && timeout 5 head -c 1048576 -- ".$real" )`,
+content() ( resolve "$1" && [ -f ".$real" ] && timed 5 head -c 1048576 -- ".$real" )`,
     ...[listHomesShell, kubeconfigShell, describeCertShell, walkShell, printItemsShell, forEachHomeShell, searchShell],
     "command -v openssl >/dev/null && echo openssl",
     ...table.flatMap(knownPathCommands),
     ...table.flatMap(contentSearchCommands),
     "echo end; }",
+    // Files may vanish during the search. Any other error is printed last, so that the findings are kept.
+    `list() { { errors=$(except 'No such file|Broken pipe|null byte' find_all 2>&1 >&5); } 5>&1`,
+    String.raw`[ -z "$errors" ] || printf '\nerror %.400s\n' "$(printf %s "$errors" | head -n 1)"; }`,
   ].join("\n");

@@ -1,5 +1,6 @@
 /** Shell functions that use the mount table to decide whether a path is local, before the path is accessed. */
 import { sh } from "../../formats/text/quote.ts";
+import { existsShell } from "../host/framed-output.ts";
 
 /** The file system types that count as local. Any other type may be shared, may hang, or may be mounted on demand. */
 const localFileSystems = "ext2 ext3 ext4 xfs btrfs zfs f2fs jfs reiserfs vfat tmpfs ramfs rootfs overlay".split(" ");
@@ -21,6 +22,7 @@ foreign=$(awk '{ sub(/\\040\(deleted\)$/, "", $2); type[$2] = $3 }
   END { if (!("/" in type)) exit 1; for (at in type) if (type[at] !~ /^(${localFileSystems.join("|")})$/) print at }' proc/mounts) ||
   { echo "could not read the mount table (/proc/mounts)" >&2; exit 1; }
 foreign=$nl$(printf %b "$(printf %s "$foreign" | sed 's/\\/\\0/g')")$nl
+${existsShell}
 is_foreign() { case $foreign in *"$nl$1$nl"*) return 0 ;; esac; return 1; }
 resolve() { real=; rest=$1/; hops=0; linked=
   ! is_foreign / || return 2
@@ -28,7 +30,7 @@ resolve() { real=; rest=$1/; hops=0; linked=
     name=${"${rest%%/*}"}; rest=${"${rest#*/}"}
     case $name in "" | .) continue ;; ..) real=${"${real%/*}"}; continue ;; *[[:cntrl:]]*) return 1 ;; esac
     ! is_foreign "$real/$name" || return 2
-    if [ ! -L ".$real/$name" ]; then real=$real/$name; [ -e ".$real" ] || return 1; continue; fi
+    if [ ! -L ".$real/$name" ]; then real=$real/$name; exists ".$real" || return 1; continue; fi
     [ -n "$rest" ] && [ "$(stat -c %u -- ".$real/$name")" = "$me" ] || linked=yes
     hops=$((hops + 1)); [ $hops -le 20 ] && target=$(readlink -- ".$real/$name") || return 1
     case $target in /*) real=; target=${'${target#"$root"}'} ;; esac

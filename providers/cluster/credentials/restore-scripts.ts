@@ -1,7 +1,8 @@
 /** Scripts for restoring a master: they find missing credentials, and restore kubeconfigs to home folders. */
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput } from "../host/sections.ts";
 import { listHomesShell, localPathsShell } from "./local-paths-shell.ts";
 
 /** Reads paths from stdin, and prints the index of each file that is missing. `root` is a path prefix for tests. */
@@ -13,13 +14,18 @@ while IFS= read -r path; do
   resolve "$path"; [ $? != 1 ] || [ -n "$linked" ] || echo $n
   n=$((n + 1))
 done
-echo end; }
+:; }
 part chosen list`);
 
-/** Returns the `items` whose indexes are in a script's output, or undefined if the output is truncated. */
-export function parseSelectedItems<T>(stdout: string, items: readonly T[]): T[] | undefined {
-  const lines = new Set(partUtf8(parseFramedOutput(stdout).get("chosen")).split("\n"));
-  return lines.has("end") ? items.filter((_item, n) => lines.has(String(n))) : undefined;
+/** Prints the index of each path that is missing or empty. A link to a file counts as that file. */
+export const emptyFilesScript = (paths: readonly string[]): string =>
+  withFramedOutput(sh`list() { n=0; for path; do exists "$path" && [ -s "$path" ] || echo $n; n=$((n + 1)); done; }
+part chosen list ${paths}`);
+
+/** Returns the `items` whose indexes are in a script's output. */
+export function parseSelectedItems<T>(stdout: string, items: readonly T[]): T[] {
+  const lines = new Set(parseFramedOutput(stdout).lines("chosen"));
+  return items.filter((_item, n) => lines.has(String(n)));
 }
 
 /**
@@ -48,7 +54,7 @@ export const usableHomesScript = (entries: readonly ArchiveEntry[], root = ""): 
 ${localPathsShell(root)}
 ${findHomeShell}
 ${entries.map((entry, n) => `! ${findHomeCommand(entry)} || echo ${n}`).join("\n")}
-echo end; }
+:; }
 part chosen list`);
 
 /**

@@ -2,8 +2,8 @@
 import type { Unreachable } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { ocSetupShell } from "../api/oc-environment.ts";
-import { partLines, trimmedText } from "../host/facts.ts";
-import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput, printedBy } from "../host/sections.ts";
 import { lastErrorIn } from "../master/crash-log.ts";
 
 /** The object kinds to count. Each key is a display name, and each value is the resource name for `oc get`. */
@@ -35,9 +35,9 @@ export const objectCountsProbe = (server?: string): string =>
   withFramedOutput(`${ocSetupShell}
 get() { ${sh`timeout 300 oc ${server === undefined ? [] : [`--server=${server}`]}`} --request-timeout=60s get "$@"; }
 rows() { { get "$1" --all-namespaces --no-headers; echo "exit $?" >&2; } | wc -l; }
-uid=$(get namespace kube-system -o 'jsonpath={.metadata.uid}' 2>/dev/null) || { part silent get namespace kube-system; exit; }
+uid=$(get namespace kube-system -o 'jsonpath={.metadata.uid}' 2>/dev/null) || { checked silent get namespace kube-system; exit; }
 value cluster "$uid"
-for kind in ${Object.values(resourceByKind).join(" ")}; do part "$kind" rows "$kind"; done`);
+for kind in ${Object.values(resourceByKind).join(" ")}; do checked "$kind" rows "$kind"; done`);
 
 export interface CountedObjects {
   /** The UID of the kube-system namespace, which identifies the cluster because it never changes. */
@@ -50,12 +50,12 @@ export interface CountedObjects {
 
 export function parseObjectCounts(stdout: string): CountedObjects | Unreachable {
   const sections = parseFramedOutput(stdout);
-  const cluster = trimmedText(sections.get("cluster"));
+  const cluster = printedBy(sections.get("cluster")).trim();
   if (!/^[0-9a-f-]{36}$/.test(cluster))
-    return { unreachable: lastErrorIn(trimmedText(sections.get("silent"))) || "no response" };
+    return { unreachable: lastErrorIn(printedBy(sections.get("silent")).trim()) || "no response" };
   const [counts, unread]: [Record<string, number>, Record<string, string>] = [{}, {}];
   for (const [kind, resource] of Object.entries(resourceByKind)) {
-    const lines = partLines(sections.get(resource));
+    const lines = printedBy(sections.get(resource)).split("\n").filter(Boolean);
     const [countText = "", exitLine] = lines.slice(-2).reverse();
     const errors = lines.slice(0, -2).join("\n");
     if (exitLine === "exit 0" && /^\d{1,9}$/.test(countText)) counts[kind] = Number(countText);

@@ -3,16 +3,17 @@ import { groupBy } from "../../formats/collections.ts";
 import {
   type EndpointHash,
   type EndpointStatus,
-  isUnsupportedCommand,
+  findEtcdctlError,
   findJsonList,
+  isUnsupportedCommand,
   parseEndpointStatus,
   parseHashKv,
-  findEtcdctlError,
 } from "../../formats/etcd/etcdctl-output.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput, printedBy } from "../host/sections.ts";
 import { maxMemberLag } from "./quorum.ts";
 import { etcdShell, memberCertificateOptions } from "./shell.ts";
 
@@ -96,9 +97,9 @@ function parseMemberReplies<T extends MemberAddress & Partial<SurveyedMember>>(
     const { id, url, status } = member;
     const failedResult = (seen: string): SurveyedMember => ({ id, url, status, hash: undefined, seen });
     const section = sections.get(`${query}:${n}`);
-    if (section === undefined) return failedResult("no response");
+    if ("unknown" in section && section.output.trim() === "") return failedResult(section.unknown);
     try {
-      return parseReply(member, partUtf8(section));
+      return parseReply(member, printedBy(section));
     } catch (error) {
       if (error instanceof Refusal) return failedResult(escapeControls(error.message));
       throw error;

@@ -38,11 +38,15 @@ as_unit() { if command -v bash >/dev/null 2>&1 && [ "\${main:-0}" != 0 ] && [ -r
  */
 const parseCommandLineShell = (configPath: string): string => sh`
 set --
-program=haproxy folder= named= take= files=
+nl='
+'
+next_line() { [ -n "$rest" ] || return; w=\${rest%%"$nl"*}; rest=\${rest#*"$nl"}; }
+program=haproxy folder= named= take= files= words=
 if [ "\${main:-0}" != 0 ] && [ -r "/proc/$main/cmdline" ]; then
   program=$(readlink "/proc/$main/exe"); program=\${program% (deleted)}; folder=$(readlink "/proc/$main/cwd")
   case $program in */haproxy-systemd-wrapper) program=\${program%/*}/haproxy ;; esac
-  while IFS= read -r w; do
+  words=$(tr '\\0' '\\n' <"/proc/$main/cmdline"); rest=$words$nl; next_line
+  while next_line; do
     case $take in
       file|rest) named="$named$w
 "; [ "$take" = rest ] || take=; continue ;;
@@ -56,20 +60,17 @@ if [ "\${main:-0}" != 0 ] && [ -r "/proc/$main/cmdline" ]; then
       -L|-m|-n|-N) set -- "$@" "$w"; take=keep ;; -dr|-dV) set -- "$@" "$w" ;;
       -p|-S|-x) take=skip ;; -sf|-st) take=pids ;;
     esac
-  done <<END
-$(tr '\\0' '\\n' <"/proc/$main/cmdline" | tail -n +2)
-END
+  done
 fi
 [ -n "$named" ] || named=${configPath}
-while IFS= read -r w; do
+rest=$named
+while next_line; do
   case $w in "") continue ;; /*) f=$w ;; *) f=\${folder%/}/$w ;; esac
   if [ ! -d "$f" ]; then files="$files$f
 "; continue; fi
   for one in "\${f%/}"/*.cfg; do [ ! -f "$one" ] || files="$files$one
 "; done
-done <<END
-$named
-END
+done
 options=$(printf '%s\\n' "$@")
 `;
 
@@ -77,20 +78,18 @@ export const maxConfigFiles = 64;
 
 /** Prints each configuration file with its real path, modification time, and the time of its last `.before-*` copy. */
 const configFilesShell = `
-at=0
-while IFS= read -r f; do
-  [ -n "$f" ] || continue
-  at=$((at + 1))
+at=0 rest=$files
+while next_line; do
+  f=$w at=$((at + 1))
   if [ $at -gt ${maxConfigFiles} ]; then value "path:$at" "the ${maxConfigFiles + 1}th file"; frame "config:$at" large; break; fi
-   set -- "$@" -f "$f"
+  set -- "$@" -f "$f"
   value "path:$at" "$f"
-  part "real:$at" readlink -f -- "$f"
+  part "real:$at" readlink -m -- "$f"
   file "config:$at" "$f"
   part "written:$at" stat -Lc %Y -- "$f"
   part "kept:$at" kept "$f"
-done <<END
-$files
-END
+done
+value count $at
 `;
 /** `born` prints the start time of the newest haproxy process, which is when it loaded its files. 0 if none runs. */
 export const startTimeShell = `
@@ -99,7 +98,7 @@ born() { ps -eo pid=,ppid=,etimes= | awk -v main="$main" -v now="$(date +%s)" '{
 `;
 const probeHelpersShell = `${startTimeShell}
 kept() { for one in "$1".before-*; do [ ! -f "$one" ] || stat -c %Z -- "$one"; done | sort -n | tail -n 1; }
-configs() { printf '%s\\n' "$files" | while IFS= read -r f; do [ ! -f "$f" ] || [ "$(stat -Lc %s -- "$f")" -gt 4194304 ] || { cat -- "$f"; echo; }; done; }
+configs() { printf '%s\\n' "$files" | while IFS= read -r f; do [ ! -f "$f" ] || [ ! -r "$f" ] || [ "$(stat -Lc %s -- "$f")" -gt 4194304 ] || { cat -- "$f"; echo; }; done; }
 # 0 = admin-level: of several sockets the first such one, else the first
 sockets() { configs | tr -d '\\r' | awk '$1 == "stats" && $2 == "socket" { p = $3; sub(/^unix@/, "", p); gsub(/["\\047]/, "", p); l = 1
   for (i = 4; i < NF; i++) { if ($i ~ /^#/) break; if ($i == "level" && $(i + 1) == "admin") l = 0 }
@@ -116,19 +115,19 @@ export function balancerProbe(options: BalancerProbeOptions): string {
 part service systemctl show -p LoadState -p ActiveState -p CanReload -p MainPID ${quote(unit)}
 ${unitEnvironmentShell(options.service)}
 ${parseCommandLineShell(`${options.config}\n`)}
-part configured readlink -f -- ${quote(options.config)}
+part configured readlink -m -- ${quote(options.config)}
 value program "$program"
 value options "$options"
-part words tr '\\0' '\\n' <"/proc/\${main:-0}/cmdline"
+value words "$words"
 ${configFilesShell}
 part aliases aliases ${options.names.map(quote).join(" ")}
 checked valid as_unit timeout 40 "$program" -c "$@"
-part version "$program" -v
+checked version "$program" -v
 part born born
 best=$(sockets)
 value socket "$best"
 socket=\${best#* }
-if [ -n "$socket" ]; then checked stats ask "$socket" 'show stat'; fi
+if [ -n "$socket" ]; then checked stats ask "$socket" 'show stat'; else frame stats absent; fi
 part listening ss -ltn ${quote(`sport = :${portOfApi(options.api)}`)}
 ${virtualIpShell(portOfApi(options.api))}${standbyShell(options.api, options.address)}
 part standby standby

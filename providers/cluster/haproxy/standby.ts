@@ -4,8 +4,8 @@ import { quote, sh } from "../../formats/text/quote.ts";
 
 /** `listens_at IP` succeeds if a socket is bound to exactly that IP, and `held_elsewhere IP` if the IP is not local. */
 export const virtualIpShell = (port: string): string => sh`
-listens_at() { case $1 in *:*) set -- "[$1]" ;; esac; ss -ltn "src $1:"${port} 2>/dev/null | grep -q '^LISTEN'; }
-held_elsewhere() { case $(ip route get "$1" 2>/dev/null) in "" | local\\ *) return 1 ;; esac; }
+listens_at() { case $1 in *:*) set -- "[$1]" ;; esac; ss -ltn "src $1:"${port} | grep -q '^LISTEN'; }
+held_elsewhere() { case $(ip route get "$1") in "" | local\\ *) return 1 ;; esac; }
 `;
 
 /**
@@ -16,7 +16,7 @@ export function standbyShell(apiEndpoint: string, ownAddress: string): string {
   const host = apiEndpoint.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");
   const addressesCommand = isIpLiteral(host)
     ? sh`echo ${host}`
-    : `${isIpLiteral(ownAddress) ? sh`echo ${ownAddress}; ` : ""}timeout 3 getent ahosts ${quote(host)} 2>/dev/null`;
+    : `${isIpLiteral(ownAddress) ? sh`echo ${ownAddress}; ` : ""}timed 3 getent ahosts ${quote(host)}`;
   return `standby() { { ${addressesCommand}; } | while read -r bound _; do
   listens_at "$bound" || continue; if held_elsewhere "$bound"; then echo "$bound"; fi; break; done; }`;
 }

@@ -10,8 +10,8 @@ import {
   summarizeCertificates,
 } from "../master/certificate-summary.ts";
 import { extraCaFolders } from "../paths.ts";
-import { summarizePart } from "./facts.ts";
-import { parseFramesInOrder, partUtf8, withFramedOutput } from "./framed-output.ts";
+import { withFramedOutput } from "./framed-output.ts";
+import { parseFramedOutput } from "./sections.ts";
 
 export interface StoredCertificate extends CertificateSummary {
   /** A file's path, or a Secret's `namespace/name`. */
@@ -47,10 +47,11 @@ export const hostCertificatesProbe = (extraPaths: readonly string[]): string =>
   withFramedOutput(`${onlyCertificatesShell}
 in_file() { printf '%s\\n' "$1"; only_certificates <"$1"; }
 in_kubeconfig() { printf '%s\\n' "$1"; sed -n 's/^ *client-certificate-data: *//p' <"$1" | tr -d '\\r"' |
-  while read -r data; do printf %s "$data" | base64 -d | only_certificates; done; }
-for path in ${certificateGlobs.join(" ")} ${sh`${extraPaths}`}; do [ ! -f "$path" ] || part certificates in_file "$path"; done
-for path in ${kubeconfigFileGlobs.join(" ")}; do [ ! -f "$path" ] || part certificates in_kubeconfig "$path"; done
-value complete yes`);
+  while read -r data; do printf %s "$data" | base64 -d 2>/dev/null | only_certificates; done; }
+n=0; each() { read=$1; shift; for path; do exists "$path" && [ -f "$path" ] || continue; n=$((n + 1)); part certificates "$read" "$path"; done; }
+each in_file ${certificateGlobs.join(" ")} ${sh`${extraPaths}`}
+each in_kubeconfig ${kubeconfigFileGlobs.join(" ")}
+value count:certificates $n`);
 
 /** The TLS Secrets that openshift-ansible creates and that are not renewed automatically, with each one's data key. */
 const certKeyBySecret = { "router-certs": "tls.crt", "registry-certificates": "registry.crt" };
@@ -65,18 +66,16 @@ ${Object.entries(certKeyBySecret)
     ([name, key]) => `checked certificates in_secret ${name} ${quote(`jsonpath={.data.${key.replace(".", "\\.")}}`)}`,
   )
   .join("\n")}
-value complete yes`);
+value count:certificates ${Object.keys(certKeyBySecret).length}`);
 
 /** Parses the output of `hostCertificatesProbe` or `secretCertificatesProbe`. */
-export function parseCertificateList(stdout: string): CertificateList | Unknown {
-  const sections = parseFramesInOrder(stdout);
-  if (!sections.some(([name]) => name === "complete"))
-    return { unknown: "the host's response was cut off. Try again, and report a bug if this persists" };
-  const parts = sections.flatMap(([name, part]) => (name === "certificates" ? part : []));
-  const failedSection = parts.find(({ state }) => state !== 0);
-  if (failedSection !== undefined) return { unknown: summarizePart(failedSection) };
+export function parseCertificateList(stdout: string): CertificateList {
+  const sections = parseFramedOutput(stdout);
   const pemByPath = new Map(
-    parts.map(partUtf8).map((text) => [escapeControls(/^(?:\/|default\/).{0,1024}/m.exec(text)?.[0] ?? ""), text]),
+    sections
+      .counted("certificates")
+      .map((section) => sections.text("certificates", section))
+      .map((text) => [escapeControls(/^(?:\/|default\/).{0,1024}/m.exec(text)?.[0] ?? ""), text]),
   );
   return {
     certificates: [...pemByPath].flatMap(([path, text]) =>

@@ -1,8 +1,7 @@
 /** Collects facts from any host: its machine id, certificates, /etc/hosts, and backup copies of edited files. */
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
-import { messageOf } from "../../formats/text/explained-error.ts";
-import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
+import { type RemoteHost, asUnreachable, queryHost, queryOrThrow, queryOrUnknown } from "../../remote/host/host.ts";
 import { readLocalMachineId } from "../../remote/machine/local-host.ts";
 import { readJournalScript } from "../../remote/record/journal-script.ts";
 import { parseRecordEntry } from "../../remote/record/read.ts";
@@ -17,8 +16,7 @@ import {
   pendingRequestsProbe,
   secretCertificatesProbe,
 } from "./certificates.ts";
-import { parseIdentity } from "./facts.ts";
-import { maxFileBytes, parseFramedOutput, withFramedOutput } from "./framed-output.ts";
+import { maxFileBytes, withFramedOutput } from "./framed-output.ts";
 import { type HostsFileFacts, hostsFileScript, parseHostsFileFacts } from "./hosts-file.ts";
 import {
   type FileCopy,
@@ -29,17 +27,17 @@ import {
   runIdOfCopy,
 } from "./kept-copies.ts";
 import { identityProbe } from "./probe.ts";
+import { parseFramedOutput } from "./sections.ts";
 
 export async function probeMachine(host: RemoteHost): Promise<MachineProbeResult> {
   try {
-    const options = { what: "identifying the machine", deadline: 30, limit: 2 ** 16, ok: "any" } as const;
-    const parts = parseFramedOutput((await host.ask(withFramedOutput(identityProbe), options)).stdout);
-    return parts.size === 0
-      ? { unreachable: "the host's response was cut off. Try again, and report a bug if this persists" }
-      : { machineId: parseIdentity(parts).machineId };
+    const options = { what: "identifying the machine", deadline: 30, limit: 2 ** 16 };
+    return await queryOrThrow(host, withFramedOutput(identityProbe), options, (stdout) => ({
+      machineId: parseFramedOutput(stdout).trimmed("machine-id"),
+    }));
   } catch (error) {
     const hasOtherHostKey = error instanceof Error && error.cause instanceof HostKeyMismatch;
-    return hasOtherHostKey ? { hasOtherHostKey } : { unreachable: messageOf(error) };
+    return hasOtherHostKey ? { hasOtherHostKey } : asUnreachable(error);
   }
 }
 
@@ -80,31 +78,34 @@ export function probeCopyTexts(
   return queryOrUnknown(host, copyTextsProbe(paths, pattern), options, parse);
 }
 
-export async function probeNewestCopies(host: RemoteHost, paths: readonly string[]): Promise<FileCopy[]> {
+export async function probeNewestCopies(host: RemoteHost, paths: readonly string[]): Promise<FileCopy[] | Unknown> {
   const options = {
     what: "reading the saved copies (.before-*)",
     deadline: 60,
     limit: 8 * maxFileBytes,
   };
-  const fileCopies = await queryHost(host, newestCopiesProbe(paths), options, parseNewestCopies);
-  return "unreachable" in fileCopies ? [] : addRetiredHosts(host, fileCopies);
+  const fileCopies = await queryOrUnknown(host, newestCopiesProbe(paths), options, (stdout) =>
+    parseNewestCopies(stdout, paths),
+  );
+  return "unknown" in fileCopies ? fileCopies : addRetiredHosts(host, fileCopies);
 }
 
 const maxJournalBytes = 2 ** 20;
 
 /** For each backup copy of a file (`.before-<run>`), looks up which hosts that run retired. */
-async function addRetiredHosts(host: RemoteHost, fileCopies: readonly FileCopy[]): Promise<FileCopy[]> {
+async function addRetiredHosts(host: RemoteHost, fileCopies: readonly FileCopy[]): Promise<FileCopy[] | Unknown> {
   const runIds = [...new Set(fileCopies.flatMap((file) => runIdOfCopy(file) ?? []))];
   const options = { what: "reading the audit records of earlier runs", deadline: 60, limit: 2 * maxJournalBytes };
   const retiredHostsByRun = new Map<string, readonly string[]>();
   for (const runId of runIds) {
-    const names = await queryHost(host, readJournalScript(runId, maxJournalBytes), options, (stdout) =>
+    const names = await queryOrUnknown(host, readJournalScript(runId, maxJournalBytes), options, (stdout) =>
       stdout.split("\n").flatMap((line) => {
         const entry = parseRecordEntry(line);
         return entry?.run === runId && entry.kind === "run" && entry.state === "begin" ? entry.leaves : [];
       }),
     );
-    retiredHostsByRun.set(runId, "unreachable" in names ? [] : names);
+    if ("unknown" in names) return names;
+    retiredHostsByRun.set(runId, names);
   }
   return fileCopies.map((file) => ({ ...file, left: retiredHostsByRun.get(runIdOfCopy(file) ?? "") ?? [] }));
 }

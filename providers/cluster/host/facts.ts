@@ -1,9 +1,8 @@
 /** Parses the facts that are common to all hosts from a probe's output. */
 import { mayBeSameHost } from "../../formats/addresses.ts";
-import { type FileFacts, decodeText, fileFromBytes } from "../../formats/facts.ts";
-import { escapeControls, lastLines } from "../../formats/text/quote.ts";
-import { parseUnitProperties } from "../../formats/unit-properties.ts";
-import type { OutputPart } from "./framed-output.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { type UnitProperties, parseUnitProperties } from "../../formats/unit-properties.ts";
+import type { Sections } from "./sections.ts";
 
 export interface IdentityFacts {
   readonly hostname: string;
@@ -35,33 +34,22 @@ export interface Readiness {
   readonly seen: string;
 }
 
-export const partText = (part: OutputPart | undefined): string => (part === undefined ? "" : decodeText(part.bytes));
-
-export const trimmedText = (part: OutputPart | undefined): string => partText(part).trim();
-
-export const partLines = (part: OutputPart | undefined): string[] => partText(part).split("\n").filter(Boolean);
-
-export const summarizePart = (part: OutputPart | undefined): string =>
-  escapeControls(lastLines(partText(part), 2).join(" / ")) || "no response";
-
-export const fileFromPart = (part: OutputPart | undefined, path: string): FileFacts | undefined =>
-  part?.state === 0 ? fileFromBytes(path, part.bytes) : undefined;
-
-/** Filters out error messages, which arrive in the same stream as the addresses. */
-const looksLikeAddress = (word: string): boolean => /^[\da-f]*[.:][\da-f.:]+$/.test(word);
-
-export const parseIdentity = (parts: ReadonlyMap<string, OutputPart>): IdentityFacts => ({
-  hostname: trimmedText(parts.get("hostname")),
-  machineId: trimmedText(parts.get("machine-id")),
-  ...(parts.has("full-name") && { fullName: trimmedText(parts.get("full-name")) }),
-  ...(parts.has("addresses") && {
-    addresses: trimmedText(parts.get("addresses")).split(/\s+/, 256).filter(looksLikeAddress),
-  }),
-  time: Number(trimmedText(parts.get("time"))) || 0,
+export const parseIdentity = (sections: Sections): IdentityFacts => ({
+  hostname: sections.trimmed("hostname"),
+  machineId: sections.trimmed("machine-id"),
+  time: sections.number("time"),
 });
 
-export function parseServiceFacts(parts: ReadonlyMap<string, OutputPart>, unit: string): ServiceFacts | undefined {
-  const properties = parseUnitProperties(partText(parts.get(`service:${unit}`)));
+/** Parses the output of `systemctl show`, which has a LoadState even for a unit that does not exist. */
+export function parseUnitSection(sections: Sections, name: string): UnitProperties {
+  const properties = parseUnitProperties(sections.text(name));
+  if (sections.get(name).state === "present" && !properties.has("LoadState"))
+    sections.reject(name, "systemctl did not report the unit's state");
+  return properties;
+}
+
+export function parseServiceFacts(sections: Sections, unit: string): ServiceFacts | undefined {
+  const properties = parseUnitSection(sections, `service:${unit}`);
   if (properties.get("LoadState") !== "loaded") return undefined;
   const requiredBy = [...properties]
     .filter(([property]) => ["RequiredBy", "BoundBy", "ConsistsOf"].includes(property))
@@ -71,13 +59,13 @@ export function parseServiceFacts(parts: ReadonlyMap<string, OutputPart>, unit: 
     unit,
     active: ["active", "activating", "reloading"].includes(properties.get("ActiveState") ?? ""),
     enabled: properties.get("UnitFileState")?.startsWith("enabled") ?? false,
-    stale: partText(parts.get(`stale:${unit}`)).trim() === "stale",
+    stale: unit === "flanneld" && sections.trimmed("stale:flanneld") === "stale",
     ...(requiredBy.length === 0 ? {} : { requiredBy: [...new Set(requiredBy)] }),
   };
 }
 
-export function parseReadiness(part: OutputPart | undefined): Readiness {
-  const [path = "", ...responseLines] = partText(part).trimEnd().split("\n");
+export function parseReadiness(output: string): Readiness {
+  const [path = "", ...responseLines] = output.trimEnd().split("\n");
   const httpStatus = responseLines.at(-1) ?? "";
   const body = responseLines.slice(0, -1).join("\n");
   return {

@@ -1,90 +1,59 @@
 /**
- * Lets one script return the results of many queries, as named sections of its output (`OutputPart`). The output is a
- * single line of base64, so login banners and rc files cannot corrupt it. Each section starts with a random marker from
- * the host's kernel, so no file content can imitate a boundary. Few processes are used, as busy hosts fork slowly.
+ * Lets one script return the results of many queries, as named sections of its output, which `sections.ts` reads. The
+ * output is a single line of base64, so login banners and rc files cannot corrupt it. Each section starts with a random
+ * marker from the host's kernel, so no file content can imitate a boundary. Few processes are used, as busy hosts fork
+ * slowly.
  */
 
 export const maxFileBytes = 4 * 1024 * 1024;
 
-/** Marks the end of the output. Output without this marker is truncated, and is discarded. */
-const endMarker = "end";
+/** The errors that prove that a path leads to nothing. */
+const absentErrors = ["No such file or directory", "Not a directory", "Too many levels of symbolic links"];
 
 /**
- * Wraps a script, which prints output sections with `part NAME COMMAND…`, `checked NAME COMMAND…` (adds the exit code),
- * `value NAME TEXT`, `file NAME PATH` and `frame NAME STATE` (only the header). Each command runs in a subshell.
+ * `exists PATH` returns 0 or 1, like `test -e`. That test is also false without permission or on a failing disk, where
+ * `exists` prints the error and returns 2.
  */
-export const withFramedOutput = (
-  body: string,
-): string => `echo; { IFS= read -r mark </proc/sys/kernel/random/uuid; printf '%s\\n' "$mark"; (
-frame() { printf '\\n%s %s %s\\n' "$mark" "$1" "$2"; }
-part() { frame "$1" 0; shift; ( "$@" ) 2>&1 || :; }
+export const existsShell = `exists() { [ -e "$1" ] || _why=$(ls -dL -- "$1" 2>&1) || case $_why in
+  ${absentErrors.map((error) => `*': ${error}'`).join(" | ")}) return 1 ;;
+  *) printf '%s\\n' "$_why" >&2; return 2 ;; esac; }`;
+
+/**
+ * - `except REGEX COMMAND…` hides the command's exit code and its expected errors. Any other error still counts.
+ * - `if_present COMMAND…` is for a command on paths that need not exist.
+ * - `timed SECONDS COMMAND…` is `timeout` with an error message, because a pipeline would lose its exit code.
+ */
+const errorHelpersShell = `except() { _expected=$1; shift; { "$@" 2>&1 >&4 4>&- | grep -avE -e "$_expected" >&2; } 4>&1; return 0; }
+if_present() { except '${absentErrors.join("|")}' "$@"; }
+timed() { timeout "$@"; _exit=$?; [ $_exit != 124 ] || echo "$2 timed out after $1 s" >&2; return $_exit; }`;
+
+/**
+ * Wraps a script, which prints its sections with these functions. Each command runs in a subshell.
+ * - `part NAME COMMAND…` fails if the command exits with an error or writes to stderr. The latter reveals a missing
+ *   program or an unreadable file anywhere in a pipeline.
+ * - `checked NAME COMMAND…` is for one program that may print warnings. Only its exit code counts.
+ * - `file NAME PATH`, `value NAME TEXT`, and `frame NAME STATE` for only the header.
+ *
+ * The script as a whole is judged like a `part`, so an error outside any section fails all of them.
+ */
+export const withFramedOutput = (body: string): string => `frame() { printf '\\n%s %s %s\\n' "$mark" "$1" "$2"; }
+strictly() { { _said=$(shift; "$@" 2>&1 >&3 3>&-); _code=$?; } 3>&1
+  [ "$_code$_said" = 0 ] || { frame "$1" failed; printf '%.2000s::%s' "$_said" $_code; }; }
+part() { frame "$1" 0; strictly "$@"; }
 checked() { frame "$1" checked; shift; ( "$@" ) 2>&1; printf '::%s' $?; }
 value() { frame "$1" 0; printf %s "$2"; }
-file() { if [ ! -e "$2" ]; then frame "$1" absent
-  elif [ ! -f "$2" ] || [ ! -r "$2" ]; then frame "$1" unreadable
-  else frame "$1" 0; head -c ${maxFileBytes + 1} -- "$2"; fi; }
+${existsShell}
+${errorHelpersShell}
+file() { exists "$2" 2>/dev/null; case $? in
+  1) frame "$1" absent; return ;;
+  0) [ -f "$2" ] && [ -r "$2" ] || { frame "$1" unreadable; return; } ;; esac
+  part "$1" head -c ${maxFileBytes + 1} -- "$2"; }
+sections() {
 ${body}
-); printf '\\n%s ${endMarker}' "$mark"; } | base64 -w0; echo`;
+return 0; }
+echo; { IFS= read -r mark </proc/sys/kernel/random/uuid; printf '%s\\n' "$mark"
+strictly script sections; printf '\\n%s end' "$mark"; } | base64 -w0; echo`;
 
 /** Runs two scripts in parallel. The second script's output waits in a pipe, so it always follows the first's. */
 export const inParallelShell = (firstScript: string, secondScript: string): string =>
   `{ :; ${secondScript}\n} </dev/null | { { :; ${firstScript}\n} </dev/null; cat; }`;
-
-/** One named section of a script's output, which holds the result of one command or the content of one file. */
-export interface OutputPart {
-  /** The exit code of the command that printed this output section, or the reason why the section is empty. */
-  readonly state: number | "absent" | "large" | "unreadable" | "script";
-  readonly bytes: Uint8Array;
-}
-
-export const partUtf8 = (part: OutputPart | undefined): string => Buffer.from(part?.bytes ?? []).toString("utf8");
-
-/** Returns the named sections of a probe's output in order. Returns none if the output is malformed or truncated. */
-export function parseFramesInOrder(stdout: string): (readonly [name: string, part: OutputPart])[] {
-  for (const line of stdout.split("\n")) {
-    const [marker, payload] = decodeLine(line);
-    if (marker === undefined) continue;
-    const frames = splitFrames(payload, Buffer.from(`\n${marker} `));
-    return frames.pop()?.toString("latin1") === endMarker ? frames.flatMap(parseFrame) : [];
-  }
-  return [];
-}
-
-/** Returns the sections of a probe's output by name. If a name is repeated, the last section is used. */
-export const parseFramedOutput = (stdout: string): ReadonlyMap<string, OutputPart> =>
-  new Map(parseFramesInOrder(stdout));
-
-/** Decodes a base64 line into the random marker and the rest. The marker is undefined for any other kind of line. */
-function decodeLine(line: string): [mark: string | undefined, answer: Buffer] {
-  // Only the 36-byte marker is matched, because the whole line may be too long for a regular expression.
-  const marker = Buffer.from(line.slice(0, 48), "base64").toString("latin1");
-  if (!/^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(marker)) return [undefined, Buffer.alloc(0)];
-  return [marker, Buffer.from(line, "base64").subarray(36)];
-}
-
-function splitFrames(payload: Buffer, separator: Buffer): Buffer[] {
-  const frames: Buffer[] = [];
-  for (let offset = payload.indexOf(separator); offset >= 0;) {
-    const nextOffset = payload.indexOf(separator, offset + separator.length);
-    frames.push(payload.subarray(offset + separator.length, nextOffset < 0 ? undefined : nextOffset));
-    offset = nextOffset;
-  }
-  return frames;
-}
-
-/** Parses one section of the output, which consists of `name state`, a newline, and the content. */
-function parseFrame(frame: Buffer): [string, OutputPart][] {
-  const end = frame.indexOf("\n");
-  const [name = "", state = ""] = frame.subarray(0, Math.max(end, 0)).toString("utf8").split(" ");
-  return name === "" || state === "" ? [] : [[name, toOutputPart(state, frame.subarray(end + 1))]];
-}
-
-/** Parses the exit code of an output section. The shell function `checked` appends it to the content, as `::N`. */
-function toOutputPart(state: string, bytes: Buffer): OutputPart {
-  if (state === "absent" || state === "large" || state === "unreadable" || state === "script") return { state, bytes };
-  if (state !== "checked")
-    return bytes.length > maxFileBytes ? { state: "large", bytes: new Uint8Array() } : { state: Number(state), bytes };
-  const end = bytes.lastIndexOf("::");
-  const exitCode = /^::(\d+)\s*$/.exec(bytes.subarray(Math.max(end, 0)).toString("latin1"))?.[1];
-  return exitCode === undefined ? { state: 255, bytes } : { state: Number(exitCode), bytes: bytes.subarray(0, end) };
-}

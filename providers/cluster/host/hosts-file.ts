@@ -1,10 +1,11 @@
 /** The facts about /etc/hosts on the cluster's hosts, and the script that reads them. */
+import { ownValue } from "../../formats/collections.ts";
 import type { FileFacts, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { sh } from "../../formats/text/quote.ts";
 import type { FileMention } from "../leftovers/host-files.ts";
-import { fileFromPart, trimmedText } from "./facts.ts";
-import { parseFramedOutput, withFramedOutput } from "./framed-output.ts";
+import { withFramedOutput } from "./framed-output.ts";
+import { parseFramedOutput } from "./sections.ts";
 
 export interface HostsFileFacts {
   /** The host's /etc/hosts. Its text is empty if the host has no such file. */
@@ -47,13 +48,13 @@ const readOnlyReasons: Readonly<Record<string, string>> = {
  */
 export const hostsFileScript = (testRoot = ""): string =>
   withFramedOutput(`${sh`root=${testRoot}`}
-real=$(readlink -f -- "$root${hostsFilePath}")
+real=$(readlink -f -- "$root${hostsFilePath}") || real=$root${hostsFilePath}
 value path "\${real#"$root"}"
 file hosts "$real"
 file machine-id "$root/etc/machine-id"
 owner() {
   if [ ! -e "$root/etc/cloud/cloud-init.disabled" ] &&
-    grep -ahsE '^manage_etc_hosts *:' "$root/etc/cloud/cloud.cfg" "$root"/etc/cloud/cloud.cfg.d/*.cfg "$root/var/lib/cloud/instance/cloud-config.txt" |
+    if_present grep -ahE '^manage_etc_hosts *:' "$root/etc/cloud/cloud.cfg" "$root"/etc/cloud/cloud.cfg.d/*.cfg "$root/var/lib/cloud/instance/cloud-config.txt" |
     tail -n 1 | grep -aqiE '^[^#]*(true|yes|template|: *on)'; then echo cloud-init
   elif grep -aqsixF 'file[${hostsFilePath}]' "$root/opt/puppetlabs/puppet/cache/state/resources.txt" "$root/var/lib/puppet/state/resources.txt"; then echo puppet
   elif awk -v path="$real" '$2 == path { found = 1 } END { exit !found }' /proc/mounts; then echo mount
@@ -77,19 +78,20 @@ export function findManagerComment(text: string): string | undefined {
   return manager && `a comment in /etc/hosts says that ${manager} manages the file`;
 }
 
-export function parseHostsFileFacts(stdout: string, localMachineId = ""): HostsFileFacts | Unreachable {
+export function parseHostsFileFacts(stdout: string, localMachineId = ""): HostsFileFacts {
   const sections = parseFramedOutput(stdout);
-  const [hostsSection, resolvedPath] = [sections.get("hosts"), trimmedText(sections.get("path"))];
-  if (hostsSection === undefined || !sections.has("owner")) return { unreachable: "the host's response was cut off" };
+  const [resolvedPath, reasonCode] = [sections.trimmed("path"), sections.trimmed("owner")];
   const path = /^\/[\x21-\x7e]{1,400}$/.test(resolvedPath) ? resolvedPath : hostsFilePath;
-  const file = fileFromPart(hostsSection, path) ?? { path, text: "", sha256: "" };
-  const readError = hostsSection.state === "large" ? "/etc/hosts is larger than 4 MiB" : "/etc/hosts cannot be read";
-  const reasonCode = trimmedText(sections.get("owner"));
-  const readOnly =
-    hostsSection.state !== 0 && hostsSection.state !== "absent"
-      ? readError
-      : ((Object.hasOwn(readOnlyReasons, reasonCode) ? readOnlyReasons[reasonCode] : undefined) ??
-        findManagerComment(file.text));
-  const isThisMachine = localMachineId !== "" && trimmedText(sections.get("machine-id")) === localMachineId;
+  const { state } = sections.get("hosts");
+  // A later run could not read such a file either, so the work on it is left to the administrator.
+  const readError =
+    state === "large"
+      ? "/etc/hosts is larger than 4 MiB"
+      : state === "unreadable"
+        ? "/etc/hosts cannot be read"
+        : undefined;
+  const file = (readError === undefined ? sections.file("hosts", path) : undefined) ?? { path, text: "", sha256: "" };
+  const readOnly = readError ?? ownValue(readOnlyReasons, reasonCode) ?? findManagerComment(file.text);
+  const isThisMachine = localMachineId !== "" && sections.trimmed("machine-id") === localMachineId;
   return { file, ...(readOnly !== undefined && { readOnly }), ...(isThisMachine && { isThisMachine }) };
 }

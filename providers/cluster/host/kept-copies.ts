@@ -1,27 +1,27 @@
 /** Reads backup copies of files on a host. Before a run edits a file, it copies the file to `<name>.before-<run>`. */
-import { type FileFacts, fileFromBytes } from "../../formats/facts.ts";
+import { type FileFacts, decodeText } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { partText } from "./facts.ts";
-import { parseFramedOutput, parseFramesInOrder, partUtf8, withFramedOutput } from "./framed-output.ts";
+import { withFramedOutput } from "./framed-output.ts";
+import { parseFramedOutput } from "./sections.ts";
 
 /** Extracts the run id from a copy's file name. Returns undefined if this program did not make the copy. */
 export const runIdOfCopy = ({ path }: Pick<FileCopy, "path">): string | undefined =>
   /\.before-(\d{6}-[0-9a-f]{6})(?:\.~\d+~)?$/.exec(path)?.[1];
 
 const newestCopyShell = (path: string, n: number): string =>
-  sh`real=$(readlink -f -- ${path}) && kept=$(newest "$real") && [ -n "$kept" ] && value at:${n} "$kept" && file kept:${n} "\${kept#* }"\n`;
+  sh`kept=$(newest "$(readlink -f -- ${path})"); value at:${n} "$kept"; [ -z "$kept" ] || file kept:${n} "\${kept#* }"\n`;
 
 /** Reads the newest `.before-*` copy of each of these files. */
 export const newestCopiesProbe = (paths: readonly string[]): string =>
   withFramedOutput(`newest() { for one in "$1".before-*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%Z %n' -- "$one"; done | sort -rn | head -n 1; }
 ${paths.map(newestCopyShell).join("")}`);
 
-export function parseNewestCopies(stdout: string): FileCopy[] {
+export function parseNewestCopies(stdout: string, paths: readonly string[]): FileCopy[] {
   const sections = parseFramedOutput(stdout);
-  return [...sections].flatMap(([name, part]) => {
-    const [, n] = /^kept:(\d+)$/.exec(name) ?? [];
-    const [, at, path] = /^(\d+) (\/.*)$/s.exec(partUtf8(sections.get(`at:${n ?? ""}`))) ?? [];
-    return part.state === 0 && path !== undefined ? [{ ...fileFromBytes(path, part.bytes), at: Number(at) }] : [];
+  return paths.flatMap((_path, n) => {
+    const [, at, path] = /^(\d+) (\/.*)$/s.exec(sections.text(`at:${n}`)) ?? [];
+    const copy = path === undefined ? undefined : sections.file(`kept:${n}`, path);
+    return copy === undefined ? [] : [{ ...copy, at: Number(at) }];
   });
 }
 
@@ -29,20 +29,23 @@ export const maxCopiesPerFile = 8;
 
 /** Reads the `.before-*` copies whose content matches the regex `pattern`, most recently modified first. */
 export const copyTextsProbe = (paths: readonly string[], pattern: string): string =>
-  withFramedOutput(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums=; count=0
+  withFramedOutput(sh`kept() { exists "$1"; real=$(readlink -f -- "$1") || real=$1; sums=; count=0
   for one in "$real".before-[0-9]*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Y %n' -- "$one"; done | sort -rn |
-  while read -r _ one && [ $count -lt ${maxCopiesPerFile} ]; do
+  { while read -r _ one && [ $count -lt ${maxCopiesPerFile} ]; do
     grep -av '^[[:space:]]*#' -- "$one" | grep -aiE -e ${pattern} >/dev/null || continue
     sum=$(sha256sum <"$one"); case $sums in *"$sum"*) continue ;; esac
     sums=$sums$sum count=$((count + 1)); file "$2" "$one"
-  done; }
+  done; value "count:$2" $count; }; }
 n=0; for path in ${paths}; do kept "$path" $n; n=$((n + 1)); done`);
 
 export function parseCopyTexts(stdout: string, paths: readonly string[]): Record<string, string[]> {
-  const sections = parseFramesInOrder(stdout).filter(([, { state }]) => state === 0);
-  const copyTextsAt = (at: number): string[] =>
-    sections.filter(([name]) => name === String(at)).map(([, part]) => partText(part));
-  return Object.fromEntries(paths.map((path, at) => [path, copyTextsAt(at)]));
+  const sections = parseFramedOutput(stdout);
+  const copyTextsOf = (path: string, at: number): string[] =>
+    sections
+      .counted(String(at))
+      .flatMap((copy) => sections.bytes(`${path}.before-*`, copy) ?? [])
+      .map(decodeText);
+  return Object.fromEntries(paths.map((path, at) => [path, copyTextsOf(path, at)]));
 }
 
 /** A copy of a load balancer's file, made before an earlier run edited it. */

@@ -5,7 +5,7 @@ import { masterPaths } from "../paths.ts";
 
 export const identityProbe = `
 part hostname hostname
-part machine-id cat /etc/machine-id
+file machine-id /etc/machine-id
 part time date +%s
 `;
 

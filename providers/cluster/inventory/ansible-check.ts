@@ -3,7 +3,8 @@ import { sortedKeysJson, sumOf } from "../../formats/collections.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { quote } from "../../formats/text/quote.ts";
 import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
-import { type OutputPart, parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { type Section, parseFramedOutput, printedBy } from "../host/sections.ts";
 import type { InventoryFacts } from "./facts.ts";
 
 /** The result of checking an inventory edit with Ansible: it agrees, it found a difference, or it could not be run. */
@@ -52,7 +53,7 @@ export function ansibleCheckScript(files: readonly FileBeforeAndAfter[]): string
       .join("\n");
   const listCommand = (folder: "before" | "after") =>
     `ask ${folder} ${names.map((name) => `-i ${quote(`${folder}/${name}`)}`).join(" ")}`;
-  return withFramedOutput(`if ! command -v ansible-inventory >/dev/null 2>&1; then value absent; exit 0; fi
+  return withFramedOutput(`if ! command -v ansible-inventory >/dev/null 2>&1; then frame before absent; exit 0; fi
 umask 077
 dir=$(mktemp -d) || exit 1
 ${cleanupOnExit('cd /; rm -rf -- "$dir"')}
@@ -66,12 +67,14 @@ ask() { n=$1; shift; timeout ${ansibleTimeoutSeconds} ansible-inventory "$@" --l
 ${listCommand("before")} &
 ${listCommand("after")} &
 wait
-for n in before after; do frame "$n" "$(cat "$n.exit")"; cat "$n.out"; done`);
+result() { cat "$1.out" && return "$(cat "$1.exit")"; }
+for n in before after; do checked "$n" result "$n"; done`);
 }
 
 export function parseAnsibleVerdict(stdout: string, expected: ExpectedHosts): AnsibleVerdict {
   const sections = parseFramedOutput(stdout);
-  if (sections.has("absent")) return { unanswered: "Ansible is not installed on the machine that has the inventory" };
+  if (sections.get("before").state === "absent")
+    return { unanswered: "Ansible is not installed on the machine that has the inventory" };
   const before = parseInventoryList(sections.get("before"));
   if (typeof before === "string") return { unanswered: `Ansible could not read the current inventory (${before})` };
   const after = parseInventoryList(sections.get("after"));
@@ -86,12 +89,13 @@ interface AnsibleInventoryList {
   readonly variables: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 }
 
-function parseInventoryList(part: OutputPart | undefined): AnsibleInventoryList | string {
-  if (part === undefined) return "no response";
-  if (part.state !== 0)
-    return part.state === 124 ? `timed out after ${ansibleTimeoutSeconds} s` : `exit status ${part.state}`;
+function parseInventoryList(part: Section): AnsibleInventoryList | string {
+  // The output is never quoted, because it has the values of variables.
+  if ("exit" in part)
+    return part.exit === 124 ? `timed out after ${ansibleTimeoutSeconds} s` : `exit status ${part.exit}`;
+  if (part.state !== "present") return "no response";
   try {
-    const { _meta, ...groups } = JSON.parse(partUtf8(part)) as Record<string, ListedGroup>;
+    const { _meta, ...groups } = JSON.parse(printedBy(part)) as Record<string, ListedGroup>;
     return {
       groups: new Map(
         Object.entries(groups).map(([name, { hosts = [], children = [] }]) => [name, { hosts, children }]),

@@ -66,14 +66,14 @@ function probeVariables(machine: ScriptRunner, path: string): Promise<Map<string
   return queryHost(machine, script, options, parseAnsibleVariables);
 }
 
-/** Adds the git state of each inventory file. If git fails, the facts are returned unchanged. Never throws. */
+/** Adds the git state of each inventory file. If git fails, `gitError` has the reason. Never throws. */
 export async function addGitFacts(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
   const paths = editableFiles(facts).map(({ path, real = path }) => real);
   const options = { what: "checking the git status of the inventory", deadline: 30, limit: 8 * maxFileBytes };
   const result = await queryHost(localRunner, gitProbe(paths, home), options, (stdout) =>
     parseGitFacts(stdout, paths.length),
   );
-  return "unreachable" in result ? facts : withGitFacts(facts, result);
+  return "unreachable" in result ? { ...facts, gitError: result.unreachable } : withGitFacts(facts, result);
 }
 
 /** Adds the content of the inventory's `.before-*` copies to the facts, if they can be read. Never throws. */
@@ -86,7 +86,7 @@ export async function readInventoryBackups(machine: ScriptRunner, facts: Invento
   const read = await queryHost(machine, inventoryCopiesProbe(facts), options, (stdout) =>
     withInventoryCopies(facts, stdout),
   );
-  return "unreachable" in read ? facts : read;
+  return "unreachable" in read ? { ...facts, notChecked: [`its saved copies (${read.unreachable})`] } : read;
 }
 
 const textAfterEdits = (edits: readonly FileReplacement[], { path, text }: InventoryFileFacts): string =>

@@ -1,19 +1,12 @@
 /** The script that reads an inventory (a file or a folder) on its machine, and the parser of its output. */
-import { type FileFacts, type Unreachable, fileFromBytes } from "../../formats/facts.ts";
-import { firstContentLine, detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
+import { type FileFacts, type PartlyKnown, type Unreachable, fileFromBytes } from "../../formats/facts.ts";
+import { detectInventoryFormat, firstContentLine } from "../../formats/inventory/model/inventory.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
-import {
-  type OutputPart,
-  parseFramedOutput,
-  parseFramesInOrder,
-  maxFileBytes,
-  partUtf8,
-  withFramedOutput,
-} from "../host/framed-output.ts";
-import { identityProbe } from "../host/probe.ts";
+import { maxFileBytes, withFramedOutput } from "../host/framed-output.ts";
+import { type Section, type Sections, parseFramedOutput, printedBy } from "../host/sections.ts";
 import type { GitFacts } from "./git.ts";
-import { variableFilesProbe, parseVarsFiles } from "./variables/files.ts";
+import { exceptUnreadable, parseVarsFiles, variableFilesProbe } from "./variables/files.ts";
 
 export interface InventoryFileFacts extends FileFacts {
   /** The resolved path, which differs from `path` if that is a link. */
@@ -26,13 +19,15 @@ export interface InventoryFileFacts extends FileFacts {
   readonly git?: GitFacts;
 }
 
-export interface InventoryFacts {
+export interface InventoryFacts extends PartlyKnown {
   /** The inventory file, or all files that Ansible reads from the inventory folder. */
   readonly texts: InventoryTexts<InventoryFileFacts>;
   /** The inventory's path. Set only if the inventory is a folder. */
   readonly folder?: string;
   /** A phrase for messages that explains how the inventory was found. Set only if its path is not configured. */
   readonly through?: string;
+  /** Why the files' git state is unknown. */
+  readonly gitError?: string;
   /** The dynamic inventory scripts in the folder. */
   readonly scripts?: readonly string[];
   /** The files in the folder that Ansible does not read. */
@@ -83,8 +78,7 @@ export const inventoryPathOf = ({ folder, texts }: InventoryFacts): string => fo
  * @param pattern a regular expression to search for in the variable files; if empty, they are not searched
  */
 export const inventoryProbe = (path: string, pattern = ""): string =>
-  withFramedOutput(`${identityProbe}
-count=0 total=0 strays=0 strayed=0
+  withFramedOutput(`count=0 total=0 strays=0 strayed=0
 kept() { for one in "$1".before-*; do
   [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Z %n' -- "$one"
 done | sort -rn; }
@@ -107,7 +101,7 @@ read_too() {
   else strays=$((strays + 1)); [ $strays -gt ${maxFiles} ] || one "$1" s$strays; fi
 }
 walk() { for entry in "$1"/*; do # folder, how deep, stray
-  [ -e "$entry" ] || [ -L "$entry" ] || continue
+  [ -L "$entry" ] || exists "$entry" || continue
   case \${entry##*/} in
     host_vars | group_vars | vars_plugins) ;;
     *.pyc | *.ini | *.cfg) value ignored "$entry" ;;
@@ -117,27 +111,28 @@ walk() { for entry in "$1"/*; do # folder, how deep, stray
 done; }
 into() { if [ -d "$1" ] && [ "$2" -lt 8 ]; then walk "$1" $(($2 + 1)) "$3"; else read_too "$1" "$3"; fi; }
 ${sh`root=${path}`}
-if [ -d "$root" ]; then value folder; walk "\${root%/}" 0 ""; else read_too "$root" ""; fi
+if [ -d "$root" ]; then value kind folder; walk "\${root%/}" 0 ""; else value kind file; read_too "$root" ""; fi
 value count "$count"
 value strays "$strays"
 if [ -d "$root" ]; then beside=\${root%/}; else beside=$(dirname -- "$root"); fi
 ${variableFilesProbe}
-${pattern === "" ? "" : variableMentionsShell(pattern)}`);
+${pattern === "" ? "value hostvars; value aside; value named" : variableMentionsShell(pattern)}`);
 
 /** The playbook folders of the openshift-ansible package. Ansible also reads variables next to a playbook. */
 const playbookFolders = ["/usr/share/ansible/openshift-ansible", "/usr/share/ansible/openshift-ansible/playbooks"];
 
 /** Lists the `host_vars` entries, and the lines in variable files that mention a retiring host. */
 const variableMentionsShell = (pattern: string): string => `
-for dir in "$beside" ${playbookFolders.join(" ")}; do
-  for entry in "$dir/host_vars"/*; do [ ! -e "$entry" ] || value hostvars "$entry"; done
-  { ls -dt -- "$dir/host_vars"/retired-[0-9]* 2>/dev/null || :; } | while IFS= read -r aside; do
-    for entry in "$aside"/*; do [ ! -e "$entry" ] || value aside "$entry"; done; done
-  { find -L "$dir/host_vars" "$dir/group_vars" -type f -size -8192 ! -path '*/host_vars/retired-[0-9]*' 2>/dev/null || :; } | sort | head -n ${maxVariableFiles} | while IFS= read -r file; do
-    lines=$(timeout 5 grep -aniE -m 50 -e ${quote(pattern)} -- "$file" 2>/dev/null | cut -d : -f 1 | tr '\\n' ,)
-    [ -z "$lines" ] || value named "$lines $file"
-  done
-done
+in_folders() { for dir in "$beside" ${playbookFolders.join(" ")}; do "$@"; done; }
+entries_of() { for entry in "$1"/*; do [ ! -e "$entry" ] || printf '%s\\0' "$entry"; done; }
+hostvars() { entries_of "$dir/host_vars"; }
+aside() { ${exceptUnreadable} ls -dt -- "$dir/host_vars"/retired-[0-9]* | while IFS= read -r aside; do entries_of "$aside"; done; }
+named() { ${exceptUnreadable} find -L "$dir/host_vars" "$dir/group_vars" -type f -size -8192 ! -path '*/host_vars/retired-[0-9]*' | sort | head -n ${maxVariableFiles} | while IFS= read -r file; do
+    [ -r "$file" ] || continue
+    lines=$(timed 5 grep -aniE -m 50 -e ${quote(pattern)} -- "$file" | cut -d : -f 1 | tr '\\n' ,)
+    [ -z "$lines" ] || printf '%s\\0' "$lines $file"
+  done; }
+for list in hostvars aside named; do part $list in_folders $list; done
 `;
 
 /** Parses an inventory, or returns why it cannot be edited. The `previous` result is reused if no file has changed. */
@@ -146,27 +141,22 @@ export function parseInventoryFacts(
   path: string,
   previous?: InventoryTexts,
 ): InventoryFacts | Unreachable {
-  const sections = parseFramesInOrder(stdout);
-  const parts = new Map(sections);
-  const isFolder = parts.has("folder");
-  const count = Number(partUtf8(parts.get("count")));
-  if (!(count >= 0) || !parts.has("count"))
-    return {
-      unreachable: `Reading ${path} returned an incomplete result. The inventory itself may be fine. Try again, and report a bug if this persists`,
-    };
+  const parts = parseFramedOutput(stdout);
+  const isFolder = parts.text("kind") === "folder";
+  const count = parts.number("count");
   if (count > maxFiles)
     return {
       unreachable: `The folder ${path} has more than ${maxFiles} files, which is the limit. Use a single inventory file instead`,
     };
-  const valuesOf = (name: string): string[] => sections.filter(([of]) => of === name).map(([, part]) => partUtf8(part));
-  const skippedPaths = valuesOf("ignored");
+  const valuesOf = (name: string): string[] => parts.text(name).split("\0").filter(Boolean);
+  const skippedPaths = parts.list("ignored").map(printedBy).filter(Boolean);
   const files: InventoryFileFacts[] = [];
   const scripts: string[] = [];
   for (let n = 1; n <= count; n += 1) {
-    const name = isFolder ? partUtf8(parts.get(`path:${n}`)) : path;
+    const name = isFolder ? parts.text(`path:${n}`) : path;
     const part = parts.get(`file:${n}`);
-    if (isFolder && part?.state === "script") scripts.push(name);
-    if (isFolder && part?.state === 0 && isKeyOrBinary(part)) skippedPaths.push(name);
+    if (isFolder && part.state === "script") scripts.push(name);
+    if (isFolder && part.state === "present" && isKeyOrBinary(part.bytes)) skippedPaths.push(name);
     if (scripts.includes(name) || skippedPaths.includes(name)) continue;
     const problem = findFileProblem(name, part);
     if (problem !== undefined) return { unreachable: problem };
@@ -178,15 +168,14 @@ export function parseInventoryFacts(
       unreachable: `These paths in the inventory folder lead to the same file: ${files.flatMap((file) => (file.real === duplicateFile.real ? [file.path] : [])).join(", ")}. Remove symbolic links until only one of these paths is left`,
     };
   const extraFiles = parseIgnoredFiles(parts);
-  if (files.length === 0 && scripts[0] !== undefined)
-    return { unreachable: findFileProblem(scripts[0], { state: "script", bytes: new Uint8Array() }) ?? "" };
+  if (files.length === 0 && scripts[0] !== undefined) return { unreachable: scriptProblem(scripts[0]) };
   if (files.length === 0)
     return {
       unreachable: `The folder ${path} has no file that Ansible would read${describeSkipped([...skippedPaths, ...extraFiles.ignoredFiles.map((file) => file.path)])}. Give the path of the inventory file instead of the folder`,
     };
   const hashes = files.map(({ sha256 }) => sha256);
   return {
-    texts: new InventoryTexts(files, previous, parseVarsFiles(sections, hashes, previous?.varsFiles)),
+    texts: new InventoryTexts(files, previous, parseVarsFiles(parts, hashes, previous?.varsFiles)),
     ...(isFolder && {
       folder: path,
       scripts: [...scripts, ...extraFiles.scripts],
@@ -195,29 +184,29 @@ export function parseInventoryFacts(
       unreadableFiles: extraFiles.unreadableFiles,
     }),
     hostVars: valuesOf("hostvars"),
-    ...(parts.has("aside") && { movedHostVars: valuesOf("aside") }),
+    ...(valuesOf("aside").length > 0 && { movedHostVars: valuesOf("aside") }),
     named: valuesOf("named").flatMap(parseMatchingLines),
   };
 }
 
-const parseFileFacts = (parts: ReadonlyMap<string, OutputPart>, fileId: string, path: string): InventoryFileFacts => {
-  const real = partUtf8(parts.get(`real:${fileId}`)) || path;
-  const kept = parseBackupNames(real, partUtf8(parts.get(`kept:${fileId}`)));
-  return { ...fileFromBytes(path, parts.get(`file:${fileId}`)?.bytes ?? new Uint8Array()), real, kept };
+const parseFileFacts = (parts: Sections, fileId: string, path: string): InventoryFileFacts => {
+  const real = parts.text(`real:${fileId}`) || path;
+  const kept = parseBackupNames(real, parts.text(`kept:${fileId}`));
+  return { ...fileFromBytes(path, parts.bytes(`file:${fileId}`) ?? new Uint8Array()), real, kept };
 };
 
 /** Parses the inventory files that only openshift-ansible reads. Unreadable files are listed, and are not an error. */
-function parseIgnoredFiles(parts: ReadonlyMap<string, OutputPart>) {
+function parseIgnoredFiles(parts: Sections) {
   const ignoredFiles: InventoryFileFacts[] = [];
   const [scripts, skippedPaths, unreadableFiles]: [string[], string[], string[]] = [[], [], []];
-  const count = Number(partUtf8(parts.get("strays")));
+  const count = parts.number("strays");
   for (let n = 1; n <= Math.min(count, maxFiles); n += 1) {
-    const path = partUtf8(parts.get(`path:s${n}`));
+    const path = parts.text(`path:s${n}`);
     const part = parts.get(`file:s${n}`);
-    if (part?.state === "script") scripts.push(path);
-    else if (part?.state !== 0) unreadableFiles.push(path);
-    else if (isKeyOrBinary(part)) skippedPaths.push(path);
-    else if (ignoredFiles.every(({ real }) => real !== partUtf8(parts.get(`real:s${n}`))))
+    if (part.state === "script") scripts.push(path);
+    else if (part.state !== "present") unreadableFiles.push(path);
+    else if (isKeyOrBinary(part.bytes)) skippedPaths.push(path);
+    else if (ignoredFiles.every(({ real }) => real !== parts.text(`real:s${n}`)))
       ignoredFiles.push(parseFileFacts(parts, `s${n}`, path));
   }
   if (count > maxFiles) unreadableFiles.push(`${count - maxFiles} more`);
@@ -225,8 +214,8 @@ function parseIgnoredFiles(parts: ReadonlyMap<string, OutputPart>) {
 }
 
 /** Detects a key, a certificate or a binary file. Ansible warns about such a file and continues with the others. */
-const isKeyOrBinary = (part: OutputPart): boolean =>
-  part.bytes.subarray(0, 8000).includes(0) || firstContentLine(partUtf8(part).slice(0, 8000)).startsWith("-----BEGIN ");
+const isKeyOrBinary = (bytes: Buffer): boolean =>
+  bytes.subarray(0, 8000).includes(0) || firstContentLine(bytes.toString("utf8", 0, 8000)).startsWith("-----BEGIN ");
 
 function parseMatchingLines(text: string): NonNullable<InventoryFacts["named"]>[number][] {
   const [, lines = "", path = ""] = /^([\d,]+) (.*)$/s.exec(text) ?? [];
@@ -250,16 +239,19 @@ const describeSkipped = (skippedPaths: readonly string[]): string =>
 const dynamicInventoryAdvice =
   "Use a static inventory file instead. When you retire a host, also remove it from the dynamic inventory's data source manually";
 
-function findFileProblem(path: string, part: OutputPart | undefined): string | undefined {
-  if (part === undefined || part.state === "absent") return `${path} does not exist`;
+const scriptProblem = (path: string): string =>
+  `${path} is a dynamic inventory script. This program does not run or edit such scripts. ${dynamicInventoryAdvice}`;
+
+function findFileProblem(path: string, part: Section): string | undefined {
+  if (part.state === "absent") return `${path} does not exist`;
   if (part.state === "large")
     return `${path} is too large. The limits are ${maxFileBytes / 2 ** 20} MiB for one inventory file and ${maxTotalBytes / 2 ** 20} MiB for an inventory folder`;
-  if (part.state === "script")
-    return `${path} is a dynamic inventory script. This program does not run or edit such scripts. ${dynamicInventoryAdvice}`;
-  if (part.state !== 0) return `${path} is not a readable file`;
+  if (part.state === "script") return scriptProblem(path);
+  if (part.state === "unreadable") return `${path} is not a readable file`;
+  if (part.state !== "present") return `${path} could not be read: ${part.unknown}`;
   if (part.bytes.includes(0))
     return `${path} contains NUL bytes, so Ansible cannot read it. The file may have been saved as UTF-16 on Windows. Save the file as UTF-8`;
-  const text = partUtf8(part);
+  const text = printedBy(part);
   return detectInventoryFormat({ path, text }) === "yaml" && /^["']?plugin["']?\s*:\s*\S/m.test(text)
     ? `${path} configures a dynamic inventory plugin, so the hosts are not listed in this file. ${dynamicInventoryAdvice}`
     : undefined;
@@ -294,8 +286,8 @@ export const inventoryCopiesProbe = (facts: InventoryFacts): string =>
 export function withInventoryCopies(facts: InventoryFacts, stdout: string): InventoryFacts {
   const parts = parseFramedOutput(stdout);
   const backups = newestBackupsOf(facts).flatMap(({ path, at, of }) => {
-    const part = parts.get(at);
-    return part?.state === 0 ? [{ of, copy: fileFromBytes(path, part.bytes) }] : [];
+    const copy = parts.file(at, path);
+    return copy === undefined ? [] : [{ of, copy }];
   });
   const files = inventoryFiles(facts).map((file) => ({
     ...file,

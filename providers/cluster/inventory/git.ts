@@ -1,6 +1,7 @@
 /** Reads the git state of inventory files, and commits edits to them. */
 import { sh } from "../../formats/text/quote.ts";
-import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput } from "../host/sections.ts";
 
 export interface GitFacts {
   /** The root folder of the work tree. */
@@ -14,15 +15,15 @@ const gitCommandPrefix = "git --literal-pathspecs -C";
 
 /** Queries the git state of each file. `home` is the folder that contains the user's git configuration. */
 export const gitProbe = (paths: readonly string[], home: string): string =>
-  withFramedOutput(`command -v git >/dev/null 2>&1 || exit 0
-${sh`export HOME=${home} GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0`}
+  withFramedOutput(`${sh`export HOME=${home} GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0`}
+answers() { said=$(${gitCommandPrefix} "$dir" "$@" 2>&1); case $? in 0) return 0 ;; 1) return 1 ;; esac; printf '%s\\n' "$said" >&2; exit 1; }
 look() { # n path
   dir=$(dirname -- "$2")
-  top=$(${gitCommandPrefix} "$dir" rev-parse --show-toplevel 2>/dev/null) || return 0
-  [ -n "$top" ] || return 0
+  top=$(except '^warning:|[Nn]ot a git repository|^Stopping at|must be run in a work tree' ${gitCommandPrefix} "$dir" rev-parse --show-toplevel)
+  [ -n "$top" ] || { frame "state:$1" absent; return; }
   value "top:$1" "$top"
-  if ! ${gitCommandPrefix} "$dir" ls-files --error-unmatch -- "$2" >/dev/null 2>&1; then value "state:$1" untracked
-  elif ${gitCommandPrefix} "$dir" diff --quiet HEAD -- "$2" 2>/dev/null; then value "state:$1" clean
+  if ! answers ls-files --error-unmatch -- "$2"; then value "state:$1" untracked
+  elif answers rev-parse -q --verify HEAD && answers diff --quiet HEAD -- "$2"; then value "state:$1" clean
   else
     value "state:$1" changed
     checked "head:$1" ${gitCommandPrefix} "$dir" show "HEAD:./$(basename -- "$2")"
@@ -34,10 +35,10 @@ ${paths.map((path, index) => sh`look ${index} ${path}`).join("\n")}`);
 export function parseGitFacts(stdout: string, pathCount: number): (GitFacts | undefined)[] {
   const sections = parseFramedOutput(stdout);
   return Array.from({ length: pathCount }, (_, index) => {
-    const state = partUtf8(sections.get(`state:${index}`));
+    const state = sections.text(`state:${index}`);
     if (state !== "clean" && state !== "changed" && state !== "untracked") return undefined;
     const head = sections.get(`head:${index}`);
-    return { top: partUtf8(sections.get(`top:${index}`)), state, ...(head?.state === 0 && { head: head.bytes }) };
+    return { top: sections.text(`top:${index}`), state, ...(head.state === "present" && { head: head.bytes }) };
   });
 }
 

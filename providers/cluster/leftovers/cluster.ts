@@ -5,8 +5,9 @@
 import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
 import { ocSetupShell } from "../api/oc-environment.ts";
 import { getLeasesShell } from "../api/probe.ts";
-import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
 import type { HostPatterns } from "../host/patterns.ts";
+import { parseFramedOutput } from "../host/sections.ts";
 
 /** An object that refers to a leaving host. */
 export interface ObjectMention {
@@ -114,7 +115,7 @@ ${getLeasesShell}
 ask() { what=$1; shift
   if ! answer=$(if [ "$1" = leases ]; then shift; get_leases "$@"; else o get "$@"; fi 2>&1); then
     case $answer in *"have a resource type"*|*NotFound*) return ;; esac
-    echo "unknown $what: $(printf '%s\\n' "$answer" | tail -n 1 | head -c 300)"; return; fi
+    echo "unknown $what: $(printf '%s\\n' "\${answer:-no response}" | tail -n 1 | head -c 300)"; return; fi
 ${filterCommands.join("\n")}
 }
 leftovers() {
@@ -128,7 +129,7 @@ part cluster leftovers`);
 }
 
 export function parseClusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
-  const text = partUtf8(parseFramedOutput(stdout).get("cluster"));
+  const text = parseFramedOutput(stdout).text("cluster");
   const lines = text.split("\n").slice(0, 1000);
   const mentions = lines.flatMap((line): ObjectMention | [] => {
     const [, n = "", kind = "", namespace = "", name = "", key = ""] =

@@ -1,18 +1,17 @@
 /** Runs the searches for references to leaving hosts. */
-import type { Unreachable } from "../../formats/facts.ts";
-import { sh } from "../../formats/text/quote.ts";
+import { type Unreachable, orUnreachable } from "../../formats/facts.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import { maxFileBytes } from "../host/framed-output.ts";
 import type { HostPatterns } from "../host/patterns.ts";
 import { parseNodeFacts } from "../master/facts.ts";
 import { nodeProbe } from "../master/probe.ts";
-import { type ClusterLeftovers, parseClusterLeftovers, clusterLeftoversScript } from "./cluster.ts";
+import { type ClusterLeftovers, clusterLeftoversScript, parseClusterLeftovers } from "./cluster.ts";
 import {
   type HostLeftovers,
-  type SearchTarget,
   type NodeWithLeftovers,
-  parseHostLeftovers,
+  type SearchTarget,
   hostLeftoversScript,
+  parseHostLeftovers,
 } from "./host-files.ts";
 
 type LeftoverSearch<T> = (host: RemoteHost, retiring: readonly SearchTarget[]) => Promise<T | Unreachable>;
@@ -31,13 +30,14 @@ export const probeHostLeftovers: LeftoverSearch<HostLeftovers> = (host, retiring
     parseHostLeftovers(stdout, namesOf(retiring)),
   );
 
-const outputSeparator = "-- leftovers --";
-
 export const probeNodeWithLeftovers: LeftoverSearch<NodeWithLeftovers> = (host, retiring) => {
-  const script = [nodeProbe(), sh`echo ${outputSeparator}`, hostLeftoversScript(patternsOf(retiring))].join("\n");
+  const script = [nodeProbe(), hostLeftoversScript(patternsOf(retiring))].join("\n");
   return queryHost(host, script, { ...searchOptions(90), limit: 8 * maxFileBytes }, (stdout) => {
-    const [nodeOutput = "", found = ""] = stdout.split(`\n${outputSeparator}\n`);
-    return { ...parseNodeFacts(nodeOutput), search: { retiring, found: parseHostLeftovers(found, namesOf(retiring)) } };
+    const found = stdout.trimEnd().split("\n").at(-1) ?? "";
+    return {
+      ...parseNodeFacts(stdout),
+      search: { retiring, found: orUnreachable(() => parseHostLeftovers(found, namesOf(retiring))) },
+    };
   });
 };
 

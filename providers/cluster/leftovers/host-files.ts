@@ -2,10 +2,11 @@
  * Searches one host's files for references to leaving hosts. Only line numbers leave the host, since the lines may hold
  * secrets. The search is limited to known paths, and by file size, number of findings and time.
  */
-import type { Unreachable } from "../../formats/facts.ts";
+import type { PartlyKnown, Unreachable } from "../../formats/facts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
-import { maxFileBytes, parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
+import { maxFileBytes, withFramedOutput } from "../host/framed-output.ts";
 import { type HostPatterns, commentPattern } from "../host/patterns.ts";
+import { parseFramedOutput, summarizeOutput } from "../host/sections.ts";
 import type { NodeFacts } from "../master/facts.ts";
 import { masterPaths } from "../paths.ts";
 import type { ClusterLeftovers } from "./cluster.ts";
@@ -25,7 +26,7 @@ export interface FileMention {
   readonly lines: readonly number[];
 }
 
-export interface HostLeftovers {
+export interface HostLeftovers extends PartlyKnown {
   readonly named: readonly FileMention[];
   /** The files that could not be searched, each with the reason. */
   readonly unread: readonly string[];
@@ -66,15 +67,18 @@ names() {
   found=$((found + count))
 }
 leftovers() {
-  set --
-  for f in ${knownGlobs.map((glob) => `"$root"${glob}`).join(" ")}; do
+  set -- ${knownGlobs.map((glob) => `"$root"${glob}`).join(" ")}
+  # the loop skips a file that cannot be looked up, so ls reports it
+  if_present ls -dL -- "$@" >/dev/null
+  for f; do
+    shift
     case $f in *.before-*) continue ;; *[![:print:]]*) echo "unread odd-name -"; continue ;; esac
     [ -f "$f" ] || continue
     [ -r "$f" ] || { printf 'unread could-not-be-read %s\\n' "\${f#"$root"}"; continue; }
     set -- "$@" "$f"
   done
   [ $# -eq 0 ] || large="
-$(find -L "$@" -maxdepth 0 -size +${maxFileBytes}c 2>/dev/null)
+$(find -L "$@" -maxdepth 0 -size +${maxFileBytes}c)
 "
   for f in "$@"; do
     shift
@@ -85,18 +89,16 @@ $f
   # all at once first: mostly nobody is named anywhere. Where one could not be read, or they are many, each by itself
   [ $# -eq 0 ] || likely=$(timeout 5 grep -laiE -e ${quote(leaving.map(({ short }) => short).join("|"))} -- "$@" 2>/dev/null)
   [ $? -le 1 ] || likely=$(printf '%s\\n' "$@")
-  while IFS= read -r f; do
+  printf '%s\\n' "$likely" | while IFS= read -r f; do
     [ -n "$f" ] || continue
     if [ $found -ge ${maxFindings} ]; then echo "cut found"; break; fi
     if late; then echo "cut late"; break; fi
     ${searchCommands.join("\n    ")}
-  done <<END
-$likely
-END
+  done
   echo end
 }
-api_names() { cat "$root"/etc/origin/node/*.kubeconfig "$root"${masterPaths.adminKubeconfig} 2>/dev/null | grep -oE 'server: *["'\\'']?https://[A-Za-z][A-Za-z0-9._-]*' | sed 's|.*//||' | sort -u | head -n 5 | while read -r name; do
-  echo "api $name" $(timeout 3 getent ahosts "$name" 2>/dev/null | awk '{ print $1 }' | sort -u | head -n 20); done; }
+api_names() { if_present cat "$root"/etc/origin/node/*.kubeconfig "$root"${masterPaths.adminKubeconfig} | grep -oE 'server: *["'\\'']?https://[A-Za-z][A-Za-z0-9._-]*' | sed 's|.*//||' | sort -u | head -n 5 | while read -r name; do
+  echo "api $name" $(timed 3 getent ahosts "$name" | awk '{ print $1 }' | sort -u | head -n 20); done; }
 ${kubeconfigsShell}
 leading() { set --; for f in ${kubeconfigGlobs.map((glob) => `"$root"${glob}`).join(" ")}; do
   case $f in *[![:print:]]*) continue ;; esac; if [ -f "$f" ] && [ -r "$f" ]; then set -- "$@" "$f"; fi; done; kubeconfigs "$@"; }
@@ -121,8 +123,7 @@ const unreadReasons: Readonly<Record<string, string>> = {
 /** Parses the output of `hostLeftoversScript`. @param leaving the host names, in the same order as their patterns */
 export function parseHostLeftovers(stdout: string, leaving: readonly string[]): HostLeftovers {
   const sections = parseFramedOutput(stdout);
-  const sectionText = (name: string): string => Buffer.from(sections.get(name)?.bytes ?? []).toString("latin1");
-  const lines = sectionText("leftovers").split("\n").slice(0, 2000);
+  const lines = sections.lines("leftovers").slice(0, 2000);
   const mentions = new Map<string, FileMention>();
   const unreadFiles = new Set<string>();
   let stopReason = lines.includes("end") ? "" : "the host's response was cut off";
@@ -141,17 +142,22 @@ export function parseHostLeftovers(stdout: string, leaving: readonly string[]): 
     const [, reason = "", file = ""] = /^unread ([\w-]+) (\/.{0,400}|-)$/.exec(line) ?? [];
     if (reason in unreadReasons)
       unreadFiles.add(`${file === "-" ? "a configuration file" : escapeControls(file)} ${unreadReasons[reason] ?? ""}`);
+    else if ((path === "" || name === undefined) && line !== "end")
+      stopReason = `unexpected output: ${summarizeOutput(line)}`;
     if (line === "cut found") stopReason = `the search stopped after ${maxFindings} matches`;
     if (line === "cut late") stopReason = `the search timed out after ${searchTimeoutSeconds} s`;
   }
-  const apiNames = parseApiNames(sectionText("api"));
-  const kubeconfigs = parseKubeconfigFacts(sectionText("kubeconfigs"));
+  const apiNames = parseApiNames(sections.optional("api", "which addresses the API's names resolve to") ?? "");
+  const kubeconfigs = parseKubeconfigFacts(
+    sections.optional("kubeconfigs", "which API server its kubeconfigs use") ?? "",
+  );
   return {
     named: [...mentions.values()],
     unread: [...unreadFiles].slice(0, 50),
     cut: stopReason,
     ...(apiNames.length > 0 && { api: apiNames }),
     ...(kubeconfigs.length > 0 && { kubeconfigs }),
+    ...sections.notChecked,
   };
 }
 
@@ -161,5 +167,5 @@ export interface SearchTarget {
 }
 
 export interface NodeWithLeftovers extends NodeFacts {
-  readonly search: { readonly retiring: readonly SearchTarget[]; readonly found: HostLeftovers };
+  readonly search: { readonly retiring: readonly SearchTarget[]; readonly found: HostLeftovers | Unreachable };
 }

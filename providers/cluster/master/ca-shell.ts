@@ -27,14 +27,14 @@ tree() { ( cd "$1" || exit 1; set --
  */
 export const caFactsShell = String.raw`${digestShell}
 pem() { h=$(awk -v n="$2" '/-----BEGIN CERTIFICATE-----/ { k++ } k == n { sub(/\r$/, ""); print } k == n && /-----END CERTIFICATE-----/ { exit }' "$1" | sha256sum); p=${"$"}{h%% *}; }
-place() { [ -f "$1" ] || return 0
-  s=$(head -c 200 "$1" | tr -d '[:space:]'); c=- p=- k=-
-  if [ -f "$2/ca.crt" ]; then c=$(sum "$2/ca.crt"); pem "$2/ca.crt" 1; fi
-  if [ -s "$2/ca.key" ]; then k=key; fi
+is_file() { exists "$1" && [ -f "$1" ]; }
+place() { s=$(head -c 200 "$1" | tr -d '[:space:]\000'); c=- p=- k=-
+  if is_file "$2/ca.crt"; then c=$(sum "$2/ca.crt"); pem "$2/ca.crt" 1; fi
+  if exists "$2/ca.key" && [ -s "$2/ca.key" ]; then k=key; fi
   printf '%s %s %s %s %s %s\n' "$1" "${"$"}{s:--}" "${"$"}{c:--}" "$p" "$k" "$3"; }
 authority() { m=/etc/origin/master
-  if [ -f $m/ca.serial.txt ]; then place $m/ca.serial.txt $m "$(sum $m/ca.serial.txt)"; fi
-  for e in /etc/etcd $m/etc/etcd; do if [ -f $e/ca/serial ]; then place $e/ca/serial $e/ca "$(tree $e)"; fi; done; }
-trust() { for f in /etc/origin/master/ca.crt /etc/etcd/ca.crt; do [ -f "$f" ] || continue
+  if is_file $m/ca.serial.txt; then place $m/ca.serial.txt $m "$(sum $m/ca.serial.txt)"; fi
+  for e in /etc/etcd $m/etc/etcd; do if is_file $e/ca/serial; then place $e/ca/serial $e/ca "$(tree $e)"; fi; done; }
+trust() { for f in /etc/origin/master/ca.crt /etc/etcd/ca.crt; do is_file "$f" || continue
   printf '%s %s\n' "$f" "$(sum "$f")"; i=1; n=$(grep -c 'BEGIN CERTIFICATE' "$f")
   while [ $i -le "$n" ] && [ $i -le 50 ]; do pem "$f" $i; printf '%s %s\n' "$f" "$p"; i=$((i + 1)); done; done; }`;

@@ -36,7 +36,7 @@ const maxCertsPerFile = 20;
  * `certificates` prints each file's path and first certificate, or up to `maxCertsPerFile` certificates for a CA bundle.
  * They are parsed locally, because one openssl call per file would take longer than the rest of the probe.
  */
-export const certificatesShell = `certificates() { set --; for f in ${certificatePaths.join(" ")}; do [ ! -f "$f" ] || set -- "$@" "$f"; done
+export const certificatesShell = `certificates() { set --; for f in ${certificatePaths.join(" ")}; do ! exists "$f" || [ ! -f "$f" ] || set -- "$@" "$f"; done
   [ $# != 0 ] || return 0
   printf '%s\\n' "$@"
   awk 'FNR == 1 { print FILENAME; k = 0; most = FILENAME ~ /\\/ca\\.crt$/ ? ${maxCertsPerFile} : 1 }

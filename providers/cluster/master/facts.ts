@@ -1,5 +1,5 @@
 /** Parses the output of `masterProbe` and `nodeProbe`. Only the format is checked here; Preflight checks the values. */
-import { defaultApiPort } from "../../formats/addresses.ts";
+import { defaultApiPort, isIpLiteral } from "../../formats/addresses.ts";
 import { filterKeys, sumOf } from "../../formats/collections.ts";
 import type { ConfReader } from "../../formats/etcd/conf.ts";
 import {
@@ -11,7 +11,7 @@ import {
   parseHealth,
   parseMembers,
 } from "../../formats/etcd/etcdctl-output.ts";
-import type { FileFacts } from "../../formats/facts.ts";
+import type { FileFacts, PartlyKnown } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -21,17 +21,13 @@ import {
   type IdentityFacts,
   type Readiness,
   type ServiceFacts,
-  fileFromPart,
   parseIdentity,
   parseReadiness,
   parseServiceFacts,
-  partLines,
-  partText,
-  summarizePart,
-  trimmedText,
 } from "../host/facts.ts";
-import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
+import { type OnUnknown, type Sections, parseFramedOutput, printedBy, summarizeSection } from "../host/sections.ts";
 import {
+  apiPod,
   controllersPod,
   etcdPod,
   etcdUnit,
@@ -77,7 +73,7 @@ export interface CaFacts {
   readonly digest: string;
 }
 
-export interface MasterFacts {
+export interface MasterFacts extends PartlyKnown {
   readonly identity: IdentityFacts;
   readonly files: {
     readonly etcdConf?: FileFacts;
@@ -141,12 +137,9 @@ export const runsEtcd = (facts: MasterFacts): boolean =>
   facts.pods.includes(etcdPod.manifest) ||
   facts.listeners.some(({ port }) => port === etcdPod.port);
 
-/** Checks the controllers' manifest and port, which even non-leaders open. Without `ss`, the port is not checked. */
-export function hasRunningControllers({ listeners, pods, readiness }: MasterFacts): boolean {
-  const arePortsKnown = listeners.length > 0 || !readiness.ready;
-  const isListening = listeners.some(({ port }) => port === controllersPod.port);
-  return pods.includes(controllersPod.manifest) && (!arePortsKnown || isListening);
-}
+/** Checks the controllers' manifest and port, which even non-leaders open. */
+export const hasRunningControllers = ({ listeners, pods }: MasterFacts): boolean =>
+  pods.includes(controllersPod.manifest) && listeners.some(({ port }) => port === controllersPod.port);
 
 export const isManifestDisabled = ({ pods, disabledPods }: MasterFacts, manifest: string): boolean =>
   disabledPods.includes(manifest) && !pods.includes(manifest);
@@ -167,11 +160,17 @@ const configPathBySection = {
   manifest: `${masterPaths.pods}/etcd.yaml`,
 };
 
-/** Parses the output of `masterProbe`. If a section of the output is missing or malformed, its facts are empty. */
-export function parseMasterFacts(stdout: string): MasterFacts {
-  const parts = parseFramedOutput(stdout);
-  const file = (name: keyof typeof configPathBySection) => fileFromPart(parts.get(name), configPathBySection[name]);
-  const [dfLine = "", ...duLines] = partLines(parts.get("free"));
+/** Parses the output of `masterProbe`. @throws QueryFailed if a fact that a plan depends on is unknown */
+export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterFacts {
+  const parts = parseFramedOutput(stdout, onUnknown);
+  const unreadable: string[] = [];
+  const file = (name: keyof typeof configPathBySection): FileFacts | undefined => {
+    const [{ state }, path] = [parts.get(name), configPathBySection[name]];
+    if (state !== "large" && state !== "unreadable") return parts.file(name, path);
+    unreadable.push(`${path} ${state === "large" ? "is larger than 4 MiB" : "is not a readable file"}`);
+    return undefined;
+  };
+  const [dfLine = "", ...duLines] = parts.optional("free", "the free space for its backup")?.split("\n") ?? [];
   // The free space is the number before the percentage. The line is not split, as a device name may have spaces.
   const [, freeKiB] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(dfLine) ?? [];
   const configFiles = {
@@ -182,28 +181,31 @@ export function parseMasterFacts(stdout: string): MasterFacts {
     manifest: file("manifest"),
   };
   const { etcd, seen: etcdOutput } = parseEtcdFacts(parts);
+  const fullName = parts.optional("full-name", "its full host name")?.trim();
+  const manifestText = (name: string): string =>
+    parts.file(`mounts:${name}`, `${masterPaths.pods}/${name}`)?.text ?? "";
   const etcdService = parseServiceFacts(parts, etcdUnit);
-  const finishedIds = partText(parts.get("finished")).split(/\s+/).filter(Boolean);
-  const loadedConfig = fileFromPart(parts.get("config-at-start"), masterPaths.masterConfig);
-  const apiEtcdUrls = loadedConfig && undefinedIfRefused(() => clientUrls(loadedConfig.text));
-  const restartRequested = restartRequestedAt(partText(parts.get("mounts:apiserver.yaml")));
+  const finishedIds = parts.text("finished").split(/\s+/).filter(Boolean);
+  const loadedConfig = parts.text("config-at-start");
+  const apiEtcdUrls = loadedConfig !== "" && undefinedIfRefused(() => clientUrls(loadedConfig));
+  const restartRequested = restartRequestedAt(manifestText(apiPod.manifest));
   return {
-    identity: parseIdentity(parts),
+    identity: {
+      ...parseIdentity(parts),
+      ...(fullName !== undefined && { fullName }),
+      addresses: parts.trimmed("addresses").split(/\s+/, 256).filter(isIpLiteral),
+    },
     files: filterKeys(configFiles, (_key, facts) => facts !== undefined),
-    unreadable: Object.entries(configPathBySection).flatMap(([name, path]) => {
-      const state = parts.get(name)?.state;
-      if (state === "large") return [`${path} is larger than 4 MiB`];
-      return state === "unreadable" ? [`${path} is not a readable file`] : [];
-    }),
-    manifests: staticPodManifests.map((name) => partText(parts.get(`mounts:${name}`))).filter(Boolean),
-    pods: partLines(parts.get("pods")),
-    disabledPods: partLines(parts.get("disabled")),
-    etcdData: trimmedText(parts.get("etcd-data")) === "there",
+    unreadable,
+    manifests: staticPodManifests.map(manifestText).filter(Boolean),
+    pods: parts.lines("pods"),
+    disabledPods: parts.lines("disabled"),
+    etcdData: parts.trimmed("etcd-data") === "there",
     ...(finishedIds.length > 0 && { finished: finishedIds }),
-    configChanged: Number(trimmedText(parts.get("config-mtime"))) || 0,
+    configChanged: parts.number("config-mtime"),
     ...(apiEtcdUrls && { apiEtcdUrls }),
     ...(restartRequested > 0 && { restartRequested }),
-    listeners: partLines(parts.get("started")).map((line) => ({
+    listeners: parts.lines("started", /^\d+ \d+ -?\d+$/).map((line) => ({
       port: Number(line.split(" ")[0]),
       since: Number(line.split(" ")[2]) || 0,
     })),
@@ -212,18 +214,19 @@ export function parseMasterFacts(stdout: string): MasterFacts {
     flanneld: parseServiceFacts(parts, "flanneld"),
     freeForBackup: freeKiB === undefined ? undefined : Number(freeKiB) * 1024,
     backupBytes: sumOf(duLines, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
-    authority: partLines(parts.get("authority")).flatMap(parseCaLine),
-    signers: extraCaFolders.filter((folder) => partLines(parts.get("signers")).includes(folder)),
+    authority: parts.lines("authority").flatMap(parseCaLine),
+    signers: extraCaFolders.filter((folder) => parts.lines("signers").includes(folder)),
     trust: {
-      openshift: parseTrustedHashes(parts.get("trust"), masterPaths.masterCa),
-      etcd: parseTrustedHashes(parts.get("trust"), masterPaths.etcdCa),
+      openshift: parseTrustedHashes(parts.lines("trust"), masterPaths.masterCa),
+      etcd: parseTrustedHashes(parts.lines("trust"), masterPaths.etcdCa),
     },
-    openssl: trimmedText(parts.get("openssl")).startsWith("/"),
-    certificates: parseCertificateFacts(partText(parts.get("certificates"))),
-    readiness: parseReadiness(parts.get("ready")),
-    apiPort: Number(trimmedText(parts.get("api-port"))) || defaultApiPort,
-    etcd,
+    openssl: parts.trimmed("openssl").startsWith("/"),
+    certificates: parseCertificateFacts(parts.text("certificates")),
+    readiness: parseReadiness(parts.text("ready")),
+    apiPort: parts.number("api-port") || defaultApiPort,
+    etcd: etcd && { ...etcd, ...parseEtcdExtras(parts, etcd) },
     etcdOutput,
+    ...parts.notChecked,
   };
 }
 
@@ -246,43 +249,54 @@ function parseCaLine(line: string): CaFacts[] {
   ];
 }
 
-const parseTrustedHashes = (part: OutputPart | undefined, path: string): string[] => [
+const parseTrustedHashes = (lines: readonly string[], path: string): string[] => [
   ...new Set(
-    partLines(part)
+    lines
       .filter((line) => line.startsWith(`${path} `))
       .map((line) => line.slice(path.length + 1))
       .filter((hash) => sha256Pattern.test(hash)),
   ),
 ];
 
-function parseEtcdFacts(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | undefined; seen: string } {
-  const via = trimmedText(parts.get("via"));
+function parseEtcdExtras(parts: Sections, { healthy }: MemberFacts): Pick<EtcdFacts, "etcdctl" | "v2"> {
+  const version = parts.optional("etcdctl", "the version of etcdctl") ?? "";
+  // This is how etcdctl reports that the server has the v2 API turned off.
+  const hasV2Api = !/response is invalid json|status code 404/.test(printedBy(parts.get("v2")));
+  const v2Keys = healthy && hasV2Api ? parts.optional("v2", "whether etcd has v2 keys to back up") : "";
+  return { etcdctl: /^etcdctl version: (\d+\.\d+\.\d+)/m.exec(version)?.[1] ?? "", v2: /^\//m.test(v2Keys ?? "") };
+}
+
+export type MemberFacts = Omit<EtcdFacts, "etcdctl" | "v2">;
+
+/** Parses the sections of `etcdQueries`. If etcd did not respond, `seen` has the reason. */
+export function parseEtcdFacts(parts: Sections): { etcd: MemberFacts | undefined; seen: string } {
+  const via = parts.trimmed("via");
   if (via !== "host" && via !== "master-exec" && via !== "oc-exec")
     return {
       etcd: undefined,
       seen: "the host has no tool to query etcd with (etcdctl, master-exec or oc). Install etcdctl on the host",
     };
-  const [list, status, health, alarms] = ["members", "status", "health", "alarms"].map((name) => parts.get(name));
+  const [list, status, health, alarms] = [
+    parts.get("members"),
+    parts.get("status"),
+    parts.get("health"),
+    parts.get("alarms"),
+  ];
   // master-exec exits with 0 even if the pod is missing, so the output is checked too.
-  if (list === undefined) return { etcd: undefined, seen: "nothing listens on port 2379" };
-  if (list.state !== 0 || !partText(list).includes(", ")) return { etcd: undefined, seen: summarizePart(list) };
+  if (list.state === "absent") return { etcd: undefined, seen: "nothing listens on port 2379" };
+  if (list.state !== "present" || !printedBy(list).includes(", "))
+    return { etcd: undefined, seen: summarizeSection(list) };
   try {
-    const endpoints = parseHealth(partText(health));
+    const failed = [alarms, health, status].find(({ state }) => state !== "present");
+    const endpoints = parseHealth(printedBy(health));
     return {
       etcd: {
         via,
-        etcdctl: /^etcdctl version: (\d+\.\d+\.\d+)/m.exec(partText(parts.get("etcdctl")))?.[1] ?? "",
-        members: parseMembers(partText(list)),
-        status: status?.state === 0 ? parseEndpointStatus(findJsonList(partText(status)))[0] : undefined,
-        // If the alarms cannot be listed, the member is not considered healthy.
-        healthy:
-          health?.state === 0 &&
-          endpoints.length > 0 &&
-          endpoints.every((endpoint) => endpoint.healthy) &&
-          alarms?.state === 0,
-        detail: summarizePart(alarms?.state === 0 ? health : alarms),
-        alarms: alarms?.state === 0 ? parseAlarms(partText(alarms)) : [],
-        v2: parts.get("v2")?.state === 0 && partLines(parts.get("v2")).some((line) => line.startsWith("/")),
+        members: parseMembers(printedBy(list)),
+        status: status.state === "present" ? parseEndpointStatus(findJsonList(printedBy(status)))[0] : undefined,
+        healthy: failed === undefined && endpoints.length > 0 && endpoints.every((endpoint) => endpoint.healthy),
+        detail: summarizeSection(failed ?? health),
+        alarms: alarms.state === "present" ? parseAlarms(printedBy(alarms)) : [],
       },
       seen: "",
     };
@@ -295,11 +309,13 @@ export function parseNodeFacts(stdout: string): NodeFacts {
   const parts = parseFramedOutput(stdout);
   return {
     identity: parseIdentity(parts),
-    flanneldFile: fileFromPart(parts.get("flanneld"), masterPaths.flanneld),
+    flanneldFile: parts.file("flanneld", masterPaths.flanneld),
     flanneld: parseServiceFacts(parts, "flanneld"),
   };
 }
 
 /** Checks whether the machine is freshly installed: it has no master-config.yaml and no control plane manifest. */
-export const isFreshInstall = ({ files, pods, disabledPods }: MasterFacts): boolean =>
-  files.masterConfig === undefined && ![...pods, ...disabledPods].some((name) => staticPodManifests.includes(name));
+export const isFreshInstall = ({ files, unreadable, pods, disabledPods }: MasterFacts): boolean =>
+  files.masterConfig === undefined &&
+  unreadable.length === 0 &&
+  ![...pods, ...disabledPods].some((name) => staticPodManifests.includes(name));

@@ -4,17 +4,23 @@ import { sh } from "../../formats/text/quote.ts";
 import { ocSetupShell } from "../api/oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "../api/rows.ts";
 import { sdnNamespace } from "../api/sdn.ts";
-import { partLines } from "../host/facts.ts";
-import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput } from "../host/sections.ts";
 import { nodeServiceUnits } from "../paths.ts";
 import { repositoryOfImage } from "./pod-mounts.ts";
 
 export type ImageTool = "docker" | "crictl";
 
-/** Sets `$runtime` to `docker` or `crictl`, whichever the host uses, and defines the function `inspect IMAGE`. */
-export const inspectImageShell = `if command -v crictl >/dev/null && { systemctl -q is-active crio || ! command -v docker >/dev/null; }; then
-  runtime=crictl; inspect() { timeout 20 crictl inspecti "$1"; }
-else runtime=docker; inspect() { timeout 20 docker inspect --type=image "$1"; }; fi`;
+/**
+ * Sets `$runtime` to `docker` or `crictl`, whichever the host uses. `inspect IMAGE` prints the image's id, names and
+ * digests among other things, and fails silently only if the image or the runtime is not installed.
+ */
+export const inspectImageShell = `if command -v crictl >/dev/null && { systemctl -q is-active crio 2>/dev/null || ! command -v docker >/dev/null; }; then
+  runtime=crictl; ask_runtime() { timed 20 crictl inspecti "$1"; }
+else runtime=docker; ask_runtime() { timed 20 docker inspect --type=image "$1"; }; fi
+inspect() { command -v $runtime >/dev/null || return 1
+  if found=$(ask_runtime "$1" 2>&1); then printf '%s\\n' "$found"; return; fi
+  case $found in *[Nn]"o such image"*) ;; *) printf '%s\\n' "\${found:-$runtime failed}" >&2 ;; esac; return 1; }`;
 
 export const isImageName = (text: string): boolean => /^\w[\w./:@-]{0,399}$/.test(text);
 
@@ -25,6 +31,7 @@ export interface NodeImages {
   readonly daemonSetImages: readonly string[];
 }
 
+const daemonSetNamespaces = [sdnNamespace, "openshift-node"];
 const nodeDaemonSets = ["sdn", "ovs", "sync"];
 
 const { word, field, within, each } = rowTemplate;
@@ -41,16 +48,18 @@ sandbox() { for unit in ${nodeServiceUnits.join(" ")}; do
   [ ! -r "/proc/$pid/cmdline" ] || tr '\\0' '\\n' <"/proc/$pid/cmdline" | sed -n 's/^--pod-infra-container-image=/row\\&image=/p'
 done; echo end; }
 part sandbox sandbox
-for namespace in ${sdnNamespace} openshift-node; do
-  checked daemonsets o get daemonsets.apps -n "$namespace" -o ${rowsFormat(daemonSetTemplate)}
+for namespace in ${daemonSetNamespaces.join(" ")}; do
+  checked "$namespace" o get daemonsets.apps -n "$namespace" -o ${rowsFormat(daemonSetTemplate)}
 done`);
 
 export function parseNodeImages(stdout: string): NodeImages | Unknown {
-  const rows = readRows(stdout, "daemonsets");
+  const rows = readRows(stdout, "sandbox", ...daemonSetNamespaces);
   if ("unknown" in rows) return rows;
   const imagesIn = (row: URLSearchParams): string[] => row.getAll("image").filter(isImageName);
   const sandboxImage = rows("sandbox", imagesIn).flat().at(-1);
-  const imageLists = rows("daemonsets", (row) => (nodeDaemonSets.includes(row.get("name") ?? "") ? imagesIn(row) : []));
+  const imageLists = daemonSetNamespaces.flatMap((namespace) =>
+    rows(namespace, (row) => (nodeDaemonSets.includes(row.get("name") ?? "") ? imagesIn(row) : [])),
+  );
   return {
     ...(sandboxImage !== undefined && { pod: sandboxImage }),
     daemonSetImages: [...new Set(imageLists.flat())].slice(0, 20),
@@ -60,7 +69,7 @@ export function parseNodeImages(stdout: string): NodeImages | Unknown {
 /** Prints the digests of each image. They are extracted with grep, because docker and crictl use different formats. */
 export const digestsProbe = (images: readonly string[]): string =>
   withFramedOutput(`${inspectImageShell}
-digests() { inspect "$1" 2>/dev/null | grep -oE '[A-Za-z0-9._:/-]+@sha256:[0-9a-f]{64}' | head -n 20; }
+digests() { inspect "$1" | grep -oE '[A-Za-z0-9._:/-]+@sha256:[0-9a-f]{64}' | head -n 20; }
 ${sh`n=0; for image in ${images}; do part "$n" digests "$image"; n=$((n + 1)); done`}`);
 
 /** Maps each image to `repository@sha256:…`. An image that was loaded from a file has no digest. */
@@ -70,10 +79,12 @@ export function parseDigests(stdout: string, images: readonly string[]): Map<str
     images.flatMap((image, index) => {
       const repository = repositoryOfImage(image);
       // docker prefixes a short name with the registry that the image came from.
-      const digestRef = partLines(sections.get(String(index))).find(
-        (line) =>
-          isImageName(line) && /@sha256:[0-9a-f]{64}$/.test(line) && `/${line}`.includes(`/${repository}@sha256:`),
-      );
+      const digestRef = sections
+        .lines(String(index))
+        .find(
+          (line) =>
+            isImageName(line) && /@sha256:[0-9a-f]{64}$/.test(line) && `/${line}`.includes(`/${repository}@sha256:`),
+        );
       return digestRef === undefined ? [] : [[image, digestRef] as const];
     }),
   );

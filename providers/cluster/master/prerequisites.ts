@@ -1,8 +1,7 @@
 /** Finds the packages and images that a new machine needs before it can become a master. Nothing is installed here. */
 import { sh } from "../../formats/text/quote.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
-import { partLines, trimmedText } from "../host/facts.ts";
-import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput } from "../host/sections.ts";
 import { type ImageTool, inspectImageShell, isImageName } from "./images.ts";
 
 export interface MissingPrerequisites {
@@ -35,13 +34,14 @@ const requiredPackages = new Set([
  * @param sandboxImage the kubelet's pod sandbox image; CRI-O ignores it, and uses the one in its own configuration
  */
 export const prerequisitesProbe = (images: readonly string[], sandboxImage = ""): string =>
-  withFramedOutput(`rpms=$(rpm -qa 2>/dev/null)
-if [ -n "$rpms" ]; then value packages "$rpms"; else part packages dpkg-query -W; fi
+  withFramedOutput(`packages() { rpms=$(! command -v rpm >/dev/null || rpm -qa) || return
+  if [ -n "$rpms" ]; then printf '%s\\n' "$rpms"; else dpkg-query -W; fi; }
+checked packages packages
 ${inspectImageShell}
 ${sh`sandbox=${sandboxImage}; set -- ${images}`}
-[ $runtime = docker ] || sandbox=$(sed -n 's/^ *pause_image *= *"\\(.*\\)".*/\\1/p' /etc/crio/crio.conf 2>/dev/null | tail -n 1)
+[ $runtime = docker ] || sandbox=$(if_present sed -n 's/^ *pause_image *= *"\\(.*\\)".*/\\1/p' /etc/crio/crio.conf | tail -n 1)
 value runtime $runtime; value sandbox "$sandbox"
-there() { for image; do [ -z "$image" ] || ! inspect "$image" >/dev/null 2>&1 || echo "$image"; done; }
+there() { for image; do [ -z "$image" ] || ! inspect "$image" >/dev/null || echo "$image"; done; }
 part images there "$@" "$sandbox"`);
 
 interface InstalledPackage {
@@ -61,16 +61,11 @@ const parsePackages = (lines: readonly string[]): InstalledPackage[] =>
     return name === "" ? [] : [{ name, versionedName, installer: "yum" }];
   });
 
-/** Lists the packages of `packageList` (packages.txt) and the images that the host lacks. Throws if truncated. */
+/** Lists the packages of `packageList` (packages.txt) and the images that the host lacks. @throws QueryFailed */
 export function parseMissingSoftware(stdout: string, packageList: string, images: readonly string[]): MissingSoftware {
   const parts = parseFramedOutput(stdout);
-  if (!parts.has("images"))
-    throw new Refusal("output-unparsable", {
-      summary: "The new machine's response was cut off, so its installed packages and images are unknown.",
-      fix: "Check the SSH connection to the new machine.",
-    });
   const installedNames = new Set(
-    parsePackages(partLines(parts.get("packages"))).flatMap(({ name, versionedName }) => [name, versionedName]),
+    parsePackages(parts.lines("packages")).flatMap(({ name, versionedName }) => [name, versionedName]),
   );
   const nameToInstall = ({ name, versionedName }: InstalledPackage): string =>
     openShiftPackagePattern.test(name) ? versionedName : name;
@@ -80,13 +75,13 @@ export function parseMissingSoftware(stdout: string, packageList: string, images
   const isNeeded = ({ name }: InstalledPackage): boolean =>
     openShiftPackagePattern.test(name) || requiredPackages.has(name);
   const neededPackages = missingPackages.filter(isNeeded);
-  const sandbox = partLines(parts.get("sandbox")).filter(isImageName).slice(0, 1);
+  const sandbox = parts.lines("sandbox").filter(isImageName).slice(0, 1);
   return {
     packages:
       neededPackages[0] &&
       sh`${neededPackages[0].installer} install ${[...new Set(neededPackages.map(nameToInstall))]}`,
-    tool: trimmedText(parts.get("runtime")) === "crictl" ? "crictl" : "docker",
-    images: [...new Set([...images, ...sandbox])].filter((image) => !partLines(parts.get("images")).includes(image)),
+    tool: parts.trimmed("runtime") === "crictl" ? "crictl" : "docker",
+    images: [...new Set([...images, ...sandbox])].filter((image) => !parts.lines("images").includes(image)),
     optionalMissing: [...new Set(missingPackages.filter((entry) => !isNeeded(entry)).map(({ name }) => name))],
   };
 }

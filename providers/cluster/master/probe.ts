@@ -1,9 +1,9 @@
 /** The read-only scripts that collect all facts of a master or a node in one SSH command. */
 import { quote } from "../../formats/text/quote.ts";
 import { etcdQueries, etcdShell } from "../etcd/shell.ts";
-import { withFramedOutput } from "../host/framed-output.ts";
+import { maxFileBytes, withFramedOutput } from "../host/framed-output.ts";
 import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
-import { etcdUnit, masterPaths, nodeServiceUnits, extraCaFolders, staticPodManifests } from "../paths.ts";
+import { etcdUnit, extraCaFolders, masterPaths, nodeServiceUnits, staticPodManifests } from "../paths.ts";
 import { caFactsShell } from "./ca-shell.ts";
 import { certificatesShell } from "./certificates.ts";
 
@@ -11,14 +11,15 @@ import { certificatesShell } from "./certificates.ts";
 const flannelProbe = `
 file flanneld ${masterPaths.flanneld}
 part service:flanneld systemctl show -p LoadState -p ActiveState -p UnitFileState -p RequiredBy -p BoundBy -p ConsistsOf flanneld.service
-stale() { at=$(systemctl show -p ActiveEnterTimestamp flanneld.service | cut -d= -f2); [ -n "$at" ] || return 0
-  [ "$(stat -Lc %Y ${masterPaths.flanneld} 2>/dev/null || echo 0)" -gt "$(date -d "$at" +%s)" ] && echo stale; true; }
+stale() { at=$(TZ=UTC systemctl show -p ActiveEnterTimestamp flanneld.service) || return; at=\${at#*=}
+  case $at in "" | n/a) return 0 ;; esac
+  ! exists ${masterPaths.flanneld} || [ "$(stat -Lc %Y ${masterPaths.flanneld})" -le "$(date -d "$at" +%s)" ] || echo stale; }
 part stale:flanneld stale
 `;
 
 /** `started PORT…` prints `port pid start-time` for each listening port, or `port 0 0` if ss shows no process. */
 const listenersShell = String.raw`
-started() { now=$(date +%s); ss -ltnp 2>/dev/null | awk -v ports="$*" 'BEGIN { n = split(ports, port, " ") }
+started() { now=$(date +%s); timed 20 ss -ltnp | awk -v ports="$*" 'BEGIN { n = split(ports, port, " ") }
   { at = $4; sub(/.*:/, "", at); for (i = 1; i <= n; i++) if (at == port[i]) {
       listens[i] = 1; if (!(i in pid) && match($0, /pid=[0-9]+/)) pid[i] = substr($0, RSTART + 4, RLENGTH - 4) } }
   END { for (i = 1; i <= n; i++) if (i in listens) print port[i], (i in pid) ? pid[i] : 0 }' | while read -r port pid; do
@@ -27,15 +28,15 @@ started() { now=$(date +%s); ss -ltnp 2>/dev/null | awk -v ports="$*" 'BEGIN { n
 `;
 
 /**
- * Prints the version of master-config.yaml that the running API loaded, if this program has since edited it without a
- * restart. That version is the first `.before-*` copy made after the API started, with the same modification time.
+ * `loaded_config` prints the master-config.yaml that the running API loaded, if this program has since edited it without
+ * a restart. That is the first `.before-*` copy made after the API started, with the same modification time.
  */
-const printLoadedConfigShell = `config=${masterPaths.masterConfig}
+const loadedConfigShell = `loaded_config() { config=${masterPaths.masterConfig}
 since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3 }')
-[ "\${since:-0}" = 0 ] || [ "$(stat -Lc %Z $config 2>/dev/null || echo 0)" -lt "$since" ] || {
-  copy=$(stat -c '%.9Z %.9Y %n' "$config".before-[0-9]* 2>/dev/null | sort -n |
+[ "\${since:-0}" = 0 ] || ! exists $config || [ "$(stat -Lc %Z $config)" -lt "$since" ] || {
+  copy=$(if_present stat -c '%.9Z %.9Y %n' "$config".before-[0-9]* | sort -n |
     awk -v since="$since" -v modified="$(stat -Lc %.9Y $config)" '$1 >= since && ($2 "") == modified { print $3; exit }')
-  [ -z "$copy" ] || file config-at-start "$copy"; }`;
+  [ -z "$copy" ] || head -c ${maxFileBytes + 1} -- "$copy"; }; }`;
 
 /** The maximum number of lines in the file `masterPaths.finished`, which lists finished retirements by id. */
 export const maxFinishedOperations = 1000;
@@ -52,27 +53,28 @@ file master.env ${masterPaths.masterEnv}
 ${flannelProbe}
 file manifest ${masterPaths.pods}/etcd.yaml
 ${staticPodManifests.map((name) => `file mounts:${name} ${masterPaths.pods}/${name}`).join("\n")}
-part pods ls -A ${masterPaths.pods}
-part disabled ls -A ${masterPaths.disabled}
-changed() { stat -Lc %Y ${masterPaths.masterConfig} ${masterPaths.masterEnv} 2>/dev/null | sort -n | tail -n 1; }
+part pods if_present ls -A ${masterPaths.pods}
+part disabled if_present ls -A ${masterPaths.disabled}
+changed() { if_present stat -Lc %Y ${masterPaths.masterConfig} ${masterPaths.masterEnv} | sort -n | tail -n 1; }
 part config-mtime changed
-data() { [ ! -e ${masterPaths.etcdData} ] || echo there; }
+data() { ! exists ${masterPaths.etcdData} || echo there; }
 part etcd-data data
-finished() { [ ! -f ${masterPaths.finished} ] || tail -c 131072 ${masterPaths.finished}; }
+finished() { ! exists ${masterPaths.finished} || tail -c 131072 ${masterPaths.finished}; }
 part finished finished
 port=$(api_port)
 value api-port "$port"
-listening=$(started 2379 "$port" 8444)
+listening=$(started 2379 "$port" 8444 2>&1)
 value started "$listening"
-${printLoadedConfigShell}
+${loadedConfigShell}
+part config-at-start loaded_config
 ${[...nodeServiceUnits, etcdUnit].map((unit) => `part service:${unit} systemctl show -p LoadState -p ActiveState -p UnitFileState ${unit}.service`).join("\n")}
-free() { d=$1; while [ ! -d "$d" ]; do d=$(dirname "$d"); done; df -Pk "$d" | tail -n 1; du -sk /etc/origin /etc/etcd /etc/sysconfig 2>/dev/null; }
+free() { d=$1; while [ ! -d "$d" ]; do d=$(dirname "$d") || return; done; df -Pk "$d" | tail -n 1; if_present du -sk /etc/origin /etc/etcd /etc/sysconfig; }
 part free free ${quote(options.backupDirectory)}
 ${caFactsShell}
 part authority authority
 part trust trust
-part signers ls -d ${extraCaFolders.join(" ")}
-part openssl command -v openssl
+part signers if_present ls -d ${extraCaFolders.join(" ")}
+value openssl "$(command -v openssl)"
 ${certificatesShell}
 part certificates certificates
 ${readinessShell("ready")}
@@ -80,8 +82,9 @@ part ready ready
 ${etcdShell(options.address)}
 value via $via
 checked etcdctl e3 version
-listens() { command -v ss >/dev/null 2>&1 || return 0; case $(ss -ltn "sport = :$1" 2>/dev/null) in *:"$1"*) ;; *) return 1 ;; esac; }
-if [ $via != none ] && listens 2379; then
+# etcd is queried if it listens, or if $listening is an error message
+listens() { case $listening in "2379 "* | *[a-z]*) ;; *) return 1 ;; esac; }
+if [ $via = none ] || ! listens; then frame members absent; else
 ${etcdQueries}
 checked v2 e2 ls /
 fi`);

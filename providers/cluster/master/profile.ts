@@ -1,11 +1,12 @@
 /** Collects the certificates, secret hashes and versions to compare between masters. Hashes are never shown or stored. */
-import type { Unknown } from "../../formats/facts.ts";
+import { mapValues } from "../../formats/collections.ts";
+import type { PartlyKnown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
-import { partText, trimmedText } from "../host/facts.ts";
-import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput } from "../host/sections.ts";
 import { type CertificateSummary, onlyCertificatesShell, summarizeCertificates } from "./certificate-summary.ts";
-import type { ConfiguredFiles, CertsAndSecrets } from "./configured-files.ts";
+import type { CertsAndSecrets, ConfiguredFiles } from "./configured-files.ts";
 import { inspectImageShell } from "./images.ts";
 
 export interface ComparisonQuery extends CertsAndSecrets {
@@ -20,7 +21,7 @@ export interface FileContents {
   readonly hashes: Readonly<Record<string, string>>;
 }
 
-export interface ProfileFacts extends FileContents {
+export interface ProfileFacts extends FileContents, PartlyKnown {
   /** The ids of the images on the host, keyed by image name. */
   readonly images: Readonly<Record<string, string>>;
   /** The name and version of the node package. Empty if rpm does not list it. */
@@ -48,42 +49,35 @@ export function profileProbe({ certificates, secrets, images }: ComparisonQuery)
   return withFramedOutput(`${secretHashShell}
 ${onlyCertificatesShell}
 certificates_of() { only_certificates <"$1"; }
-each_file() { kind=$1 read=$2 n=0; shift 2; for path; do [ ! -f "$path" ] || part "$kind:$n" "$read" "$path"; n=$((n + 1)); done; }
+each_file() { kind=$1 read=$2 n=0; shift 2; for path; do
+  if exists "$path" && [ -f "$path" ]; then part "$kind:$n" "$read" "$path"; else frame "$kind:$n" absent; fi; n=$((n + 1)); done; }
 ${sh`each_file certificate certificates_of ${certificates}
 each_file secret hash_of ${secrets}`}
 ${inspectImageShell}
-image_id() { inspect "$1" 2>/dev/null | grep -io '"id": *"[^"]*"' | head -n 1; }
+image_id() { inspect "$1" | grep -io '"id": *"[^"]*"' | head -n 1; }
 each_image() { n=0; for image; do part "image:$n" image_id "$image"; n=$((n + 1)); done; }
 ${sh`each_image ${images}`}
-part package timeout 30 rpm -q --qf '%{NAME}-%{VERSION}-%{RELEASE}\\n' atomic-openshift-node origin-node`);
+package() { ! command -v rpm >/dev/null || except '^warning:' timed 30 rpm -q --qf '%{NAME}-%{VERSION}-%{RELEASE}\\n' atomic-openshift-node origin-node; }
+part package package`);
 }
 
-export function parseProfile(stdout: string, query: ComparisonQuery): ProfileFacts | Unknown {
+export function parseProfile(stdout: string, query: ComparisonQuery): ProfileFacts {
   const parts = parseFramedOutput(stdout);
-  if (!parts.has("package"))
-    return { unknown: "the host's response was cut off. Try again, and report a bug if this persists" };
-  const parseSections = <T>(
-    kind: string,
+  const byName = <T>(
     names: readonly string[],
-    parse: (text: string) => T | undefined,
+    read: (name: string, index: number) => T | undefined,
   ): Record<string, T> =>
-    Object.fromEntries(
-      names.flatMap((name, index) => {
-        const value = parts.has(`${kind}:${index}`) ? parse(partText(parts.get(`${kind}:${index}`))) : undefined;
-        return value === undefined ? [] : [[name, value]];
-      }),
-    );
-  const unreadablePath = query.secrets.find(
-    (_path, index) =>
-      parts.has(`secret:${index}`) && !/^[0-9a-f]{64} +-$/.test(trimmedText(parts.get(`secret:${index}`))),
-  );
-  if (unreadablePath !== undefined) return { unknown: `${unreadablePath} could not be read` };
-  const firstHash = (text: string): string | undefined => /[0-9a-f]{64}/.exec(text)?.[0];
+    mapValues(Object.fromEntries(names.map((name, index) => [name, index])), (index, name) => read(name, index));
+  const firstHash = (text = ""): string | undefined => /[0-9a-f]{64}/.exec(text)?.[0];
+  const packages = parts.optional("package", "the version of the node package") ?? "";
   return {
-    certificates: parseSections("certificate", query.certificates, summarizeCertificates),
-    hashes: parseSections("secret", query.secrets, firstHash),
-    images: parseSections("image", query.images, firstHash),
-    nodePackage:
-      /^(?:atomic-openshift|origin)-node-\d[\w.+~-]{0,100}$/m.exec(partText(parts.get("package")))?.[0] ?? "",
+    certificates: byName(query.certificates, (path, index) => {
+      const file = parts.file(`certificate:${index}`, path);
+      return file && summarizeCertificates(file.text);
+    }),
+    hashes: byName(query.secrets, (path, index) => firstHash(parts.file(`secret:${index}`, path)?.text)),
+    images: byName(query.images, (image, index) => firstHash(parts.optional(`image:${index}`, `the image ${image}`))),
+    nodePackage: /^(?:atomic-openshift|origin)-node-\d[\w.+~-]{0,100}$/m.exec(packages)?.[0] ?? "",
+    ...parts.notChecked,
   };
 }

@@ -9,11 +9,10 @@ import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { SearchTarget } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";
-import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
+import { type HostAddresses, type Unreachable, isReachable, orUnreachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
-import { messageOf } from "../../formats/text/explained-error.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
@@ -351,11 +350,3 @@ const hostsCacheKey = (change: Change): string =>
     returningHosts(change),
     leavingNodes(change),
   ]);
-
-function orUnreachable<T extends object>(query: () => T): T | Unreachable {
-  try {
-    return query();
-  } catch (error) {
-    return { unreachable: messageOf(error) };
-  }
-}

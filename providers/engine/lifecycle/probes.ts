@@ -48,7 +48,7 @@ export interface HostProbes {
   /** @param api the API's `host:port`, if an endpoint other than the configured or default one is being tried */
   balancer(host: RemoteHost, probe: BalancerProbeOptions, api?: string): Promise<BalancerFacts | Unreachable>;
   /** Reads the newest saved copy of each file. A run saves a copy of a file before it edits the file. */
-  savedBalancerFiles(host: RemoteHost, paths: readonly string[]): Promise<FileCopy[]>;
+  savedBalancerFiles(host: RemoteHost, paths: readonly string[]): Promise<FileCopy[] | Unknown>;
   /** Reads the saved copies of these files that match `pattern`. A run saves a copy before it edits a file. */
   savedCopies(host: RemoteHost, paths: readonly string[], pattern: string): Promise<CopyTexts | Unknown>;
   /** Finds the files on `host` that still refer to the hosts being retired. */

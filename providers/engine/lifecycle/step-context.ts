@@ -4,8 +4,9 @@ import { endpointsProbe, nodeListProbe, podsProbe } from "../../cluster/api/prob
 import { unitCommand } from "../../cluster/commands.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { RemoteError } from "../../remote/host/errors.ts";
 import { encodeLikeOriginal, originalBytes, replaceFile } from "../../remote/host/files.ts";
-import type { RemoteHost } from "../../remote/host/host.ts";
+import { type RemoteHost, queryOrThrow } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 import { requireEngineAlive } from "../../remote/machine/engine.ts";
 import { addressInChange } from "../model/change-hosts.ts";
@@ -89,8 +90,9 @@ export async function queryPods(context: StepContext, host: string, node: string
 }
 
 async function queryCluster(context: StepContext, host: string, probe: string, section: string): Promise<ClusterFacts> {
-  const stdout = await queryOutput(context, host, probe, "querying the cluster", 90);
-  const facts = withDeclaredNames(parseClusterFacts(stdout, [section]), context.change);
+  const facts = await queryInStep(context, host, probe, "querying the cluster", 90, (stdout) =>
+    withDeclaredNames(parseClusterFacts(stdout, [section]), context.change),
+  );
   if (facts.unknown.length > 0)
     throw new ExplainedError({
       summary: `Could not query the cluster through ${host}.`,
@@ -122,7 +124,18 @@ export async function disableService(context: StepContext, name: string, unit: s
   const host = remoteHostOf(context, name);
   await host.run(`${unitCommand("disable --now", unit)} 2>&1`, { what: `stopping ${unit}`, deadline: 120 });
   const options = { what: `checking the state of ${unit}`, deadline: 20, ok: "any" } as const;
-  const { stdout } = await host.ask(`${unitCommand("is-active", unit)}; ${unitCommand("is-enabled", unit)}`, options);
+  const { stdout, stderr } = await host.ask(
+    `${unitCommand("is-active", unit)}; ${unitCommand("is-enabled", unit)}`,
+    options,
+  );
+  if (!/^[a-z]+\n[a-z-]+$/m.test(stdout))
+    throw new RemoteError({
+      host: name,
+      what: options.what,
+      outcome: "failed",
+      seen: "systemctl did not report it",
+      output: stderr,
+    });
   if (!/^(active|activating|enabled)$/m.test(stdout)) return;
   const state = /^(active|activating)$/m.test(stdout) ? "running" : "enabled";
   throw new ExplainedError({
@@ -132,13 +145,12 @@ export async function disableService(context: StepContext, name: string, unit: s
   });
 }
 
-/** Returns the stdout of a read-only script, whatever its exit status. @param deadline the timeout in seconds */
-export async function queryOutput(
+/** Runs a read-only script during a step. @param deadline the timeout in seconds @throws RemoteError */
+export const queryInStep = <T>(
   context: StepContext,
   host: string,
   script: string,
   what: string,
   deadline: number,
-): Promise<string> {
-  return (await remoteHostOf(context, host).ask(script, { what, deadline, limit: 2 ** 24, ok: "any" })).stdout;
-}
+  parse: (stdout: string) => T,
+): Promise<T> => queryOrThrow(remoteHostOf(context, host), script, { what, deadline, limit: 2 ** 24 }, parse);

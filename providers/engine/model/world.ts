@@ -159,5 +159,5 @@ export interface UndeclaredFacts {
   /** The facts of the masters that the cluster refers to, but that the configuration does not declare. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
   /** The newest saved copy of each haproxy config file, by load balancer. Runs save a copy before each edit. */
-  readonly kept: Readonly<Record<string, readonly FileCopy[]>>;
+  readonly kept: Readonly<Record<string, readonly FileCopy[] | Unknown>>;
 }

@@ -55,7 +55,10 @@ export class RemoteError extends ExplainedError {
 
   constructor(failure: RemoteFailure) {
     const clean = (text: string) => redact(text, failure.secrets ?? []);
-    const outputTail = lastLines(clean(failure.output ?? ""), 8).map((line) => escapeControls(line));
+    const outputTail = lastLines(clean(failure.output ?? ""), 8)
+      // A probe's response is one line of base64, and may hold secrets.
+      .filter((line) => line !== "" && !/^[A-Za-z0-9+/=]{65,}…?$/.test(line))
+      .map((line) => escapeControls(line));
     super(explainFailure(failure, clean, outputTail), { cause: failure.cause });
     this.host = failure.host;
     this.what = clean(failure.what);

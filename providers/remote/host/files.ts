@@ -56,6 +56,7 @@ export async function readFile(
       host: host.name,
       what,
       outcome: "not-done",
+      hostAnswered: true,
       seen: "the file changed while it was being read",
       details: "The file was only read, and nothing was written.",
       remedy: "Try again.",

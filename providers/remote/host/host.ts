@@ -1,7 +1,7 @@
 import type { Readable } from "node:stream";
-import type { Unknown, Unreachable } from "../../formats/facts.ts";
+import { QueryFailed, type Unknown, type Unreachable } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
-import type { RemoteError } from "./errors.ts";
+import { RemoteError } from "./errors.ts";
 
 export interface CommandOptions {
   /** The purpose of the command in its -ing form, for error messages: `reading haproxy.cfg`. */
@@ -90,26 +90,43 @@ export interface RemoteHost {
 /** Something that can run scripts: a remote host or the local machine. */
 export type ScriptRunner = Pick<RemoteHost, "name" | "ask" | "run">;
 
-/** Runs a read-only script and parses its stdout. If the script fails, the result quotes the host. Never throws. */
-export async function queryHost<T>(
-  host: ScriptRunner,
+type QueryOptions = Pick<CommandOptions, "what" | "deadline" | "limit" | "stdin">;
+
+/** Runs a read-only script and parses its stdout. @throws RemoteError that quotes the host, if either fails */
+export async function queryOrThrow<T>(
+  host: Pick<RemoteHost, "name" | "ask">,
   script: string,
-  options: Pick<CommandOptions, "what" | "deadline" | "limit" | "stdin">,
+  options: QueryOptions,
   parse: (stdout: string) => T,
-): Promise<T | Unreachable> {
+): Promise<T> {
+  const { stdout, stderr } = await host.ask(script, options);
   try {
-    const { stdout } = await host.ask(script, options);
     return parse(stdout);
   } catch (error) {
-    return { unreachable: messageOf(error) };
+    if (!(error instanceof QueryFailed)) throw error;
+    const output = stderr || stdout;
+    throw new RemoteError({ host: host.name, what: options.what, outcome: "failed", seen: error.message, output });
   }
 }
+
+export const asUnreachable = (error: unknown): Unreachable => ({
+  unreachable: messageOf(error),
+  ...(error instanceof RemoteError && error.hostAnswered && { answered: {} }),
+});
+
+/** Like `queryOrThrow`, but returns the reason for a failure. */
+export const queryHost = <T>(
+  host: ScriptRunner,
+  script: string,
+  options: QueryOptions,
+  parse: (stdout: string) => T,
+): Promise<T | Unreachable> => queryOrThrow(host, script, options, parse).catch(asUnreachable);
 
 /** Like `queryHost`, but returns `{ unknown }` instead of `{ unreachable }` if the host does not respond. */
 export async function queryOrUnknown<T extends object>(
   host: ScriptRunner,
   script: string,
-  options: Pick<CommandOptions, "what" | "deadline" | "limit">,
+  options: QueryOptions,
   parse: (stdout: string) => T | Unknown,
 ): Promise<T | Unknown> {
   const facts = await queryHost(host, script, options, parse);

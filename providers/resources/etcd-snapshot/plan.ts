@@ -56,7 +56,7 @@ export const planSnapshot: Planner = (world, change) => {
   const leavingEtcdHosts = Object.keys(leavingAs(change, "etcd")).filter((host) => {
     const facts = leavingMasterFacts(world, change, host);
     if (facts === undefined || (leavesAs(host, change, "master") && lacksMasterFiles(facts))) return false;
-    return facts.files.etcdConf !== undefined || !hasSeparateEtcd(stayingHosts(change));
+    return facts.files.etcdConf !== undefined || facts.unreadable.length > 0 || !hasSeparateEtcd(stayingHosts(change));
   });
   const configBackups = [...leavingEtcdHosts, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
   const { via } = newestMember.etcd;

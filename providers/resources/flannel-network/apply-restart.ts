@@ -2,9 +2,11 @@
 import { unitCommand } from "../../cluster/commands.ts";
 import { etcdQueries, etcdShell } from "../../cluster/etcd/shell.ts";
 import { evaluateFlannelRestart, flannelRestartScript, flannelRestartTimeout } from "../../cluster/flannel-restart.ts";
+import { parseReadiness } from "../../cluster/host/facts.ts";
 import { withFramedOutput } from "../../cluster/host/framed-output.ts";
 import { apiPortShell, readinessShell } from "../../cluster/host/probe.ts";
-import { parseMasterFacts } from "../../cluster/master/facts.ts";
+import { parseFramedOutput } from "../../cluster/host/sections.ts";
+import { parseEtcdFacts } from "../../cluster/master/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
@@ -59,9 +61,12 @@ ${etcdQueries}`);
   const fix = `Repair ${name}, then run \`${pulumiCli("up")}\` again to continue with the other hosts.`;
   await pollUntilDone(context, { what, fix }, 120, async () => {
     const options = { what: "checking etcd and the API server", deadline: 90 };
-    const facts = await queryHost(host, script, options, parseMasterFacts);
+    const facts = await queryHost(host, script, options, (stdout) => {
+      const sections = parseFramedOutput(stdout);
+      return { ...parseEtcdFacts(sections), api: parseReadiness(sections.text("ready")) };
+    });
     if (!isReachable(facts)) return { seen: facts.unreachable };
-    const { etcd, etcdOutput, readiness: api } = facts;
+    const { etcd, seen: etcdOutput, api } = facts;
     if (hasEtcdMember && etcd?.healthy !== true) return { seen: `etcd is not healthy: ${etcd?.detail ?? etcdOutput}` };
     return api.ready ? { done: undefined } : { seen: `the API server is not ready (${api.asked}: ${api.seen})` };
   });

@@ -10,7 +10,7 @@ import {
 } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
 import { masterLogsCommand } from "../../cluster/commands.ts";
-import { parseFramedOutput } from "../../cluster/host/framed-output.ts";
+import { parseFramedOutput } from "../../cluster/host/sections.ts";
 import {
   type RestartRequest,
   apiLogTailScript,
@@ -25,7 +25,7 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import {
   fastPollSeconds,
   pollUntilDone,
-  queryOutput,
+  queryInStep,
   remoteHostOf,
   requireChangeAllowed,
 } from "../../engine/lifecycle/step-context.ts";
@@ -139,9 +139,16 @@ export async function awaitControllerLeaders(context: StepContext, name: string)
   const what = `the controllers have a leader, so that the API server on ${name} can be restarted`;
   const fix = `To find the cause, run \`${masterLogsCommand("controllers")}\` on each master. Fix the problem, then run \`${pulumiCli("up")}\` again.`;
   await pollUntilDone(context, { what, fix }, leaderElectionSeconds, async () => {
-    const stdout = await queryOutput(context, viaMaster, leasesProbe(), "querying the controller leases", 60);
+    const sections = await queryInStep(
+      context,
+      viaMaster,
+      leasesProbe(),
+      "querying the controller leases",
+      60,
+      parseFramedOutput,
+    );
     const now = Date.now() / 1000;
-    leases = updateLeaseHistory(leases, parseRenewals(parseFramedOutput(stdout)), now);
+    leases = updateLeaseHistory(leases, parseRenewals(sections), now);
     const staleLeases = describeStaleLeases(leases, now);
     return staleLeases.length === 0 ? { done: true } : { seen: staleLeases.join("; ") };
   });
@@ -193,11 +200,13 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
 }
 
 const queryBackOffs = (context: StepContext, name: string, { time }: RestartRequest): Promise<number[]> =>
-  queryOutput(context, name, backOffsScript(time), "reading the kubelet's back-offs", 20).then(parseBackOffs, () => []);
+  queryInStep(context, name, backOffsScript(time), "reading the kubelet's back-offs", 20, parseBackOffs).catch(
+    () => [],
+  );
 
 async function queryLastLogLines(context: StepContext, name: string): Promise<string> {
   try {
-    const stdout = await queryOutput(context, name, apiLogTailScript, "reading the API server log", 30);
+    const stdout = await queryInStep(context, name, apiLogTailScript, "reading the API server log", 30, String);
     return lastErrorIn(redact(stdout, []));
   } catch (error) {
     return `(not available). ${explanationsOf(error)[0]?.summary ?? ""}`;

@@ -14,6 +14,7 @@ import { checkEtcdEndpoints, checkMembers, refuseNoRemainingEtcd } from "../../c
 import { checkQuorum } from "../../checks/etcd/quorum.ts";
 import { checkHostsFiles } from "../../checks/hosts-file/notes.ts";
 import { checkInventory } from "../../checks/inventory.ts";
+import { checkLeftovers, refuseOcOnLeavingMaster } from "../../checks/kubeconfigs.ts";
 import { checkListChange } from "../../checks/list-of-masters/changed-list.ts";
 import { refuseNameClash } from "../../checks/list-of-masters/departures.ts";
 import { checkAdoption, checkNodeNames } from "../../checks/list-of-masters/new-masters.ts";
@@ -21,6 +22,7 @@ import { checkReturns } from "../../checks/list-of-masters/returning-masters.ts"
 import { checkUndeclaredMasters } from "../../checks/list-of-masters/undeclared-masters.ts";
 import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "../../checks/load-balancers.ts";
 import { checkLeavingNodes, checkPoolsOfNodes, checkUnmanagedRouters } from "../../checks/nodes/checks.ts";
+import { checkUnknownFacts } from "../../checks/not-checked.ts";
 import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "../../checks/notes.ts";
 import {
   checkEdits,
@@ -41,7 +43,6 @@ import {
   refuseUnknownAddresses,
   refuseWrongAddresses,
 } from "../../checks/reaching-the-hosts/wrong-addresses.ts";
-import { checkLeftovers, refuseOcOnLeavingMaster } from "../../checks/kubeconfigs.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
@@ -92,6 +93,7 @@ export function runPreflightChecks(
   ];
   if (wrongHostRefusals.length > 0) return { refusals: wrongHostRefusals, transient: [], notes: [] };
   const checks: PreflightCheck[] = [
+    checkUnknownFacts,
     checkListChange,
     checkStayingHosts,
     checkClocks,

@@ -2,7 +2,7 @@
 import { needsManualFix } from "../../checks/leftovers/findings.ts";
 import { describeFindings } from "../../checks/leftovers/format.ts";
 import { shredCommands, unprobedShredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
-import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
+import { type CredentialFacts, describeUnfinishedSearch } from "../../cluster/credentials/facts.ts";
 import { type Credential, type RetiredRole, credentialsOf, rotationAdvice } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import type { RetirementRecord, StoredCredential } from "../../engine/pages/follow-up.ts";
@@ -56,7 +56,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
     };
   }
   const problems = [
-    ...(seen.whole ? [] : ["the search did not finish, so there may be more credentials"]),
+    ...(seen.whole ? [] : [`${describeUnfinishedSearch(seen)}, so there may be more credentials`]),
     ...(seen.openssl ? [] : ["the host has no openssl, so the expiry dates of the certificates are unknown"]),
   ];
   return {

@@ -7,14 +7,15 @@ import { checkCapacity } from "../../../providers/checks/capacity.ts";
 import {
   type CapacityNode,
   type CapacityPod,
-  parseQuantity,
   parseCapacityFacts,
+  parseQuantity,
 } from "../../../providers/cluster/api/capacity-facts.ts";
 import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
 import { mergeLeavingNodes } from "../../../providers/engine/model/nodes.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { asNodes } from "../../../providers/formats/roles.ts";
 import { capacityNodeOf, capacityPodOf, routerPod } from "../../support/nodes-world.ts";
+import { rowsPart } from "../../support/oc-output.ts";
 import { changeWithout, healthyWorld, master, probeOutput } from "../../support/world.ts";
 
 const gibibyte = 2 ** 30;
@@ -54,7 +55,7 @@ describe("the output of the capacity probe", () => {
   it("gives a pod's requests as the sum of its containers, or its largest init container", () => {
     const row =
       "row&namespace=demo&name=a&ending=&label=x%2Fy+&owner=Job+j&node=n&tolerate=+Exists++&ask=1+1Mi&ask=+1Mi&first=2+1Ki&port=80+&near=0+a+In+b+c&near=1+d+Exists&apart=0+host+app+In+a&is=Ready+True+";
-    const facts = parseCapacityFacts(probeOutput({ pods: [`Warning: old\n${row}\nend\n`, 0] }));
+    const facts = parseCapacityFacts(probeOutput({ objects: rowsPart(), pods: [`Warning: old\n${row}\nend\n`, 0] }));
     const [pod] = "pods" in facts ? facts.pods : [];
     assert.deepEqual(pod, {
       ...capacityPodOf("j", "n", { name: "a", owner: "Job", selector: new Map(), labels: new Map([["x/y", ""]]) }),
@@ -75,7 +76,10 @@ describe("the output of the capacity probe", () => {
       `&owner=ReplicationController+app-${n}&mirror=&config=app&node=node-7&select=compute+true&tolerate=pressure+Exists++NoSchedule` +
       `&image=registry%2Fapp%40sha256%3A${"ab".repeat(32)}&ask=100m+128Mi&apart=0+hostname+app+In+app-${n}` +
       "&is=Initialized+True+&is=Ready+True+&is=ContainersReady+True+&is=PodScheduled+True+\n";
-    const input = probeOutput({ pods: [`${Array.from({ length: 25_000 }, (_, n) => row(n)).join("")}end\n`, 0] });
+    const input = probeOutput({
+      objects: rowsPart(),
+      pods: [`${Array.from({ length: 25_000 }, (_, n) => row(n)).join("")}end\n`, 0],
+    });
     const script = `import { text } from "node:stream/consumers";
       import { parseCapacityFacts } from "${import.meta.resolve("../../../providers/cluster/api/capacity-facts.ts")}";
       console.log(parseCapacityFacts(await text(process.stdin)).pods.length);`;
@@ -84,13 +88,15 @@ describe("the output of the capacity probe", () => {
   });
 
   it("is unknown if the probe failed or its output was truncated", () => {
-    assert.deepEqual(parseCapacityFacts(probeOutput({ pods: ["row&name=a\n", 0] })), {
+    assert.deepEqual(parseCapacityFacts(probeOutput({ objects: rowsPart(), pods: ["row&name=a\n", 0] })), {
       unknown: "listing pods failed: the output of oc was cut off",
     });
     assert.deepEqual(parseCapacityFacts(probeOutput({ objects: ["Forbidden", 1], pods: ["end\n", 0] })), {
       unknown: "listing objects failed: Forbidden",
     });
-    assert.deepEqual(parseCapacityFacts(""), { unknown: "no response" });
+    assert.deepEqual(parseCapacityFacts(probeOutput({ pods: rowsPart() })), {
+      unknown: "listing objects failed: no response",
+    });
   });
 });
 

@@ -189,3 +189,11 @@ describe("if pulumi dies while a server is being drained", () => {
     );
   });
 });
+
+it("changes nothing while the stats socket that the plan relied on does not respond", async () => {
+  const balancer = new RecordingBalancer();
+  balancer.stats = ["Connection refused", 1];
+  const error = await runWithMockTimers(() => editPools(balancer.context, planned(world)));
+  assert.match(String(error), /waiting until another server is UP/);
+  assert.deepEqual(new Set(balancer.done), new Set([probeTask]));
+});

@@ -58,7 +58,7 @@ class FakeSession extends SharedFactsHolder {
       ask: (script: string) => {
         const what = ["cluster", "leftovers", "files"].find((part) => script.includes(`part ${part}`)) ?? "credentials";
         this.asked.push(`${what} ${name}`);
-        const answer = this.said[`${what} ${name}`] ?? probeOutput({ [what]: "end\n" });
+        const answer = this.said[`${what} ${name}`] ?? probeOutput({ api: "", kubeconfigs: "", [what]: "end\n" });
         return answer instanceof Error ? Promise.reject(answer) : Promise.resolve({ stdout: answer });
       },
     };
@@ -69,7 +69,11 @@ describe("the search for leftovers", () => {
   it("covers remaining masters, load balancers, nodes and the cluster, but not the leaving master", async () => {
     const { world, change } = removalPlanOf(4, [3]);
     const hosts = new FakeSession(world);
-    hosts.said[`leftovers ${node0}`] = probeOutput({ leftovers: "named 0 7, /etc/hosts\nend\n" });
+    hosts.said[`leftovers ${node0}`] = probeOutput({
+      api: "",
+      kubeconfigs: "",
+      leftovers: "named 0 7, /etc/hosts\nend\n",
+    });
     hosts.said[`cluster ${m0}`] = probeOutput({ cluster: "named 0 Lease|kube-system|a|holderIdentity\nend\n" });
     const { leftovers: found } = await collectLeftovers(hosts.session, world, change);
     assert.deepEqual(
@@ -132,7 +136,11 @@ describe("the final report", () => {
       credentials:
         "openssl\nfile 0 /etc/origin/master/admin.kubeconfig\nsubject=CN=system:admin\nnotAfter=Nov 22 10:00:00 2028 GMT\nend\n",
     });
-    hosts.said[`leftovers ${m0}`] = probeOutput({ leftovers: "named 0 5, /etc/hosts\nend\n" });
+    hosts.said[`leftovers ${m0}`] = probeOutput({
+      api: "",
+      kubeconfigs: "",
+      leftovers: "named 0 5, /etc/hosts\nend\n",
+    });
     const outs = await update(
       hosts,
       { masters: four, report: { "old.example.com": { at: "before" } } },

@@ -111,10 +111,10 @@ describe("parsing the output of the PDB probe", () => {
     const conditions = { done: "Complete True ", bad: "Failed True ", going: "Failed False ", held: "Suspended True " };
     const rows = Object.entries(conditions).map(([name, is]) => rowOf({ namespace: "demo", name, is }));
     const output = probeOutput({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: rowsPart(...rows) });
-    assert.deepEqual(facts(parsePdbFacts(output, [node])).jobs, new Set(["demo/going", "demo/held"]));
+    assert.deepEqual(facts(parsePdbFacts(output, [node], true)).jobs, new Set(["demo/going", "demo/held"]));
     assert.equal(read().jobs, undefined);
     const none = probeOutput({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: ["Forbidden\n", 1] });
-    assert.deepEqual(parsePdbFacts(none, [node]), { unknown: "`oc get jobs`: Forbidden" });
+    assert.deepEqual(parsePdbFacts(none, [node], true), { unknown: "`oc get jobs`: Forbidden" });
   });
   it("accepts empty lists of PDBs and pods", () =>
     assert.deepEqual(read(listOf(), "end\n"), { budgets: [], pods: new Map([[node, new Map()]]) }));
@@ -128,7 +128,7 @@ describe("parsing the output of the PDB probe", () => {
 
 describe("invalid output makes the facts unknown", () => {
   const cases: [what: string, stdout: string, told: RegExp][] = [
-    ["no answer at all", "", /^no response$/],
+    ["no section at all", probeOutput({}), /^no response$/],
     ["an error of oc", answer("error: You must be logged in\x07", "", 1), /^error: You must be logged in\\x07$/],
     ["an answer that was cut off", answer(budgetsText.slice(0, -5)), /^the output of oc was cut off$/],
     ["a PDB without a name", answer(listOf({ spec: {} })), /^the output of oc could not be parsed$/],

@@ -1,8 +1,8 @@
 /** Finding the leader of the controllers, in every format in which clusters store it. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { leaseHolders, describeHeldLeases, parseLeases } from "../../../providers/cluster/api/leases.ts";
-import { parseFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
+import { describeHeldLeases, leaseHolders, parseLeases } from "../../../providers/cluster/api/leases.ts";
+import { parseFramedOutput } from "../../../providers/cluster/host/sections.ts";
 import { leaderRowOf, leasesPart, rowOf, rowsPart } from "../../support/oc-output.ts";
 import { type FakePart, probeOutput } from "../../support/world.ts";
 

@@ -5,7 +5,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { objectCountsProbe, parseObjectCounts, describeUnreadKinds } from "../../../providers/cluster/drill/objects.ts";
+import { describeUnreadKinds, objectCountsProbe, parseObjectCounts } from "../../../providers/cluster/drill/objects.ts";
+import { QueryFailed } from "../../../providers/formats/facts.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "objects-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -43,5 +44,5 @@ test("reports oc's error if the API does not respond", () => {
   assert.deepEqual(countedWith("*) echo 'The connection was refused' >&2; exit 1 ;;"), {
     unreachable: "The connection was refused",
   });
-  assert.deepEqual(parseObjectCounts("garbage"), { unreachable: "no response" });
+  assert.throws(() => parseObjectCounts("garbage"), QueryFailed);
 });

@@ -22,6 +22,9 @@ const file = (n: number, path: string, given: FakePart = `# ${path}\n`, real = p
   [`path:${n}`]: path,
   [`real:${n}`]: `${real}\n`,
   [`config:${n}`]: given,
+  [`written:${n}`]: "0",
+  [`kept:${n}`]: "",
+  count: String(n),
 });
 const pathsOf = ({ config }: BalancerFacts): string[] => config.files.map(({ path }) => path);
 

@@ -4,7 +4,7 @@ import { utimesSync } from "node:fs";
 import { after, beforeEach, describe, it } from "node:test";
 import { type BalancerFacts, parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import { type BalancerProbeOptions, balancerProbe, portOfApi } from "../../../providers/cluster/haproxy/probe.ts";
-import { parseFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
+import { parseFramedOutput, printedBy } from "../../../providers/cluster/host/sections.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { balancerProbeOptions } from "../../../providers/engine/model/pools.ts";
@@ -55,11 +55,11 @@ interface ProbeResult {
 async function probeBalancer(overrides: Partial<BalancerProbeOptions> = {}, shell = "dash"): Promise<ProbeResult> {
   const options = { ...probeOptions, config: host.at("haproxy.cfg"), ...overrides };
   const { code, stdout, stderr } = await host.run(balancerProbe(options), shell);
-  assert.deepEqual([code, stderr.replace(/.*\/proc\/0\/cmdline.*\n/, "")], [0, ""]);
+  assert.deepEqual([code, stderr], [0, ""]);
   const parts = parseFramedOutput(stdout);
-  const part = (name: string): string => Buffer.from(parts.get(name)?.bytes ?? []).toString();
+  const part = (name: string): string => printedBy(parts.get(name));
   const facts = parseBalancerFacts(stdout, options.config);
-  const paths = [...parts.keys()]
+  const paths = parts.names
     .filter((name) => name.startsWith("path:"))
     .map((name) => part(name).replace(`${host.folder}/`, ""));
   return { facts, paths, check: part("valid").trimEnd().split("\n"), part };
@@ -199,7 +199,10 @@ describe("the binary", () => {
   });
   it("decides by its exit code and output whether the configuration is valid", async () => {
     host.file("a.cfg", "#\n");
-    host.fake("sbin/haproxy", 'echo "HA-Proxy version 1.5.18 2016/05/10"; echo "[ALERT] bad" >&2; exit 1');
+    host.fake(
+      "sbin/haproxy",
+      'echo "HA-Proxy version 1.5.18 2016/05/10"; [ "$1" != -v ] || exit 0; echo "[ALERT] bad" >&2; exit 1',
+    );
     startHaproxy(["-f", "a.cfg"]);
     const { facts } = await probeBalancer({ config: host.at("a.cfg") });
     assert.deepEqual([facts.valid, facts.version], [false, "1.5.18"]);

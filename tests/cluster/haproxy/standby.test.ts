@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { after, it } from "node:test";
 import { parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import { standbyShell, virtualIpShell } from "../../../providers/cluster/haproxy/standby.ts";
+import { withFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
+import { parseFramedOutput } from "../../../providers/cluster/host/sections.ts";
 import { probeBalancerApi } from "../../../providers/engine/model/api-ports.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import { preflightTexts } from "../../support/preflight.ts";
@@ -113,6 +115,9 @@ for (const shell of shells)
       host.fake("ss", `echo State; [ "$2" != "src ${listener}" ] || echo LISTEN`);
       host.fake("ip", `echo "${route}"`);
       host.fake("getent", "echo 192.168.55.7 STREAM api.example.com");
-      const script = `${virtualIpShell("8443")}${standbyShell(api, "192.168.55.5")}\nstandby`;
-      assert.equal((await host.run(script, shell)).stdout, printed);
+      const script = `${virtualIpShell("8443")}${standbyShell(api, "192.168.55.5")}\npart standby standby`;
+      assert.equal(
+        parseFramedOutput((await host.run(withFramedOutput(script), shell)).stdout).text("standby"),
+        printed,
+      );
     });

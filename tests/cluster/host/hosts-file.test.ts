@@ -10,7 +10,7 @@ import {
   hostsFileScript,
   parseHostsFileFacts,
 } from "../../../providers/cluster/host/hosts-file.ts";
-import { isReachable } from "../../../providers/formats/facts.ts";
+import { QueryFailed, isReachable } from "../../../providers/formats/facts.ts";
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "hosts-file-")));
 after(() => rmSync(folder, { recursive: true }));
@@ -49,7 +49,7 @@ it("recognizes the machine that this program runs on", () => {
 it("does not edit a file that is too large", () =>
   assert.equal(readTree({ "etc/hosts": "#".repeat(5 * 2 ** 20) }).readOnly, "/etc/hosts is larger than 4 MiB"));
 
-it("reports truncated output", () => assert.ok(!isReachable(parseHostsFileFacts(""))));
+it("reports truncated output", () => assert.throws(() => parseHostsFileFacts(""), QueryFailed));
 
 describe("detecting which tool manages the file", () => {
   const [config, userData] = ["etc/cloud/cloud.cfg", "var/lib/cloud/instance/cloud-config.txt"];

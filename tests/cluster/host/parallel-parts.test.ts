@@ -1,11 +1,7 @@
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
-import {
-  parseFramesInOrder,
-  partUtf8,
-  withFramedOutput,
-  inParallelShell,
-} from "../../../providers/cluster/host/framed-output.ts";
+import { inParallelShell, withFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
+import { parseFramedOutput, printedBy } from "../../../providers/cluster/host/sections.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
 
 const host = new FakeShellHost(["mkfifo"]);
@@ -18,13 +14,14 @@ for (const shell of shells)
     const first = `checked waits timeout 20 cat ${pipe}\npart input cat`;
     const second = `checked signals sh -c 'echo go >${pipe}; exit 3'\npart large head -c 200000 /dev/zero`;
     const { stdout } = await host.run(withFramedOutput(`mkfifo ${pipe}\n${inParallelShell(first, second)}`), shell);
+    const sections = parseFramedOutput(stdout);
     assert.deepEqual(
-      parseFramesInOrder(stdout).map(([name, part]) => [name, part.state, partUtf8(part).length]),
+      sections.names.map((name) => [name, sections.get(name).state, printedBy(sections.get(name)).length]),
       [
-        ["waits", 0, 3],
-        ["input", 0, 0],
-        ["signals", 3, 0],
-        ["large", 0, 200_000],
+        ["waits", "present", 3],
+        ["input", "present", 0],
+        ["signals", "failed", 0],
+        ["large", "present", 200_000],
       ],
     );
   });

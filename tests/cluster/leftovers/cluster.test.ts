@@ -123,5 +123,5 @@ describe("parsing malformed output", () => {
   it("returns at most 200 objects", () =>
     assert.equal(read(`${"named 0 Lease|a|b|c\n".repeat(500)}end\n`).named.length, 200));
   it("reports output that was cut off", () =>
-    assert.deepEqual(parseClusterLeftovers("", [m3]).unknown, ["the master's response was cut off"]));
+    assert.deepEqual(read("").unknown, ["the master's response was cut off"]));
 });

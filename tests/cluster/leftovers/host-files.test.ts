@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
-import { parseHostLeftovers, hostLeftoversScript } from "../../../providers/cluster/leftovers/host-files.ts";
+import { hostLeftoversScript, parseHostLeftovers } from "../../../providers/cluster/leftovers/host-files.ts";
+import { QueryFailed } from "../../../providers/formats/facts.ts";
 import { FakeShellHost, shells, syntaxErrorsOf } from "../../support/fake-host.ts";
 import { decodeProbeOutput, probeOutput } from "../../support/world.ts";
 
@@ -37,6 +38,16 @@ describe("the search of a host's files", () => {
     symlinkSync("nowhere", host.at("root/etc/calico/dangling"));
   });
   after(() => host.remove());
+
+  it("finds the same if bash cannot write a temporary file", async () => {
+    const search = async (setup: string) =>
+      parseHostLeftovers(
+        (await host.run(`${setup}\n${hostLeftoversScript(patterns, host.at("root"))}`, "bash")).stdout,
+        [m3, m4],
+      );
+    // Before version 5.1, bash wrote every here-document to a file.
+    assert.deepEqual(await search("{ BASH_COMPAT=43; } 2>/dev/null; trap '' XFSZ; ulimit -f 0"), await search(""));
+  });
 
   for (const shell of shells)
     it(`${shell}: finds each file and line, ignores similar host names, and returns no file content`, async () => {
@@ -144,8 +155,8 @@ describe("the limits of the search", () => {
 });
 
 describe("parsing malformed output", () => {
-  const read = (text: string) => parseHostLeftovers(probeOutput({ leftovers: text }), [m3]);
-  it("skips malformed lines", () => {
+  const read = (text: string) => parseHostLeftovers(probeOutput({ leftovers: text, api: "", kubeconfigs: "" }), [m3]);
+  it("treats a line that it does not know as an incomplete search", () => {
     const text = [
       "named 0 1, relative",
       "named 9 1, /etc/hosts",
@@ -157,7 +168,11 @@ describe("parsing malformed output", () => {
       "named 0 7, /etc/a\x1b[2J",
       "end",
     ].join("\n");
-    assert.deepEqual(read(text), { named: [{ leaving: m3, path: "/etc/a\\x1b[2J", lines: [7] }], unread: [], cut: "" });
+    assert.deepEqual(read(text), {
+      named: [{ leaving: m3, path: "/etc/a\\x1b[2J", lines: [7] }],
+      unread: [],
+      cut: "unexpected output: hello",
+    });
   });
   it("returns at most 200 line numbers", () => {
     const text = Array.from({ length: 900 }, (_, n) => `named 0 1,2, /etc/${n}\n`).join("");
@@ -166,5 +181,5 @@ describe("parsing malformed output", () => {
   });
   for (const output of ["", "leftovers 0 \n", "nonsense\n"])
     it(`reports output that was cut off: ${JSON.stringify(output)}`, () =>
-      assert.equal(parseHostLeftovers(output, [m3]).cut, "the host's response was cut off"));
+      assert.throws(() => parseHostLeftovers(output, [m3]), QueryFailed));
 });

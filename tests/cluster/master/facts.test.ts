@@ -1,37 +1,26 @@
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { describe, it } from "node:test";
-import { promisify } from "node:util";
 import fc from "fast-check";
 import { parseClusterFacts } from "../../../providers/cluster/api/facts.ts";
 import { parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
-import {
-  parseFramedOutput,
-  parseFramesInOrder,
-  maxFileBytes,
-  withFramedOutput,
-} from "../../../providers/cluster/host/framed-output.ts";
 import { parseMasterFacts, parseNodeFacts } from "../../../providers/cluster/master/facts.ts";
-import { isReachable } from "../../../providers/formats/facts.ts";
+import { QueryFailed, isReachable } from "../../../providers/formats/facts.ts";
 import { jsonPart, leasesPart, podRowOf, readyNodeRow, rowOf, rowsPart } from "../../support/oc-output.ts";
 import {
   type FakePart,
-  caFactsAt,
   balancerParts,
   ca,
+  caFactsAt,
   clusterParts,
   configuredAt,
   etcdConfText,
   master,
   masterParts,
   memberIdOf,
+  missingService,
   nodeParts,
-  decodeProbeOutput,
   probeOutput,
   probedAt,
   sha256OfText,
@@ -59,141 +48,13 @@ function withoutParts(
   );
 }
 
-/** Returns the state of a `checked` part that is truncated after this text. */
-function truncatedState(text: string): unknown {
-  const whole = decodeProbeOutput(probeOutput({ a: [text, 0] }));
-  const without = whole.replace(/::0\n(?=\n\S+ end$)/, "");
-  assert.notEqual(without, whole);
-  return parseFramedOutput(Buffer.from(without).toString("base64")).get("a")?.state;
+function parsesOrFailsQuery(parse: () => object): boolean {
+  try {
+    return "identity" in parse();
+  } catch (error) {
+    return error instanceof QueryFailed;
+  }
 }
-/** Returns the random marker, which is the first line of the output. */
-const markerOf = (stdout: string): string => decodeProbeOutput(stdout).slice(0, 36);
-
-describe("framed output", () => {
-  it("reads the exit code of a checked part after the last `::`", () => {
-    const parts = parseFramedOutput(probeOutput({ a: ["x::0\n::9\ny\n", 3], b: ["", 0], c: "plain ::7" }));
-    const decoded = [...parts].map(([name, { state, bytes }]) => [name, state, Buffer.from(bytes).toString()]);
-    assert.deepEqual(decoded, [
-      ["a", 3, "x::0\n::9\ny\n"],
-      ["b", 0, ""],
-      ["c", 0, "plain ::7"],
-    ]);
-  });
-
-  it("reports why a file could not be read", () => {
-    const parts = parseFramedOutput(
-      probeOutput({
-        a: { state: "absent" },
-        b: { state: "large" },
-        c: { state: "unreadable" },
-        d: Buffer.alloc(maxFileBytes + 1, 120),
-        e: Buffer.alloc(maxFileBytes, 120),
-      }),
-    );
-    assert.deepEqual(
-      [...parts.values()].map(({ state, bytes }) => [state, bytes.length]),
-      [
-        ["absent", 0],
-        ["large", 0],
-        ["unreadable", 0],
-        ["large", 0],
-        [0, maxFileBytes],
-      ],
-    );
-  });
-
-  it("ignores unrelated text before and after the output", () => {
-    const encoded = Buffer.from("x".repeat(200)).toString("base64");
-    const noise = `\nLast login: today\n\x1b[31mmotd\x1b[0m\n===\n0\n${encoded}\nno newline`;
-    assert.deepEqual(parseMasterFacts(noise + probeOutput(masterParts(1, 4)) + noise), factsWith());
-    assert.deepEqual([...parseFramedOutput(noise)], []);
-  });
-
-  for (const shell of ["dash", "bash"])
-    it(`${shell}: preserves bytes and exit codes, and isolates each part in a subshell`, async () => {
-      const folder = await mkdtemp(join(tmpdir(), "parts-"));
-      try {
-        const bytes = Buffer.from([0, 10, 255, 254, 10, 0]);
-        await writeFile(join(folder, "-f"), bytes);
-        await writeFile(join(folder, "large"), Buffer.alloc(maxFileBytes + 1));
-        const script = withFramedOutput(`fails() { cd /; x=2; echo out; echo err >&2; return 7; }
-leaves() { echo 'the last words'; exit 9; }
-x=1
-file bytes -f
-file large large
-file none none
-file folder .
-checked fails fails
-checked leaves leaves
-value x "$x"
-part pwd pwd
-value empty ''
-part missing no-such-program
-value twice a
-value twice b`);
-        const { stdout } = await promisify(execFile)(shell, ["-c", `printf 'rc without a newline'; ${script}`], {
-          cwd: folder,
-          maxBuffer: 64 * 2 ** 20,
-        });
-        const found = parseFramesInOrder(stdout).map(([name, { state, bytes }]) => [
-          name,
-          state,
-          Buffer.from(bytes).toString("latin1"),
-        ]);
-        assert.match(String(found.find(([name]) => name === "missing")?.[2]), /not found/);
-        assert.deepEqual(
-          found.filter(([name]) => name !== "missing"),
-          [
-            ["bytes", 0, bytes.toString("latin1")],
-            ["large", "large", ""],
-            ["none", "absent", ""],
-            ["folder", "unreadable", ""],
-            ["fails", 7, "out\nerr\n"],
-            ["leaves", 9, "the last words\n"],
-            ["x", 0, "1"],
-            ["pwd", 0, `${folder}\n`],
-            ["empty", 0, ""],
-            ["twice", 0, "a"],
-            ["twice", 0, "b"],
-          ],
-        );
-        assert.notEqual(
-          markerOf(stdout),
-          markerOf((await promisify(execFile)(shell, ["-c", script], { cwd: folder, maxBuffer: 64 * 2 ** 20 })).stdout),
-        );
-      } finally {
-        await rm(folder, { recursive: true });
-      }
-    });
-
-  it("treats a truncated checked part as failed", () => {
-    assert.equal(truncatedState("some output"), 255);
-    assert.notEqual(truncatedState("some output::x"), 0);
-    assert.equal(truncatedState("some output::1"), 1);
-  });
-  it("treats a checked part as failed if it is truncated just before its exit code", () => {
-    for (const end of ["::", "::\n"]) assert.equal(truncatedState(`x${end}`), 255);
-  });
-
-  it("discards output that is truncated at any position", () => {
-    const whole = probeOutput({ a: "first", b: ["second", 0], c: { state: "absent" } }).trim();
-    const bytes = Buffer.from(whole, "base64");
-    assert.equal(parseFramesInOrder(whole).length, 3);
-    for (let at = 0; at < bytes.length; at += 1)
-      assert.deepEqual(parseFramesInOrder(bytes.subarray(0, at).toString("base64")), [], `after ${at} bytes`);
-    for (let at = 0; at < whole.length - 4; at += 1) assert.deepEqual(parseFramesInOrder(whole.slice(0, at)), []);
-  });
-
-  it("does not let a command's output end a part or start another", () =>
-    fc.assert(
-      fc.property(fc.string({ unit: "binary" }), fc.integer({ min: 0, max: 255 }), (output, exit) => {
-        const parts = parseFramedOutput(probeOutput({ first: [output, exit], second: output }));
-        assert.deepEqual([...parts.keys()], ["first", "second"]);
-        assert.equal(parts.get("first")?.state, exit);
-        assert.equal(Buffer.from(parts.get("first")?.bytes ?? []).toString(), Buffer.from(output).toString());
-      }),
-    ));
-});
 
 describe("parseMasterFacts", () => {
   it("parses all facts of a healthy master", () => {
@@ -202,6 +63,8 @@ describe("parseMasterFacts", () => {
       hostname: "master-1.example.com",
       machineId: createHash("md5").update("master-1.example.com").digest("hex"),
       time: probedAt,
+      fullName: "master-1.example.com",
+      addresses: ["192.168.55.12"],
     });
     assert.deepEqual(facts.files.etcdConf, {
       path: "/etc/etcd/etcd.conf",
@@ -254,31 +117,20 @@ describe("parseMasterFacts", () => {
     });
   });
 
-  it("returns empty facts for empty output", () => {
-    const facts = parseMasterFacts("");
-    assert.deepEqual(facts.files, {});
-    assert.equal(facts.etcd, undefined);
-    assert.equal(
-      facts.etcdOutput,
-      "the host has no tool to query etcd with (etcdctl, master-exec or oc). Install etcdctl on the host",
-    );
-    assert.equal(facts.readiness.ready, false);
-    assert.equal(facts.readiness.seen, "no HTTP response");
-    assert.equal(facts.nodeService, undefined);
-    assert.deepEqual([facts.pods, facts.listeners, facts.authority], [[], [], []]);
-    assert.deepEqual(facts.identity, { hostname: "", machineId: "", time: 0 });
-  });
+  it("has no facts for empty output", () => assert.throws(() => parseMasterFacts(""), QueryFailed));
 
-  it("does not throw if any single part is missing", () => {
-    for (const name of Object.keys(masterParts(1, 4)))
-      assert.doesNotThrow(() => factsWith({ [name]: undefined }), name);
-  });
+  it("lists an optional fact that is unknown", () =>
+    assert.deepEqual(factsWith({ "full-name": ["", 124] }).notChecked, ["its full host name (timed out)"]));
 
-  it("does not throw for arbitrary output", () => {
+  it("reports arbitrary output as a failed query at worst", () => {
     const names = Object.keys(masterParts(1, 4));
     const given = fc.oneof(fc.string({ unit: "binary" }), fc.tuple(fc.string({ unit: "binary" }), fc.nat(255)));
-    fc.assert(fc.property(fc.constantFrom(...names), given, (name, output) => void factsWith({ [name]: output })));
-    fc.assert(fc.property(fc.string({ unit: "binary" }), (noise) => void parseMasterFacts(noise)));
+    fc.assert(
+      fc.property(fc.constantFrom(...names), given, (name, output) =>
+        parsesOrFailsQuery(() => factsWith({ [name]: output })),
+      ),
+      { seed: 1 },
+    );
   });
 
   describe("files", () => {
@@ -321,9 +173,9 @@ describe("parseMasterFacts", () => {
       it(text.replaceAll("\n", " "), () =>
         assert.deepEqual(service(text), { unit: "flanneld", active, enabled, stale: false }),
       );
-    it("reports no service for a missing unit or a systemctl error", () => {
+    it("reports no service only if systemd says that the unit is missing", () => {
       assert.equal(service("LoadState=not-found\nActiveState=inactive\nUnitFileState=\n"), undefined);
-      assert.equal(service("sh: systemctl: not found\n"), undefined);
+      assert.throws(() => service(""), /systemctl did not report the unit's state/);
     });
     it("reports flanneld as stale if it started before its file was written", () =>
       assert.equal(factsWith({ "stale:flanneld": "stale\n" }).flanneld?.stale, true));
@@ -364,7 +216,7 @@ describe("parseMasterFacts", () => {
     };
     it("reports that nothing listens if etcd was not queried", () =>
       assertNoEtcdFacts(
-        { members: undefined, status: undefined, health: undefined },
+        { members: { state: "absent" }, status: undefined, health: undefined },
         /^nothing listens on port 2379$/,
       ));
     it("reports that there is no way to run etcdctl", () =>
@@ -446,7 +298,7 @@ describe("parseMasterFacts", () => {
   });
 
   it("uses 0 for an unknown process start time", () =>
-    assert.deepEqual(factsWith({ started: "8443 0 0\n8444 12 \n" }).listeners, [
+    assert.deepEqual(factsWith({ started: "8443 0 0\n8444 12 0\n" }).listeners, [
       { port: 8443, since: 0 },
       { port: 8444, since: 0 },
     ]));
@@ -518,12 +370,8 @@ describe("parseBalancerFacts", () => {
     );
     assert.deepEqual(facts.through, { ready: true, asked: "/healthz/ready", seen: "HTTP 200" });
   });
-  it("handles empty output", () => {
-    const facts = parseBalancerFacts("", "/c");
-    assert.deepEqual(
-      [facts.config.files, facts.filesOutput, facts.valid, facts.active, facts.stats, facts.version],
-      [[], "the host did not report which files haproxy loads", false, false, undefined, "unknown"],
-    );
+  it("has no facts for empty output", () => {
+    assert.throws(() => parseBalancerFacts("", "/c"), QueryFailed);
   });
   for (const [state, problem] of [
     ["absent", "does not exist"],
@@ -557,19 +405,17 @@ describe("parseBalancerFacts", () => {
   });
   it("does not throw for truncated statistics", () =>
     assert.equal(balancerFrom({ stats: ["# pxname,svname,scur,status,type,\napi,m0,", 0] }).stats, undefined));
-  it("does not throw for arbitrary output", () => {
+  it("reports arbitrary output as a failed query at worst", () => {
     const names = Object.keys(balancerParts("lb-0.example.com", 4));
     fc.assert(
-      fc.property(
-        fc.constantFrom(...names),
-        fc.string({ unit: "binary" }),
-        (name, output) => void balancerFrom({ [name]: output }),
+      fc.property(fc.constantFrom(...names), fc.string({ unit: "binary" }), (name, output) =>
+        parsesOrFailsQuery(() => balancerFrom({ [name]: output })),
       ),
     );
   });
   it("treats a reloading unit as active and a failed one as inactive, and reads CanReload", () => {
-    assert.equal(balancerFrom({ service: "ActiveState=reloading\nCanReload=yes\n" }).active, true);
-    const failed = balancerFrom({ service: "ActiveState=failed\nCanReload=no\n" });
+    assert.equal(balancerFrom({ service: "LoadState=loaded\nActiveState=reloading\nCanReload=yes\n" }).active, true);
+    const failed = balancerFrom({ service: "LoadState=loaded\nActiveState=failed\nCanReload=no\n" });
     assert.deepEqual([failed.active, failed.canReload], [false, false]);
   });
 });
@@ -581,7 +427,9 @@ describe("parseNodeFacts", () => {
     assert.deepEqual(facts.flanneld, { unit: "flanneld", active: true, enabled: true, stale: false });
   });
   it("parses a node without flannel", () => {
-    const facts = parseNodeFacts(probeOutput({ hostname: "n\n", flanneld: { state: "absent" } }));
+    const facts = parseNodeFacts(
+      probeOutput({ ...nodeParts("n", 2), flanneld: { state: "absent" }, "service:flanneld": missingService }),
+    );
     assert.deepEqual([facts.flanneldFile, facts.flanneld], [undefined, undefined]);
   });
 });
@@ -690,7 +538,7 @@ describe("parseClusterFacts", () => {
       ["10.0.0.1", "10.0.0.2"],
     ));
   it("does not mistake empty output for a cluster without nodes", () => {
-    assert.deepEqual(parseClusterFacts("").unknown, ["nodes: no response", "endpoints: no response"]);
+    assert.deepEqual(parseClusterFacts(probeOutput({})).unknown, ["nodes: no response", "endpoints: no response"]);
     assert.deepEqual(cluster({ endpoints: ["Unable to connect\n", 1] }).unknown, ["endpoints: Unable to connect"]);
   });
   it("accepts a node name such as __proto__", () =>

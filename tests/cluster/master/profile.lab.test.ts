@@ -8,10 +8,9 @@ import { probeProfile } from "../../../providers/backup/collect-compared-files.t
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { openTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
-import { parseFramesInOrder, partUtf8 } from "../../../providers/cluster/host/framed-output.ts";
 import {
-  type ProfileFacts,
   type ComparisonQuery,
+  type ProfileFacts,
   hashOfSecret,
   profileProbe,
 } from "../../../providers/cluster/master/profile.ts";
@@ -20,7 +19,7 @@ import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
-import { changeWithout } from "../../support/world.ts";
+import { changeWithout, decodeProbeOutput } from "../../support/world.ts";
 import { selfSignedPem } from "./self-signed.ts";
 
 const fakeHost = new FakeShellHost(["sha256sum"]);
@@ -70,9 +69,7 @@ for (const shell of shells)
         profileProbe({ ...emptyQuery, certificates: [path], secrets: [path] }),
         shell,
       );
-      const answer = parseFramesInOrder(stdout)
-        .map(([, part]) => partUtf8(part))
-        .join("");
+      const answer = decodeProbeOutput(stdout);
       for (const { key } of [first, second]) assert.ok(!answer.includes(key.split("\n")[1] ?? ""));
     });
   });

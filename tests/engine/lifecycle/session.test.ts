@@ -22,6 +22,7 @@ import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import type { RecordEntry } from "../../../providers/remote/record/entries.ts";
 import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
 import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
+import { rowsPart } from "../../support/oc-output.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
   balancerParts,
@@ -94,7 +95,11 @@ class FakeHostSession {
   #partsOf(name: string) {
     if (name.startsWith("node")) return nodeParts(name, name === this.naming ? 4 : 3);
     if (name.startsWith("lb")) return balancerParts(name, 3);
-    return { ...masterParts(Object.keys(four).indexOf(name), 3), ...clusterParts(3, this.withPods) };
+    return {
+      ...masterParts(Object.keys(four).indexOf(name), 3),
+      [`pods:${m3}`]: rowsPart(),
+      ...clusterParts(3, this.withPods),
+    };
   }
   /** Collects facts, and also returns the nodes that were queried. */
   async collectFacts(asks: readonly ExtraFacts[] = [], retired: readonly string[] = []) {

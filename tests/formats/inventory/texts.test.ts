@@ -61,7 +61,14 @@ describe("the texts of an inventory", () => {
 
   it("are not parsed again when newly collected facts have the same texts", () => {
     const collect = (text: string, like?: InventoryTexts): InventoryTexts => {
-      const stdout = probeOutput({ "path:1": "/srv/hosts", "file:1": text, count: "1" });
+      const empty = ["real:1", "kept:1", "strays", "hostvars", "aside", "named", "count:vars-path", "count:vars-file"];
+      const stdout = probeOutput({
+        ...Object.fromEntries(empty.map((name) => [name, ""])),
+        kind: "file",
+        "path:1": "/srv/hosts",
+        "file:1": text,
+        count: "1",
+      });
       const facts = parseInventoryFacts(stdout, "/srv/hosts", like);
       assert.ok(isReachable(facts));
       return facts.texts;

@@ -141,7 +141,13 @@ class FlannelHosts {
   #restartOutput(name: string): string {
     const units = (flannelStart: number, docker: number) =>
       `Id=flanneld.service\nActiveState=active\nMainPID=${flannelStart}\n\nId=docker.service\nActiveState=active\nMainPID=${docker}\n`;
-    return probeOutput({ before: units(1, 7), restart: ["", 0], after: units(2, this.hurt.has(name) ? 8 : 7) });
+    return probeOutput({
+      before: units(1, 7),
+      "subnet:before": "",
+      "subnet:after": "",
+      restart: ["", 0],
+      after: units(2, this.hurt.has(name) ? 8 : 7),
+    });
   }
   #said(stdout: string) {
     return { code: 0, stdout, stderr: "", took: 1 };

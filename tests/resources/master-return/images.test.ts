@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { collectPrerequisites } from "../../../providers/backup/new-machine/collect-prerequisites.ts";
 import type { CommandOptions, RemoteHost } from "../../../providers/remote/host/host.ts";
+import { rowsPart } from "../../support/oc-output.ts";
 import { probeOutput } from "../../support/world.ts";
 
 const digest = `sha256:${"a".repeat(64)}`;
@@ -15,12 +16,20 @@ function hostWithOutput(answers: Record<string, string>): RemoteHost {
 }
 
 const machine = (runtime: string, sandbox: string, images = ""): RemoteHost =>
-  hostWithOutput({ packages: probeOutput({ runtime, sandbox, images }) });
+  hostWithOutput({ packages: probeOutput({ packages: "", runtime, sandbox, images }) });
 
 const daemonSets = "row&name=sdn&image=openshift%2Fnode%3Av3.11\nrow&name=ovs&image=+\nrow&name=other&image=x\nend\n";
 const peer = hostWithOutput({
-  "listing images": probeOutput({ sandbox: "row&image=r/pod:v3.11.0\nend\n", daemonsets: [daemonSets, 0] }),
-  digests: probeOutput({ 0: `mirror/cp@${digest}\nr:5000/cp@${digest}\n`, 1: `docker.io/openshift/node@${digest}\n` }),
+  "listing images": probeOutput({
+    sandbox: "row&image=r/pod:v3.11.0\nend\n",
+    "openshift-sdn": [daemonSets, 0],
+    "openshift-node": rowsPart(),
+  }),
+  digests: probeOutput({
+    0: `mirror/cp@${digest}\nr:5000/cp@${digest}\n`,
+    1: `docker.io/openshift/node@${digest}\n`,
+    2: "",
+  }),
 });
 
 it("the images of the static pods, DaemonSets and sandbox are pulled by digest if possible, otherwise by tag", async () => {
@@ -60,7 +69,7 @@ it("adds a note if no master lists its images", async () => {
     [
       [],
       [
-        "Make sure that new has, or can pull, the container images that every node needs (such as ose-pod and ose-node). This run could not get the list of these images from another master. Cause: no response",
+        "Make sure that new has, or can pull, the container images that every node needs (such as ose-pod and ose-node). This run could not get the list of these images from another master. Cause: Listing images on new failed: the host's response was empty or cut off.",
       ],
     ],
   );

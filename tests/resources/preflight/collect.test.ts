@@ -44,6 +44,7 @@ describe("the copies kept next to a file", () => {
   const asked = (...paths: string[]) =>
     parseNewestCopies(
       execFileSync("sh", ["-c", newestCopiesProbe(paths)], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }),
+      paths,
     );
   const file = (name: string, text: string): string => {
     writeFileSync(join(stackFolder, name), text);

@@ -8,7 +8,7 @@ import { stayingMasters } from "../../../engine/model/change-hosts.ts";
 import { identityAtBalancer } from "../../../engine/model/pools.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
 import { canonicalAddress, mayBeSameHost } from "../../../formats/addresses.ts";
-import { isReachable } from "../../../formats/facts.ts";
+import { ifKnown, isReachable } from "../../../formats/facts.ts";
 import { HaproxyConfig } from "../../../formats/haproxy/config.ts";
 import { apiLines, serverEntries } from "../../../formats/haproxy/edit.ts";
 import { addressPart } from "../../../formats/haproxy/servers.ts";
@@ -50,7 +50,7 @@ export function findRemovalEvidence(undeclared: UndeclaredHost, world: World, ch
     );
   return Object.fromEntries(
     balancersLackingHost(undeclared, world, change).flatMap((name) => {
-      const backup = world.undeclared?.kept[name]?.find(isRemovalEvidence);
+      const backup = ifKnown(world.undeclared?.kept[name])?.find(isRemovalEvidence);
       return backup === undefined ? [] : [[name, backup.path]];
     }),
   );

@@ -5,7 +5,8 @@ import { hiddenValue, keepUsedVariables } from "../../../formats/inventory/varia
 import { sh } from "../../../formats/text/quote.ts";
 import { cleanupOnExit } from "../../../formats/text/shell-cleanup.ts";
 import { parseJsonAs } from "../../api/json.ts";
-import { parseFramedOutput, partUtf8, withFramedOutput } from "../../host/framed-output.ts";
+import { withFramedOutput } from "../../host/framed-output.ts";
+import { parseFramedOutput, printedBy } from "../../host/sections.ts";
 import { ansibleTimeoutSeconds } from "../ansible-check.ts";
 
 /**
@@ -36,7 +37,7 @@ const inventoryListSchema = z.object({
 /** Returns the variables of each host. The result is empty if Ansible is not installed or failed. */
 export function parseAnsibleVariables(stdout: string): Map<string, Variables> {
   const part = parseFramedOutput(stdout).get("list");
-  const { _meta: meta } = (part?.state === 0 && parseJsonAs(partUtf8(part), inventoryListSchema)) || {};
+  const { _meta: meta } = (part.state === "present" && parseJsonAs(printedBy(part), inventoryListSchema)) || {};
   return new Map(
     Object.entries(meta?.hostvars ?? {}).map(([host, variables]) => [
       host,

@@ -12,51 +12,53 @@ import { readVariableFile } from "../../../formats/inventory/yaml/read.ts";
 import { truncatedList } from "../../../formats/text/quote.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
 import { sha256Hex } from "../../../formats/text/sha256.ts";
-import { type OutputPart, maxFileBytes, partUtf8 } from "../../host/framed-output.ts";
+import { maxFileBytes } from "../../host/framed-output.ts";
+import { type Section, type Sections, printedBy } from "../../host/sections.ts";
 
 /** The maximum number of files and folders to read. Their total size is limited to `maxFileBytes`. */
 const maxVariableEntries = 5000;
+
+/** Ignores the folders that Ansible cannot enter either. `variableFilesProbe` reports those that lack permissions. */
+export const exceptUnreadable = "except 'No such file|Not a directory|Permission denied|symbolic links|loop detected'";
 
 /** Reads the files in `host_vars` and `group_vars` next to the inventory, except those that Ansible skips. */
 export const variableFilesProbe = `
 value beside "$beside"
 ( cd -- "$beside" 2>/dev/null || exit 0
-bytes=0 entries=0
-{ find -L group_vars host_vars -maxdepth 8 \\( -name '.*' -o -name '*~' -o -name '*[[:cntrl:]]*' \\
+bytes=0 entries=0 cut=
+${exceptUnreadable} find -L group_vars host_vars -maxdepth 8 \\( -name '.*' -o -name '*~' -o -name '*[[:cntrl:]]*' \\
   -o -path 'host_vars/retired-[0-9]*' \\
   -o -path '*/*/*' -name '*.*' ! \\( -type f \\( -name '*.yml' -o -name '*.yaml' -o -name '*.json' \\) \\) \\) -prune \\
-  -o \\( -type f -o -type d \\) -printf '%y %s %p\\n' 2>/dev/null || :; } | while read -r kind size path; do
+  -o \\( -type f -o -type d \\) -printf '%y %s %p\\n' | { while read -r kind size path; do
+  [ $entries -lt ${maxVariableEntries} ] || { cut=yes; break; }
   entries=$((entries + 1))
-  if [ $entries -gt ${maxVariableEntries} ]; then value vars-cut; break; fi
   value vars-path "$path"
-  if [ "$kind" = d ]; then [ -r "$path" ] && [ -x "$path" ] || frame vars-file unreadable
+  if [ "$kind" = d ]; then if [ -r "$path" ] && [ -x "$path" ]; then frame vars-file absent; else frame vars-file unreadable; fi
   elif [ $((bytes + size)) -gt ${maxFileBytes} ]; then frame vars-file large
   else bytes=$((bytes + size)); file vars-file "$path"; fi
-done )`;
+done; value count:vars-path $entries; value count:vars-file $entries; value vars-cut "$cut"; } )`;
 
 interface VariableEntry {
   /** A relative path that starts with `host_vars` or `group_vars`. */
   readonly path: string;
-  /** The file's content from the probe's output. Undefined for a folder. */
-  readonly part: OutputPart | undefined;
+  /** The file's content from the probe's output. It is absent for a folder. */
+  readonly part: Section;
 }
 
 /** Parses `host_vars` and `group_vars`. Returns `previous`, including Ansible's output, if no file has changed. */
 export function parseVarsFiles(
-  sections: readonly (readonly [string, OutputPart])[],
+  sections: Sections,
   inventoryHashes: readonly string[],
   previous?: VarsFiles,
 ): VarsFiles {
-  const entries = sections.flatMap(([name, part], index): VariableEntry[] => {
-    const [nextName, content] = sections[index + 1] ?? [];
-    return name === "vars-path" ? [{ path: partUtf8(part), part: nextName === "vars-file" ? content : undefined }] : [];
-  });
-  if (entries.every(({ part }) => part === undefined)) return noVarsFiles;
-  const folder = partUtf8(sections.find(([name]) => name === "beside")?.[1]);
-  const contents = entries.map(({ path, part }) => [path, part?.state, partUtf8(part)]);
+  const paths = sections.counted("vars-path").map((path) => sections.text("vars-path", path));
+  const entries = sections.counted("vars-file").map((part, at): VariableEntry => ({ path: paths[at] ?? "", part }));
+  if (entries.every(({ part }) => part.state === "absent")) return noVarsFiles;
+  const folder = sections.text("beside");
+  const contents = entries.map(({ path, part }) => [path, part.state, printedBy(part)]);
   const digest = sha256Hex(JSON.stringify([folder, inventoryHashes, contents]));
   if (previous?.digest === digest) return previous;
-  if (sections.some(([name]) => name === "vars-cut"))
+  if (sections.text("vars-cut") !== "")
     return {
       ...noVarsFiles,
       digest,
@@ -77,12 +79,12 @@ const encryptedProblem = "encrypted by ansible-vault";
 type EntryVariables = Partial<ReturnType<typeof readVariableFile>> & { readonly problem?: string };
 
 function readEntryVariables({ part }: VariableEntry): EntryVariables {
-  if (part === undefined) return {};
+  if (part.state === "absent") return {};
   if (part.state === "large") return { problem: `the variable files total more than ${maxFileBytes / 2 ** 20} MiB` };
-  if (part.state !== 0) return { problem: "no read permission" };
+  if (part.state !== "present") return { problem: part.state === "unreadable" ? "no read permission" : part.unknown };
   if (part.bytes.includes(0)) return { problem: "it contains NUL bytes and may be UTF-16; save it as UTF-8" };
   try {
-    const { variables, repeated } = readVariableFile(partUtf8(part));
+    const { variables, repeated } = readVariableFile(printedBy(part));
     return { variables: keepUsedVariables(variables), repeated };
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;

@@ -10,7 +10,12 @@ import { SshConnection } from "./connection.ts";
 import type { HostKeyCheck } from "./host-key.ts";
 import type { SshIdentity } from "./private-key.ts";
 
+/** The limit up to the end of the key exchange. It is short, because every attempt on a dead host takes this long. */
 const connectTimeoutMs = 10_000;
+/** The limit for the login that follows. RHEL 7's sshd looks up the client's name, and waits 10 s per silent DNS server. */
+const loginTimeoutMs = 60_000;
+
+class LoginTimeout extends Error {}
 
 export interface Endpoint {
   readonly user: string;
@@ -40,7 +45,7 @@ export class HostKeyMismatch extends NoConnection {}
 export class NeedsGroupExchange extends NoConnection {}
 
 /**
- * Connects and logs in, with a timeout of 10 s (60 s with Diffie-Hellman group exchange).
+ * Connects within 10 s (60 s with Diffie-Hellman group exchange), and then logs in within 60 s.
  * @param slowKex whether to use group exchange, in which checking the host's prime blocks this process for 1 to 5 s
  * @throws NeedsGroupExchange if the host requires group exchange; otherwise NoConnection
  */
@@ -60,7 +65,11 @@ export async function openConnection(endpoint: Endpoint, slowKex = false): Promi
       reject(connectionFailure(endpoint, logIn, cause, slowKex));
     };
     const timeoutMs = slowKex ? 60_000 : connectTimeoutMs;
-    const timer = setTimeout(() => fail(new Error(`timed out after ${timeoutMs / 1000} s`)), timeoutMs);
+    let timer = setTimeout(() => fail(new Error(`timed out after ${timeoutMs / 1000} s`)), timeoutMs);
+    client.once("handshake", () => {
+      clearTimeout(timer);
+      timer = setTimeout(() => fail(new LoginTimeout()), loginTimeoutMs);
+    });
     // This listener is never removed, because an `error` event without a listener would crash the process.
     client.on("error", fail);
     client.once("close", () => fail(new Error("the connection was closed during login")));
@@ -70,7 +79,7 @@ export async function openConnection(endpoint: Endpoint, slowKex = false): Promi
       resolve(new SshConnection(client, endpoint.user));
     });
     try {
-      client.connect({ ...clientOptions(endpoint, check, logIn, slowKex), readyTimeout: timeoutMs });
+      client.connect({ ...clientOptions(endpoint, check, logIn, slowKex), readyTimeout: 0 });
     } catch (error) {
       fail(error instanceof Error ? error : new Error(String(error)));
     }
@@ -134,6 +143,12 @@ function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAtte
 function connectionFailure(endpoint: Endpoint, logIn: LogInAttempt, cause: Error, slowKex: boolean): NoConnection {
   const { check } = endpoint;
   const prefix = failurePrefix(endpoint);
+  if (cause instanceof LoginTimeout)
+    return new NoConnection(
+      `${prefix}: the host is running and presented its host key, but the login did not finish within ${loginTimeoutMs / 1000} s`,
+      "sshd may be waiting for a DNS or LDAP server. Repair that service, or for DNS, set `UseDNS no` in the host's sshd_config. If you use an ssh-agent, check that it is not waiting for a confirmation.",
+      cause,
+    );
   if (!slowKex && /no matching key exchange/.test(cause.message))
     return new NeedsGroupExchange(prefix, undefined, cause);
   if (slowKex && /no matching .*(key exchange|cipher)/.test(cause.message))

@@ -25,6 +25,8 @@ const variablesToUnset = [
     .concat("PEERS", "OUTPUT", "NO_SYNC", "USERNAME", "TIMEOUT", "TOTAL_TIMEOUT")
     .map((option) => `ETCDCTL_${option}`),
   ...["KUBECONFIG", "LANGUAGE", "GREP_OPTIONS", "TAR_OPTIONS", "GZIP", "POSIXLY_CORRECT", "ENV", "BASH_ENV", "CDPATH"],
+  // In bash, this is the time limit of `read`, with which scripts wait for the connection to close.
+  "TMOUT",
 ];
 
 /** Sets up a script's environment. PATH gets all standard directories, because sudo's PATH omits /usr/local/bin. */

@@ -42,6 +42,13 @@ for (const shell of ["dash", "bash"])
     for (const name of Object.keys(seen)) assert.doesNotMatch(name, /proxy|ETCDCTL|KUBECONFIG|GREP/i);
   });
 
+test("with bash as sh, an exported TMOUT does not limit `read`", () => {
+  const line = asSent('echo "${BASH_VERSION:+bash} ${TMOUT-unset}"').replaceAll("/bin/sh", "bash --posix");
+  // Hardening guides also make the variable read-only, which a new shell does not inherit.
+  const login = `readonly TMOUT=600; export TMOUT; ${line}`;
+  assert.equal(execFileSync("bash", ["-c", login], { encoding: "utf8", env: profile }), "bash unset\n");
+});
+
 const pick = (...names: (keyof typeof profile)[]): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, profile[name]]));
 

@@ -1,9 +1,8 @@
 /** Finds the project's folder: the checkout, or the folder in which an installed package is used. */
-import { existsSync } from "node:fs";
-import { dirname, join } from "node:path";
 import { isCheckout, programRoot } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
+import { findProjectFolder } from "../providers/remote/machine/project-files.ts";
 
 let hasCwdOption = false;
 
@@ -23,14 +22,4 @@ export function enterFolder(folder: string): void {
 /** Returns the folder in which pulumi starts. A checkout is its own project, unless `--cwd` selects another. */
 export const workingFolder = (): string => (isCheckout && !hasCwdOption ? programRoot : process.cwd());
 
-/** Tries the file extensions in the same order as pulumi. */
-export const projectFileIn = (folder: string): string | undefined =>
-  ["json", "yaml", "yml"].map((extension) => join(folder, `Pulumi.${extension}`)).find((path) => existsSync(path));
-
-/** Searches upwards for a folder with a project file, as pulumi does. Falls back to the working folder. */
-export function projectFolder(): string {
-  for (let folder = workingFolder(); ; folder = dirname(folder)) {
-    if (projectFileIn(folder) !== undefined) return folder;
-    if (dirname(folder) === folder) return workingFolder();
-  }
-}
+export const projectFolder = (): string => findProjectFolder(workingFolder());

@@ -1,45 +1,16 @@
 /** Chooses the stack for a command that runs without the engine, and reads its configuration as the engine would. */
 import { existsSync, readdirSync } from "node:fs";
-import { basename, extname, join, resolve } from "node:path";
+import { basename } from "node:path";
 import { refuseUnknownKeys } from "../providers/formats/check-settings.ts";
-import { mapValues } from "../providers/formats/collections.ts";
-import { isCheckout, programRoot } from "../providers/formats/text/own-command.ts";
 import { Refusal, withRefusalContext } from "../providers/formats/text/refusal.ts";
-import { projectFileIn } from "./project.ts";
-import { isYamlMapping, readYamlMapping } from "./yaml-file.ts";
+import { type PulumiProject, stackFileOf } from "../providers/remote/machine/project-files.ts";
+import { isYamlMapping, readYamlMapping } from "../providers/remote/machine/yaml-file.ts";
 
 export interface StackChoice {
   /** The stack's name. */
   readonly stack?: string | undefined;
   /** The stack's configuration file, as an alternative to its name. */
   readonly configFile?: string | undefined;
-}
-
-export interface PulumiProject {
-  readonly name: string;
-  /** The folder that contains the stack configuration files. */
-  readonly stackFolder: string;
-  /** The extension of those files, including the dot. It is the same as that of the project file. */
-  readonly ending: string;
-  /** Values for the keys that a stack does not set. */
-  readonly defaults: Readonly<Record<string, unknown>>;
-  /** The example stack that comes with a checkout. It is chosen only if no other stack exists. */
-  readonly exampleStack: string | undefined;
-}
-
-/** @throws Refusal if the project file cannot be read */
-export function readProject(folder: string): PulumiProject {
-  const file = projectFileIn(folder);
-  const { name, stackConfigDir, config } = file === undefined ? {} : readYamlMapping(file);
-  return {
-    name: typeof name === "string" ? name : "openshift-masters",
-    stackFolder: resolve(folder, typeof stackConfigDir === "string" ? stackConfigDir : "."),
-    ending: file === undefined ? ".yaml" : extname(file),
-    exampleStack: isCheckout && folder === programRoot ? "prod" : undefined,
-    defaults: mapValues(isYamlMapping(config) ? config : {}, (entry) =>
-      isYamlMapping(entry) ? (entry["default"] ?? entry["value"]) : entry,
-    ),
-  };
 }
 
 /** Returns undefined if the file is not named `Pulumi.<stack>.yaml`, `.yml` or `.json`. */
@@ -64,9 +35,7 @@ export function chooseStack(
   };
   if (configFile !== undefined) return { name: stack ?? stackNameOf(configFile), file: existing(configFile) };
   const name = stack ?? (fromEnvironment || onlyStack(project));
-  // A full name is organization/project/stack.
-  const file = join(project.stackFolder, `Pulumi.${name.replace(/^.*\//, "")}${project.ending}`);
-  return { name, file: existing(file) };
+  return { name, file: existing(stackFileOf(project, name)) };
 }
 
 function onlyStack({ stackFolder, ending, exampleStack }: PulumiProject): string {
@@ -91,8 +60,9 @@ function onlyStack({ stackFolder, ending, exampleStack }: PulumiProject): string
 export function readStackConfig(
   file: string,
   { name, defaults }: Pick<PulumiProject, "name" | "defaults"> = { name: "openshift-masters", defaults: {} },
+  text?: string,
 ): Record<string, unknown> {
-  const config = readYamlMapping(file)["config"] ?? {};
+  const config = readYamlMapping(file, text)["config"] ?? {};
   if (!isYamlMapping(config))
     throw new Refusal("settings", {
       summary: `\`config:\` in ${file} is not a YAML mapping.`,

@@ -1,15 +1,19 @@
 /** Loads and validates a stack's settings for commands that run without the engine. */
+import { renderExplanation } from "../providers/engine/pages/error-page.ts";
 import { checkSettings, parseConfigValue, readSettings } from "../providers/formats/check-settings.ts";
 import { filterKeys, mapValues } from "../providers/formats/collections.ts";
+import { findMisplacedSettings } from "../providers/formats/misplaced-settings.ts";
 import { type Settings, settingKeys } from "../providers/formats/settings.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { pulumiCli } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import { misplacedSettingsIn, readProject } from "../providers/remote/machine/project-files.ts";
+import { terminalColumns } from "../providers/remote/machine/terminal.ts";
+import { isYamlMapping, readConfigText } from "../providers/remote/machine/yaml-file.ts";
 import { queryPulumi } from "../tools/engine.ts";
 import { projectFolder } from "./project.ts";
-import { type StackChoice, chooseStack, readProject, readStackConfig } from "./stack-file.ts";
-import { isYamlMapping } from "./yaml-file.ts";
+import { type StackChoice, chooseStack, readStackConfig } from "./stack-file.ts";
 
 export interface StackOptions extends StackChoice {
   /** Whether to omit the line on stderr that shows the chosen stack. */
@@ -59,6 +63,12 @@ function withoutEnvironments(loadBalancers: unknown): unknown {
   );
 }
 
+/** Reports mistakes that `preview` and `up` refuse, even with `--quiet`. They must not stop a backup or a restore. */
+function warnAbout(mistakes: readonly Refusal[]): void {
+  for (const { explanation } of mistakes)
+    console.error(`${renderExplanation(explanation, { columns: terminalColumns(), label: "Warning" })}\n`);
+}
+
 /**
  * Chooses the stack, prints its name on stderr, and changes to the project's folder, which is the base of the relative
  * paths in the settings. Resolve paths from the command line before calling this. May throw a Refusal.
@@ -69,7 +79,9 @@ export async function openStack(options: StackOptions, environment = process.env
   const project = readProject(folder);
   const { name = "", file } = chooseStack(project, options, process.env["PULUMI_STACK"]);
   if (!options.quiet) console.error(escapeControls(name === "" ? `Stack: ${file}` : `Stack: ${name} (${file})`));
-  const config = readStackConfig(file, project);
+  const text = readConfigText(file);
+  const config = readStackConfig(file, project, text);
+  warnAbout([...misplacedSettingsIn(project.file), ...findMisplacedSettings(file, text)]);
   process.chdir(folder);
   // The audit record reads the names from these variables, as it does under the engine.
   Object.assign(process.env, { PULUMI_STACK: name, PULUMI_NODEJS_PROJECT: project.name });

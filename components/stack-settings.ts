@@ -7,6 +7,13 @@ import { explanationText } from "../providers/formats/text/explained-error.ts";
 import type { ManualLocation } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
+import { readEngineArgs } from "../providers/remote/machine/engine-command.ts";
+import {
+  findProjectFolder,
+  misplacedSettingsIn,
+  readProject,
+  stackFileOf,
+} from "../providers/remote/machine/project-files.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { type ControlPlaneSettings, settingsReader } from "./given-settings.ts";
 
@@ -26,6 +33,12 @@ export function stackSettings(given: ControlPlaneSettings): {
   settings: Settings;
   read: (key: string) => string | undefined;
 } {
+  const project = withRunError(() => readProject(findProjectFolder(process.cwd())));
+  const { verb, configFile = stackFileOf(project, pulumi.getStack()) } = readEngineArgs();
+  refuseMistakes(
+    verb,
+    withRunError(() => [project.file, configFile].flatMap(misplacedSettingsIn)),
+  );
   withRunError(() => refuseUnknownKeys(Object.keys(pulumi.runtime.allConfig())));
   const unread = unknownKeys(Object.keys(given).map((key) => `openshift-masters:${key}`));
   if (unread.length > 0)
@@ -56,6 +69,14 @@ export function stackSettings(given: ControlPlaneSettings): {
       }),
     );
   return { settings, read };
+}
+
+/** `refresh` and `destroy` may run the program too. They change no host, so they only get a warning. */
+function refuseMistakes(verb: string | undefined, mistakes: readonly Refusal[]): void {
+  for (const mistake of mistakes) {
+    if (verb !== "refresh" && verb !== "destroy") throw asRunError(mistake);
+    void pulumi.log.warn(mistake.message);
+  }
 }
 
 function withRunError<T>(check: () => T): T {

@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
 import { helpByName } from "../commands/help-texts.ts";
+import { findMisplacedSettings } from "../providers/formats/misplaced-settings.ts";
 import { loginFields, settingsSchema } from "../providers/formats/settings.ts";
 import type { ManualLocation } from "../providers/formats/text/own-command.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
@@ -96,6 +97,19 @@ test("the package's lab test runs every command in the manual", () => {
     [...commands].filter((command) => !story.includes(`"${command}"`) && !story.includes(`\`${command}\``)),
     [],
   );
+});
+
+test("every YAML example with a setting begins with `config:`, and has its settings directly under that key", () => {
+  const examples = pages
+    .flatMap((page) =>
+      [...read(page).matchAll(/^ *```ya?ml\n([^]*?)^ *```/gm)].map(([, text = ""]) => ({ page, text })),
+    )
+    .filter(({ text }) => text.includes("openshift-masters:"));
+  assert.ok(examples.length > 10, "examples are not found");
+  for (const { page, text } of examples) {
+    assert.match(text, /^(?: *#.*\n)* *config:\n/, page);
+    assert.deepEqual(findMisplacedSettings(page, text), []);
+  }
 });
 
 test("the manual has one way to type a command", () => {

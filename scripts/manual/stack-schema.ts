@@ -50,5 +50,7 @@ export function stackSchema(): Schema {
         additionalProperties: false,
       },
     },
+    // Pulumi ignores a setting that is not under `config`.
+    patternProperties: { "^openshift-masters(:|$)": { not: {} } },
   };
 }

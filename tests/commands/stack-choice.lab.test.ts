@@ -4,8 +4,9 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { projectText } from "../../commands/init/files.ts";
-import { chooseStack, readProject, readStackConfig } from "../../commands/stack-file.ts";
+import { chooseStack, readStackConfig } from "../../commands/stack-file.ts";
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
+import { readProject } from "../../providers/remote/machine/project-files.ts";
 import { writeProject, runCli, stackText } from "./cli.ts";
 
 test("the keys match those that the engine gives the program, and `stack select` is ignored", () => {

@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { chooseStack, readProject, readStackConfig } from "../../commands/stack-file.ts";
+import { chooseStack, readStackConfig } from "../../commands/stack-file.ts";
 import { programRoot } from "../../providers/formats/text/own-command.ts";
+import { readProject } from "../../providers/remote/machine/project-files.ts";
 import { writeProject, runCli, stackText } from "./cli.ts";
 
 const two = writeProject({

@@ -37,6 +37,9 @@ test("the schema rejects a misspelled key, a missing address, a wrong value and 
     assert.ok(!isValid(key, value), `${key}: ${JSON.stringify(value)}`);
 });
 
+test("the schema rejects a setting at the top level", () =>
+  assert.ok(!stackFile.safeParse({ config: {}, "openshift-masters:credentials": "destroy" }).success));
+
 test("the picture of a terminal has each line as text, with markup escaped", () => {
   const picture = renderTerminal("$ up <host>\n\n  done & verified\n", "A run");
   assert.deepEqual(

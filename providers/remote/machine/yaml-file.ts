@@ -1,8 +1,8 @@
 /** Reads a Pulumi configuration file. Errors never quote its content, which may include secrets. */
 import { readFileSync, statSync } from "node:fs";
 import { LineCounter, parseDocument } from "yaml";
-import { Refusal } from "../providers/formats/text/refusal.ts";
-import { errorCode } from "../providers/remote/host/errors.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { errorCode } from "../host/errors.ts";
 
 /** For comparison, a stack with a thousand nodes takes 100 KiB. */
 const maxConfigBytes = 4 * 2 ** 20;
@@ -11,17 +11,20 @@ export const isYamlMapping = (value: unknown): value is Record<string, unknown> 
   typeof value === "object" && value !== null && !Array.isArray(value);
 
 /** Treats an empty file as an empty mapping. A syntax error throws a Refusal with the file and line. */
-export function readYamlMapping(file: string): Record<string, unknown> {
+export function readYamlMapping(file: string, text = readConfigText(file)): Record<string, unknown> {
   const lineCounter = new LineCounter();
   const options = { lineCounter, merge: true, prettyErrors: false, logLevel: "error" } as const;
-  const document = parseDocument(readText(file), options);
+  const document = parseDocument(text, options);
   const [error] = document.errors;
   if (error !== undefined) {
     const { line, col } = lineCounter.linePos(error.pos[0]);
     const kind = error.code.toLowerCase().replaceAll("_", " ");
     throw new Refusal("settings", {
       summary: `${file} is not valid YAML at line ${line}, column ${col} (${kind}).`,
-      fix: "Correct the syntax of that line.",
+      fix:
+        error.code === "DUPLICATE_KEY"
+          ? "Merge the contents of that key into the earlier key of the same name. A key, such as `config:`, may appear only once."
+          : "Correct the syntax of that line.",
     });
   }
   let content: unknown;
@@ -42,7 +45,7 @@ export function readYamlMapping(file: string): Record<string, unknown> {
 }
 
 /** Like pulumi, it accepts UTF-16 with a byte order mark, and a carriage return alone as a line break. */
-function readText(file: string): string {
+export function readConfigText(file: string): string {
   let reason: string;
   try {
     const stats = statSync(file);

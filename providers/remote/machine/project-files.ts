@@ -1,0 +1,59 @@
+/** Finds a project's files as pulumi does, for the commands and for the program. */
+import { existsSync, statSync } from "node:fs";
+import { dirname, extname, join, resolve } from "node:path";
+import { mapValues } from "../../formats/collections.ts";
+import { findMisplacedSettings } from "../../formats/misplaced-settings.ts";
+import { isCheckout, programRoot } from "../../formats/text/own-command.ts";
+import type { Refusal } from "../../formats/text/refusal.ts";
+import { isYamlMapping, readConfigText, readYamlMapping } from "./yaml-file.ts";
+
+/** Tries the file extensions in the same order as pulumi. */
+const projectFileIn = (folder: string): string | undefined =>
+  ["json", "yaml", "yml"].map((extension) => join(folder, `Pulumi.${extension}`)).find((path) => existsSync(path));
+
+/** Searches upwards for a folder with a project file. Falls back to `start`. */
+export function findProjectFolder(start: string): string {
+  for (let folder = start; ; folder = dirname(folder)) {
+    if (projectFileIn(folder) !== undefined) return folder;
+    if (dirname(folder) === folder) return start;
+  }
+}
+
+export interface PulumiProject {
+  readonly name: string;
+  readonly file: string | undefined;
+  /** The folder that contains the stack configuration files. */
+  readonly stackFolder: string;
+  /** The extension of those files, including the dot. It is the same as that of the project file. */
+  readonly ending: string;
+  /** Values for the keys that a stack does not set. */
+  readonly defaults: Readonly<Record<string, unknown>>;
+  /** The example stack that comes with a checkout. It is chosen only if no other stack exists. */
+  readonly exampleStack: string | undefined;
+}
+
+/** @throws Refusal if the project file cannot be read */
+export function readProject(folder: string): PulumiProject {
+  const file = projectFileIn(folder);
+  const { name, stackConfigDir, config } = file === undefined ? {} : readYamlMapping(file);
+  return {
+    name: typeof name === "string" ? name : "openshift-masters",
+    file,
+    stackFolder: resolve(folder, typeof stackConfigDir === "string" ? stackConfigDir : "."),
+    ending: file === undefined ? ".yaml" : extname(file),
+    exampleStack: isCheckout && folder === programRoot ? "prod" : undefined,
+    defaults: mapValues(isYamlMapping(config) ? config : {}, (entry) =>
+      isYamlMapping(entry) ? (entry["default"] ?? entry["value"]) : entry,
+    ),
+  };
+}
+
+/** @param stack a name, or a full name such as organization/project/stack */
+export const stackFileOf = ({ stackFolder, ending }: PulumiProject, stack: string): string =>
+  join(stackFolder, `Pulumi.${stack.replace(/^.*\//, "")}${ending}`);
+
+/** Checks a file that has already been read. A pipe is skipped, because it can be read only once. */
+export const misplacedSettingsIn = (file: string | undefined): Refusal[] =>
+  file !== undefined && existsSync(file) && statSync(file).isFile()
+    ? findMisplacedSettings(file, readConfigText(file))
+    : [];

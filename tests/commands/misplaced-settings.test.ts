@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { findMisplacedSettings } from "../../providers/formats/misplaced-settings.ts";
+import { runCli, stackText, writeProject } from "./cli.ts";
+
+const findIn = (text: string) =>
+  findMisplacedSettings("stack.yaml", text).flatMap(({ explanation }) => explanation.details);
+const key = "openshift-masters:credentials";
+
+test("a misplaced setting is listed with its line and without its value", () => {
+  for (const [added, expected] of [
+    [`${key}: destroy`, `6: \`${key}\` is at the top level`],
+    [`"${key}": destroy`, `6: \`${key}\` is at the top level`],
+    [`${key}:CANARY: x`, `6: \`${key}\` is at the top level`],
+    [`\u00a0\u00a0${key}: destroy`, `6: \`${key}\` is at the top level`],
+    ["credentials: destroy", "6: `credentials` is at the top level"],
+    ["openshift-masters:\n  credentials: destroy", "6: `openshift-masters` is at the top level"],
+    [`Config:\n  ${key}: destroy`, `7: \`${key}\` is nested under another key`],
+    [`  pulumi:tags:\n    ${key}: destroy`, `7: \`${key}\` is nested under another key`],
+    [`  openshift-masters:drain:\n    ${key}: destroy`, `7: \`${key}\` is nested under another key`],
+    [`---\nconfig:\n  ${key}: destroy`, `8: \`${key}\` is in a second YAML document, after \`---\``],
+  ] as const)
+    assert.deepEqual(findIn(`${stackText()}${added}\n`), [`- line ${expected}`]);
+});
+
+test("settings that Pulumi reads, anchors and other keys are accepted", () => {
+  for (const text of [
+    "",
+    `---\nencryptionsalt: x\nowner: ops\n${stackText()}# ${key}: destroy\n---\n`,
+    `shared: &shared\n  ${key}: destroy\nconfig:\n  <<: [*shared]\n`,
+    "ssh: &login { agent: true }\nconfig:\n  ssh: *login\n",
+    `environment: { values: { pulumiConfig: { "${key}": destroy } } }`,
+    `config: &self { <<: *self, "pulumi:tags": { "openshift-masters:owner": ops } }`,
+  ])
+    assert.deepEqual(findIn(text), [], text);
+});
+
+test("commands without the engine warn, and otherwise do what they do without the setting", () => {
+  const folder = writeProject({
+    "Pulumi.good.yaml": stackText(),
+    "Pulumi.bad.yaml": `${stackText()}openshift-masters:backup:\n  encrypt: ./backup.pub\n`,
+  });
+  for (const command of ["backup", "record"]) {
+    const run = (stack: string) => runCli([command, "--quiet", "-C", folder, "-s", stack]);
+    const [good, bad] = [run("good"), run("bad")];
+    const warning =
+      /^Warning: \S+Pulumi\.bad\.yaml has a misplaced [^]*line 6: `openshift-masters:backup`[^]*merge the two\.\n\n/;
+    assert.match(bad.stderr, warning);
+    assert.deepEqual({ ...bad, stderr: bad.stderr.replace(warning, "") }, good);
+  }
+});
+
+test("a second `config:` is refused, with the advice to merge it", () => {
+  const folder = writeProject({ "Pulumi.prod.yaml": `${stackText()}config:\n  ${key}: destroy\n` });
+  const { status, stderr } = runCli(["record", "-C", folder]);
+  assert.equal(status, 1);
+  assert.match(stderr, /line 6, column 1 \(duplicate key\)[^]*Merge the contents/);
+});

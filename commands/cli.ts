@@ -1,6 +1,8 @@
 #!/usr/bin/env node
 /** The entry point of `openshift-masters <command>`. It runs our own commands, and passes all others to pulumi. */
+import { isPrivateKeyText, keyFileAdvice } from "../providers/formats/inline-keys.ts";
 import { ownCliVariable } from "../providers/formats/text/own-command.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
 import { main } from "../tools/progress.ts";
 import { type OwnCommandName, helpByName, isOwnCommand } from "./help-texts.ts";
@@ -62,7 +64,21 @@ async function runCommandLine(): Promise<number> {
   if (!isOwnCommand(verb)) return (await import("./pulumi.ts")).pulumiCommand(allArgs);
   if (wantsHelp(args)) return printText(helpOf(verb));
   const run = await commands[verb]();
-  return withErrorPage(verb, () => run(args));
+  return withErrorPage(verb, () => {
+    refuseInlineKey(args);
+    return run(args);
+  });
+}
+
+/** Checks the arguments before they are parsed, because many errors quote an argument. */
+function refuseInlineKey(args: readonly string[]): void {
+  const at = args.findIndex(isPrivateKeyText);
+  if (at === -1) return;
+  const [option] = /^--[a-z-]+(?==)/.exec(args[at] ?? "") ?? /^--[a-z-]+$/.exec(args[at - 1] ?? "") ?? [];
+  throw new Refusal("usage", {
+    summary: `${option === undefined ? "An argument" : `The value of ${option}`} looks like a private key, not a path.`,
+    fix: keyFileAdvice,
+  });
 }
 
 await main(() => withErrorPage(undefined, runCommandLine));

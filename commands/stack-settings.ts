@@ -2,6 +2,7 @@
 import { renderExplanation } from "../providers/engine/pages/error-page.ts";
 import { checkSettings, parseConfigValue, readSettings } from "../providers/formats/check-settings.ts";
 import { filterKeys, mapValues } from "../providers/formats/collections.ts";
+import { findInlineKeys } from "../providers/formats/inline-keys.ts";
 import { findMisplacedSettings } from "../providers/formats/misplaced-settings.ts";
 import { type Settings, settingKeys } from "../providers/formats/settings.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
@@ -75,6 +76,12 @@ function warnAbout(mistakes: readonly Refusal[]): void {
  * @returns the settings in the stack's file, or those in the state if a program sets them itself
  */
 export async function openStack(options: StackOptions, environment = process.env): Promise<Settings> {
+  const settings = await loadSettings(options, environment);
+  warnAbout(findInlineKeys(settings));
+  return settings;
+}
+
+async function loadSettings(options: StackOptions, environment: NodeJS.ProcessEnv): Promise<Settings> {
   const folder = projectFolder();
   const project = readProject(folder);
   const { name = "", file } = chooseStack(project, options, process.env["PULUMI_STACK"]);

@@ -2,6 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { pulumiIndent, renderError } from "../providers/engine/pages/error-page.ts";
 import { readSettings, refuseUnknownKeys, unknownKeys } from "../providers/formats/check-settings.ts";
+import { findInlineKeys } from "../providers/formats/inline-keys.ts";
 import { type Settings, settingKeys } from "../providers/formats/settings.ts";
 import { explanationText } from "../providers/formats/text/explained-error.ts";
 import type { ManualLocation } from "../providers/formats/text/own-command.ts";
@@ -51,6 +52,7 @@ export function stackSettings(given: ControlPlaneSettings): {
   const config = new pulumi.Config("openshift-masters");
   const read = settingsReader(given, (key) => config.get(key));
   const settings = withRunError(() => readSettings(read));
+  refuseMistakes(verb, findInlineKeys(settings));
   const missing = missingCommandPlugin(settings, process.env);
   if (missing?.cannotDownload === true)
     throw asRunError(

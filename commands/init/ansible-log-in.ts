@@ -1,5 +1,6 @@
 /** Reads a host's SSH login from its Ansible variables, and lists the settings that cannot be imported. */
 import { expandAnsiblePath } from "../../providers/cluster/inventory/collect-default.ts";
+import { isPrivateKeyText } from "../../providers/formats/inline-keys.ts";
 import { isUnexpandedPath } from "../../providers/formats/inventory/ansible-cfg.ts";
 import { connectionVariables, passwordVariables } from "../../providers/formats/inventory/variables.ts";
 import {
@@ -133,6 +134,7 @@ const mayConfigureProxy = (args: string | undefined): boolean =>
 
 function valueProblem(value: string | undefined, pattern: ValuePattern): string | undefined {
   if (value === undefined) return "is encrypted";
+  if (isPrivateKeyText(value)) return "looks like a private key, not a path";
   if (/\{[{%]/.test(value)) return "is a Jinja template";
   return pattern.test(value) ? undefined : "is not supported";
 }

@@ -2,6 +2,7 @@
 import type { z } from "zod";
 import { canonicalAddress } from "./addresses.ts";
 import { filterKeys, ownValue } from "./collections.ts";
+import { hiddenKey, hideInlineKeys, isPrivateKeyText } from "./inline-keys.ts";
 import {
   type LogInSettings,
   type Settings,
@@ -66,7 +67,7 @@ export function parseConfigValue(text: string | undefined): unknown {
 
 /** Validates the value of each key and fills in the defaults. @throws Refusal with one line for each problem */
 export function checkSettings(rawValues: Readonly<Record<string, unknown>>): Settings {
-  const definedValues = filterKeys(rawValues, (_key, value) => value !== undefined && value !== null);
+  const definedValues = filterKeys(hideInlineKeys(rawValues), (_key, value) => value !== undefined && value !== null);
   const rawConfig: Record<string, unknown> = {
     ssh: {},
     backup: {},
@@ -145,7 +146,8 @@ const valueAt = (rawConfig: unknown, path: readonly PropertyKey[]): unknown =>
 const isSecret = (key: PropertyKey): boolean => key === "sshPassphrase" || key === "environment";
 
 /** Hides the part of a key that may be a secret value. After a typo, YAML can read `key:value` as a single key. */
-const maskedKey = (key: string): string => escapeControls(key.replace(/(?<=[\s:=])[^]+/, "(not shown)"));
+const maskedKey = (key: string): string =>
+  isPrivateKeyText(key) ? hiddenKey : escapeControls(key.replace(/(?<=[\s:=])[^]+/, "(not shown)"));
 
 /** Matches the text after a word such as `password`, because a YAML typo can put a secret inside another value. */
 const secretPattern = /(?<=passphrase|password|environment)(?!":"\(not shown\)")[^]+/i;
@@ -153,6 +155,7 @@ const secretPattern = /(?<=passphrase|password|environment)(?!":"\(not shown\)")
 function maskedValue(value: unknown): string {
   const maskSecret = (key: string, inner: unknown): unknown => (isSecret(key) ? "(not shown)" : inner);
   const json = JSON.stringify(value, maskSecret).replace(secretPattern, " (not shown)");
+  if (isPrivateKeyText(json)) return hiddenKey;
   return json.length > 80 ? `${json.slice(0, 80)}…` : json;
 }
 

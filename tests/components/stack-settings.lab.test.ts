@@ -65,3 +65,10 @@ test("a second `config:` is refused", () => {
   saveStack(`${stackText()}config:\n  openshift-masters:credentials: destroy\n`);
   assert.match(pulumi("preview", false), /line 6: mapping key "config" already defined/);
 });
+
+test("a key in place of its path is refused, and is in neither the output nor the state", () => {
+  saveStack(stackText(`./backups, identity: AGE-SECRET-KEY-1${"CANARY".repeat(9)}`));
+  const output = pulumi("up --yes --skip-preview", false);
+  assert.match(output, /private key in place of a path[^]*openshift-masters:backup\.identity/);
+  assert.doesNotMatch(output + pulumi("stack export --show-secrets", true), /CANARY/);
+});

@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import ssh2, { type BaseAgent, type IdentityCallback, type ParsedKey } from "ssh2";
+import { hiddenKey, isPrivateKeyText, keyFileAdvice } from "../../formats/inline-keys.ts";
 import { type Explanation, messageOf, verbatim } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
@@ -151,6 +152,12 @@ async function loadKey(
   passphrase: string | undefined,
   setting = "ssh.privateKeyPath",
 ): Promise<SshIdentity> {
+  // A host's login settings may also come from the state of an earlier release, where a key is not hidden.
+  if (configuredPath.endsWith(hiddenKey) || isPrivateKeyText(configuredPath))
+    throw new Refusal("private-key", {
+      summary: `\`${setting}\` looks like a private key, not a path.`,
+      fix: keyFileAdvice,
+    });
   const path = expandHome(configuredPath);
   const privateKey = await readKeyFile(path, setting);
   const key = ssh2.utils.parseKey(privateKey, passphrase);

@@ -139,7 +139,7 @@ const ownCommandHelp = {
   init: {
     what: "Create a project from an Ansible inventory",
     description: [
-      "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore. Existing files are never overwritten. If you are not logged in to a Pulumi backend, the folder state/ is created for the Pulumi state.",
+      "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore. Existing files are never overwritten, but missing patterns are appended to .gitignore. If you are not logged in to a Pulumi backend, the folder state/ is created for the Pulumi state.",
       "If any host is missing from your known_hosts files, the SSH host keys of all hosts are saved in ./known_hosts.",
       "The SSH settings are imported from the inventory, host_vars and group_vars. Missing settings come from the ANSIBLE_* environment variables and ansible.cfg.",
       "One bastion can be imported from ProxyJump, -J or `ProxyCommand ssh -W` in Ansible's SSH arguments. If the connection needs ~/.ssh/config or a file given with `ssh -F`, this command adds `ssh.config` to the stack configuration.",

@@ -6,6 +6,7 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { defaultInventory, expandAnsiblePath } from "../providers/cluster/inventory/collect-default.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import { backupKeyName, ignoreInGit, ignoreState } from "../providers/remote/machine/git-ignore.ts";
 import { pulumiProgram } from "../tools/engine.ts";
 import { flagOption, stackName, stackOption, textOption, withUsage } from "./command-line.ts";
 import { configText, ignoreText, programText, projectText } from "./init/files.ts";
@@ -53,6 +54,8 @@ export async function initCommand(args: readonly string[]): Promise<number> {
   write("Pulumi.yaml", projectText(backend));
   write("index.js", programText);
   write(".gitignore", ignoreText);
+  ignoreInGit(".", ["node_modules/", `/${backupKeyName}`]);
+  ignoreState(process.cwd());
   await createStack(options.stack);
   // Keep what pulumi has just written to the file, which is the salt for the stack's secrets.
   const salt = existsSync(config) ? readFileSync(config, "utf8") : "";

@@ -4,6 +4,7 @@ import { shim } from "../providers/dynamic.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { cliCommand, pulumiCli } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import { ignoreInGit } from "../providers/remote/machine/git-ignore.ts";
 import { queryPulumi } from "../tools/engine.ts";
 import { usageOf } from "./help.ts";
 import { stackArgs, takeOption } from "./pulumi-args.ts";
@@ -45,6 +46,7 @@ export async function migrateCommand(commandArgs: readonly string[]): Promise<nu
   }
   const stamp = new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, "");
   const [kept, next] = [`state-before-migration-${stamp}.json`, `state-after-migration-${stamp}.json`];
+  ignoreInGit(".", ["/state-*-migration-*.json"]);
   writeFileSync(kept, before, { mode: 0o600, flag: "wx" });
   writeFileSync(next, text, { mode: 0o600, flag: "wx" });
   try {

@@ -9,6 +9,7 @@ import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { pulumiCli } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import { ignoreProjectSecrets } from "../providers/remote/machine/git-ignore.ts";
 import { misplacedSettingsIn, readProject } from "../providers/remote/machine/project-files.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { isYamlMapping, readConfigText } from "../providers/remote/machine/yaml-file.ts";
@@ -78,6 +79,7 @@ function warnAbout(mistakes: readonly Refusal[]): void {
 export async function openStack(options: StackOptions, environment = process.env): Promise<Settings> {
   const settings = await loadSettings(options, environment);
   warnAbout(findInlineKeys(settings));
+  ignoreProjectSecrets(projectFolder(), settings);
   return settings;
 }
 

@@ -9,6 +9,7 @@ import type { ManualLocation } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
 import { readEngineArgs } from "../providers/remote/machine/engine-command.ts";
+import { ignoreProjectSecrets } from "../providers/remote/machine/git-ignore.ts";
 import {
   findProjectFolder,
   misplacedSettingsIn,
@@ -34,7 +35,8 @@ export function stackSettings(given: ControlPlaneSettings): {
   settings: Settings;
   read: (key: string) => string | undefined;
 } {
-  const project = withRunError(() => readProject(findProjectFolder(process.cwd())));
+  const folder = findProjectFolder(process.cwd());
+  const project = withRunError(() => readProject(folder));
   const { verb, configFile = stackFileOf(project, pulumi.getStack()) } = readEngineArgs();
   refuseMistakes(
     verb,
@@ -53,6 +55,7 @@ export function stackSettings(given: ControlPlaneSettings): {
   const read = settingsReader(given, (key) => config.get(key));
   const settings = withRunError(() => readSettings(read));
   refuseMistakes(verb, findInlineKeys(settings));
+  ignoreProjectSecrets(folder, settings);
   const missing = missingCommandPlugin(settings, process.env);
   if (missing?.cannotDownload === true)
     throw asRunError(

@@ -59,6 +59,7 @@ test("with --config-file, that file is checked instead", () => {
   saveStack(misplaced, "sub/bad.yaml");
   assert.match(pulumi("-C sub preview --config-file bad.yaml", false), /sub\/bad\.yaml has a misplaced setting/);
   pulumi("preview --config-file=sub/good.yaml", true);
+  assert.match(readFileSync(join(folder, "state/.gitignore"), "utf8"), /^\/\.pulumi\/$/m);
 });
 
 test("a second `config:` is refused", () => {

@@ -11,6 +11,7 @@ import {
   writeSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
+import { ignoreArchive } from "../machine/git-ignore.ts";
 
 export const transcriptPathIn = (backupFolder: string): string => join(backupFolder, "transcript.jsonl");
 
@@ -28,6 +29,8 @@ export class Transcript {
   /** Creates the file and its folder if needed. @throws a file system error, or Error if it is not a regular file */
   prepare(): void {
     mkdirSync(dirname(this.path), { recursive: true, mode: 0o700 });
+    // A run prepares its transcript before it stores a backup in the same folder.
+    ignoreArchive(dirname(this.path));
     this.#withFile((file) => {
       // An append-only file (chattr +a) rejects chmod, so the mode is set only if it is wrong.
       if ((fstatSync(file).mode & 0o777) !== 0o600) chmodSync(this.path, 0o600);

@@ -112,6 +112,17 @@ test("every YAML example with a setting begins with `config:`, and has its setti
   }
 });
 
+test("the playbook that can restart docker everywhere is named only with its warning and a check of the hosts", () => {
+  const guide = "docs/how-to/replace-a-master.md";
+  const sources = globSync("{commands,components,providers}/**/*.ts", { cwd: documentsRoot });
+  const mentions = [...manualPages, ...sources].filter((path) => /prerequisites(?:\.yml|\s+playbook)/.test(read(path)));
+  assert.deepEqual(mentions, [guide]);
+  assert.match(
+    read(guide),
+    /Never run `prerequisites\.yml`[^]*-i <copy> --list-hosts[^]*-i <copy> playbooks\/prerequisites\.yml/,
+  );
+});
+
 test("the manual has one way to type a command", () => {
   const scripts = manualPages.flatMap((page) => read(page).match(/npm run (?:-s )?[a-z][\w:]*/g) ?? []);
   assert.deepEqual(

@@ -14,7 +14,7 @@ import { isLeaving, leavesAs, leavingHostNames, membersDown } from "../engine/mo
 import { type PreflightCheck, mergeCheckResults } from "../engine/model/check-result.ts";
 import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
-import { isReachable } from "../formats/facts.ts";
+import { hasAnswered, isReachable } from "../formats/facts.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
 import { isStillInCluster } from "./reaching-the-hosts/unreachable.ts";
 
@@ -57,7 +57,12 @@ function refuseLostCa(
   const { noun, effect, outcome } = lossTexts[name];
   const archiveDirOf = (host: string) => `${change.settings.backup.archive}/${host}`;
   return leavingHostNames(change)
-    .filter((host) => !isReachable(world.hosts[host]) && isStillInCluster(host, world, change, undefined))
+    .filter(
+      (host) =>
+        !isReachable(world.hosts[host]) &&
+        !hasAnswered(world.hosts[host]) &&
+        isStillInCluster(host, world, change, undefined),
+    )
     .map((host) => {
       const isEncrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
       const isKeyMissing = isEncrypted && change.settings.backup.identity === undefined;

@@ -21,7 +21,7 @@ import { identityAtBalancer } from "../engine/model/pools.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import type { HostIdentity } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
-import { ifReachable, isReachable } from "../formats/facts.ts";
+import { adviceToReach, describeUnreachable, ifReachable, isReachable } from "../formats/facts.ts";
 import { type Bind, bindsReachingHosts, describeBind, isBoundAt } from "../formats/haproxy/binds.ts";
 import { type ServerFileEntry, apiLines } from "../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../formats/haproxy/refusals.ts";
@@ -38,9 +38,9 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
   const results = Object.entries(world.balancers).map(([name, facts]) => {
     if (isReachable(facts)) return checkLoadBalancer(name, facts, change, withApiDown);
     const explanation = {
-      summary: `The load balancer ${name} is unreachable.`,
+      summary: `The load balancer ${name} ${describeUnreachable(facts)}.`,
       details: capitalizeReason(facts.unreachable),
-      fix: `Make ${name} reachable, or correct its entry in \`openshift-masters:loadBalancers\`.`,
+      fix: `${adviceToReach(name, facts)}, or correct its entry in \`openshift-masters:loadBalancers\`.`,
     };
     return { refusals: [new Refusal("balancer-unreachable", explanation, { about: name })] };
   });

@@ -9,7 +9,7 @@ import { pluralize } from "../engine/pages/layout.ts";
 import { formatHosts } from "../engine/pages/outline.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
-import { ifReachable, isReachable } from "../formats/facts.ts";
+import { describeUnreachable, ifReachable, isReachable } from "../formats/facts.ts";
 import { findUnmarkedComments } from "../formats/shell-assignments.ts";
 import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
@@ -20,7 +20,7 @@ export const checkUnreachableNodes: PreflightCheck = (world) => ({
     isReachable(facts)
       ? []
       : [
-          `This run does not update the etcd endpoints in the flannel configuration of ${name}. The next run tries again. The node is unreachable. Cause: ${capitalizeReason(facts.unreachable)}`,
+          `This run does not update the etcd endpoints in the flannel configuration of ${name}. The next run tries again. The node ${describeUnreachable(facts)}. Cause: ${capitalizeReason(facts.unreachable)}`,
         ],
   ),
 });

@@ -52,6 +52,13 @@ export const ifReachable = <T extends object>(facts: T | Unreachable | undefined
 /** True for a host that is running, although it could not be read. */
 export const hasAnswered = (facts: object | undefined): boolean => facts !== undefined && "answered" in facts;
 
+/** Says why a host has no facts, as the predicate of a sentence. */
+export const describeUnreachable = (facts: Unreachable | undefined): string =>
+  hasAnswered(facts) ? "accepts a login, but could not be read" : "is unreachable";
+
+export const adviceToReach = (name: string, facts: Unreachable | undefined): string =>
+  hasAnswered(facts) ? `Fix this error on ${name}` : `Make ${name} reachable`;
+
 export const ifKnown = <T extends object>(facts: T | Unknown | undefined): T | undefined =>
   facts === undefined || "unknown" in facts ? undefined : facts;
 

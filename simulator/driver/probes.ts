@@ -42,17 +42,24 @@ import { nodeLabels, podsOn } from "../model/workloads.ts";
 
 export const sshTimeoutMessage = (name: string): string => `${name}: Timed out while waiting for handshake`;
 
-/** Returns the machine at an address, if it is powered on and accepts SSH. */
+/** Returns the machine at an address, if it is powered on, accepts SSH and runs commands. */
 export function reachableAt(cluster: Cluster, address: string): Machine | undefined {
   const machine = cluster.machineAt(address);
-  return machine?.powered === true && machine.ssh ? machine : undefined;
+  return machine?.powered === true && machine.ssh && machine.commandError === undefined ? machine : undefined;
 }
 
 type Host = Pick<RemoteHost, "name" | "address">;
 
+function failureAt(cluster: Cluster, { name, address }: Host): Unreachable {
+  const { powered, ssh, commandError } = cluster.machineAt(address) ?? {};
+  return powered && ssh
+    ? { unreachable: `${name}: ${commandError ?? ""}`, answered: {} }
+    : { unreachable: sshTimeoutMessage(name) };
+}
+
 function onHost<T>(cluster: Cluster, host: Host, read: (machine: Machine) => T): Promise<T | Unreachable> {
   const machine = reachableAt(cluster, host.address);
-  return Promise.resolve(machine === undefined ? { unreachable: sshTimeoutMessage(host.name) } : read(machine));
+  return Promise.resolve(machine === undefined ? failureAt(cluster, host) : read(machine));
 }
 
 async function orUnknown<T extends object>(answer: Promise<T | Unreachable>): Promise<T | Unknown> {

@@ -1,6 +1,7 @@
 /** Checks invariant 6: an administrator who only follows the advice in refusals reaches a change that is accepted. */
 import type { Refusal } from "../../providers/formats/text/refusal.ts";
-import { type HostList, type StackConfig, hostLists, hostEntriesOf } from "../config.ts";
+import { type HostList, type StackConfig, hostEntriesOf, hostLists } from "../config.ts";
+import { reachableAt } from "../driver/probes.ts";
 import { setPower } from "../model/install.ts";
 import { shortName } from "../model/texts.ts";
 import type { Stack } from "../stack.ts";
@@ -67,11 +68,11 @@ const advice: readonly (readonly [
   moveFor: (situation: RefusedRun, name: string) => AdvisedAction | undefined,
 ])[] = [
   [
-    /is unreachable|Could not (?:connect to|query)|Make .+ reachable/,
+    /is unreachable|Could not (?:connect to|query)|Make .+ reachable|could not be read/,
     (_situation, name) =>
       action("repair", name, ({ cluster }) => {
         const machine = cluster.findMachine(name);
-        if (machine) setPower(cluster, Object.assign(machine, { ssh: true }), true);
+        if (machine) setPower(cluster, Object.assign(machine, { ssh: true, commandError: undefined }), true);
       }),
   ],
   [
@@ -125,7 +126,9 @@ function advisedActions(stack: Stack, accepted: StackConfig, reasons: readonly R
 /** Serializes everything that a move can change, ignoring the order of the configuration's entries. */
 function fingerprint({ config, state, cluster }: Stack): string {
   const lines = hostLists.map((list) => Object.entries(hostEntriesOf(config, list)).sort());
-  const unreachable = cluster.machines.filter(({ powered, ssh }) => !powered || !ssh).map(({ address }) => address);
+  const unreachable = cluster.machines
+    .filter(({ address }) => reachableAt(cluster, address) === undefined)
+    .map(({ address }) => address);
   return JSON.stringify([lines, config.acknowledge.toSorted(), unreachable, state.settings === undefined]);
 }
 

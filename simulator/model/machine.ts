@@ -59,6 +59,8 @@ export interface Machine extends MachineFiles {
   powered: boolean;
   /** If false, the machine keeps working but does not accept SSH logins. */
   ssh: boolean;
+  /** If set, a login succeeds, but every command fails with this message. */
+  commandError?: string | undefined;
   /** The default is 22. */
   sshPort?: number;
   /** The backup copies made by earlier edits, newest first. */

@@ -568,12 +568,14 @@ export const unreachable = (world: World, name: string): World => {
   };
 };
 
-/** A host that does not answer, and whose Node is no longer Ready. */
+/** A host that does not answer, whose Node is no longer Ready, and whose API server is no longer an endpoint. */
 export function poweredOff(world: World, name: string): World {
   const { cluster } = world;
   if (!("nodes" in cluster)) return unreachable(world, name);
   const nodes = cluster.nodes.map((node) => (node.name === name ? { ...node, ready: false } : node));
-  return withCluster(unreachable(world, name), { nodes });
+  const address = cluster.nodes.find((node) => node.name === name)?.address;
+  const addresses = cluster.endpoints.addresses.filter((other) => other !== address);
+  return withCluster(unreachable(world, name), { nodes, endpoints: { ...cluster.endpoints, addresses } });
 }
 
 type FileKey = keyof MasterFacts["files"];

@@ -179,6 +179,7 @@ export async function restoreFiles(host: RemoteHost, options: RestoreRequest): P
       host: host.name,
       what,
       outcome: "unknown",
+      hostAnswered: true,
       seen,
       details: "Some files may have been restored, and others not.",
       remedy: "Repeat the openshift-masters command that you just ran. It restores only the files that still differ.",

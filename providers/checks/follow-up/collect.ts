@@ -14,7 +14,7 @@ import { mastersAwaitingRestart } from "../../engine/model/restart-reasons.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { type RetirementRecord, credentialsToHandle } from "../../engine/pages/follow-up.ts";
 import { ownValue, splitIntoChunks } from "../../formats/collections.ts";
-import { isReachable } from "../../formats/facts.ts";
+import { hasAnswered, isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -142,7 +142,7 @@ async function probeFormerHost(
   const machineFacts = await probes.machine(host);
   if ("hasOtherHostKey" in machineFacts) return { is: "replaced", why: "the SSH host key at this address has changed" };
   if (!isReachable(machineFacts))
-    return needsNoCheck(name, context, session.settings)
+    return !hasAnswered(machineFacts) && needsNoCheck(name, context, session.settings)
       ? { is: "off" }
       : { is: "unchecked", why: machineFacts.unreachable };
   const machine = storedMachineIdOf(ledger.hosts[name]);

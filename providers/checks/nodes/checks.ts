@@ -23,6 +23,7 @@ import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { noFactsReason } from "../list-of-masters/advice.ts";
 import { checkEmptiedPools, poolsLeftEmpty } from "../load-balancers.ts";
+import { refuseUnreadableHost } from "../reaching-the-hosts/unreachable.ts";
 
 /** Each leaving node must be reachable and able to stop its pods. An etcd member on the node is reported. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {
@@ -32,7 +33,10 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
     const node = cluster.nodes.find((candidate) => candidate.name === name);
     if (node === undefined) return checkMissingNode(name, world);
     const facts = world.hosts[name];
-    if (!isReachable(facts)) return checkUnreachableNode(name, facts?.unreachable ?? noFactsReason, world, change);
+    if (!isReachable(facts))
+      return facts?.answered
+        ? { refusals: [refuseUnreadableHost(name, facts, change)] }
+        : checkUnreachableNode(name, facts?.unreachable ?? noFactsReason, world, change);
     const hasPodsToEvict = (cluster.pods[name] ?? []).some(isEvictable);
     return mergeCheckResults([
       hasPodsToEvict && !node.ready ? refuseNotReadyNode(name, facts) : {},

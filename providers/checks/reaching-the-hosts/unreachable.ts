@@ -16,9 +16,18 @@ import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isStillReferenced } from "../../engine/model/planner.ts";
 import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
-import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
+import {
+  type HostAddresses,
+  type Unreachable,
+  adviceToReach,
+  describeUnreachable,
+  hasAnswered,
+  ifReachable,
+  isReachable,
+} from "../../formats/facts.ts";
 import { asMasters } from "../../formats/roles.ts";
 import { joinSentences } from "../../formats/text/explained-error.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findBrokenHosts, memberDownAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
@@ -57,12 +66,12 @@ function* refuseBrokenHost(name: string, world: World, change: Change, before?: 
     yield new Refusal(
       "host-unreachable",
       {
-        summary: `${name} is unreachable.`,
+        summary: `${name} ${describeUnreachable(facts)}.`,
         details: [
           `Every remaining ${isMaster ? "master" : "etcd host"} must be reachable over SSH.`,
           facts?.unreachable ?? noFactsReason,
         ],
-        fix: [`Make ${name} reachable and try again.`, retireInsteadAdvice(world, change, before), text],
+        fix: [`${adviceToReach(name, facts)} and try again.`, retireInsteadAdvice(world, change, before), text],
       },
       { about: name, risks },
     );
@@ -114,6 +123,10 @@ function refuseSharedMachine(world: World, name: string, change: Change): Refusa
 export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
   const refusals: Refusal[] = [];
   const notes: string[] = [];
+  const destroyAdvice =
+    change.settings.credentials === "destroy"
+      ? `It cannot destroy the host's credentials, so check for them later with \`${cliCommand("report")}\`.`
+      : "No action is needed.";
   for (const name of retiringHosts(change)) {
     const facts = world.hosts[name];
     if (facts === undefined || isReachable(facts) || isAcknowledgedGone(name, world, change)) continue;
@@ -127,10 +140,14 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
           `If ${name} is permanently down, acknowledge \`host-gone:${name}\` instead. The retirement then continues without a backup of ${name}, and skips the steps that run on that host.`,
         ],
       };
-      refusals.push(new Refusal("leaving-unreachable", explanation, { about: name, risks: [`host-gone:${name}`] }));
+      refusals.push(
+        hasAnswered(facts)
+          ? refuseUnreadableHost(name, facts, change)
+          : new Refusal("leaving-unreachable", explanation, { about: name, risks: [`host-gone:${name}`] }),
+      );
     } else if (name in (before ?? {}))
       notes.push(
-        `${name} has already left the cluster. This run updates the Pulumi state, which still lists the host. No action is needed. The run could not inspect the host itself. Cause: ${reason}`,
+        `${name} has already left the cluster. This run updates the Pulumi state, which still lists the host. ${destroyAdvice} The run could not inspect the host itself. Cause: ${reason}`,
       );
     else if (!leavesAs(name, change, "master"))
       notes.push(
@@ -144,20 +161,38 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
   };
 };
 
+/** A host that accepts a login is running, so `host-gone` does not apply until it is powered off. */
+export const refuseUnreadableHost = (name: string, facts: Unreachable, change: Change): Refusal =>
+  new Refusal(
+    "leaving-unreachable",
+    {
+      summary: `${name} ${describeUnreachable(facts)}.`,
+      details: [
+        "The host is being retired, and it is not known what must be saved or stopped on it.",
+        facts.unreachable,
+      ],
+      fix: [
+        `${adviceToReach(name, facts)} and try again.`,
+        `If you cannot, power the machine off and try again. \`host-gone:${name}\` is accepted only once it is off.`,
+        balancerWarning(name, change),
+      ],
+    },
+    { about: name },
+  );
+
 /**
  * Refuses `host-gone` for a master that is still running. Its API would stay in the `kubernetes` service, so the
  * retirement would fail halfway. The cluster needs up to 40 seconds to notice that a machine is off.
  */
 function refuseGoneButRunning(name: string, world: World, change: Change): Refusal[] {
   if (!isAcknowledgedGone(name, world, change)) return [];
-  const { node, isApiEndpoint } = clusterTraceOf(name, world, change);
-  if (node?.ready !== true || !isApiEndpoint) return [];
+  if (!clusterTraceOf(name, world, change).isApiEndpoint) return [];
   return [
     new Refusal(
       "gone-host-running",
       {
         summary: `${name} is acknowledged as gone, but it is still running.`,
-        details: `The host is unreachable over SSH, and \`host-gone:${name}\` is acknowledged. However, its Node is Ready, and its API server is still an endpoint of the kubernetes service.`,
+        details: `The host is unreachable over SSH, and \`host-gone:${name}\` is acknowledged. However, its API server is still an endpoint of the kubernetes service.`,
         fix: [
           `Repair SSH access to ${name}, and try again.`,
           "If you cannot repair SSH access, the machine must be powered off.",

@@ -25,12 +25,15 @@ export function withoutForeignMachines(world: World, change: Change, knownIds: K
 
 function whyForeignMachine(name: string, world: World, change: Change, knownIds: KnownIdentities): string | undefined {
   const facts = world.hosts[name];
-  if (!isReachable(facts)) return undefined;
-  if (isLeavingNode(name, change)) return whyForeignNode(name, facts, world, change);
-  const address = leavingHosts(change)[name]?.address ?? name;
-  const idMismatch = describeMachineChange(facts.identity.machineId, knownIds[name]?.machine);
-  if (idMismatch !== undefined)
-    return `${name} no longer responds at ${address}. A different machine now responds there: ${idMismatch}.`;
+  const isNode = isLeavingNode(name, change);
+  const address = (isNode ? leavingNodes(change) : leavingHosts(change))[name]?.address ?? name;
+  const machineId = isReachable(facts) ? facts.identity.machineId : (facts?.answered?.machineId ?? "");
+  const mismatch =
+    describeMachineChange(machineId, (isNode ? retiredNodeBindings(change) : knownIds)[name]?.machine) ??
+    (isNode && isReachable(facts) ? describeOtherNode(name, facts, world, change) : undefined);
+  if (mismatch !== undefined)
+    return `${name} no longer responds at ${address}. A different machine now responds there: ${mismatch}.`;
+  if (isNode || !isReachable(facts)) return undefined;
   if (!leavesAs(name, change, "master")) {
     // A removed etcd member is never healthy, so a healthy etcd on this host may belong to another cluster.
     const isOtherCluster =
@@ -60,16 +63,12 @@ function isKnownToCluster(name: string, world: World, change: Change): boolean {
   return members.length > 0 || node !== undefined || isApiEndpoint;
 }
 
-/** Explains why the machine at a leaving node's address is not that node: its machine id or host name differs. */
-function whyForeignNode(name: string, { identity }: MasterFacts, world: World, change: Change): string | undefined {
-  const prefix = `${name} no longer responds at ${leavingNodes(change)[name]?.address ?? name}. A different machine now responds there`;
-  const idMismatch = describeMachineChange(identity.machineId, retiredNodeBindings(change)[name]?.machine);
-  if (idMismatch !== undefined) return `${prefix}: ${idMismatch}.`;
-  // Clones of one image share their machine id, so the host name is compared too.
+/** Clones of one image share their machine id, so a leaving node's host name is compared too. */
+function describeOtherNode(name: string, { identity }: MasterFacts, world: World, change: Change): string | undefined {
   const matchingNodes = nodesMatchingHostName(identity, world);
   const isAnotherNode = matchingNodes.length > 0 && !matchingNodes.some((node) => node.name === name);
   return isAnotherNode && retiredNodeBindings(change)[name]?.node !== undefined
-    ? `${prefix}: its host name is ${escapeControls(identity.hostname)}.`
+    ? `its host name is ${escapeControls(identity.hostname)}`
     : undefined;
 }
 

@@ -2,7 +2,14 @@
 import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
-import { type FileFacts, type FileReplacement, type Unreachable, isReachable } from "../../formats/facts.ts";
+import {
+  type FileFacts,
+  type FileReplacement,
+  type Unreachable,
+  adviceToReach,
+  hasAnswered,
+  isReachable,
+} from "../../formats/facts.ts";
 import { FactsUnavailable, undefinedIfRefused, withRefusalContext } from "../../formats/text/refusal.ts";
 import { withAdopted, withNodesLeaving, withRejoining, withRetiredNodes } from "./change-edits.ts";
 import {
@@ -101,7 +108,9 @@ function requireFacts<T extends object>(name: string, facts: T | Unreachable | u
       fix:
         facts === undefined
           ? retryOrReport
-          : `Make sure that ${name} runs at its configured address and is reachable over SSH. Then try again.`,
+          : hasAnswered(facts)
+            ? `${adviceToReach(name, facts)}, then try again.`
+            : `Make sure that ${name} runs at its configured address and is reachable over SSH. Then try again.`,
     },
     { about: name },
   );
@@ -115,7 +124,8 @@ export function leavingMasterFacts(world: World, change: Change, name: string): 
   if (isReachable(facts)) return facts;
   if (isAcknowledgedGone(name, world, change)) return undefined;
   const isInCluster = leavesAs(name, change, "node")
-    ? requireClusterFacts(world).nodes.some((node) => node.name === name)
+    ? requireClusterFacts(world).nodes.some((node) => node.name === name) ||
+      (leavesAs(name, change, "etcd") && hasMember(name, world, change) === true)
     : hasMember(name, world, change) !== false;
   return isInCluster ? requireFacts<MasterFacts>(name, facts) : undefined;
 }

@@ -16,7 +16,7 @@ import type { Leftovers } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import type { ReturnFacts } from "../../cluster/master/return-facts.ts";
-import { type Unknown, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
+import { type Unknown, type Unreachable, hasAnswered, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
 import type { Settings } from "../../formats/settings.ts";
 import type { Identity } from "../ledger/ledger.ts";
@@ -140,9 +140,11 @@ export interface RemovalPlan {
   readonly plan: Planner;
 }
 
-/** True if a leaving host is unreachable and acknowledged as gone. The steps on that host are then skipped. */
+/** True if a leaving host accepts no login and is acknowledged as gone. The steps on that host are then skipped. */
 export const isAcknowledgedGone = (name: string, world: World, change: Change): boolean =>
-  !isReachable(world.hosts[name]) && change.settings.acknowledge.includes(`host-gone:${name}`);
+  !isReachable(world.hosts[name]) &&
+  !hasAnswered(world.hosts[name]) &&
+  change.settings.acknowledge.includes(`host-gone:${name}`);
 
 /** True for a host that is acknowledged as gone, unless it is a node whose kubelet still reports Ready. */
 export const cannotBeDrained = (name: string, world: World, change: Change): boolean =>

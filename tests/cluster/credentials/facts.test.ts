@@ -187,7 +187,12 @@ describe("network mounts", () => {
 
   it("cannot be excluded without a mount table, so nothing is listed", async () => {
     tree.put({ "/proc/mounts": "", [ops]: stockKubeconfig });
-    assert.deepEqual(await tree.list(), { found: [], openssl: false, whole: false });
+    assert.deepEqual(await tree.list(), {
+      found: [],
+      openssl: false,
+      whole: false,
+      error: "could not read the mount table (/proc/mounts)",
+    });
   });
 });
 

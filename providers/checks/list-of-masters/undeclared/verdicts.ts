@@ -13,7 +13,7 @@ import { missingMasters } from "../../../engine/model/inventory.ts";
 import { stayingEtcd } from "../../../engine/model/members.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
 import { canonicalAddress } from "../../../formats/addresses.ts";
-import { type HostAddresses, isReachable } from "../../../formats/facts.ts";
+import { type HostAddresses, describeUnreachable, hasAnswered, isReachable } from "../../../formats/facts.ts";
 import { isAddress, isHostName } from "../../../formats/settings.ts";
 import type { Explanation } from "../../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../../formats/text/own-command.ts";
@@ -134,11 +134,16 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   if (!isReachable(host)) {
     const reason = host === undefined ? noFactsReason : `Cause: ${host.unreachable}`;
-    // The kubelet still reports to the cluster, so the machine is not gone.
-    if (nodeOf(undeclared, world)?.ready === true)
+    // A machine that accepts a login, or whose kubelet still reports to the cluster, is not gone.
+    if (hasAnswered(host) || nodeOf(undeclared, world)?.ready === true)
       return refuseIfActive("undeclared-running", {
         summary: `The master ${label} is running, but is not in the stack configuration.`,
-        details: ["Its Node is Ready, but the host is unreachable over SSH.", reason],
+        details: [
+          hasAnswered(host)
+            ? `The host ${describeUnreachable(host)}.`
+            : "Its Node is Ready, but the host is unreachable over SSH.",
+          reason,
+        ],
         fix: [
           ...adviceToDeclare(undeclared),
           `You can also retire ${escapeControls(undeclared.name)} without adding the entry, in one of two ways:`,

@@ -14,6 +14,12 @@ export interface Stop {
   readonly effects?: number;
 }
 
+/** Something that happens to the cluster during a run, just before a step. */
+export interface Incident {
+  readonly at: Stop["at"];
+  happen(step: Step): void;
+}
+
 export const killAt = (at: Stop["at"], phase: Stop["phase"] = "before"): Stop => ({ how: "kill", at, phase });
 export const failAt = (at: Stop["at"], phase: Stop["phase"] = "before"): Stop => ({ how: "fail", at, phase });
 
@@ -26,9 +32,11 @@ export class Interrupter implements StepObserver {
   readonly #onEffect: (step: Step) => void;
   #target: Step | undefined;
   #effects = 0;
+  #incident: Incident | undefined;
 
   /** @param onEffect is called whenever a step may have changed the cluster */
-  constructor(stop: Stop | undefined, onEffect: (step: Step) => void) {
+  constructor(stop: Stop | undefined, onEffect: (step: Step) => void, incident?: Incident) {
+    this.#incident = incident;
     this.#stop = stop;
     this.#onEffect = onEffect;
   }
@@ -45,13 +53,16 @@ export class Interrupter implements StepObserver {
     if (phase !== "before") this.#onEffect(step);
     if (phase === "error") return;
     this.requireEngine();
-    if (phase === "before" && this.#matches(step)) this.#target ??= step;
+    if (phase === "before" && this.#matches(step, this.#incident?.at)) {
+      this.#incident?.happen(step);
+      this.#incident = undefined;
+    }
+    if (phase === "before" && this.#matches(step, this.#stop?.at)) this.#target ??= step;
     if (step === this.#target && this.stoppedAt === undefined && this.#isDue(phase)) this.#interrupt(step);
     if (phase === "before") this.steps.push(step);
   }
 
-  #matches(step: Step): boolean {
-    const at = this.#stop?.at;
+  #matches(step: Step, at: Stop["at"] | undefined): boolean {
     return typeof at === "function" ? at(step) : at === step.do || at === this.steps.length;
   }
 

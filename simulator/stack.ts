@@ -22,9 +22,9 @@ import {
 import { changesCluster, describeStep } from "./describe.ts";
 import { simulatedDriver } from "./driver/driver.ts";
 import { type PassResult, type StackState, emptyState, refreshState, runPass } from "./engine.ts";
-import { Interrupter, type Stop } from "./interruption.ts";
+import { type Incident, Interrupter, type Stop } from "./interruption.ts";
 import { Auditor, type Histories } from "./invariants/auditor.ts";
-import { isRestOfShownStep } from "./invariants/exceptions.ts";
+import { isRestOfShownStep, isShownEtcdStop } from "./invariants/exceptions.ts";
 import { type Violation, describeViolation } from "./invariants/violation.ts";
 import { takeNightlyBackup } from "./model/archives.ts";
 import type { Cluster } from "./model/cluster.ts";
@@ -32,6 +32,7 @@ import { type ClusterShape, installCluster } from "./model/install.ts";
 
 export interface UpOptions {
   readonly stop?: Stop | undefined;
+  readonly incident?: Incident | undefined;
   readonly skipPreview?: boolean;
   /** False simulates `--refresh=false`. */
   readonly refresh?: boolean;
@@ -55,7 +56,7 @@ export interface Run extends Pick<PassResult, "notes" | "refusal" | "reasons" | 
   readonly stoppedAt: Step | undefined;
   /** Whether the run finished without being refused, killed or failing. */
   readonly succeeded: boolean;
-  /** Violations of invariants 1 to 4, and of the second half of 5. Checking the others needs more runs. */
+  /** Violations of invariants 1 to 4, 7 and 8, and of the second half of 5. Checking the others needs more runs. */
   readonly violations: readonly Violation[];
 }
 
@@ -82,7 +83,10 @@ const refusedRun = (reason: Refusal): Run => ({
 function unplannedSteps(steps: readonly Step[], preview: readonly Step[]): Violation[] {
   const planned = new Set(preview.map(describeStep));
   return steps
-    .filter((step) => !planned.has(describeStep(step)) && !isRestOfShownStep(step, preview))
+    .filter(
+      (step) =>
+        !planned.has(describeStep(step)) && !isRestOfShownStep(step, preview) && !isShownEtcdStop(step, preview),
+    )
     .map((step) => ({ invariant: 4, kind: `${step.do} was not in the plan`, detail: describeStep(step) }));
 }
 
@@ -207,7 +211,18 @@ export class Stack {
     const settings = this.#settings();
     if (settings instanceof Refusal) return refusedRun(settings);
     const auditor = new Auditor(this.cluster, this.config, this.#histories);
-    const interrupter = new Interrupter(options.stop, (step) => changesCluster(step) && auditor.afterEffect(step));
+    const incident = options.incident && {
+      at: options.incident.at,
+      happen: (step: Step) => {
+        options.incident?.happen(step);
+        auditor.afterFailure();
+      },
+    };
+    const interrupter = new Interrupter(
+      options.stop,
+      (step) => changesCluster(step) && auditor.afterEffect(step),
+      incident,
+    );
     const simulated = simulatedDriver(this.cluster, interrupter);
     const driver = { ...simulated, probes: { ...simulated.probes, ...options.probes?.(simulated.probes) } };
     const state = options.refresh === false ? this.state : await refreshState(this.state, driver, true);

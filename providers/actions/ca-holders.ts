@@ -66,7 +66,7 @@ export const hasCertificateAndKey = ({ certificate, key }: CaFacts): boolean => 
 /** Checks that the CA's files have a SHA-256 digest, which is needed to verify a copy. */
 export const hasValidDigest = ({ digest }: CaFacts): boolean => /^[0-9a-f]{64}$/.test(digest);
 const isUsableCopy = (copy: CaCopy): boolean => hasCertificateAndKey(copy) && serialNumberOf(copy) !== undefined;
-const isAsNewAs = (copy: CaCopy, other: CaCopy): boolean =>
+export const isAsNewAs = (copy: CaCopy, other: CaCopy): boolean =>
   hasSameCertificate(copy.certificate, other.certificate) && serialForSorting(copy) >= serialForSorting(other);
 
 /** Limits the change to the hosts whose removal affects this CA. Leaving only etcd does not affect OpenShift's CA. */

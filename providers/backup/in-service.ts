@@ -38,6 +38,9 @@ export const inactiveLeavingHosts = (world: World, change: Change): string[] =>
 export const lacksMasterFiles = (facts: MasterFacts): boolean =>
   facts.files.masterConfig === undefined && facts.unreadable.length === 0 && !facts.pods.includes(apiPod.manifest);
 
+export const lacksEtcdFiles = (facts: MasterFacts): boolean =>
+  facts.files.etcdConf === undefined && facts.unreadable.length === 0;
+
 /**
  * Limits the change to the masters and etcd members that are reachable and in service, and reports the others. This is
  * for backups outside `up`, where the configuration has not been checked against the cluster.

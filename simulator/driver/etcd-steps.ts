@@ -1,5 +1,5 @@
 /** Simulates the steps that change etcd, including the real steps' final safety checks and etcd's own errors. */
-import { recheckRemoval } from "../../providers/actions/etcd/apply-recheck.ts";
+import { recheckLeaderStop, recheckRemoval } from "../../providers/actions/etcd/apply-recheck.ts";
 import { unsafeRemovalRefusal } from "../../providers/actions/etcd/apply.ts";
 import { memberJoinRefusals } from "../../providers/actions/etcd/join-refusals.ts";
 import { memberOfHost } from "../../providers/engine/model/members.ts";
@@ -42,7 +42,11 @@ export const etcdSteps: SimulatedSteps<
   | "join-member"
 > = {
   "move-leader": ({ cluster }, { to }) => (cluster.leader = to),
-  "stop-leader": (scope, { host }) => stopEtcd(scope, scope.connect(host)),
+  "stop-leader": async (scope, step) => {
+    const { refusals } = await recheckLeaderStop(scope.context, step);
+    if (refusals.length > 0) throw unsafeRemovalRefusal({ member: step.member, of: step.host }, refusals);
+    stopEtcd(scope, scope.connect(step.host));
+  },
   "stop-etcd-service": (scope, { host }) => stopEtcd(scope, scope.connect(host)),
   "remove-member": removeIfSafe,
   "remove-lost-member": ({ cluster, context, checkpoint }, step) =>

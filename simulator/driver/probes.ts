@@ -282,6 +282,12 @@ function localProbes(cluster: Cluster): LocalProbes {
             signers: archive.content.pki.signers,
           })),
       ),
+    verifiedBackups: (_folder, name, id) =>
+      Promise.resolve(
+        cluster.archives
+          .filter(({ host, machineId }) => host === name && machineId === (id ?? machineId))
+          .map(({ kind }) => kind),
+      ),
     wasLastRunInterrupted: () => Promise.resolve(Object.values(cluster.journal).at(-1)?.hasFailed === true),
     archiveState: (file) => Promise.resolve(exists(file) ? "there" : "gone"),
     intactOrLaterBackup: (record, kind) =>

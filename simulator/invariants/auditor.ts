@@ -1,14 +1,15 @@
 /**
- * Checks invariants 1, 2, 3 and the second half of 5 (see violation.ts). It takes the administrator's intent only from
- * the configuration, and the outcome only from the model. It never reads the product's state or decisions.
+ * Checks invariants 1 to 3, 7, 8 and the second half of 5 (see violation.ts). It takes the administrator's intent only
+ * from the configuration, and the outcome only from the model. It never reads the product's state or decisions.
  */
 import type { Step } from "../../providers/engine/model/step.ts";
-import { type HostList, type StackConfig, hostLists, hostEntriesOf } from "../config.ts";
+import { type HostList, type StackConfig, hostEntriesOf, hostLists } from "../config.ts";
 import { describeStep } from "../describe.ts";
 import type { Cluster } from "../model/cluster.ts";
 import type { Machine } from "../model/machine.ts";
 import { shortName } from "../model/texts.ts";
 import { type Exceptions, allowedGains, allowedLosses, isQuorumRiskAccepted, isReportedMissing } from "./exceptions.ts";
+import { brokenGuarantees } from "./guarantees.ts";
 import { type Part, type PartKind, balancerOfPart, kindOfPart, partsOf } from "./parts.ts";
 import type { Violation } from "./violation.ts";
 
@@ -55,6 +56,7 @@ class WatchedMachine {
   readonly declared: readonly DeclaredRole[];
   readonly history: History;
   parts: ReadonlySet<Part>;
+  partsBeforeStep: ReadonlySet<Part> = new Set();
 
   constructor(cluster: Cluster, config: StackConfig, machine: Machine, histories: Histories) {
     this.machine = machine;
@@ -116,6 +118,7 @@ export class Auditor {
   readonly #config: StackConfig;
   readonly #watched: readonly WatchedMachine[];
   #hadQuorum: boolean;
+  #lastStep: Step | undefined;
 
   /** @param histories the history of each machine, which is updated in place */
   constructor(cluster: Cluster, config: StackConfig, histories: Histories) {
@@ -123,6 +126,12 @@ export class Auditor {
     this.#config = config;
     this.#watched = cluster.machines.map((machine) => new WatchedMachine(cluster, config, machine, histories));
     this.#hadQuorum = cluster.hasQuorum;
+  }
+
+  /** Accepts the cluster as it is now, so that a host's failure is not blamed on the next step. */
+  afterFailure(): void {
+    this.#hadQuorum = this.#cluster.hasQuorum;
+    for (const watched of this.#watched) watched.parts = partsOf(this.#cluster, watched.machine);
   }
 
   /** Compares the cluster with its state before this effect of the step. */
@@ -133,35 +142,42 @@ export class Auditor {
     this.#hadQuorum = hasQuorum;
     for (const watched of this.#watched) {
       const [before, after] = [watched.parts, partsOf(this.#cluster, watched.machine)];
+      if (step !== this.#lastStep) watched.partsBeforeStep = before;
       for (const part of before) if (!after.has(part)) this.#checkLoss(watched, part, step);
       for (const part of after) if (!before.has(part)) this.#checkGain(watched, part, step);
       watched.parts = after;
     }
+    this.#lastStep = step;
   }
 
   #checkLoss(watched: WatchedMachine, part: Part, step: Step): void {
     const kind = kindOfPart(part);
     if (kind !== "pods") watched.history.turnedOff.push(part);
+    if ((kind === "member" || kind === "Node") && !watched.needs("member"))
+      for (const broken of brokenGuarantees(this.#cluster, this.#config, watched.machine))
+        this.#report(broken.invariant, broken.kind, watched, step);
     if (watched.mayLose(kind, this.#config.retireNodes === true)) return;
-    if (this.#isException(allowedLosses, watched, kind, step)) return;
+    if (this.#isException(allowedLosses, watched, part, step)) return;
     const subject = watched.needs(kind) ? "a declared host" : "somebody else's host";
     this.#report(2, `${subject} loses its ${kind}`, watched, step);
   }
 
   #checkGain(watched: WatchedMachine, part: Part, step: Step): void {
     const kind = kindOfPart(part);
-    const isAllowed = watched.mayGain(part) || this.#isException(allowedGains, watched, kind, step);
+    const isAllowed = watched.mayGain(part) || this.#isException(allowedGains, watched, part, step);
     watched.history.turnedOff = watched.history.turnedOff.filter((other) => other !== part);
     const subject = watched.needs(kind) ? "a host that nobody changed" : "a host that is declared without it";
     if (!isAllowed) this.#report(3, `${subject} gets its ${kind} back`, watched, step);
   }
 
-  #isException(exceptions: Exceptions, watched: WatchedMachine, kind: PartKind, step: Step): boolean {
+  #isException(exceptions: Exceptions, watched: WatchedMachine, part: Part, step: Step): boolean {
+    const kind = kindOfPart(part);
     const effect = {
       kind,
       step: step.do,
       isNeeded: watched.needs(kind),
       hasMember: watched.parts.has("member"),
+      isAsBeforeStep: watched.partsBeforeStep.has(part) !== watched.parts.has(part),
       isRetired: watched.isRetired,
       isUndeclaredAndGone:
         watched.declared.length === 0 &&

@@ -10,6 +10,8 @@ interface Effect {
   /** Whether the configuration requires this part. For example, `etcd: false` means that no member is required. */
   readonly isNeeded: boolean;
   readonly hasMember: boolean;
+  /** Whether the host now has this part, or lacks it, as it did before the step. */
+  readonly isAsBeforeStep: boolean;
   /** Whether a retirement has removed its etcd member or its line in [masters], and no return has finished since. */
   readonly isRetired: boolean;
   /** Whether the host is undeclared, powered off, and acknowledged with `host-gone`. */
@@ -27,8 +29,14 @@ const listingKinds: readonly PartKind[] = ["server line", "traffic", "etcd group
 export const isQuorumRiskAccepted = ({ acknowledge }: StackConfig, step: Step): boolean =>
   step.do === "join-member" && acknowledge.includes("second-member");
 
+const rollback: Exceptions = {
+  "a haproxy change that fails its verification is rolled back": ({ step, isAsBeforeStep }) =>
+    step === "balance" && isAsBeforeStep,
+};
+
 /** Exceptions to invariant 2. */
 export const allowedLosses: Exceptions = {
+  ...rollback,
   "a master gets no traffic while its API restarts or is not ready; invariant 5 checks that it is put back": ({
     kind,
   }) => kind === "traffic",
@@ -48,6 +56,7 @@ export const allowedLosses: Exceptions = {
 
 /** Exceptions to invariant 3. */
 export const allowedGains: Exceptions = {
+  ...rollback,
   "drift repair: a declared master's lost lines are put back": ({ kind, step, isNeeded }) =>
     listingKinds.includes(kind) && isNeeded && step !== "put-back",
   "a server that was disabled only at run time is enabled by the next change, as Preflight warns": ({
@@ -62,6 +71,15 @@ export const allowedGains: Exceptions = {
 /** An exception to invariant 4. After a lost connection, the end of an API restart is planned as a separate step. */
 export const isRestOfShownStep = (step: Step, shown: readonly Step[]): boolean =>
   step.do === "put-back" && shown.some((other) => other.do === "restart-master" && other.host === step.node.name);
+
+const stopsEtcd = (step: Step): boolean =>
+  step.do === "stop-leader" ||
+  step.do === "stop-etcd-service" ||
+  (step.do === "disable-manifest" && step.manifest === "etcd.yaml");
+
+/** An exception to invariant 4. Which step stops a leaving host's etcd depends on who leads etcd at that moment. */
+export const isShownEtcdStop = (step: Step, shown: readonly Step[]): boolean =>
+  stopsEtcd(step) && shown.some((other) => stopsEtcd(other) && other.host === step.host);
 
 /** An exception to invariant 5. If the state was lost, an administrator may have removed the part, so a report suffices. */
 export function isReportedMissing(part: Part, host: string, pages: string): boolean {

@@ -9,7 +9,8 @@ const firstLine = (text: string): string => text.split("\n", 1)[0] ?? "";
  * Checks whether the plan postpones work (an adoption, a restart or an edit of lists) to the next run. That happens
  * when a master must be restored, or the cluster adopted, first.
  */
-export const announcesSecondRun = ({ plan }: Run): boolean =>
+export const announcesSecondRun = ({ plan, notes }: Run): boolean =>
+  notes.some((note) => note.includes("not deleted yet, because a master is being restored")) ||
   /After this run, run `[^`]+` again|only adopts the cluster\. Run `[^`]+` again/.test(plan.replaceAll(/\s+/g, " "));
 
 /** Checks invariant 5 after a successful `up`: a second run must have nothing to do. */

@@ -6,6 +6,8 @@ export const invariants = {
   4: "`up` did only what `preview` showed.",
   5: "After a successful `up`, a second one has nothing to do, and no declared host is left with something that we turned off.",
   6: "Following a refusal's advice leads out, never in a circle.",
+  7: "A host lost its member or its Node only after it was backed up.",
+  8: "A host lost its member or its Node only after each of its CAs was on a remaining host.",
 } as const;
 
 export interface Violation {

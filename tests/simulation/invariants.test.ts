@@ -6,14 +6,17 @@ import type { Inputs } from "../../providers/engine/model/inputs.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { ansibleInventory } from "../../providers/resources/ansible-inventory/resource.ts";
+import { certificateAuthority } from "../../providers/resources/certificate-authority/resource.ts";
 import { masterBackup } from "../../providers/resources/master-backup/resource.ts";
 import { masterReturn } from "../../providers/resources/master-return/resource.ts";
 import { nodeDrain } from "../../providers/resources/node-drain/resource.ts";
 import { preflight } from "../../providers/resources/preflight/resource.ts";
 import { staticPods } from "../../providers/resources/static-pods/resource.ts";
+import { smallClusterRisks } from "../../simulator/config.ts";
 import { classOf } from "../../simulator/invariants/violation.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { EventName } from "../../simulator/search/events.ts";
-import { type Story, playStory } from "../../simulator/search/story.ts";
+import { type Story, playStory, storyShapes } from "../../simulator/search/story.ts";
 import { masterName } from "./support.ts";
 
 /** In this scenario, every random choice picks the first candidate, which is master-0. */
@@ -117,4 +120,20 @@ it("invariant 6 fails if the advice of two refusals forms a loop", async (t) => 
 it("invariant 6 fails if a step fails in every run", async (t) => {
   breakPlan(t, staticPods, (steps) => steps.map((step) => stopPod(step.host, "missing.yaml")));
   assert.equal(await violationIn(retirement), "6: StaticPods fails in every run");
+});
+
+/** These masters have no member, so the product's own check before a member's removal does not stop the run. */
+const withoutMember: Story = { ...retirement, shape: "4 masters, etcd on 3 hosts of its own" };
+
+it("invariant 7 fails if a master is not backed up", async (t) => {
+  const stack = await adoptedStack(storyShapes[withoutMember.shape], { acknowledge: [...smallClusterRisks] });
+  breakPlan(t, masterBackup, () => []);
+  stack.cluster.archives = [];
+  const { violations } = await stack.deleteLine(masterName(3)).up();
+  assert.deepEqual(violations.map(classOf), ["7: a host leaves without a backup"]);
+});
+
+it("invariant 8 fails if a CA is not handed over", async (t) => {
+  breakPlan(t, certificateAuthority, () => []);
+  assert.equal(await violationIn(withoutMember), "8: a host leaves with the only copy of a CA");
 });

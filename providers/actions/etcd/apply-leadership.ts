@@ -1,5 +1,5 @@
 /** Moves etcd's leadership away from a leaving member. */
-import { quorum, quorumState } from "../../cluster/etcd/quorum.ts";
+import { quorum } from "../../cluster/etcd/quorum.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -7,7 +7,7 @@ import { findEtcdctlError, isUnsupportedCommand } from "../../formats/etcd/etcdc
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
-import { backoffSeconds, etcdRetrySeconds, recheckRemoval } from "./apply-recheck.ts";
+import { backoffSeconds, etcdRetrySeconds, recheckLeaderStop } from "./apply-recheck.ts";
 import { disableEtcd } from "./apply-stop.ts";
 import {
   type MemberView,
@@ -113,20 +113,7 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
     `it is safe to stop etcd on ${host}`,
     etcdRetrySeconds,
     async () => {
-      const { refusals: current, isPermanent, members } = await recheckRemoval(context, host);
-      const healthyOthers = quorumState(members.filter(({ id }) => id !== member)).healthy;
-      const { members: memberCount, quorum: needed } = quorumState(members);
-      const unhealthyNames = members.filter(({ id, healthy }) => id !== member && !healthy).map(({ name }) => name);
-      const quorumLoss = {
-        summary: `Stopping etcd on ${host} would cause a loss of quorum.`,
-        details: [
-          `Only ${healthyOthers} of ${memberCount} members would be healthy, but quorum needs ${needed}.`,
-          ...(unhealthyNames.length === 0 ? [] : [`etcd is unhealthy on ${unhealthyNames.join(", ")}.`]),
-        ],
-        fix: `Repair the unhealthy members, then run \`${pulumiCli("up")}\` again.`,
-      };
-      const allRefusals =
-        current.length === 0 && healthyOthers < needed ? [new Refusal("quorum-lost", quorumLoss)] : current;
+      const { refusals: allRefusals, isPermanent } = await recheckLeaderStop(context, step);
       return allRefusals.length === 0 || isPermanent || Date.now() >= giveUpAt
         ? { done: allRefusals }
         : { seen: describeBlockers(allRefusals) };

@@ -51,6 +51,21 @@ export async function checkBackups(files: readonly ListedBackup[]): Promise<Chec
   return checkedBackups;
 }
 
+const archiveSchema = storedFileSchema.extend({ machineId: z.string() });
+
+/** Returns the kinds of archive of which this host has one that matches its manifest, and that came from this machine. */
+export async function verifiedArchiveKinds(archive: string, host: string, machineId?: string): Promise<BackupKind[]> {
+  const folder = join(archive, host);
+  const kinds = new Set<BackupKind>();
+  for (const file of backupFilesIn(await listFolder(folder), folder, host).toReversed()) {
+    if (kinds.has(file.kind)) continue;
+    const { data } = archiveSchema.safeParse(await readManifest(file.archive));
+    if (data === undefined || data.machineId !== (machineId ?? data.machineId)) continue;
+    if (await isUnaltered({ ...data, archive: file.archive })) kinds.add(file.kind);
+  }
+  return [...kinds];
+}
+
 /** Returns, for each master, the time (epoch milliseconds) of its newest complete and verified backup set. */
 export async function lastCompleteBackups(
   archive: string,

@@ -21,7 +21,7 @@ const sentencesByReason = (reasons: HostReasons, formatSentence: (names: string,
 function cleanupNotes(world: World, change: Change): string[] {
   const { held = {}, files = {} } = world.hostsCleanup ?? {};
   const unreachableHosts = Object.entries(files).flatMap(([host, facts]): HostReasons =>
-    isReachable(facts) ? [] : [[host, ""]],
+    isReachable(facts) ? [] : [[host, facts.unreachable]],
   );
   const keptEntries = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { verdicts }]) =>
     verdicts.flatMap(({ retiredHost, kept }) => (kept === undefined ? [] : [{ host, retiredHost, kept }])),
@@ -37,10 +37,12 @@ function cleanupNotes(world: World, change: Change): string[] {
       const retiredHosts = listNames(group.map(({ retiredHost }) => retiredHost));
       return `/etc/hosts on ${hosts} still has entries for ${retiredHosts} (retired). ${escapeAsOneLine(kept)}`;
     }),
-    ...sentencesByReason(
-      unreachableHosts,
-      (hosts) => `Could not check whether /etc/hosts on ${hosts} still lists a retired host. The next run tries again.`,
-    ),
+    ...unreachableHosts
+      .slice(0, 1)
+      .map(
+        ([host, reason]) =>
+          `Could not check whether /etc/hosts on ${listNames(unreachableHosts.map(([name]) => name))} still lists a retired host. The next run tries again. Cause on ${listNames([host])}: ${escapeAsOneLine(reason)}`,
+      ),
   ];
 }
 

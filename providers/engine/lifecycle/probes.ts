@@ -18,11 +18,12 @@ import type { FileCopy } from "../../cluster/host/kept-copies.ts";
 import type { AnsibleCheck, AnsibleVerdict } from "../../cluster/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { ClusterLeftovers } from "../../cluster/leftovers/cluster.ts";
-import type { HostLeftovers, SearchTarget, NodeWithLeftovers } from "../../cluster/leftovers/host-files.ts";
+import type { HostLeftovers, NodeWithLeftovers, SearchTarget } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
-import type { ProfileFacts, ComparisonQuery } from "../../cluster/master/profile.ts";
+import type { ComparisonQuery, ProfileFacts } from "../../cluster/master/profile.ts";
 import type { ArchivedCredentials, CopyTexts, NewMachineFacts } from "../../cluster/master/return-facts.ts";
 import type { ArchiveState, LocalBackup } from "../../formats/archive-entries.ts";
+import type { BackupKind } from "../../formats/backup-names.ts";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -110,6 +111,8 @@ export interface LocalProbes {
   local(context: ProbeContext): Promise<LocalFacts>;
   /** Finds the host's intact backup archives that contain a CA, newest first. */
   archivedCas(folder: string, host: string): Promise<ArchivedCa[]>;
+  /** Returns the kinds of which the host has an intact backup. With `machineId`, another machine's do not count. */
+  verifiedBackups(folder: string, host: string, machineId: string | undefined): Promise<BackupKind[]>;
   /** Reads the log of earlier runs in `folder`, to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
   archiveState(file: LocalBackup): Promise<ArchiveState>;

@@ -1,6 +1,6 @@
 /** Plans the etcd snapshot, the backups of /etc/etcd, and a test that starts etcd and an API server from them. */
 import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
-import { lacksMasterFiles } from "../../backup/in-service.ts";
+import { lacksEtcdFiles, lacksMasterFiles } from "../../backup/in-service.ts";
 import { etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
 import { drillProgramNames, programCacheFolder } from "../../cluster/drill/programs.ts";
 import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
@@ -56,7 +56,7 @@ export const planSnapshot: Planner = (world, change) => {
   const leavingEtcdHosts = Object.keys(leavingAs(change, "etcd")).filter((host) => {
     const facts = leavingMasterFacts(world, change, host);
     if (facts === undefined || (leavesAs(host, change, "master") && lacksMasterFiles(facts))) return false;
-    return facts.files.etcdConf !== undefined || facts.unreadable.length > 0 || !hasSeparateEtcd(stayingHosts(change));
+    return !lacksEtcdFiles(facts) || !hasSeparateEtcd(stayingHosts(change));
   });
   const configBackups = [...leavingEtcdHosts, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
   const { via } = newestMember.etcd;

@@ -9,12 +9,15 @@ import type { StepContext } from "../../../providers/engine/lifecycle/session.ts
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { mapValues } from "../../../providers/formats/collections.ts";
+import { isReachable } from "../../../providers/formats/facts.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { planMembership } from "../../../providers/resources/etcd-membership/plan.ts";
 import {
   type FakePart,
+  caFactsAt,
   healthyWorld,
   master,
   masterAddress,
@@ -213,11 +216,11 @@ export class FakeEtcd {
     const session = {
       run: "run",
       chain: retirementChain,
-      driver: sshDriver,
+      driver: { ...sshDriver, probes: { ...sshDriver.probes, verifiedBackups: () => Promise.resolve(["master"]) } },
       forget: () => undefined,
       step: (work: () => Promise<unknown>) => work(),
       requirePermission: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),
-      collectFacts: (asked: Change) => Promise.resolve({ world: this.world, change: asked }),
+      collectFacts: (asked: Change) => Promise.resolve({ world: afterHandOver(this.world), change: asked }),
       hosts: () => Promise.resolve(this.world.hosts),
       host: (name: string, address: string) => {
         const run = (script: string, options: CommandOptions) =>
@@ -240,4 +243,10 @@ export class FakeEtcd {
   async up(steps = this.plan()): Promise<void> {
     for (const step of steps) await applyStep(this.context(), step);
   }
+}
+
+/** Gives every host the first master's CAs. */
+function afterHandOver(world: World): World {
+  const authority = [caFactsAt("/etc/origin/master/ca.serial.txt", "1F"), caFactsAt("/etc/etcd/ca/serial", "0A")];
+  return { ...world, hosts: mapValues(world.hosts, (facts) => (isReachable(facts) ? { ...facts, authority } : facts)) };
 }

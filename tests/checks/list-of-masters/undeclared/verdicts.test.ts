@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  halfRetiredHosts,
   classifyUndeclared,
+  halfRetiredHosts,
   mastersToQuery,
 } from "../../../../providers/checks/list-of-masters/undeclared/verdicts.ts";
 import type { FileCopy } from "../../../../providers/cluster/host/kept-copies.ts";
@@ -23,14 +23,15 @@ import {
   master,
   masterAddress,
   memberIdOf,
+  poweredOff,
   probedAt,
   replaceOrThrow,
   unreachable,
   withCluster,
   withEtcd,
   withFile,
-  withMaster,
   withHaproxyConfig,
+  withMaster,
   worldAfter,
 } from "../../../support/world.ts";
 
@@ -341,11 +342,7 @@ describe("an undeclared master that is unreachable", () => {
     const { world, kept } = partlyRetired(done);
     return asFirstRun({ world: unreachable(world, m3), kept });
   };
-  /** The host is unreachable, and its Node is NotReady. */
-  const dead = (done: readonly string[]) =>
-    withCluster(unreachableAfter(done), ({ nodes }) => ({
-      nodes: nodes.map((node) => (node.name === m3 ? { ...node, ready: false } : node)),
-    }));
+  const dead = (done: readonly string[]) => poweredOff(unreachableAfter(done), m3);
   const gone = adoption([`host-gone:${m3}`]);
   for (const done of [[], [pool0], ["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]])
     it(`with ${done.join() || "nothing"} done, is refused until host-gone is acknowledged, and then retired`, () => {

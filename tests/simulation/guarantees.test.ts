@@ -1,0 +1,73 @@
+/** The quorum, the backup and the CAs are verified once more, just before a member is removed. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { authorityOf } from "../../simulator/model/install.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import { masterName, oneLineOf, powerOff } from "./support.ts";
+
+const [m0, m1] = [masterName(0), masterName(1)];
+
+/** Lets something happen at the drain, and asserts that etcd is left alone. */
+async function assertMemberStays(stack: Stack, happen: () => unknown, reason: RegExp): Promise<void> {
+  const { error, violations } = await stack.deleteLine(m0).up({ incident: { at: "cordon", happen } });
+  assert.match(oneLineOf(error), reason);
+  assert.deepEqual([stack.cluster.voters.length, violations], [4, []]);
+}
+
+it("a member stays if its host's backups have disappeared, until new ones are taken", async () => {
+  const stack = await adoptedStack();
+  const { cluster } = stack;
+  const lose = () => (cluster.archives = cluster.archives.filter(({ host }) => host !== m0));
+  await assertMemberStays(stack, lose, /has no verified backup of master-0.*backup\.stamp/);
+  await stack.configure({ backup: { stamp: "new" } }).mustUp();
+  assert.equal(cluster.members.length, 3);
+});
+
+for (const [lost, reason] of [
+  [{ authority: [] }, /No remaining host has the current copy of etcd's CA/],
+  [{ signers: [] }, /No remaining host has the current copy of the CA in \/etc\/origin\/logging/],
+] as const)
+  it(`a member stays if the new holder has lost its ${Object.keys(lost).join()}, until that is copied again`, async () => {
+    const stack = await adoptedStack();
+    const [first, holder] = [stack.cluster.machine(m0), stack.cluster.machine(m1)];
+    first.pki = { ...first.pki, signers: ["/etc/origin/logging"] };
+    // This risk is for a host that is gone, so it does not excuse a host that still has the CA.
+    await assertMemberStays(
+      stack.acknowledge("authority-lost"),
+      () => (holder.pki = { ...holder.pki, ...lost }),
+      reason,
+    );
+    await stack.mustUp();
+    assert.deepEqual([holder.pki.authority.length, holder.pki.signers], [2, first.pki.signers]);
+  });
+
+it("a member stays if its host has issued a certificate since the handover", async () => {
+  const stack = await adoptedStack();
+  const first = stack.cluster.machine(m0);
+  const issue = () => (first.pki = { ...first.pki, authority: [authorityOf("openshift", "FFF")] });
+  await assertMemberStays(stack, issue, /current copy of ca\.serial\.txt/);
+  await stack.mustUp();
+});
+
+it("a cluster that has no CA anywhere retires its first master", async () => {
+  const stack = await adoptedStack();
+  for (const machine of stack.cluster.machines) machine.pki = { ...machine.pki, authority: [] };
+  await stack.deleteLine(m0).mustUp();
+  assert.equal(stack.cluster.members.length, 3);
+});
+
+it("the leader is not stopped after another member has died", async () => {
+  const stack = (await adoptedStack()).deleteLine(m0);
+  const { error } = await stack.up({ incident: { at: "stop-leader", happen: () => powerOff(stack, masterName(2)) } });
+  assert.match(error, /a safety check failed/);
+  assert.equal(stack.cluster.voters.length, 3);
+});
+
+it("a member stays after another one has become unhealthy", async () => {
+  const stack = (await adoptedStack()).deleteLine(masterName(3));
+  await stack.up({
+    incident: { at: "remove-member", happen: () => (stack.cluster.machine(m1).etcdFault = "unhealthy") },
+  });
+  assert.equal(stack.cluster.members.length, 4);
+});

@@ -4,6 +4,7 @@ import { resourceChain } from "../../providers/resources/chain.ts";
 import type { Stop } from "../interruption.ts";
 import { type Violation, classOf } from "../invariants/violation.ts";
 import { type EventName, storyEvents } from "./events.ts";
+import { type HostFailure, hostFailures } from "./failures.ts";
 import { type Story, type StoryEvent, type StoryRound, playStory, storyShapes } from "./story.ts";
 
 const eventAmong = (names: readonly EventName[]): fc.Arbitrary<StoryEvent> =>
@@ -18,9 +19,11 @@ const kindsOfEvents = fc
   .map((events) => [...new Set(events.map(({ name }) => name))]);
 
 /** Later steps get extra weight, because the first ten steps of most runs are only backups. */
+const stepIndex = fc.oneof(fc.nat(45), fc.integer({ min: 9, max: 22 }));
+
 const stop: fc.Arbitrary<Stop> = fc.record({
   how: fc.constantFrom("kill", "fail", "kill", "fail", "lose-answer"),
-  at: fc.oneof(fc.nat(45), fc.integer({ min: 9, max: 22 })),
+  at: stepIndex,
   phase: fc.constantFrom("before", "within", "after"),
   effects: fc.integer({ min: 1, max: 4 }),
 });
@@ -33,6 +36,13 @@ const targets = fc
 const sometimes = <T>(arbitrary: fc.Arbitrary<T>, percent: number): fc.Arbitrary<T | undefined> =>
   fc.oneof({ weight: 100 - percent, arbitrary: fc.constant(undefined) }, { weight: percent, arbitrary });
 
+const failure: fc.Arbitrary<HostFailure> = fc.record({
+  how: fc.constantFrom(...(Object.keys(hostFailures) as HostFailure["how"][])),
+  at: stepIndex,
+  host: sometimes(fc.nat(59), 70),
+  isRepaired: fc.boolean(),
+});
+
 const stories: fc.Arbitrary<Story> = kindsOfEvents.chain((names) =>
   fc.record({
     shape: fc.constantFrom(...(Object.keys(storyShapes) as Story["shape"][])),
@@ -40,6 +50,7 @@ const stories: fc.Arbitrary<Story> = kindsOfEvents.chain((names) =>
       fc.record({
         events: fc.array(eventAmong(names), { minLength: 1, maxLength: 3 }),
         stop: sometimes(stop, 45),
+        failure: sometimes(failure, 30),
         targets: sometimes(targets, 4),
         reversed: fc.boolean(),
       }),
@@ -97,6 +108,7 @@ const simplerRounds = (round: StoryRound): StoryRound[][] => [
   ...(round.events.length > 1
     ? round.events.map((_event, at) => [{ ...round, events: round.events.toSpliced(at, 1) }])
     : []),
+  ...(round.failure ? [[{ ...round, failure: undefined }]] : []),
   ...((round.stop ?? round.targets) ? [[{ ...round, stop: undefined, targets: undefined }]] : []),
 ];
 

@@ -1,6 +1,8 @@
 /** Runs a generated scenario ("story"): rounds of events, each followed by an `up` that may be interrupted. */
-import { type StackConfig, hostLists, hostEntriesOf, smallClusterRisks } from "../config.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { type StackConfig, hostEntriesOf, hostLists, smallClusterRisks } from "../config.ts";
 import { describeStep } from "../describe.ts";
+import { reachableAt } from "../driver/probes.ts";
 import type { Stop } from "../interruption.ts";
 import { followAdvice } from "../invariants/advice.ts";
 import { announcesSecondRun, checkNothingLeft, checkRetryHelps } from "../invariants/second-run.ts";
@@ -9,7 +11,8 @@ import { type ClusterShape, site } from "../model/install.ts";
 import { shortName } from "../model/texts.ts";
 import { adoptedStack } from "../prepared-stacks.ts";
 import type { Run, Stack, UpOptions } from "../stack.ts";
-import { type EventName, type EventContext, storyEvents } from "./events.ts";
+import { type EventContext, type EventName, storyEvents } from "./events.ts";
+import { type HostFailure, hostFailures } from "./failures.ts";
 
 export const storyShapes = {
   "4 masters": { masters: 4 },
@@ -29,6 +32,7 @@ export interface StoryEvent {
 export interface StoryRound {
   readonly events: readonly StoryEvent[];
   readonly stop: Stop | undefined;
+  readonly failure?: HostFailure | undefined;
   readonly targets: readonly string[] | undefined;
   readonly reversed: boolean;
 }
@@ -105,6 +109,19 @@ class StoryRunner {
     if (detail !== undefined) this.lines.push(detail === "" ? name : `${name}: ${detail}`);
   }
 
+  /** Lets a host fail. @returns the function that repairs it */
+  #failHost({ how, host }: HostFailure, step: Step): (() => unknown) | undefined {
+    const { cluster } = this.#stack;
+    const working = cluster.machines.filter((machine) => reachableAt(cluster, machine.address) === machine);
+    const machine =
+      host === undefined ? working.find(({ name }) => name === this.#lastHost) : working[host % working.length];
+    if (machine === undefined) return undefined;
+    this.lines.push(`in the next run, ${shortName(machine.name)} ${how} before ${describeStep(step)}`);
+    const repair = hostFailures[how](cluster, machine);
+    cluster.settle();
+    return repair;
+  }
+
   async #up(options: UpOptions): Promise<Run> {
     const run = await this.#stack.up(options);
     this.runs += 1;
@@ -125,15 +142,27 @@ class StoryRunner {
   }
 
   /** @returns whether the story can continue */
-  async play({ events, ...options }: StoryRound): Promise<boolean> {
+  async play({ events, failure, ...rest }: StoryRound): Promise<boolean> {
+    let repair: (() => unknown) | undefined;
+    const incident = failure && { at: failure.at, happen: (step: Step) => (repair = this.#failHost(failure, step)) };
+    const options = { ...rest, incident };
     // After an unfinished run, people try again within minutes. Otherwise a month passes.
     this.#stack.waitDays(this.#isUnfinished ? 0.01 : 30);
     for (const event of events) this.#applyEvent(event);
     let run = await this.#up(options);
     if (run.reasons.length > 0 && this.violations.length === 0 && (await this.#followAdvice(run)))
       run = await this.#up(options);
-    if (run.refusal !== "" || this.violations.length > 0) return false;
+    if ((run.refusal !== "" && repair === undefined) || this.violations.length > 0) return false;
     this.#remember();
+    if (repair !== undefined) {
+      if (failure?.isRepaired === true) {
+        repair();
+        this.#stack.cluster.settle();
+        this.lines.push("the host is repaired");
+      }
+      this.#isUnfinished = true;
+      return true;
+    }
     const isFullRun = options.targets === undefined;
     // A node that fails is skipped and left for the next run, as the manual describes.
     const isPostponed = run.stoppedAt?.apart === true || announcesSecondRun(run);

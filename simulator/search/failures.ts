@@ -1,0 +1,33 @@
+/** The ways in which a host can fail during a run. Each returns the function that repairs the host. */
+import type { Cluster } from "../model/cluster.ts";
+import { setPower } from "../model/install.ts";
+import { type Machine, isStarted } from "../model/machine.ts";
+
+export const hostFailures = {
+  "loses power": (cluster, machine) => {
+    setPower(cluster, machine, false);
+    return () => setPower(cluster, machine, true);
+  },
+  "stops accepting SSH": (_cluster, machine) => {
+    machine.ssh = false;
+    return () => (machine.ssh = true);
+  },
+  "fails every command": (_cluster, machine) => {
+    machine.commandError = "Your password has expired.";
+    return () => (machine.commandError = undefined);
+  },
+  "gets an unhealthy etcd": (_cluster, machine) => {
+    if (isStarted(machine, "etcd.yaml")) machine.etcdFault = "unhealthy";
+    return () => (machine.etcdFault = undefined);
+  },
+} as const satisfies Record<string, (cluster: Cluster, machine: Machine) => () => unknown>;
+
+export interface HostFailure {
+  readonly how: keyof typeof hostFailures;
+  /** The index of the step before which the host fails. */
+  readonly at: number;
+  /** Chooses among the working hosts. By default, the host of the last event fails. */
+  readonly host: number | undefined;
+  /** Whether somebody repairs the host right after the run. */
+  readonly isRepaired: boolean;
+}

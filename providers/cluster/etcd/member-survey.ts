@@ -59,8 +59,8 @@ export function queryMembersScript(address: string, urls: readonly string[], rev
   return withFramedOutput(`${etcdShell(address)}
 etcd_timeout=${seconds + 9}
 at() { url=$1; shift; in_etcd ETCDCTL_API=3 etcdctl ${memberCertificateOptions} --endpoints "$url" --command-timeout ${seconds}s "$@"; }
-# all write at the same time: a short answer is written in one piece
-say() { n=$1; shift; out=$("$@" 2>&1); c=$?; printf '\\n%s %s checked\\n%.2900s\\n::%s' "$mark" "$n" "$out" $c; }
+# all write at the same time: dd writes a short answer in one piece, where bash would write each line
+say() { n=$1; shift; out=$("$@" 2>&1); c=$?; printf '\\n%s %s checked\\n%.2900s\\n::%s' "$mark" "$n" "$out" $c | dd obs=4096 status=none; }
 ${urls.map((url, n) => sh`say ${`${query}:${n}`} at ${url} endpoint ${args} -w json &`).join("\n")}
 wait`);
 }

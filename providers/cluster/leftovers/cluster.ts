@@ -5,7 +5,7 @@
 import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
 import { ocSetupShell } from "../api/oc-environment.ts";
 import { getLeasesShell } from "../api/probe.ts";
-import { withFramedOutput } from "../host/framed-output.ts";
+import { inParallelShell, withFramedOutput } from "../host/framed-output.ts";
 import type { HostPatterns } from "../host/patterns.ts";
 import { parseFramedOutput } from "../host/sections.ts";
 
@@ -120,9 +120,7 @@ ${filterCommands.join("\n")}
 }
 leftovers() {
   # two at a time: it takes no longer than the half of them, and is no burden
-  { ${queriesShell(consoleQueries)}; } &
-  ${queriesShell(controlPlaneQueries)}
-  wait
+  ${inParallelShell(queriesShell(controlPlaneQueries), queriesShell(consoleQueries))}
   echo end
 }
 part cluster leftovers`);
@@ -147,7 +145,7 @@ export function parseClusterLeftovers(stdout: string, leaving: readonly string[]
   const errors = lines.flatMap((line) =>
     line.startsWith("unknown ") ? lastLines(escapeControls(line.slice(8)), 1) : [],
   );
-  // Two queries run in parallel, so the results are sorted to make their order stable.
+  // The results are sorted, so that their order does not depend on that of the queries.
   const sortByJson = <T>(items: readonly T[]): T[] =>
     items.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   return {

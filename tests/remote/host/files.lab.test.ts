@@ -230,7 +230,10 @@ describe("replaceFile", () => {
       replaceFile(host, replacement({ validate: (t) => sh`echo x >> ${t}` })),
       /the new content did not arrive completely/,
     );
-    await refused(replaceFile(host, replacement({ validate: () => "no-such-program" })), /no-such-program: not found/);
+    await refused(
+      replaceFile(host, replacement({ validate: () => "no-such-program" })),
+      /no-such-program: .*not found/,
+    );
     const before = fileState("haproxy.cfg");
     const deadline = await shortDeadline(host);
     await assert.rejects(

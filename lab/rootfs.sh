@@ -22,5 +22,7 @@ chmod 440 "$part/etc/sudoers.d/ops"
 rm -f "$part"/usr/sbin/policy-rc.d "$part"/var/cache/apt/archives/*.deb "$part"/etc/ssh/ssh_host_* # host keys are made per host
 # real hosts allow a few unauthenticated connections at once; the lab's tests open many in the same second
 printf 'MaxStartups 100\nUseDNS no\n' >"$part/etc/ssh/sshd_config.d/lab.conf"
+# RHEL 7's /bin/sh is bash, and Debian's is dash
+ln -sf bash "$part/bin/sh"
 install -d -m 700 "$part/root/.ssh"
 mv -T "$part" "$target"

@@ -77,7 +77,13 @@ async function assertDoctorFindsAll(stack: TestStack): Promise<void> {
   assert.deepEqual(unchecked, []);
 }
 
+async function assertShIsBash(hosts: readonly string[]): Promise<void> {
+  for (const host of hosts)
+    assert.match(await mustRun(host, "/bin/sh -c 'echo $BASH_VERSION'"), /^\d/, `/bin/sh is not bash on ${host}`);
+}
+
 export async function assertReturnWithDegradedMaster(host: string, stack: TestStack): Promise<void> {
+  await assertShIsBash([host, "lb-0", "node-0"]);
   const masters = (await stack.outputs())["masters"] as string[];
   const config = readFileSync(stack.config, "utf8");
   const fault = /degraded The controllers on master-1\S+ are disabled\. To start them, move /;

@@ -1,9 +1,8 @@
-/** Compares with lab recordings of commit b761816e: the model takes the same steps, and its states can still be read. */
+/** Compares with lab recordings of releases: the model takes the same steps, and their states can still be read. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
 import { unhideProperties } from "../../providers/engine/lifecycle/provider.ts";
-import type { KnownIdentities } from "../../providers/engine/model/world.ts";
 import { readSettings } from "../../providers/formats/check-settings.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { type Recording, operationStories, readRecordings } from "../states/recording.ts";
@@ -11,7 +10,16 @@ import { runOnModel, stepsInTranscript } from "./operations.ts";
 import { type CheckpointResource, assumeIdentities, resourcesIn } from "./stored-state.ts";
 import { assertNoAction, filesOfSite } from "./support.ts";
 
-const recordings = readRecordings("b761816e");
+const releases = ["b761816e", "2e9f8527"].map((commit) => ({ commit, recordings: readRecordings(commit) }));
+
+/** Commit b761816e stored `known` and `lastReturn` instead of a ledger. The parser is under test, so it is not used. */
+interface StoredInputs {
+  readonly ledger?: {
+    hosts: Record<string, { identity?: { machine?: string }; operations?: { master?: { left?: string } } }>;
+  };
+  readonly known?: Record<string, { machine?: string }>;
+  readonly lastReturn?: Record<string, string>;
+}
 
 /** Loads the recorded state and its acknowledgements into a stack whose cluster is at the same point. */
 function withRecordedState(stack: Stack, { state, config, identities, transcript }: Recording): Stack {
@@ -20,12 +28,13 @@ function withRecordedState(stack: Stack, { state, config, identities, transcript
     .checkpoint.latest;
   const provider = stored.find(({ urn }) => urn.includes("pulumi:providers:pulumi-nodejs"))?.inputs ?? {};
   const resources = resourcesIn(stored);
-  const inputs = unhideProperties(resources["Preflight"]?.inputs ?? {});
-  const lastReturn = (inputs["lastReturn"] ?? {}) as Record<string, string>;
-  const known = inputs["known"] as KnownIdentities;
-  for (const balancer of cluster.balancers) balancer.id = known[balancer.name]?.machine ?? "";
+  const { ledger, known, lastReturn }: StoredInputs = unhideProperties(resources["Preflight"]?.inputs ?? {});
+  for (const balancer of cluster.balancers)
+    balancer.id = (ledger?.hosts[balancer.name]?.identity ?? known?.[balancer.name])?.machine ?? "";
   assumeIdentities(cluster, identities);
-  for (const node of cluster.nodes) if (node.returned !== undefined) node.returned = lastReturn[node.name] ?? "";
+  for (const node of cluster.nodes)
+    if (node.returned !== undefined)
+      node.returned = ledger?.hosts[node.name]?.operations?.master?.left ?? lastReturn?.[node.name] ?? "";
   const [lastTime = ""] = transcript.match(/(?<=^\{"at":")[^"]+/gm)?.slice(-1) ?? [];
   cluster.now = Math.ceil(Date.parse(lastTime) / 1000) + 60;
   stack.state = {
@@ -39,32 +48,34 @@ function withRecordedState(stack: Stack, { state, config, identities, transcript
 
 for (const story of operationStories)
   describe(Object.keys(story.operations).join(", "), async () => {
-    for (const { operation, killed, finished, steps } of await runOnModel(story)) {
-      const recorded = (when: "killed" | "finished"): Recording =>
-        recordings[`${operation} ${when}`] ?? assert.fail("not recorded");
+    for (const { operation, killed, finished, steps } of await runOnModel(story))
+      for (const { commit, recordings } of releases) {
+        const recorded = (when: "killed" | "finished"): Recording =>
+          recordings[`${operation} ${when}`] ?? assert.fail("not recorded");
 
-      it(`${operation}: the model takes the steps that the lab took`, () => {
-        const lines = recorded("finished").transcript.split("\n");
-        // That release restarted every API during a rejoin.
-        const kept = lines.filter((line) => operation !== "member-in" || !line.includes('"does":"restart-master"'));
-        assert.deepEqual(steps, stepsInTranscript(kept.join("\n")));
-      });
+        it(`${commit}, ${operation}: the model takes the steps that the lab took`, () => {
+          const lines = recorded("finished").transcript.split("\n");
+          // Commit b761816e restarted every API during a rejoin.
+          const hasExtraRestarts = commit === "b761816e" && operation === "member-in";
+          const kept = lines.filter((line) => !hasExtraRestarts || !line.includes('"does":"restart-master"'));
+          assert.deepEqual(steps, stepsInTranscript(kept.join("\n")));
+        });
 
-      it(`${operation}: a run that was killed under that release is finished`, async () => {
-        const stack = withRecordedState(killed.copy(), recorded("killed"));
-        assert.notDeepEqual((await stack.mustUp()).actions, []);
-        assert.deepEqual(filesOfSite(stack.cluster), filesOfSite(finished.cluster));
-        await assertNoAction(stack);
-      });
+        it(`${commit}, ${operation}: a run that was killed under that release is finished`, async () => {
+          const stack = withRecordedState(killed.copy(), recorded("killed"));
+          assert.notDeepEqual((await stack.mustUp()).actions, []);
+          assert.deepEqual(filesOfSite(stack.cluster), filesOfSite(finished.cluster));
+          await assertNoAction(stack);
+        });
 
-      it(`${operation}: the state of a finished run is read, and nothing is changed`, async () => {
-        const stack = withRecordedState(finished.copy(), recorded("finished"));
-        await assertNoAction(stack);
-        await assertNoAction(stack);
-      });
-    }
+        it(`${commit}, ${operation}: the state of a finished run is read, and nothing is changed`, async () => {
+          const stack = withRecordedState(finished.copy(), recorded("finished"));
+          await assertNoAction(stack);
+          await assertNoAction(stack);
+        });
+      }
   });
 
 it("the recordings contain no local paths from the machine that made them", () => {
-  assert.doesNotMatch(JSON.stringify(recordings), /"\/(?:tmp|work)\/|\/root\/\.cache/);
+  assert.doesNotMatch(JSON.stringify(releases), /"\/(?:tmp|work)\/|\/root\/\.cache/);
 });

@@ -5,7 +5,7 @@ import { addNodes, withAddedNodes } from "../../lab/nodes.ts";
 import { scaleUpMaster } from "../../lab/scale-up.ts";
 import { declareMaster, readyMachineFor } from "../lab/replacements.ts";
 import { TestStack, assertSucceeded } from "../lab/stack.ts";
-import type { OperationStory, RecordedOperation } from "./recording.ts";
+import type { RecordedOperation } from "./recording.ts";
 
 export const prepareOnLab: Readonly<Record<RecordedOperation, (stack: TestStack) => unknown>> = {
   retire: (stack) => stack.drop("master-3"),
@@ -25,7 +25,7 @@ export const prepareOnLab: Readonly<Record<RecordedOperation, (stack: TestStack)
  * @param project the checkout whose program runs; by default this one
  */
 export async function withAdoptedLab<T>(
-  story: OperationStory,
+  story: { readonly masters: number; readonly withWorkers?: true },
   { name, project }: { readonly name: string; readonly project?: string },
   work: (stack: TestStack) => Promise<T>,
 ): Promise<T> {

@@ -43,6 +43,8 @@ export interface Recording {
   readonly config: string;
   /** The content of `transcript.jsonl`, starting with the stack's first `up`. */
   readonly transcript: string;
+  /** The audit lines in each host's journal, keyed by host name. They were not recorded for commit b761816e. */
+  readonly journals?: Readonly<Record<string, readonly string[]>>;
   readonly inventory: string;
   /** The ids of each master and node at that moment, keyed by host name. */
   readonly identities: Readonly<Record<string, RecordedIdentity>>;
@@ -50,10 +52,14 @@ export interface Recording {
 
 export type ReleaseRecordings = Partial<Record<RecordingName, Recording>>;
 
-/** The placeholder that replaces the lab's work folder in every recorded text. */
+/** The path of the lab's work folder during a recording. */
 export const recordedFolder = "/home/admin/openshift-masters/.lab";
 
 const fileOf = (commit: string): string => join(import.meta.dirname, `../fixtures/states/${commit}.json.br`);
+
+/** A tar archive of one backup set and its manifests, laid out as in the `backup.archive` folder. */
+export const recordedBackupOf = (commit: string): string =>
+  join(import.meta.dirname, `../fixtures/states/${commit}-backup.tar.gz`);
 
 export const readRecordings = (commit: string): ReleaseRecordings =>
   existsSync(fileOf(commit))

@@ -1,0 +1,58 @@
+/** The backup set that release 0.14.0 took on the lab can still be listed, verified and read. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { X509Certificate, createPrivateKey } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { after, test } from "node:test";
+import { verifyDrillFile } from "../../providers/backup/drill/collect-set.ts";
+import { readBackup } from "../../providers/backup/restore/apply.ts";
+import { backupSetsOf, isCompleteSet } from "../../providers/backup/sets.ts";
+import { findCaArchives } from "../../providers/backup/store/archived-ca.ts";
+import { archivesOfMaster, readArchivedFiles } from "../../providers/backup/store/master-archives.ts";
+import { checkBackups, storedBackups } from "../../providers/backup/store/stored-sets.ts";
+import { changeWithout } from "../support/world.ts";
+import { recordedBackupOf } from "./recording.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "recorded-backup-"));
+after(() => rmSync(folder, { recursive: true }));
+const unpacked = execFileSync("tar", ["-xvzf", recordedBackupOf("2e9f8527"), "-C", folder], { encoding: "utf8" });
+const backedUpHosts = [0, 1, 2].map((n) => `master-${n}.example.com`);
+
+test("all files are listed as one complete set", async () => {
+  const files = await storedBackups(folder);
+  assert.deepEqual(backupSetsOf(files, Date.now()).map(isCompleteSet), [true]);
+  assert.deepEqual(
+    files.flatMap(({ archive }) => [archive, `${archive}.json`]).sort(),
+    unpacked
+      .match(/^.+\/.+$/gm)
+      ?.map((path) => join(folder, path))
+      .sort(),
+  );
+});
+
+test("each file matches its manifest", async () => {
+  for (const file of await checkBackups(await storedBackups(folder))) {
+    assert.ok(file.verified, file.archive);
+    await verifyDrillFile(file);
+  }
+});
+
+test("each master's archive is accepted for a restore, which compares every entry with the manifest", async () => {
+  for (const host of backedUpHosts) {
+    const [found = assert.fail(host)] = await archivesOfMaster(join(folder, host));
+    assert.equal((await readBackup(found.archive, {})).host, host);
+  }
+});
+
+test("both CAs are found in the first master's archives, and their keys match their certificates", async () => {
+  const archives = await findCaArchives(folder, "master-0.example.com");
+  for (const ca of ["/etc/origin/master", "/etc/etcd/ca"]) {
+    const { archive } =
+      archives.find(({ places }) => places.some(({ path }) => dirname(path) === ca)) ?? assert.fail(ca);
+    const { files } = await readArchivedFiles(archive, [`${ca}/ca.crt`, `${ca}/ca.key`], changeWithout(3, []).settings);
+    const [certificate = "", key = ""] = files.map(({ bytes }) => bytes.toString());
+    assert.ok(new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key)), ca);
+  }
+});

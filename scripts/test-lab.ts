@@ -5,51 +5,22 @@
  * that have already passed on this source tree.
  */
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
-import { availableParallelism } from "node:os";
-import { dirname, join, relative, resolve } from "node:path";
-import { run } from "node:test";
-import { spec } from "node:test/reporters";
+import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { buildLab } from "../lab/build.ts";
 import { prepareLab, removeLab } from "../lab/lab.ts";
 import { programsIn } from "../lab/programs.ts";
-import { formatDuration } from "../providers/formats/text/duration.ts";
 import { commandLog } from "../lab/stack.ts";
 import { Failed } from "../tools/command.ts";
 import { main, showProgress } from "../tools/progress.ts";
 import { cacheFolder, compiledModules } from "../tools/requirements.ts";
 import { runChecks } from "./check.ts";
-import { formatSlowest, longestFirst, saveDurations } from "./testing/durations.ts";
+import { runWithOldTools } from "./testing/old-tools.ts";
 import { TestResults, allTestParts, localParts } from "./testing/results.ts";
+import { fileTimeouts, runFiles, runLocalFiles } from "./testing/run-files.ts";
 import { runQuickTests } from "./testing/run-quick.ts";
 import { selectLabTests } from "./testing/selection.ts";
-import { mainStories, storyName, testFilesOf, tierPatterns } from "./testing/tiers.ts";
-import { watchVerdict } from "./testing/verdict.ts";
-
-/** The timeouts for one file, in minutes. Each is twice what the file needs on a busy machine. */
-const timeouts = { local: 25, story: 45, fullGrid: 600 };
-
-/** Some local tests only wait for timeouts, so there is one more process than there are processors. */
-async function runFiles(label: string, files: readonly string[], minutes: number): Promise<boolean> {
-  const started = Date.now();
-  showProgress(`${label} …`);
-  const durations = new Map<string, number>();
-  const events = run({
-    files: longestFirst(files).map((path) => resolve(path)),
-    concurrency: availableParallelism() + 1,
-    timeout: minutes * 60_000,
-  });
-  const hasPassed = watchVerdict(events);
-  events.on("test:summary", ({ file, duration_ms }) => {
-    if (file !== undefined) durations.set(relative(".", file), duration_ms);
-  });
-  for await (const text of events.compose(new spec())) process.stdout.write(String(text));
-  const success = hasPassed();
-  saveDurations(durations);
-  if (files.length > 1) showProgress(`${label}: slowest: ${formatSlowest(durations)}`);
-  showProgress(`${label}: ${success ? "passed" : "FAILED"} in ${formatDuration((Date.now() - started) / 1000)}`);
-  return success;
-}
+import { hostScriptTests, mainStories, storyName, testFilesOf, tierPatterns } from "./testing/tiers.ts";
 
 /** Runs a story. If it fails, the output of its commands is saved, because the next story deletes the lab's folder. */
 async function runStory(path: string, minutes: number): Promise<boolean> {
@@ -92,6 +63,10 @@ function setTestEnvironment(options: Options, runsWholeStories: boolean): void {
 /** Runs a part of the tests, and returns whether it has passed. */
 type PartRunner = (part: string, work: () => Promise<boolean>) => Promise<boolean>;
 
+/** Without the old tools, only the local tests run, because `npm test` covers the others with this machine's tools. */
+const runLocalTests = async (files: readonly string[]): Promise<boolean> =>
+  (await runWithOldTools({ files })) ?? runLocalFiles(files.filter((path) => tierPatterns.local.test(path)));
+
 /**
  * The checks run together with the local tests, at a lower priority (`nice`). They do not run with the stories, because
  * `nice` has no effect against the lab's hosts, which are in other control groups.
@@ -99,13 +74,13 @@ type PartRunner = (part: string, work: () => Promise<boolean>) => Promise<boolea
 async function runLocalParts(files: readonly string[], withChecks: boolean, runPart: PartRunner): Promise<boolean> {
   const passed = await Promise.all([
     !withChecks || runPart(localParts.checks, runChecks),
-    files.length === 0 || runPart(localParts.local, () => runFiles(localParts.local, files, timeouts.local)),
+    files.length === 0 || runPart(localParts.local, () => runLocalTests(files)),
   ]);
   return passed.every(Boolean);
 }
 
 async function runStories(paths: readonly string[], options: Options, runPart: PartRunner): Promise<boolean> {
-  const minutes = options["full-grid"] ? timeouts.fullGrid : timeouts.story;
+  const minutes = options["full-grid"] ? fileTimeouts.fullGrid : fileTimeouts.story;
   const passed: boolean[] = [];
   try {
     for (const path of paths) passed.push(await runPart(storyName(path), () => runStory(path, minutes)));
@@ -131,7 +106,7 @@ async function runEverything(options: Options): Promise<boolean> {
   const runPart = countsForRelease(options) ? runUnlessPassed : runUnrecorded;
   const passed = [
     await runPart(localParts.quick, () => runQuickTests({ files: testFilesOf("quick") })),
-    await runLocalParts(testFilesOf("local"), true, runPart),
+    await runLocalParts([...testFilesOf("local"), ...hostScriptTests()], true, runPart),
     await runStories(testFilesOf("story", "grid"), options, runPart),
   ];
   if (countsForRelease(options)) console.log(results.format(allTestParts()));
@@ -157,7 +132,7 @@ async function runMainTests(options: Options): Promise<boolean> {
   setTestEnvironment(options, false);
   await buildAndPrepareLab();
   const passed = [
-    await runLocalParts(testFilesOf("local"), options.check, runUnrecorded),
+    await runLocalParts([...testFilesOf("local"), ...hostScriptTests()], options.check, runUnrecorded),
     await runStories(mainStories, options, runUnrecorded),
   ];
   return passed.every(Boolean);

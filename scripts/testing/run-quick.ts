@@ -11,6 +11,7 @@ import { showProgress } from "../../tools/progress.ts";
 import { formatSlowest } from "./durations.ts";
 import { createPlainPath } from "./plain-path.ts";
 import type { TestSelection } from "./selection.ts";
+import { runsScripts } from "./tiers.ts";
 import { watchVerdict } from "./verdict.ts";
 
 /** The planners allocate many short-lived objects; a larger young generation saves garbage collections. */
@@ -71,8 +72,7 @@ const estimateWork = (files: readonly string[]): number => sumOf(files, (file) =
 /** On other systems, skips the tests that run host scripts, because those scripts need GNU options and /proc. */
 function withoutLinuxOnly(files: readonly string[]): readonly string[] {
   if (process.platform === "linux") return files;
-  const runsScripts = /node:child_process|\/(?:fake-host|local-host|fake-etcd|requirements|command)\.ts/;
-  const portable = files.filter((file) => !runsScripts.test(readFileSync(file, "utf8")));
+  const portable = files.filter((file) => !runsScripts(file));
   showProgress(`skipping ${files.length - portable.length} files that run shell scripts for Linux`);
   return portable;
 }

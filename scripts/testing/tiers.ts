@@ -1,6 +1,6 @@
 /** Assigns each test file to a tier by its path. The tier determines which command runs the file. */
-import { globSync } from "node:fs";
-import { basename } from "node:path";
+import { globSync, readFileSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
 import { codeFolder } from "../../providers/formats/text/own-command.ts";
 
 export const tierPatterns = {
@@ -21,6 +21,27 @@ export const testFilesOf = (...tiers: readonly Tier[]): string[] =>
   globSync("tests/**/*.test.ts", { cwd: codeFolder })
     .filter((path) => tiers.some((tier) => tierPatterns[tier].test(path)))
     .sort();
+
+/** Checks whether a test file starts programs, either itself or through a file in `tests/` that it imports. */
+export function runsScripts(file: string): boolean {
+  const paths = new Set([resolve(codeFolder, file)]);
+  for (const path of paths) {
+    const source = readFileSync(path, "utf8");
+    if (/node:child_process|\/(?:local-host|requirements|command)\.ts/.test(source)) return true;
+    for (const [, name = ""] of source.matchAll(/^import (?!type )[^;]*?"(\.[^"]+)";$/gm)) {
+      const imported = resolve(dirname(path), name);
+      if (imported.startsWith(join(codeFolder, "tests/"))) paths.add(imported);
+    }
+  }
+  return false;
+}
+
+/** The tests in these folders start programs only as an administrator's or a developer's machine does. */
+const withoutHostScripts = /^tests\/(?:components|scripts|simulation|tools)\//;
+
+/** Returns the files of `npm test` that run a second time, with old tools. */
+export const hostScriptTests = (): string[] =>
+  testFilesOf("quick").filter((path) => !withoutHostScripts.test(path) && runsScripts(path));
 
 /** The stories that `npm run test:lab` runs without arguments. */
 export const mainStories = ["decommission", "drill", "nodes"].map((name) => `tests/lab/${name}.test.ts`);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { codeFolder } from "../../providers/formats/text/own-command.ts";
 import { selectLabTests, selectQuickTests } from "../../scripts/testing/selection.ts";
-import { mainStories, testFilesOf, tierPatterns } from "../../scripts/testing/tiers.ts";
+import { hostScriptTests, mainStories, testFilesOf, tierPatterns } from "../../scripts/testing/tiers.ts";
 
 const sourceOf = (path: string): string => readFileSync(join(codeFolder, path), "utf8");
 
@@ -30,6 +30,14 @@ test("no file of npm test starts a server of the lab or depends on the user", ()
     testFilesOf("quick").filter((path) => needsMore.test(sourceOf(path))),
     [],
   );
+});
+
+test("a file runs again with old tools if it starts a shell, itself or through the files that it imports", () => {
+  const selected = hostScriptTests();
+  for (const name of ["formats/text/quote", "cluster/haproxy/scripts", "resources/retirement-report/destroy"])
+    assert.ok(selected.includes(`tests/${name}.test.ts`), name);
+  for (const name of ["formats/etcd/manifest", "scripts/run-quick"])
+    assert.ok(!selected.includes(`tests/${name}.test.ts`), name);
 });
 
 test("npm test takes a file, a folder, a part of a path or a part of a title", () => {

@@ -387,15 +387,18 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
       cluster.map(([, plan]) => briefSteps(plan(world, change))),
     );
   });
-  it("a leaving host may be unreachable once its Node is deleted", () => {
-    const forgotten = withCluster(lost3, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(3)) }));
+  it("a leaving host may be unreachable once its Node and its member are deleted", () => {
+    const withoutNode = withCluster(lost3, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(3)) }));
+    assert.throws(() => planStaticPods(withoutNode, change), /Could not query master-3/);
+    const removal = planMembership(world, change).find((step) => step.do === "remove-member");
+    const forgotten = worldAfter(withoutNode, removal ?? assert.fail("no removal"));
     assert.deepEqual(planControllers(forgotten, change), []);
     assert.deepEqual(planStaticPods(forgotten, change), []);
     assert.deepEqual(planNodeRemoval(forgotten, change), []);
-    assert.deepEqual(briefSteps(planMembership(forgotten, change)), [
-      `remove-member ${master(0)}`,
-      ...[0, 1, 2].map((n) => `edit ${master(n)}`),
-    ]);
+    assert.deepEqual(
+      briefSteps(planMembership(forgotten, change)),
+      [0, 1, 2].map((n) => `edit ${master(n)}`),
+    );
   });
 });
 

@@ -71,3 +71,15 @@ it("a member stays after another one has become unhealthy", async () => {
   });
   assert.equal(stack.cluster.members.length, 4);
 });
+
+it("a member stays if host-gone was acknowledged early, and its master then only stops accepting SSH", async () => {
+  const stack = (await adoptedStack()).deleteLine(m0).acknowledge(`host-gone:${m0}`);
+  const happen = (): void => {
+    stack.cluster.machine(m0).ssh = false;
+    // The cached facts expire.
+    stack.cluster.tick(120);
+  };
+  const { error } = await stack.up({ incident: { at: "balance", happen } });
+  assert.match(error, /acknowledged as gone, but it is still running/);
+  assert.equal(stack.cluster.voters.length, 4);
+});

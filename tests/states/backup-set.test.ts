@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { X509Certificate, createPrivateKey } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync, truncateSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
@@ -11,7 +11,7 @@ import { readBackup } from "../../providers/backup/restore/apply.ts";
 import { backupSetsOf, isCompleteSet } from "../../providers/backup/sets.ts";
 import { findCaArchives } from "../../providers/backup/store/archived-ca.ts";
 import { archivesOfMaster, readArchivedFiles } from "../../providers/backup/store/master-archives.ts";
-import { checkBackups, storedBackups } from "../../providers/backup/store/stored-sets.ts";
+import { checkBackups, storedBackups, verifiedArchiveKinds } from "../../providers/backup/store/stored-sets.ts";
 import { changeWithout } from "../support/world.ts";
 import { recordedBackupOf } from "./recording.ts";
 
@@ -56,3 +56,16 @@ test("both CAs are found in the first master's archives, and their keys match th
     assert.ok(new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key)), ca);
   }
 });
+
+test("an archive counts as a host's verified backup only if it is intact and from that machine", async () => {
+  const [host, copy] = ["master-1.example.com", join(folder, ".copy")];
+  cpSync(join(folder, host), join(copy, host), { recursive: true });
+  const [{ archive, machineId } = assert.fail(host)] = await archivesOfMaster(join(copy, host));
+  assert.deepEqual((await verifiedArchiveKinds(copy, host, machineId)).sort(), ["etcd-config", "master"]);
+  assert.deepEqual(await verifiedArchiveKinds(copy, host, "0123"), []);
+  truncateSync(archive, 100);
+  assert.deepEqual(await verifiedArchiveKinds(copy, host, machineId), ["etcd-config"]);
+});
+
+test("a backup folder that cannot be listed is not taken for one without CAs", () =>
+  assert.rejects(findCaArchives(folder, "x".repeat(300)), /Could not read the backup folder/));

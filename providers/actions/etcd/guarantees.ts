@@ -3,6 +3,8 @@ import { lacksEtcdFiles, lacksMasterFiles } from "../../backup/in-service.ts";
 import type { CaName } from "../../cluster/archive/archived-ca.ts";
 import { caDetails } from "../../cluster/master/ca-transfer.ts";
 import { leavesAs, membersDown, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { balancerWarning } from "../../engine/model/declared-hosts.ts";
+import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
 import type { BackupKind } from "../../formats/backup-names.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
@@ -44,7 +46,8 @@ export function guaranteeRefusals(
         fix: `Change \`openshift-masters:backup.stamp\`, and run ${again} to take new backups.`,
       }),
     );
-  return refusals;
+  // The steps on a host are skipped if it becomes unreachable while `host-gone` is already acknowledged.
+  return [...refusals, ...refuseGoneButRunning(host, world, change)];
 }
 
 /** No backup is needed of a host that is acknowledged as gone, or that has shown that it lacks the files. */
@@ -77,4 +80,29 @@ function signersOnlyOn(host: string, world: World, change: Change): string[] {
   const held = signersOn(host) ?? archives.flatMap(({ signers = [] }) => signers);
   const kept = stayingMasters(change).flatMap((name) => signersOn(name) ?? []);
   return [...new Set(held)].filter((folder) => !kept.includes(folder)).map((folder) => `the CA in ${folder}`);
+}
+
+/**
+ * Refuses `host-gone` for a master that is still running. Its API would stay in the `kubernetes` service, so the
+ * retirement would fail halfway. The cluster needs up to 40 seconds to notice that a machine is off.
+ */
+export function refuseGoneButRunning(name: string, world: World, change: Change): Refusal[] {
+  if (!isAcknowledgedGone(name, world, change)) return [];
+  if (!clusterTraceOf(name, world, change).isApiEndpoint) return [];
+  return [
+    new Refusal(
+      "gone-host-running",
+      {
+        summary: `${name} is acknowledged as gone, but it is still running.`,
+        details: `The host is unreachable over SSH, and \`host-gone:${name}\` is acknowledged. However, its API server is still an endpoint of the kubernetes service.`,
+        fix: [
+          `Repair SSH access to ${name}, and try again.`,
+          "If you cannot repair SSH access, the machine must be powered off.",
+          balancerWarning(name, change),
+          "After you power the machine off, wait a minute and try again.",
+        ],
+      },
+      { about: name },
+    ),
+  ];
 }

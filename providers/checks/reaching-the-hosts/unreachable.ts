@@ -1,4 +1,5 @@
 /** Remaining hosts must be reachable and healthy. A leaving host must be reachable, unless it is acknowledged as gone. */
+import { refuseGoneButRunning } from "../../actions/etcd/guarantees.ts";
 import { etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { withLeaving } from "../../engine/model/change-edits.ts";
 import {
@@ -12,7 +13,6 @@ import {
 } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
 import { balancerWarning } from "../../engine/model/declared-hosts.ts";
-import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isStillReferenced } from "../../engine/model/planner.ts";
 import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
@@ -179,31 +179,6 @@ export const refuseUnreadableHost = (name: string, facts: Unreachable, change: C
     },
     { about: name },
   );
-
-/**
- * Refuses `host-gone` for a master that is still running. Its API would stay in the `kubernetes` service, so the
- * retirement would fail halfway. The cluster needs up to 40 seconds to notice that a machine is off.
- */
-function refuseGoneButRunning(name: string, world: World, change: Change): Refusal[] {
-  if (!isAcknowledgedGone(name, world, change)) return [];
-  if (!clusterTraceOf(name, world, change).isApiEndpoint) return [];
-  return [
-    new Refusal(
-      "gone-host-running",
-      {
-        summary: `${name} is acknowledged as gone, but it is still running.`,
-        details: `The host is unreachable over SSH, and \`host-gone:${name}\` is acknowledged. However, its API server is still an endpoint of the kubernetes service.`,
-        fix: [
-          `Repair SSH access to ${name}, and try again.`,
-          "If you cannot repair SSH access, the machine must be powered off.",
-          balancerWarning(name, change),
-          "After you power the machine off, wait a minute and try again.",
-        ],
-      },
-      { about: name },
-    ),
-  ];
-}
 
 /** Checks whether etcd or the cluster still refers to the host. If not, a retired host does not have to be reachable. */
 export function isStillInCluster(

@@ -25,6 +25,7 @@ import {
   memberIdOf,
   probeOutput,
   startedAt,
+  withCluster,
 } from "../../support/world.ts";
 
 interface EtcdctlAnswer {
@@ -245,8 +246,11 @@ export class FakeEtcd {
   }
 }
 
-/** Gives every host the first master's CAs. */
+/** Gives every host the first master's CAs, and withdraws the API endpoints. */
 function afterHandOver(world: World): World {
   const authority = [caFactsAt("/etc/origin/master/ca.serial.txt", "1F"), caFactsAt("/etc/etcd/ca/serial", "0A")];
-  return { ...world, hosts: mapValues(world.hosts, (facts) => (isReachable(facts) ? { ...facts, authority } : facts)) };
+  return {
+    ...withCluster(world, { endpoints: { addresses: [], ports: {} } }),
+    hosts: mapValues(world.hosts, (facts) => (isReachable(facts) ? { ...facts, authority } : facts)),
+  };
 }

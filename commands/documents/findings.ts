@@ -50,7 +50,9 @@ export function driftAndCertificates(
   made: Date,
 ): DriftAndCertificates {
   const uncompared = Object.entries(profiles).flatMap(([name, profile]) =>
-    "unknown" in profile ? `Could not compare ${name} with the other masters: ${escapeAsOneLine(profile.unknown)}` : [],
+    "unknown" in profile
+      ? `Could not compare ${name} with the other masters: ${escapeAsOneLine(profile.unknown)}`
+      : (profile.notChecked ?? []).map((what) => `Not checked for ${name}: ${what}.`),
   );
   return {
     differences: findDifferences(mapValues(profiles, ifKnown), made.getTime() / 1000).map((difference) => ({

@@ -24,6 +24,7 @@ import { type FileFacts, type Unknown, fileFromBytes } from "../formats/facts.ts
 import type { Settings } from "../formats/settings.ts";
 import { messageOf } from "../formats/text/explained-error.ts";
 import { sh } from "../formats/text/quote.ts";
+import { RemoteError } from "../remote/host/errors.ts";
 import { type RemoteHost, queryOrThrow } from "../remote/host/host.ts";
 import { probeFiles, readBackup } from "./restore/apply.ts";
 import { type FileDifference, compareFiles } from "./restore/compare.ts";
@@ -60,7 +61,9 @@ export async function collectCredentials(
     (path) => (isKnownPath(path) || isSearchedPath(credentialTable, path)) && !/[\0-\x1f\ufffd]/.test(path),
   );
   const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
-  const missingPaths = await selectOnHost(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
+  const missingPaths = await selectOnHost(host, "credential files", missingFilesScript(root), candidates, stdin).catch(
+    messageOf,
+  );
   if (typeof missingPaths === "string") return failedCheck(missingPaths);
   let problem = `No usable backup archive in ${folder} contains the missing files. Archives from an earlier installation of ${name} are not usable. If you keep archives elsewhere, copy the newest archive and its .json manifest to ${folder}.`;
   for (const { archive, listed } of archives) {
@@ -72,11 +75,14 @@ export async function collectCredentials(
       if (restorableFiles.paths.length === 0) break;
       return restorableFiles;
     } catch (error) {
+      if (error instanceof RemoteError) return failedCheck(error.message);
       problem = `Could not prepare to restore the missing files from the backup archive ${archive}. First, fix the following error and try again. Cause: ${messageOf(error)}`;
     }
   }
   const script = emptyFilesScript(requiredPaths.map((path) => root + path));
-  const missingRequiredPaths = await selectOnHost(host, script, requiredPaths).catch(messageOf);
+  const missingRequiredPaths = await selectOnHost(host, "the required credential files", script, requiredPaths).catch(
+    messageOf,
+  );
   if (typeof missingRequiredPaths === "string") return failedCheck(missingRequiredPaths);
   return missingRequiredPaths.length === 0
     ? undefined
@@ -88,8 +94,14 @@ const failedCheck = (cause: string): Unknown => ({
 });
 
 /** Runs a script on the host and returns the `items` that it selects. Throws if it fails or its output is incomplete. */
-function selectOnHost<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
-  const options = { what: "checking for credential files", deadline: 120, ...(stdin && { stdin }) };
+function selectOnHost<T>(
+  host: RemoteHost,
+  subject: string,
+  script: string,
+  items: readonly T[],
+  stdin?: Buffer,
+): Promise<T[]> {
+  const options = { what: `checking for ${subject}`, deadline: 120, ...(stdin && { stdin }) };
   return queryOrThrow(host, script, options, (stdout) => parseSelectedItems(stdout, items));
 }
 
@@ -126,7 +138,9 @@ async function planRestore(
   if (clusterFiles.length > 0) await locateOnHost(host, clusterFiles, root);
   const homeFiles = files.filter(isHomeFolderFile).map(({ entry }) => entry);
   const usableHomeFiles =
-    homeFiles.length === 0 ? [] : await selectOnHost(host, usableHomesScript(homeFiles, root), homeFiles);
+    homeFiles.length === 0
+      ? []
+      : await selectOnHost(host, "home folders", usableHomesScript(homeFiles, root), homeFiles);
   const fileFactsOf = (path: string): FileFacts | undefined => {
     const file = clusterFiles.find(({ entry }) => `/${entry.path}` === path);
     return file && fileFromBytes(path, file.bytes);

@@ -261,3 +261,9 @@ it("text that comes from a host is escaped in the output", async () => {
   assert.match(reportText(report), /<b>\\x1b\[2J/);
   assert.match(reportHtml(report), /&lt;b&gt;\\x1b\[2J/);
 });
+
+it("is not done while the volumes cannot be listed, because the host may serve one", async () => {
+  const storage = () => Promise.resolve({ unknown: "Forbidden" });
+  const report = await (await afterRetirement(bothOptions)).report([], () => ({ storage }));
+  assert.deepEqual([report.done, kindsIn(report)], [false, ["check-again", "wipe-disk"]]);
+});

@@ -15,6 +15,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { type RetirementRecord, credentialsToHandle } from "../../engine/pages/follow-up.ts";
 import { ownValue, splitIntoChunks } from "../../formats/collections.ts";
 import { hasAnswered, isReachable } from "../../formats/facts.ts";
+import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -203,6 +204,16 @@ async function searchReferences(hosts: readonly FormerHost[], context: CheckCont
     findings,
     keepReasons: hostsCleanup.held,
     hostsFiles: classifyHostsEntries({ ...world, hostsCleanup }, change),
-    uncheckedPlaces: unsearchedPlaces(world),
+    uncheckedPlaces: [
+      ...unsearchedPlaces(world),
+      ...Object.entries(hostsCleanup.files).flatMap(([name, facts]) =>
+        isReachable(facts) || !isReachable(world.leftovers?.hosts[name])
+          ? []
+          : `${hostsFilePath} on ${name}. Cause: ${facts.unreachable}`,
+      ),
+      ...[world.storage, world.room].flatMap((facts) =>
+        facts && "unknown" in facts ? `the volumes. Cause: ${facts.unknown}` : [],
+      ),
+    ],
   };
 }

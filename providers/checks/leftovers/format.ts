@@ -14,6 +14,7 @@ export function unsearchedPlaces(world: World): string[] {
       ? [
           ...(facts.cut === "" ? [] : [`some files on ${name}. Cause: ${facts.cut}`]),
           ...(facts.unread.length === 0 ? [] : [`some files on ${name}. Cause: ${truncatedList(facts.unread, 3)}`]),
+          ...(facts.notChecked ?? []).map((what) => `${name} for ${what}`),
         ]
       : [`${name}. Cause: ${facts.unreachable}`],
   );

@@ -98,11 +98,14 @@ async function addRetiredHosts(host: RemoteHost, fileCopies: readonly FileCopy[]
   const options = { what: "reading the audit records of earlier runs", deadline: 60, limit: 2 * maxJournalBytes };
   const retiredHostsByRun = new Map<string, readonly string[]>();
   for (const runId of runIds) {
-    const names = await queryOrUnknown(host, readJournalScript(runId, maxJournalBytes), options, (stdout) =>
-      stdout.split("\n").flatMap((line) => {
-        const entry = parseRecordEntry(line);
-        return entry?.run === runId && entry.kind === "run" && entry.state === "begin" ? entry.leaves : [];
-      }),
+    const script = withFramedOutput(`journal() { ${readJournalScript(runId, maxJournalBytes)} }; part journal journal`);
+    const names = await queryOrUnknown(host, script, options, (stdout) =>
+      parseFramedOutput(stdout)
+        .lines("journal")
+        .flatMap((line) => {
+          const entry = parseRecordEntry(line);
+          return entry?.run === runId && entry.kind === "run" && entry.state === "begin" ? entry.leaves : [];
+        }),
     );
     if ("unknown" in names) return names;
     retiredHostsByRun.set(runId, names);

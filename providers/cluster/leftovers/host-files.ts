@@ -147,10 +147,8 @@ export function parseHostLeftovers(stdout: string, leaving: readonly string[]): 
     if (line === "cut found") stopReason = `the search stopped after ${maxFindings} matches`;
     if (line === "cut late") stopReason = `the search timed out after ${searchTimeoutSeconds} s`;
   }
-  const apiNames = parseApiNames(sections.optional("api", "which addresses the API's names resolve to") ?? "");
-  const kubeconfigs = parseKubeconfigFacts(
-    sections.optional("kubeconfigs", "which API server its kubeconfigs use") ?? "",
-  );
+  const apiNames = parseApiNames(sections.optional("api", "the addresses of the API's names") ?? "");
+  const kubeconfigs = parseKubeconfigFacts(sections.optional("kubeconfigs", "the servers in its kubeconfigs") ?? "");
   return {
     named: [...mentions.values()],
     unread: [...unreadFiles].slice(0, 50),

@@ -181,6 +181,8 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     manifest: file("manifest"),
   };
   const { etcd, seen: etcdOutput } = parseEtcdFacts(parts);
+  const failedQuery = ["members", "alarms", "health", "status"].find((name) => parts.get(name).state !== "present");
+  if (failedQuery !== undefined) parts.optional(failedQuery, "its etcd member, which counts as failed");
   const fullName = parts.optional("full-name", "its full host name")?.trim();
   const manifestText = (name: string): string =>
     parts.file(`mounts:${name}`, `${masterPaths.pods}/${name}`)?.text ?? "";

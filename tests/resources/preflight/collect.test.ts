@@ -108,7 +108,8 @@ class FakeCluster {
   #answer(name: string, address: string, script: string) {
     this.asked.push([name, address]);
     if (name === this.silent) return Promise.reject(new Error(`${name} is silent`));
-    if (script.includes("journalctl")) return Promise.resolve({ code: 0, stdout: this.journal, stderr: "", took: 1 });
+    if (script.includes("journalctl"))
+      return Promise.resolve({ code: 0, stdout: probeOutput({ journal: this.journal }), stderr: "", took: 1 });
     return Promise.resolve({ code: 0, stdout: probeOutput(this.#parts(name, script)), stderr: "", took: 1 });
   }
   #parts(name: string, script: string): Record<string, FakePart> {

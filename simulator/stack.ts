@@ -2,6 +2,7 @@
 import { diagnose } from "../commands/doctor.ts";
 import type { Diagnosis } from "../commands/documents/diagnosis.ts";
 import { checkRetiredHosts, retirementsInState } from "../commands/report.ts";
+import type { StoredRetirements } from "../providers/checks/follow-up/collect.ts";
 import type { FollowUpReport } from "../providers/checks/follow-up/report.ts";
 import type { Probes } from "../providers/engine/lifecycle/probes.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
@@ -88,6 +89,15 @@ function unplannedSteps(steps: readonly Step[], preview: readonly Step[]): Viola
         !planned.has(describeStep(step)) && !isRestOfShownStep(step, preview) && !isShownEtcdStop(step, preview),
     )
     .map((step) => ({ invariant: 4, kind: `${step.do} was not in the plan`, detail: describeStep(step) }));
+}
+
+/** Reads the state as the `report` command reads the output of `pulumi stack export`. */
+export function storedRetirementsOf(state: StackState): StoredRetirements {
+  const resources = Object.entries(state.resources).map(([label, resource]) => ({
+    type: `pulumi-nodejs:dynamic/openshift:${label}`,
+    ...resource,
+  }));
+  return retirementsInState(JSON.stringify({ deployment: { resources } }));
 }
 
 export class Stack {
@@ -181,12 +191,7 @@ export class Stack {
   }
 
   report(hosts: readonly string[] = [], probes?: UpOptions["probes"]): Promise<FollowUpReport> {
-    const resources = Object.entries(this.state.resources).map(([label, resource]) => ({
-      type: `pulumi-nodejs:dynamic/openshift:${label}`,
-      ...resource,
-    }));
-    const stored = retirementsInState(JSON.stringify({ deployment: { resources } }));
-    return this.#runCommand((session) => checkRetiredHosts(session, stored, hosts), probes);
+    return this.#runCommand((session) => checkRetiredHosts(session, storedRetirementsOf(this.state), hosts), probes);
   }
 
   /** Runs a command that changes nothing. */

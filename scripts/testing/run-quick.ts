@@ -52,7 +52,15 @@ async function runGroup({ files, title }: TestSelection, durations: Map<string, 
 }
 
 /** The folders of `tests/` that share a process. All other folders share one more process. */
-const groups = [["checks", "engine"], ["cluster"], ["formats"], ["resources", "actions"], ["search"], ["commands"]];
+const groups = [
+  ["checks", "engine"],
+  ["cluster"],
+  ["formats"],
+  ["resources", "actions"],
+  ["probes"],
+  ["search"],
+  ["commands"],
+];
 
 const isSimulationTest = (file: string): boolean => file.startsWith("tests/simulation/");
 

@@ -262,7 +262,7 @@ const inventoryProbes = ({ inventory }: Cluster): InventoryProbes => ({
   ansible: () => Promise.resolve({ agrees: true }),
 });
 
-function localProbes(cluster: Cluster): LocalProbes {
+export function localProbes(cluster: Cluster): LocalProbes {
   const exists = (file: LocalBackup): boolean => cluster.archives.some(({ archive }) => archive === file.archive);
   const orLater = <T extends LocalBackup>(file: T, isOfKind: (other: Archive) => boolean) => {
     const later = cluster.archives.find((other) => isOfKind(other) && other.set > parseBackupSetId(file.archive));

@@ -37,13 +37,13 @@ export function runsScripts(file: string): boolean {
 }
 
 /** The tests in these folders start programs only as an administrator's or a developer's machine does. */
-const withoutHostScripts = /^tests\/(?:components|scripts|simulation|tools)\//;
+const withoutHostScripts = /^tests\/(?:components|probes|scripts|simulation|tools)\//;
 
 /** Returns the files of `npm test` that run a second time, with old tools. */
 export const hostScriptTests = (): string[] =>
   testFilesOf("quick").filter((path) => !withoutHostScripts.test(path) && runsScripts(path));
 
 /** The stories that `npm run test:lab` runs without arguments. */
-export const mainStories = ["decommission", "drill", "nodes"].map((name) => `tests/lab/${name}.test.ts`);
+export const mainStories = ["decommission", "drill", "nodes", "sick-master"].map((name) => `tests/lab/${name}.test.ts`);
 
 export const storyName = (path: string): string => basename(path, ".test.ts");

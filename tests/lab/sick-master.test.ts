@@ -1,0 +1,139 @@
+/** The first master accepts a login, but its commands fail. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { before, test } from "node:test";
+import { readStackConfig } from "../../commands/stack-file.ts";
+import { settingsFromConfig } from "../../commands/stack-settings.ts";
+import { everyHost, qualifiedName } from "../../lab/cluster.ts";
+import { runInHost } from "../../lab/hosts.ts";
+import { resetLab } from "../../lab/lab.ts";
+import { stackFiles } from "../../lab/stack.ts";
+import { sshDriver } from "../../providers/actions/ssh-driver.ts";
+import { credentialsOf } from "../../providers/cluster/credentials/table.ts";
+import { hostPatterns } from "../../providers/cluster/host/patterns.ts";
+import type { RemoteHost } from "../../providers/remote/host/host.ts";
+import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
+import { assertCaHolders, caFilesOn } from "./authorities.ts";
+import { underClientLoad } from "./members.ts";
+import { TestStack, assertSucceeded, fingerprintOf, memberIdsByHost, memberIdsOn, onlyWithAll } from "./stack.ts";
+
+const staying = ["master-1", "master-2", "master-3"];
+const brokenProgramsShell = String.raw`for p; do
+  printf '#!/bin/sh\necho %s is broken >&2; exit 126\n' $p | install -D /dev/stdin /var/tmp/broken/$p/$p; done`;
+let stack: TestStack;
+
+before(async () => {
+  await resetLab({ masters: 4 });
+  stack = await TestStack.create("sick-master");
+  assertSucceeded(await stack.up());
+});
+
+test("whichever program fails on a host, its facts are the same or unknown", onlyWithAll, async () => {
+  const programs =
+    "awk cat curl cut date df du find getent grep head hostname ip ls ps readlink sed sha256sum socat sort ss stat systemctl tail timeout tr wc xargs".split(
+      " ",
+    );
+  const { probes } = sshDriver;
+  const target = {
+    name: qualifiedName("master-3"),
+    words: hostPatterns(qualifiedName("master-3"), everyHost["master-3"] ?? ""),
+  };
+  const address = everyHost["lb-1"] ?? "";
+  const haproxy = {
+    config: "/etc/haproxy/haproxy.cfg",
+    service: "haproxy",
+    api: `${address}:8443`,
+    address,
+    names: [target.name],
+  };
+  const queries: (readonly [string, (host: RemoteHost) => Promise<object>])[] = [
+    ["master-0", (host) => probes.master(host, "/backup")],
+    ["master-0", (host) => probes.hostLeftovers(host, [target])],
+    ["master-0", (host) => probes.hostsFile(host)],
+    ["master-0", (host) => probes.credentials(host, credentialsOf(host.name, "/backup"))],
+    ["node-0", (host) => probes.node(host)],
+    ["lb-1", (host) => probes.balancer(host, haproxy)],
+  ];
+  const varying = ["time", "since", "freeForBackup", "status", "detail", "checkOutput", "subject", "notAfter", "token"];
+  const stable = (facts: object): string =>
+    JSON.stringify(facts, (key, value: unknown) =>
+      varying.includes(key) ? undefined : key === "stats" ? typeof value : value,
+    );
+  const connections = new ConnectionPool(settingsFromConfig(readStackConfig(stack.config), {}).ssh);
+  const misread: string[] = [];
+  try {
+    for (const [at, [name, query]] of queries.entries()) {
+      const host = connections.host({ name: qualifiedName(name), address: everyHost[name] ?? "" });
+      await runInHost(name, brokenProgramsShell, ...programs);
+      const intact = stable(await query(host));
+      assert.doesNotMatch(intact, /"(?:unreachable|notChecked|error)"/);
+      for (const program of programs) {
+        const broken = `PATH=/var/tmp/broken/${program}:$PATH\n`;
+        const facts = stable(
+          await query({
+            ...host,
+            name: host.name,
+            address: host.address,
+            ask: (script, options) => host.ask(broken + script, options),
+          }),
+        );
+        if (facts !== intact && !facts.includes(`${program} is broken`))
+          misread.push(`query ${at} without ${program}: ${facts.slice(0, 400)}`);
+      }
+    }
+  } finally {
+    await connections.close();
+  }
+  assert.deepEqual(misread, []);
+});
+
+test("`backup` saves a master whose systemd fails, and reports that and a misplaced setting", async () => {
+  const config = readFileSync(stack.config, "utf8");
+  const systemctl = "/usr/local/sbin/systemctl";
+  await runInHost(
+    "master-0",
+    'printf %s "$2" >"$1"; chmod +x "$1"',
+    systemctl,
+    "#!/bin/sh\necho Failed to get D-Bus connection >&2; exit 1",
+  );
+  const ran = await stack.edit((text) => `${text}openshift-masters:credentials: destroy\n`).own("backup");
+  writeFileSync(stack.config, config);
+  await runInHost("master-0", 'rm "$1"', systemctl);
+  assertSucceeded(ran);
+  assert.match(ran.output, /contains the files of 4 masters, the configuration of 4 etcd members and an etcd snapshot/);
+  assert.match(ran.output, /^Warning: master-0\S+ .*Failed to get D-Bus connection/m);
+  assert.match(ran.output, /openshift-masters:credentials/);
+});
+
+test("with an expired password, the retirement is refused with the host's message, and nothing changes", async () => {
+  const hosts = Object.keys(stack.hosts);
+  const observe = async () => [
+    await memberIdsOn("master-1"),
+    readFileSync(stackFiles.inventory, "utf8"),
+    // chage itself writes to the password files.
+    (await Promise.all(hosts.map(fingerprintOf)))
+      .flat()
+      .filter((line) => !/^\/etc(?:\/(?:passwd|shadow-?|\.pwd\.lock))? /.test(line)),
+  ];
+  const initial = await observe();
+  await runInHost("master-0", "chage -d 0 root");
+  const runs = [
+    await stack.drop("master-0").up(),
+    await stack.acknowledge(`host-gone:${qualifiedName("master-0")}`).up(),
+  ];
+  await runInHost("master-0", "chage -d -1 root");
+  stack.acknowledge();
+  for (const { code, output } of runs) {
+    assert.notEqual(code, 0, output);
+    assert.match(output, /Nothing was changed\.[^]*master-0\S+ accepts a login[^]*Your password has expired/);
+  }
+  assert.deepEqual(await observe(), initial);
+});
+
+test("once the password is repaired, the master is retired with both CAs handed over and no failed request", async () => {
+  const caFiles = await caFilesOn("master-0");
+  await underClientLoad("the first master is retired", staying, async () => assertSucceeded(await stack.up()));
+  await assertCaHolders(stack, "master-1");
+  assert.equal(await caFilesOn("master-1"), caFiles);
+  assert.deepEqual([...(await memberIdsByHost("master-1")).keys()], staying);
+});

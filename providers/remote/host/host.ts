@@ -1,7 +1,8 @@
 import type { Readable } from "node:stream";
 import { QueryFailed, type Unknown, type Unreachable } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
-import { RemoteError } from "./errors.ts";
+import { lastLines } from "../../formats/text/quote.ts";
+import { RemoteError, redact } from "./errors.ts";
 
 export interface CommandOptions {
   /** The purpose of the command in its -ing form, for error messages: `reading haproxy.cfg`. */
@@ -104,7 +105,7 @@ export async function queryOrThrow<T>(
     return parse(stdout);
   } catch (error) {
     if (!(error instanceof QueryFailed)) throw error;
-    const output = stderr || stdout;
+    const output = lastLines(redact(stderr || stdout, []), 2).join("\n");
     throw new RemoteError({ host: host.name, what: options.what, outcome: "failed", seen: error.message, output });
   }
 }

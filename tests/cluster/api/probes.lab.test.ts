@@ -72,7 +72,7 @@ for (const hosts of [few, many])
 
 for (const hosts of [few, many])
   it(`reads the PDBs, the Jobs and the pod labels of ${hosts.length} hosts`, async () => {
-    const facts = parsePdbFacts(await run(pdbProbe(hosts, true)), hosts);
+    const facts = parsePdbFacts(await run(pdbProbe(hosts, true)), hosts, true);
     if ("unknown" in facts) assert.fail(facts.unknown);
     const labels = new Map([["app", "web"]]);
     assert.deepEqual(

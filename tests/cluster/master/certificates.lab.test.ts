@@ -6,7 +6,8 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { after, describe, it } from "node:test";
-import { parseCertificateFacts, certificatesShell } from "../../../providers/cluster/master/certificates.ts";
+import { existsShell } from "../../../providers/cluster/host/framed-output.ts";
+import { certificatesShell, parseCertificateFacts } from "../../../providers/cluster/master/certificates.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import { selfSignedPem } from "./self-signed.ts";
 
@@ -23,7 +24,10 @@ const [soon, late] = [dates[0] ?? 0, dates[1] ?? 0];
 
 describe("reading certificates on a host", () => {
   const readCertificates = async (shell: string, at = host) => {
-    const { stdout } = await at.run(`${certificatesShell.replaceAll("/etc/etcd", at.at("etc"))}\ncertificates`, shell);
+    const { stdout } = await at.run(
+      `${existsShell}\n${certificatesShell.replaceAll("/etc/etcd", at.at("etc"))}\ncertificates`,
+      shell,
+    );
     return parseCertificateFacts(stdout.replaceAll(at.at("etc"), "/etc/etcd"));
   };
   for (const shell of shells) {

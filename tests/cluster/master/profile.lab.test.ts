@@ -19,7 +19,7 @@ import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
-import { changeWithout, decodeProbeOutput } from "../../support/world.ts";
+import { changeWithout, decodeProbeOutput, probeOutput } from "../../support/world.ts";
 import { selfSignedPem } from "./self-signed.ts";
 
 const fakeHost = new FakeShellHost(["sha256sum"]);
@@ -99,11 +99,12 @@ it("reads image ids from docker and from CRI-O, and the node package from rpm", 
 });
 
 it("does not quote truncated output in the error", async () => {
-  const failure = { host: "m", what: "hashing", outcome: "unknown", seen: "no answer", output: "f00dcafe" } as const;
+  const output = probeOutput({ "secret:0": "f00dcafe".repeat(8) }).slice(0, -20);
+  const failure = { host: "m", what: "hashing", outcome: "unknown", seen: "no answer", output } as const;
   const host = { ask: () => Promise.reject(new RemoteError(failure)) } as unknown as RemoteHost;
   const facts = JSON.stringify(await probeProfile(context, host, emptyQuery));
   assert.match(facts, /no answer/);
-  assert.doesNotMatch(facts, /f00dcafe/);
+  assert.doesNotMatch(facts, /Last lines of output/);
 });
 
 it("reads files that will be restored from the archive, following its links, and other files from the host", async () => {

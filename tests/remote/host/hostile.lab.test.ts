@@ -140,14 +140,19 @@ describe("10,000 shell arguments", () => {
 describe("a host that returns arbitrary output", () => {
   // The host prints the marker, so it passes the login shell check.
   const wanted = printMarkerShell.replace(/; $/, "");
+  const noResponse = /the host's response was empty or cut off/;
   const cases: [what: string, script: string, seen: RegExp][] = [
-    ["garbage", `${wanted}; head -c 200000 /dev/urandom`, /^$/],
-    ["one line of a megabyte", `${wanted}; head -c 1000000 /dev/zero | tr '\\0' x`, /^$/],
-    ["invalid UTF-8 formatted like a part", `${wanted}; printf 'hostname 0 \\377\\376\\n\\300\\257 0 eA==\\n'`, /^$/],
+    ["garbage", `${wanted}; head -c 200000 /dev/urandom`, noResponse],
+    ["one line of a megabyte", `${wanted}; head -c 1000000 /dev/zero | tr '\\0' x`, noResponse],
+    [
+      "invalid UTF-8 formatted like a part",
+      `${wanted}; printf 'hostname 0 \\377\\376\\n\\300\\257 0 eA==\\n'`,
+      noResponse,
+    ],
     [
       "terminal escapes, inside and outside base64",
       `${wanted}; printf '\\033[2Jhostname 0 G1sySg==\\nhostname 0 G1sySg==\\n'`,
-      /^$/,
+      noResponse,
     ],
     ["endless output", `${wanted}; exec yes garbage`, /printed more than \d+ bytes and was stopped/],
     [
@@ -162,19 +167,10 @@ describe("a host that returns arbitrary output", () => {
       const asked = { what: "asking for the state of things", deadline: 60, limit: 8 * maxFileBytes };
       const probe = masterProbe({ address: "127.0.0.1", backupDirectory: "/backup" });
       const facts = await queryHost(host, probe, asked, parseMasterFacts);
-      if ("unreachable" in facts) {
-        assert.match(facts.unreachable, seen);
-        assert.doesNotMatch(facts.unreachable, /[\x00-\x09\x0b-\x1f\x7f-\x9f]/);
-        assert.ok(facts.unreachable.length < 5000);
-        return;
-      }
-      assert.equal(seen.source, "^$", `it should have been told: ${seen.source}`);
-      assert.deepEqual(
-        [facts.etcd, facts.readiness.ready, facts.pods, facts.freeForBackup],
-        [undefined, false, [], undefined],
-      );
-      assert.ok(JSON.stringify(facts).length < 100_000);
-      assert.doesNotMatch(`${facts.etcdOutput}${facts.readiness.seen}`, /[\x00-\x1f\x7f-\x9f]/);
+      assert.ok("unreachable" in facts);
+      assert.match(facts.unreachable, seen);
+      assert.doesNotMatch(facts.unreachable, /[\x00-\x09\x0b-\x1f\x7f-\x9f]/);
+      assert.ok(facts.unreachable.length < 5000);
     });
 });
 

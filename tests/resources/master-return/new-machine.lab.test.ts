@@ -13,8 +13,8 @@ import { hashFile, manifestPath } from "../../../providers/backup/store/local-ar
 import { openTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
 import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
-import { prerequisitesProbe, parseMissingSoftware } from "../../../providers/cluster/master/prerequisites.ts";
-import type { NewMachineFacts, MasterArchive } from "../../../providers/cluster/master/return-facts.ts";
+import { parseMissingSoftware, prerequisitesProbe } from "../../../providers/cluster/master/prerequisites.ts";
+import type { MasterArchive, NewMachineFacts } from "../../../providers/cluster/master/return-facts.ts";
 import type { FactSource } from "../../../providers/engine/lifecycle/fact-access.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
 import type { CommandOptions, RemoteHost } from "../../../providers/remote/host/host.ts";
@@ -22,7 +22,8 @@ import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { portCheckScript } from "../../../providers/resources/master-return/new-machine/apply-first-start.ts";
 import { unpackMaster } from "../../../providers/resources/master-return/new-machine/apply.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
-import { changeWithout, probeOutput, sha256OfText } from "../../support/world.ts";
+import { rowsPart } from "../../support/oc-output.ts";
+import { changeWithout, emptyHostParts, probeOutput, sha256OfText } from "../../support/world.ts";
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), "new-machine-")));
 const machine = "0123456789abcdef0123456789abcdef";
@@ -88,13 +89,23 @@ function collectEmptyMachine(name: string, hasMultipathConf = false): Promise<Ne
       .join("");
   const ask = (_script: string, { stdin }: CommandOptions) =>
     Promise.resolve({
-      stdout: stdin ? files(stdin as Buffer) : probeOutput({ packages: "bash-4.2-1.x86_64\n", images: "" }),
+      stdout: stdin
+        ? files(stdin as Buffer)
+        : probeOutput({ packages: "bash-4.2-1.x86_64\n", images: "", runtime: "docker", sandbox: "" }),
     });
   const peer = {
-    ask: () => Promise.resolve({ stdout: probeOutput({ daemonsets: ["end\n", 0] }) }),
+    ask: () =>
+      Promise.resolve({
+        stdout: probeOutput({ sandbox: rowsPart(), "openshift-sdn": rowsPart(), "openshift-node": rowsPart() }),
+      }),
   } as unknown as RemoteHost;
   const session = { settings, archive: top } as FactSource;
-  return collectNewMachine(session, { name, ask } as unknown as RemoteHost, parseMasterFacts(probeOutput({})), [peer]);
+  return collectNewMachine(
+    session,
+    { name, ask } as unknown as RemoteHost,
+    parseMasterFacts(probeOutput(emptyHostParts())),
+    [peer],
+  );
 }
 
 async function archiveFor(name: string, hasMultipathConf = false): Promise<MasterArchive> {
@@ -259,7 +270,7 @@ describe("packages and images", () => {
   const lacksOn = (tools: string, listed: string) =>
     parseMissingSoftware(
       shell(
-        `${tools}\n${prerequisitesProbe(["r/a:1", "r/b:1"], "r/pod:1").replace("/etc/crio/", "").replaceAll("timeout 20 ", "")}`,
+        `timeout() { shift; "$@"; }\n${tools}\n${prerequisitesProbe(["r/a:1", "r/b:1"], "r/pod:1").replace("/etc/crio/", "")}`,
       ),
       listed,
       ["r/a:1", "r/b:1"],
@@ -267,7 +278,7 @@ describe("packages and images", () => {
 
   it("needs the same OpenShift version and any version of its dependencies, and only reports other packages", () => {
     const tools = `rpm() { printf '%s\\n' atomic-openshift-node-3.11.43-1.git.0.el7.x86_64 docker-1.13.1-209.el7.x86_64; }
-docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
+docker() { [ "$3" = r/a:1 ] || ! echo "Error: No such image: $3" >&2; }; systemctl() { false; }`;
     const listed =
       "atomic-openshift-node-3.11.784-1.git.0.el7.x86_64\r\ndocker-1.13.1-75.el7.x86_64\nflannel-0.7.1-4.el7.x86_64\nkernel-3.10.0-1.el7.x86_64\nkernel-3.10.0-2.el7.x86_64\n$(reboot)-1-1\n";
     assert.deepEqual(lacksOn(tools, listed), {
@@ -280,17 +291,20 @@ docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
 
   it("queries cri-o if it is running, and dpkg if rpm lists nothing", () => {
     const { packages, tool, images } = lacksOn(
-      `rpm() { :; }; crictl() { [ "$2" = r/b:1 ]; }; systemctl() { :; }; echo 'pause_image = "r/pause:1"' >crio.conf`,
+      `rpm() { :; }; crictl() { [ "$2" = r/b:1 ] || ! echo "no such image $2 present" >&2; }; systemctl() { :; }; echo 'pause_image = "r/pause:1"' >crio.conf`,
       "cri-o\t1.11\ndash\t0.1\n",
     );
     assert.deepEqual([packages, tool, images], ["apt-get install cri-o", "crictl", ["r/a:1", "r/pause:1"]]);
   });
 
-  it("rejects truncated output", () =>
+  it("does not call an image missing if docker cannot be asked", () =>
     assert.throws(
-      () => parseMissingSoftware("", "", []),
-      /response was cut off, so its installed packages and images are unknown/,
+      () => lacksOn("docker() { ! echo Cannot connect >&2; }; systemctl() { false; }", ""),
+      /Cannot connect/,
     ));
+
+  it("rejects truncated output", () =>
+    assert.throws(() => parseMissingSoftware("", "", []), /response was empty or cut off/));
 });
 
 it("distinguishes a port that accepts connections from a free port", async () => {

@@ -142,7 +142,7 @@ describe("untrusted output from a host", () => {
   it("only a limited number of lines is read, and truncated output is marked as incomplete", () => {
     const long = Array.from({ length: 11_000 }, (_, n) => `file 0 /${n}`);
     assert.equal(read(...long).length, 10_000);
-    assert.equal(parseCredentialFacts("", table).whole, false);
+    assert.equal(parseCredentialFacts(probeOutput({ credentials: "" }), table).whole, false);
   });
 });
 

@@ -6,16 +6,14 @@ import { requireEngineAlive } from "../../remote/machine/engine.ts";
 import { capitalizeReason } from "../model/check-result.ts";
 import { isStillDue } from "../model/read-back.ts";
 import type { Step } from "../model/step.ts";
-import type { Change, World } from "../model/world.ts";
+import type { Observation } from "../model/world.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { type PlannedSteps, type StepProgress, applyPlannedSteps } from "./apply-steps.ts";
 import { type Chain, type StepContext, actionOf } from "./session.ts";
 
 const pollSeconds = 2;
 
-export interface FreshPlan {
-  readonly world: World;
-  readonly change: Change;
+export interface FreshPlan extends Observation {
   readonly due: readonly Step[];
 }
 

@@ -35,7 +35,7 @@ export interface PlannedSteps {
   /** Returns a refusal if the step is not allowed. It is called for all steps before the first one starts. */
   readonly refused: (step: Step) => Refusal | undefined;
   /** Reports progress: the step that starts (`2/3 master-0: …`), or the number of finished hosts. */
-  readonly begin: (text: string, step?: Step) => void;
+  readonly begin: (text: string, step?: Step, position?: string) => void;
   readonly note: (step: Step, duration: string) => void;
 }
 
@@ -91,7 +91,7 @@ async function applyAndReportStep(
   step: Step,
 ): Promise<void> {
   const position = `${plan.steps.indexOf(step) + 1}/${plan.steps.length}`;
-  plan.begin(`${position} ${stepLabel(step)} …`, step);
+  plan.begin(`${position} ${stepLabel(step)} …`, step, position);
   const log = (text: string) => context.log(`     ${text}`);
   const duration = await applyAndTimeStep({ ...context, log }, plan, progress, step);
   context.log(`${position} done in ${duration}`);

@@ -1,25 +1,38 @@
-/** Refuses a run if its plan, or a file that the plan edits, has changed since the plan was approved. */
-import { readFileSync } from "node:fs";
+/** Refuses a run if its plan, or a file that the plan edits, has changed since the approval, or if it is partial. */
+import { readFileSync, writeFileSync } from "node:fs";
 import { groupBy } from "../../formats/collections.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { approvedPlanEnvVar } from "../../remote/record/origin.ts";
 import { inventoryHost } from "../model/inventory.ts";
 import type { Change, World } from "../model/world.ts";
-import { type PlanDocument, planSchema } from "../pages/document.ts";
+import { type PlanDocument, planDocument, planSchema } from "../pages/document.ts";
+import { type Plan, outlineOf } from "../pages/outline.ts";
+import { planHash } from "../pages/plan-hash.ts";
+import { allDependenciesOf } from "./declared-resources.ts";
+import type { Session } from "./session.ts";
 
 /** The environment variable with the path to which a preview writes its plan as JSON. */
 export const planFileVariable = "OPENSHIFT_MASTERS_PLAN";
 
-export function refusalUnlessApproved(plan: string): Refusal | undefined {
-  const approvedHash = process.env[approvedPlanEnvVar];
-  return approvedHash === undefined || approvedHash === plan
-    ? undefined
-    : new Refusal("not-approved", {
-        summary: "The current plan is not the plan that was approved.",
-        details: `The approved plan has the id ${approvedHash}, but the current plan has the id ${plan}.`,
-        fix: `Review the current plan with \`${pulumiCli("preview")}\`, and approve that plan if it is correct.`,
-      });
+/** Saves the plan if that was requested, and returns its id. @throws Refusal if a different plan was approved */
+export function requireApproval(plan: Plan): string {
+  const path = process.env[planFileVariable];
+  if (path !== undefined) writeFileSync(path, JSON.stringify(planDocument(plan, new Date())), { mode: 0o600 });
+  const id = planHash(outlineOf(plan), plan.change);
+  const refusal = refusalUnlessApproved(id);
+  if (refusal !== undefined) throw refusal;
+  return id;
+}
+
+export function refusalUnlessApproved(id: string): Refusal | undefined {
+  const approvedId = process.env[approvedPlanEnvVar] ?? id;
+  if (approvedId === id) return undefined;
+  return new Refusal("not-approved", {
+    summary: "The current plan is not the plan that was approved.",
+    details: `The approved plan has the id ${approvedId}, but the current plan has the id ${id}.`,
+    fix: `Review the current plan with \`${pulumiCli("preview")}\`, and approve that plan if it is correct.`,
+  });
 }
 
 /** Returns a refusal for each file in the approved plan that has changed since the approval. */
@@ -73,4 +86,24 @@ function filesIn(facts: unknown): FileHash[] {
       ? [{ path: facts.path, sha256: facts.sha256 }]
       : [];
   return [...files, ...Object.values(facts).flatMap(filesIn)];
+}
+
+/** On a lab cluster, this environment variable allows a run that skips some resources. */
+const partialRunVariable = "OPENSHIFT_MASTERS_PARTS";
+
+/** @throws Refusal if `--target` or `--exclude` skipped earlier resources, which include checks and backups */
+export function refuseSkippedResources(session: Session, label: string): void {
+  if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partialRunVariable] !== undefined)) return;
+  const skippedLabels = allDependenciesOf(session.chain, session.settings, label).filter(
+    (earlier) => !session.sharedFacts.checked.includes(earlier),
+  );
+  if (skippedLabels.length > 0)
+    throw new Refusal("run-partial", {
+      summary: "This run skips Pulumi resources that the change depends on.",
+      details: [
+        `Skipped: ${skippedLabels.join(", ")}.`,
+        "Without these resources, the change cannot be checked for safety. Nothing was changed.",
+      ],
+      fix: `Run \`${pulumiCli("up")}\` without --target and --exclude.`,
+    });
 }

@@ -44,6 +44,7 @@ import {
   type CollectFacts,
   type ExtraFacts,
   type KnownIdentities,
+  type Observation,
   type World,
   memberDownRisk,
 } from "../model/world.ts";
@@ -134,7 +135,7 @@ export class FactCache {
     halfRetired: ReadonlySet<string> = new Set(),
     extras: readonly ExtraFacts[] = [],
     knownIds?: KnownIdentities,
-  ): Promise<{ world: World; change: Change }> {
+  ): Promise<Observation> {
     const key = JSON.stringify([
       stayingHosts(change),
       leavingHosts(change),

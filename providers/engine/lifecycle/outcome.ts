@@ -2,16 +2,17 @@
 import { filterKeys, groupBy, mapValues, sumOf } from "../../formats/collections.ts";
 import { withoutQuotedOutput } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
+import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { legacyKeys } from "../ledger/migrate.ts";
 import { isLeaving, retiringHosts } from "../model/change-hosts.ts";
-import { type Inputs, type Outputs, asStringMap } from "../model/inputs.ts";
+import type { Inputs, Outputs } from "../model/inputs.ts";
 import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
 import type { Step } from "../model/step.ts";
 import type { Change } from "../model/world.ts";
 import { editsOfStep, stepLabel } from "../pages/steps.ts";
-import type { ResourceKind, StepRecord } from "./resource-definition.ts";
+import type { StoredWork } from "./resource-call.ts";
+import type { ResourceKind } from "./resource-definition.ts";
 
 /** If steps ran on more hosts than this, the log shows the total number of SSH commands instead of one per host. */
 const maxListedHosts = 20;
@@ -27,9 +28,6 @@ const overwrittenKeys = new Set<string>([
   "record",
   "__provider",
 ]);
-
-/** The time and the completed steps of each host's retirement. */
-export type RetirementSteps = Record<string, { at: string; steps: object[] }>;
 
 /** Merges the new inputs into the previous outputs, and drops the inputs that are no longer declared. */
 export const mergedOutputs = (
@@ -64,54 +62,6 @@ export function hostsRetiredBy(kind: ResourceKind, step: Step, change: Change): 
   if (isLeavingNode(subjectHost, change)) return [subjectHost];
   const nodes = isLeaving(subjectHost, change) ? [] : leavingNodeNames(change);
   return [...retiringHosts(change), ...nodes.filter((name) => step.do !== "balance" || step.takesOut?.includes(name))];
-}
-
-export function addToRetirements(
-  record: RetirementSteps,
-  { type }: ResourceKind,
-  leavingNames: readonly string[],
-  step: Step,
-  duration: string,
-): void {
-  for (const name of leavingNames)
-    (record[name] ??= { at: "", steps: [] }).steps.push({
-      step: `${type}: ${step.title}`,
-      host: step.host,
-      took: duration,
-      result: "done",
-    });
-}
-
-interface FailedUpdate {
-  readonly news: Inputs;
-  readonly olds: Outputs;
-  readonly left: readonly Step[];
-  readonly records: readonly StepRecord[];
-  readonly record: object;
-  /** True if the old inputs must be kept, so that the next check finds this resource's work still undone. */
-  readonly keepsInputs: boolean;
-}
-
-/** Builds the error of a failed update. It makes Pulumi store the old host list and the steps that are still to do. */
-export function errorForPulumi(
-  kind: ResourceKind,
-  text: string,
-  { news, olds, left, records, record, keepsInputs }: FailedUpdate,
-): Error {
-  const message = escapeControls(text, true);
-  // Pulumi stores no resource after a failed create, so the next run creates it again.
-  if (!(kind.list in olds)) return new Error(message);
-  // Return a plain error to keep the old inputs. Pulumi would store the new inputs if the error had `properties`.
-  if (keepsInputs) return new Error(message);
-  const properties = {
-    ...mergedOutputs(kind, news, olds),
-    [kind.list]: olds[kind.list],
-    ...kind.outputsFromSteps?.(records, olds),
-    pending: left.length > 0 ? left.map(stepLabel) : [`verify ${kind.type}`],
-    record,
-    unreachable: [],
-  };
-  return Object.assign(new Error(message), { id: kind.type.toLowerCase(), properties, reasons: [message] });
 }
 
 /** Describes the steps that were running at the time of a failure, and for how long. */
@@ -154,8 +104,7 @@ export function plannedFileHashes(steps: readonly Step[]): Record<string, string
 }
 
 /** Refuses to edit a file that was not in the plan shown to the user, or that has changed since the plan was shown. */
-export function refusalOfUnshownEdit(step: Step, inputs: Inputs): Refusal | undefined {
-  const files = asStringMap(inputs["files"]);
+export function refusalOfUnshownEdit(step: Step, { files }: Pick<StoredWork, "files">): Refusal | undefined {
   for (const edit of editsOfStep(step)) {
     const plannedHashes = files[`${step.host}:${edit.before.path}`];
     if (plannedHashes?.split(" ").includes(edit.before.sha256) === true) continue;

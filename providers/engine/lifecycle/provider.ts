@@ -3,12 +3,20 @@
  * Pulumi's diffs. The rest of the program uses the names without the prefix, and so do states from early releases.
  */
 import type * as pulumi from "@pulumi/pulumi";
+import { z } from "zod";
 import { readSettings } from "../../formats/check-settings.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { Inputs, Outputs } from "../model/inputs.ts";
-import { Lifecycle } from "./lifecycle.ts";
+import { renderRefusals } from "../pages/error-page.ts";
+import { RefusedCheck } from "./check.ts";
+import { hasChanges, hasOutdatedOutputs } from "./diff.ts";
 import { keysAddedByCheck } from "./outcome.ts";
+import { ResourceCall } from "./resource-call.ts";
 import type { ResourceKind } from "./resource-definition.ts";
+import { lifecycleOf } from "./run.ts";
 import { type Chain, type Driver, Session } from "./session.ts";
 
 const pulumiProperties = ["__provider", "__defaults"];
@@ -41,20 +49,17 @@ export const hideProperties = (properties: Properties, hidden: readonly string[]
   );
 
 export function engineProvider(kind: ResourceKind, session: () => Session): pulumi.dynamic.ResourceProvider {
-  const lifecycle = new Lifecycle(kind, session);
+  const lifecycle = lifecycleOf(kind);
+  const callWith = (olds: Outputs, news: Inputs): ResourceCall =>
+    new ResourceCall(kind, session(), unhideProperties(olds), unhideProperties(news));
   const outputKeys = [...(kind.outputs ?? []), "record", "left", "pending", "unreachable"];
   const hidden = (properties: Outputs): Outputs =>
     hideProperties(
-      Object.fromEntries(
-        Object.entries(properties).map(([key, value]) => [
-          key,
-          outputKeys.includes(key) ? escapeColorTags(value) : value,
-        ]),
-      ),
+      mapValues(properties, (value, key) => (outputKeys.includes(key) ? escapeColorTags(value) : value)),
       hiddenKeys(kind),
     );
   const applyUpdate = (news: Inputs, olds: Outputs): Promise<Outputs> =>
-    lifecycle.applyUpdate(unhideProperties(news), unhideProperties(olds)).then(hidden, (error: unknown) => {
+    lifecycle.update(callWith(olds, news)).then(hidden, (error: unknown) => {
       // Pulumi stores an error's `properties` in the state, so they need the `__` prefix too.
       if (error instanceof Error && "properties" in error) error.properties = hidden(error.properties as Outputs);
       throw error;
@@ -66,31 +71,41 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
       hiddenKeys(kind).filter((key) => !(key in oldProps)),
     );
   return {
-    check: async (olds: Inputs, news: Inputs) => {
-      const { inputs, failures } = (await lifecycle.check(
-        unhideProperties(olds),
-        unhideProperties(news),
-      )) as CheckOutcome;
-      const hasChanges = failures !== undefined || lifecycle.hasChanges(unhideProperties(olds), inputs);
-      return {
-        inputs: hasChanges ? hideUnlessStored(inputs, olds) : hidden(inputs),
-        ...(failures === undefined ? {} : { failures }),
-      };
+    check: async (olds: Inputs, given: Inputs) => {
+      const { preview, ...news } = unhideProperties(given);
+      const failure = (property: string, reason: string) => ({
+        inputs: hideUnlessStored(news, olds),
+        failures: [{ property, reason }],
+      });
+      if (!hostListSchema.safeParse(news[kind.list]).success)
+        return failure(kind.list, `${kind.list} must be a map of host name to address`);
+      const call = callWith(olds, news);
+      call.session.pages.isPreview = preview === true;
+      try {
+        const checked = await lifecycle.check(call);
+        return { inputs: hasChanges(checked) ? hideUnlessStored(checked.news, olds) : hidden(checked.news) };
+      } catch (error) {
+        if (!(error instanceof Refusal || error instanceof RefusedCheck)) throw error;
+        return failure("", refusalPage(call, error instanceof Refusal ? [error] : error.errors));
+      }
     },
-    diff: async (_id, oldOutputs: Outputs, newInputs: Inputs) => {
-      const [olds, news] = [unhideProperties(oldOutputs), unhideProperties(newInputs)];
-      if (await lifecycle.hasOutdatedOutputs(olds, news)) return { changes: true };
+    diff: async (_id, olds: Outputs, news: Inputs) => {
+      const call = callWith(olds, news);
       // `diff` must not refuse an unreadable state as `check` does, or the refresh before `destroy` would fail.
-      return { changes: undefinedIfRefused(() => lifecycle.hasChanges(olds, news)) ?? true };
+      return { changes: (await hasOutdatedOutputs(call)) || (undefinedIfRefused(() => hasChanges(call)) ?? true) };
     },
-    create: async (inputs: Inputs) => ({
-      id: kind.type.toLowerCase(),
-      outs: await applyUpdate(inputs, {}),
-    }),
-    read: async (id, props: Outputs = {}) => ({
-      id,
-      props: hideUnlessStored(await lifecycle.read(unhideProperties(props)), props),
-    }),
+    create: async (inputs: Inputs) => ({ id: kind.type.toLowerCase(), outs: await applyUpdate(inputs, {}) }),
+    // A refresh never fails, because `destroy` begins with one.
+    read: async (id, props: Outputs = {}) => {
+      let call: ResourceCall | undefined;
+      try {
+        call = callWith(props, props);
+        return { id, props: hideUnlessStored(await lifecycle.read(call), props) };
+      } catch (error) {
+        await call?.warnIfBug(error).catch(() => undefined);
+        return { id, props: { ...props, unreachable: [messageOf(error)] } };
+      }
+    },
     update: async (_id, olds: Outputs, news: Inputs) => ({ outs: await applyUpdate(news, olds) }),
     // Deleting changes no host, because Pulumi runs deletes last, and a destroy must leave the cluster as it is.
     delete: () => Promise.resolve(),
@@ -123,9 +138,16 @@ export function createProviders(
   return Object.fromEntries(kinds.map((kind) => [kind.type, { configure, ...engineProvider(kind, requireSession) }]));
 }
 
-interface CheckOutcome {
-  readonly inputs: Inputs;
-  readonly failures?: pulumi.dynamic.CheckFailure[];
+const hostListSchema = z.record(z.string(), z.string());
+
+function refusalPage({ session, news }: ResourceCall, reasons: readonly Refusal[]): string {
+  const page = renderRefusals(reasons, {
+    columns: session.pages.log.columns,
+    acceptedRisks: session.settings.acknowledge,
+    stack: /^urn:pulumi:([^:]+)::/.exec(String(news["urn"]))?.[1],
+  });
+  // Pulumi puts a long prefix before the reason, so the page starts on a new line.
+  return escapeControls(`\n${page}`, true);
 }
 
 /** Returns the keys to hide from Pulumi's diff. Only Preflight shows its inputs, such as the list of masters. */

@@ -1,4 +1,4 @@
-/** The interfaces that a resource implements so that `Lifecycle` can run it. */
+/** The interfaces that a resource implements so that the engine can run it. */
 import type { HostAddresses } from "../../formats/facts.ts";
 import type { Settings } from "../../formats/settings.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
@@ -32,6 +32,8 @@ export interface ResourceDefinition<I = object, O = object> extends ResourceDecl
   plan(world: World, change: Change, inputs: I): Step[];
   /** True if the steps run at every create and update, even if they ran before. Taking a backup is an example. */
   readonly always?: boolean;
+  /** Set for the last resource. It reports every operation, and the run ends in its calls (see `run.ts`). */
+  readonly endsRun?: true;
   readonly summarize?: (steps: readonly Step[], world: World, change: Change) => RowSummary;
   /** The code that applies the kinds of steps that this resource defines. Its plan may use other kinds too. */
   readonly actions?: Partial<StepActions>;

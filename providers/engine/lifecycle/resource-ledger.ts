@@ -8,7 +8,7 @@ import { type Inputs, addressesOfInput, withoutHosts } from "../model/inputs.ts"
 import type { RemovalPlan } from "../model/world.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 
-type LedgerOwner = Pick<ResourceKind, "type" | "list" | "retiresNodes" | "always">;
+type LedgerOwner = Pick<ResourceKind, "type" | "list" | "retiresNodes" | "always" | "endsRun">;
 
 export const storedLedger = ({ list }: Pick<LedgerOwner, "list">, properties: Inputs): Ledger =>
   parseLedger(properties, {
@@ -28,21 +28,25 @@ export function unprocessedOperations(kind: LedgerOwner, ledger: Ledger, olds: I
   });
 }
 
+/** The report and a node's retirement must be retried after a failure, even if the host is already retired by then. */
+export const mustBeRetried = (kind: LedgerOwner, operations: readonly ListedOperation[]): boolean =>
+  kind.endsRun === true || (kind.retiresNodes === "until done" && operations.some(({ role }) => role === "node"));
+
 interface ResourceRun {
   readonly kind: LedgerOwner;
   readonly decision: Decision;
   readonly removals: readonly RemovalPlan[];
-  readonly isLast: boolean;
 }
 
 function shouldProcess({ name, role, operation }: ListedOperation, isNew: boolean, run: ResourceRun): boolean {
-  const { kind, decision, removals, isLast } = run;
+  const { kind, decision, removals } = run;
+  const isUnreported = isNew && kind.endsRun === true;
   const { state, direction } = operation;
   if (state === "superseded") return false;
   // Repeat the report if a run was killed after the retirement had finished, but before Pulumi saved the report.
-  if (state === "ended") return isLast && isNew && direction === "out";
+  if (state === "ended") return isUnreported && direction === "out";
   // If a run was interrupted just after a master rejoined etcd, the rejoin must still be verified and recorded.
-  const needsVerifying = isLast && isNew && role === "etcd" && state === "done" && operation.inherited !== true;
+  const needsVerifying = isUnreported && role === "etcd" && state === "done" && operation.inherited !== true;
   if (direction === "in") return state === "open" || needsVerifying;
   if (role === "node") return decision.presentNodes.includes(name) || (isNew && kind.retiresNodes === "until done");
   if (role === "etcd") return state === "open" || isNew;

@@ -1,10 +1,7 @@
 /** Collects what the resources of a run report, and shows it as the plan, the drift report or the final summary. */
-import { writeFileSync } from "node:fs";
 import { filterKeys } from "../../formats/collections.ts";
-import type { HostAddresses } from "../../formats/facts.ts";
 import { formatDuration } from "../../formats/text/duration.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import type { Refusal } from "../../formats/text/refusal.ts";
 import {
   leavingMembers,
   rejoiningMasters,
@@ -18,10 +15,9 @@ import { findMasterFaults } from "../model/health/health.ts";
 import { leavingNodeNames } from "../model/nodes.ts";
 import { afterReturn } from "../model/returns.ts";
 import type { Step } from "../model/step.ts";
-import type { Change, World } from "../model/world.ts";
+import type { Change, Observation, World } from "../model/world.ts";
 import { describeCurrentStatus } from "../pages/cluster-status.ts";
-import { planDocument } from "../pages/document.ts";
-import type { HostReport, RetirementRecord } from "../pages/follow-up.ts";
+import type { RetirementRecord } from "../pages/follow-up.ts";
 import {
   type Plan,
   type PlannedResource,
@@ -30,14 +26,12 @@ import {
   goneMasterWarnings,
   newlyAdoptedMasters,
   newlyLeavingHosts,
-  outlineOf,
 } from "../pages/outline.ts";
-import { planHash } from "../pages/plan-hash.ts";
 import { renderPlan } from "../pages/plan-page.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { type ClusterVerification, renderRunSummary } from "../pages/summary-page.ts";
-import { planFileVariable, refusalUnlessApproved } from "./approval.ts";
 import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";
+import type { StepRecord } from "./resource-definition.ts";
 import { loadStepEstimator } from "./step-durations.ts";
 
 interface ResourcePlan extends PlannedResource {
@@ -45,6 +39,10 @@ interface ResourcePlan extends PlannedResource {
   due: boolean;
   open: readonly string[];
 }
+
+/** Pulumi checks parallel resources in any order, so their output is sorted. */
+const sortByLabel = <T extends { readonly label: string }>(items: readonly T[], labels: readonly string[]): T[] =>
+  items.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
 
 export class RunPages {
   readonly log: RunLog;
@@ -59,8 +57,6 @@ export class RunPages {
   #initialFaults: readonly MasterFault[] = [];
   readonly #doneSteps: { label: string; step: Step }[] = [];
   readonly #postponedHosts: Record<string, string> = {};
-  readonly #reports: HostReport[] = [];
-  readonly #newProblems: string[] = [];
   readonly #findings = new Set<string>();
   #startedAt = 0;
   readonly #stepStartTimes = new Map<Step, number>();
@@ -96,15 +92,7 @@ export class RunPages {
     steps: readonly Step[],
     due: boolean,
   ): void {
-    this.#resourcePlans.push({
-      type,
-      beside,
-      label,
-      steps,
-      due,
-      open: [],
-      ...(summarize === undefined ? {} : { summarize }),
-    });
+    this.#resourcePlans.push({ type, beside, label, steps, due, open: [], ...(summarize && { summarize }) });
   }
 
   /** Marks a resource as needing an update because an earlier run left steps unfinished. */
@@ -134,19 +122,10 @@ export class RunPages {
     if (this.log.hasEngine && this.log.command.isRefresh) await this.log.print(this.#driftLines.splice(0).join("\n"));
   }
 
-  /** Prints a preview's plan, with resources in the order of `labels`. Refuses it if a different plan was approved. */
-  async showPlan(
-    world: World,
-    change: Change,
-    before: HostAddresses | undefined,
-    labels: readonly string[],
-  ): Promise<Refusal | undefined> {
-    if (!this.log.hasEngine) return undefined;
-    // Pulumi checks parallel resources in any order, so their output is sorted.
-    const sortByLabel = <T extends { readonly label: string }>(items: readonly T[]): T[] =>
-      items.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
-    const parts = sortByLabel(this.#resourcePlans).filter(({ due }) => due);
-    const plan: Plan = {
+  /** Combines the plans of all resources, in the order of `labels`. */
+  async wholePlan(world: World, change: Change, before: Plan["before"], labels: readonly string[]): Promise<Plan> {
+    const parts = sortByLabel(this.#resourcePlans, labels).filter(({ due }) => due);
+    return {
       world,
       change,
       before,
@@ -157,17 +136,13 @@ export class RunPages {
       degraded: this.#initialFaults.map(formatFault),
       secondsOf: await loadStepEstimator(this.#backupFolder),
     };
-    const planFile = process.env[planFileVariable];
-    if (planFile !== undefined)
-      writeFileSync(planFile, JSON.stringify(planDocument(plan, new Date())), { mode: 0o600 });
-    const name = planHash(outlineOf(plan), change);
-    const refusal = refusalUnlessApproved(name);
-    if (refusal !== undefined) return refusal;
+  }
+
+  async showPlan(plan: Plan, id: string, labels: readonly string[]): Promise<void> {
     const diffHint = this.log.command.showsDiff ? [] : ["add --diff to see every file edit and command"];
-    const page = renderPlan(plan, [`plan ${name}`, ...diffHint].join(" · "));
-    const details = sortByLabel(this.#details).map(({ label, text }) => withLabel(label, text));
+    const page = renderPlan(plan, [`plan ${id}`, ...diffHint].join(" · "));
+    const details = sortByLabel(this.#details, labels).map(({ label, text }) => withLabel(label, text));
     await this.log.print([...details, ...(details.length === 0 ? [] : [""]), page].join("\n"));
-    return undefined;
   }
 
   startTimer(): void {
@@ -203,11 +178,6 @@ export class RunPages {
     if (!this.#findings.has(note)) void this.log.print(`Note: ${note}`);
     this.#findings.add(note);
   }
-  recordStepResult(step: Step, record: object): void {
-    if (step.do === "report") this.#reports.push({ findings: step.findings, record: record as RetirementRecord });
-    else if (step.do === "prove-cluster") this.#newProblems.push(...(record as ClusterVerification).troubles);
-  }
-
   get hasSummary(): boolean {
     return this.log.hasEngine && this.#doneSteps.length > 0;
   }
@@ -220,7 +190,11 @@ export class RunPages {
   }
 
   /** Shows the final summary after the last resource of an update. Call it only if `hasSummary` is true. */
-  async showSummary(world: World, change: Change, before: HostAddresses | undefined): Promise<void> {
+  async showSummary(
+    { world, change }: Observation,
+    before: Plan["before"],
+    records: readonly StepRecord[],
+  ): Promise<void> {
     const page = renderRunSummary({
       retired: retiringHosts(change).filter(
         (name) => before !== undefined && newlyLeavingHosts(change, before).includes(name),
@@ -237,9 +211,13 @@ export class RunPages {
       status: describeCurrentStatus(world, afterReturn(change)),
       degraded: findMasterFaults(world, afterReturn(change)).map(formatFault),
       backupDir: this.#doneSteps.some(({ step }) => step.do === "backup") ? this.#backupFolder : undefined,
-      troubles: this.#newProblems,
+      troubles: records.flatMap(({ step, record }) =>
+        step.do === "prove-cluster" ? (record as ClusterVerification).troubles : [],
+      ),
       notes: [...this.#findings],
-      reports: this.#reports,
+      reports: records.flatMap(({ step, record }) =>
+        step.do === "report" ? { findings: step.findings, record: record as RetirementRecord } : [],
+      ),
       postponed: this.#postponedHosts,
       warnings: goneMasterWarnings({ world, change }),
       dependents: dependentsInChange(change),

@@ -30,7 +30,7 @@ import {
 } from "../model/change-hosts.ts";
 import { type SharedFacts, noSharedFacts } from "../model/shared-facts.ts";
 import type { Step, Steps } from "../model/step.ts";
-import type { Change, ChangeBasis, ExtraFacts, KnownIdentities, World } from "../model/world.ts";
+import type { Change, ChangeBasis, ExtraFacts, KnownIdentities, Observation, World } from "../model/world.ts";
 import type { StackResourceKinds } from "./declared-resources.ts";
 import type { FactCollectors } from "./fact-access.ts";
 import { type ChangedFacts, FactCache } from "./fact-cache.ts";
@@ -191,7 +191,7 @@ export class Session {
     begun?: ReadonlySet<string>,
     extras?: readonly ExtraFacts[],
     knownIds?: KnownIdentities,
-  ): Promise<{ world: World; change: Change }> {
+  ): Promise<Observation> {
     Object.assign(this.#storedLogins, loginsOf(change));
     const result = await withTiming("look", (extras ?? []).join(), () =>
       this.#factCache.at(change, begun, extras, knownIds),

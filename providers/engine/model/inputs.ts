@@ -3,9 +3,8 @@ import { stripSchemeAndPort } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 
-export const asStringMap = (value: unknown): Record<string, string> =>
+const asStringMap = (value: unknown): Record<string, string> =>
   typeof value === "object" && value !== null ? (value as Record<string, string>) : {};
-export const asStringList = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
 export const addressesOfInput = (value: unknown): Record<string, string> =>
   mapValues(asStringMap(value), stripSchemeAndPort);
 export const withoutHosts = (hosts: HostAddresses, excludedHosts: HostAddresses): Record<string, string> =>

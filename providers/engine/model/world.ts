@@ -104,6 +104,12 @@ export interface Change extends KnownHosts {
   readonly planners: SharedPlanners;
 }
 
+/** The facts, and the change with the host names that they revealed. */
+export interface Observation {
+  readonly world: World;
+  readonly change: Change;
+}
+
 export type ChangeBasis = Pick<Change, "settings" | "removals" | "planners">;
 
 /** Planners that checks and MasterReturn use. They are passed in, so that no resource imports another. */

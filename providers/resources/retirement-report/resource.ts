@@ -49,6 +49,7 @@ export const retirementReport = {
     };
   },
   always: true,
+  endsRun: true,
   actions: {
     "prove-cluster": { apply: verifyCluster, changes: "nothing" },
     "destroy-credentials": { apply: destroyCredentials, changes: "host" },

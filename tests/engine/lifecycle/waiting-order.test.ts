@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
+import { refuseSkippedResources, requireApproval } from "../../../providers/engine/lifecycle/approval.ts";
 import { declaredResources, resourceDependencies } from "../../../providers/engine/lifecycle/declared-resources.ts";
-import { refuseSkippedResources } from "../../../providers/engine/lifecycle/lifecycle.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { resourceLabel } from "../../../providers/engine/model/inputs.ts";
@@ -138,12 +138,9 @@ it("the plan, its details and its hash do not depend on the order in which the r
       pages.addPlan(kind, label, steps, true);
       for (const { title } of steps) pages.addDetail(label, title);
     }
-    assert.equal(
-      await pages.showPlan(world, change, mastersOf(4), [
-        ...resourceDependencies(retirementChain, change.settings).keys(),
-      ]),
-      undefined,
-    );
+    const labels = [...resourceDependencies(retirementChain, change.settings).keys()];
+    const plan = await pages.wholePlan(world, change, mastersOf(4), labels);
+    await pages.showPlan(plan, requireApproval(plan), labels);
     return shown;
   }
   const inOrder = await pageAfter(resources);

@@ -1,0 +1,62 @@
+/** Pulumi's `check` for one resource: makes and records its plan, without changing anything. */
+import type { Refusal } from "../../formats/text/refusal.ts";
+import { withRecordedNames } from "../ledger/change.ts";
+import type { Ledger } from "../ledger/ledger.ts";
+import { changeToPlan } from "../model/declared-hosts.ts";
+import type { Inputs } from "../model/inputs.ts";
+import { hasNoOperations } from "../model/planner.ts";
+import type { Observation } from "../model/world.ts";
+import { renderSteps, stepLabel } from "../pages/steps.ts";
+import { plannedFileHashes } from "./outcome.ts";
+import type { ResourceCall } from "./resource-call.ts";
+import { ledgerForResource, ledgerWithoutDecision } from "./resource-ledger.ts";
+
+/** Ends a `check` with all of these reasons. */
+export class RefusedCheck extends AggregateError {
+  declare readonly errors: Refusal[];
+}
+
+/** A call whose inputs include the resource's ledger, with the facts to plan from. */
+export interface PreparedCheck extends Observation {
+  readonly call: ResourceCall;
+  readonly ledger: Ledger;
+}
+
+export const ledgerInput = (ledger: Ledger): Inputs => (Object.keys(ledger.hosts).length === 0 ? {} : { ledger });
+
+/** Selects this resource's part of the operations that Preflight has decided on, and collects the facts for them. */
+export async function followDecision(call: ResourceCall): Promise<PreparedCheck> {
+  const { kind, session, olds, news } = call;
+  if (call.oldHosts) session.shareFacts(kind.sharedFacts?.(olds, session.sharedFacts) ?? {});
+  const { decision } = session.sharedFacts;
+  const { removals } = session.chain.changeBasis(session.settings);
+  const ledger = decision
+    ? ledgerForResource({ kind, decision, removals }, olds)
+    : ledgerWithoutDecision(kind, olds, news);
+  const { world, change } = await call.observe(ledger);
+  const refusals = kind.findRefusals?.(change, olds, session.sharedFacts) ?? [];
+  if (refusals.length > 0) throw new RefusedCheck(refusals);
+  return { world, change, ledger, call: call.withInputs(ledgerInput(withRecordedNames(ledger, change))) };
+}
+
+/** Plans the resource's steps, and adds the inputs that `diff` and `update` need. */
+export function planResource({ call: given, world, change }: PreparedCheck): ResourceCall {
+  const { kind, session, label } = given;
+  const { pages } = session;
+  const call = given.withInputs(kind.storedFacts?.(world, change, given.news, given.olds));
+  const checked = [...session.sharedFacts.checked, label];
+  session.shareFacts({ checked, ...kind.sharedFacts?.(call.news, session.sharedFacts) });
+  const isDue = kind.always !== true || call.work.due.length > 0 || call.hasNewInputs;
+  const steps = isDue || pages.log.hasEngine ? call.plan({ world, change }) : [];
+  pages.addPlan(kind, label, steps, isDue);
+  if (!isDue || steps.length === 0) return call;
+  pages.addDetail(label, `to do, in this order:\n${renderSteps(steps)}`);
+  // Steps can be needed although the inputs are unchanged: after drift, or if a later resource undid this
+  // resource's work. For example, a blocked drain puts the node back into haproxy's configuration.
+  const mayRepair = pages.log.command.isRefreshedPlan || !hasNoOperations(changeToPlan(kind, change));
+  const files = plannedFileHashes(steps);
+  return call.withInputs({
+    ...(kind.always !== true && !call.hasNewInputs && mayRepair && { due: steps.map(stepLabel) }),
+    ...(Object.keys(files).length > 0 && { files }),
+  });
+}

@@ -1,0 +1,154 @@
+/**
+ * The beginning and the end of a run. Pulumi only calls resources, so the run begins in the calls for the first resource
+ * (decide, check) and ends in the calls for the last one (plan page, approval, summary).
+ */
+import type { HostAddresses } from "../../formats/facts.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { withRecordedNames } from "../ledger/change.ts";
+import { type Decision, noDecision } from "../ledger/decision.ts";
+import { type Ledger, fieldByHost, listOperations, mustNotStartServices } from "../ledger/ledger.ts";
+import { type PreflightResult, mergeCheckResults } from "../model/check-result.ts";
+import { type Outputs, withoutHosts } from "../model/inputs.ts";
+import type { Observation } from "../model/world.ts";
+import { changedFileRefusals, requireApproval } from "./approval.ts";
+import { type PreparedCheck, RefusedCheck, followDecision, ledgerInput, planResource } from "./check.ts";
+import { resourceDependencies } from "./declared-resources.ts";
+import { hasChanges } from "./diff.ts";
+import { readResource } from "./read.ts";
+import type { ResourceCall } from "./resource-call.ts";
+import type { ResourceKind, StepRecord } from "./resource-definition.ts";
+import { storedLedger } from "./resource-ledger.ts";
+import { ResourceUpdate } from "./update.ts";
+
+interface Lifecycle {
+  /** @returns the call with the inputs to store @throws Refusal or RefusedCheck */
+  check(call: ResourceCall): Promise<ResourceCall>;
+  update(call: ResourceCall): Promise<Outputs>;
+  read(call: ResourceCall): Promise<Outputs>;
+}
+
+const beginning: Lifecycle = {
+  check: async (call) => planResource(await decideAndCheck(call)),
+  update: (call) => new ResourceUpdate(call).run({ observe: (ledger) => checkAgain(call, ledger) }),
+  read: (call) => readResource(call, []),
+};
+
+const middle: Lifecycle = {
+  check: async (call) => planResource(await followDecision(call)),
+  update: (call) => new ResourceUpdate(call).run(),
+  read: readResource,
+};
+
+const end: Lifecycle = {
+  check: async (call) => finishChecks(await followDecision(call)),
+  update: (call) => new ResourceUpdate(call).run({ afterSteps: (ledger, records) => summarize(call, ledger, records) }),
+  read: (call) => readResource(call).finally(() => call.session.pages.showDrift()),
+};
+
+export const lifecycleOf = (kind: ResourceKind): Lifecycle =>
+  kind.checkChange ? beginning : kind.endsRun ? end : middle;
+
+/** How long Preflight and the final summary wait for a temporary problem to clear. */
+const maxWaitSeconds = 60;
+
+/** Decides which hosts leave or return, checks that change, and shares the decision with the later resources. */
+async function decideAndCheck(call: ResourceCall): Promise<PreparedCheck> {
+  const { kind, session, olds } = call;
+  const { world, change, result } = await checkUntilStable(call, async () =>
+    share(call, (await kind.decide?.(session, olds, storedLedger(kind, olds))) ?? noDecision),
+  );
+  session.pages.addPreflightResult(call.label, result);
+  const refusals = [...result.refusals, ...(session.pages.isPreview ? [] : changedFileRefusals(world, change))];
+  if (refusals.length > 0) throw new RefusedCheck(refusals);
+  const { decision = noDecision } = session.sharedFacts;
+  const ledger = withRecordedNames(kind.recordObserved?.(world, change, decision) ?? decision.ledger, change);
+  share(call, { ...decision, ledger });
+  return { world, change, ledger, call: call.withInputs(ledgerInput(ledger)) };
+}
+
+function share({ session }: ResourceCall, decision: Decision): Ledger {
+  session.shareFacts({ decision, identities: fieldByHost(decision.ledger, "identity") });
+  return decision.ledger;
+}
+
+async function checkAgain(call: ResourceCall, ledger: Ledger): Promise<Observation> {
+  const { world, change, result } = await checkUntilStable(call, () => Promise.resolve(ledger));
+  if (result.refusals.length === 0) return { world, change };
+  throw Refusal.ofAll("change-refused", result.refusals, "The safety checks no longer pass, so no step was started.");
+}
+
+/** Collects facts and runs the checks. Retries for up to `maxWaitSeconds` if all refusals are temporary. */
+async function checkUntilStable(
+  call: ResourceCall,
+  decide: () => Promise<Ledger>,
+): Promise<Observation & { result: PreflightResult }> {
+  const extras = (call.kind.extraFacts ?? []).concat(call.oldHosts ? [] : "undeclared");
+  const { clock } = call.session.driver;
+  const deadline = clock.now() + maxWaitSeconds * 1000;
+  for (let hasAnnounced = false; ; hasAnnounced = true) {
+    const observed = await call.observe(await decide(), extras);
+    const result = runChecks(call, observed);
+    if (result.transient.length === 0 || result.refusals.length > 0 || clock.now() >= deadline)
+      return { ...observed, result: { ...result, refusals: [...result.refusals, ...result.transient] } };
+    if (!hasAnnounced)
+      call.showProgress(
+        `waiting up to ${maxWaitSeconds} s for this problem to clear (no action is needed yet): ${result.transient.map(({ explanation }) => explanation.summary).join(" ")}`,
+      );
+    await clock.sleep(2);
+    call.session.forget();
+  }
+}
+
+function runChecks({ kind, session, oldHosts }: ResourceCall, { world, change }: Observation): PreflightResult {
+  const { decision = noDecision } = session.sharedFacts;
+  const { refusals, ignoredMasters, remarks } = decision;
+  // If Preflight refused to decide which hosts leave, skip the checks, because they could examine the wrong host.
+  if (refusals.length > 0) return { refusals, transient: [], notes: [] };
+  const result = kind.checkChange?.(world, change, oldHosts && withoutHosts(oldHosts, ignoredMasters), decision);
+  return mergeCheckResults([remarks, result ?? {}, { notes: Object.values(ignoredMasters).filter(Boolean) }]);
+}
+
+/** Plans the last resource. A preview then ends with the plan, and an `up` with its summary if no update follows. */
+async function finishChecks({ call: given, world, change, ledger }: PreparedCheck): Promise<ResourceCall> {
+  const due = hasJoiningHost(ledger) && !given.hasNewInputs ? { due: ["record the end"] } : {};
+  const call = planResource({ call: given.withInputs(due), world, change, ledger });
+  const { pages, chain, settings } = call.session;
+  if (!pages.isPreview && !hasChanges(call)) await summarize(call, ledger, []);
+  if (pages.isPreview && pages.log.hasEngine) {
+    const labels = [...resourceDependencies(chain, settings).keys()];
+    const plan = await pages.wholePlan(world, change, previousHosts(call), labels);
+    await pages.showPlan(plan, requireApproval(plan), labels);
+  }
+  return call;
+}
+
+/** Checks whether a host is being returned, rejoined or adopted. That may start services, so its end is recorded. */
+const hasJoiningHost = (ledger: Ledger): boolean =>
+  listOperations(ledger).some(
+    ({ operation }) => operation.state === "open" && operation.direction === "in" && !mustNotStartServices(operation),
+  );
+
+/** Returns the hosts at the end of the last run, plus masters whose retirement has not been reported yet. */
+function previousHosts({ oldHosts, newOperations }: ResourceCall): HostAddresses | undefined {
+  const retiredEntries = newOperations.flatMap(({ name, role, operation }) =>
+    role === "master" && operation.direction === "out" ? [[name, operation.address] as const] : [],
+  );
+  return oldHosts && { ...Object.fromEntries(retiredEntries), ...oldHosts };
+}
+
+/** Shows the final summary. Waits for new faults to clear, as controllers and health checks lag after a restart. */
+async function summarize(call: ResourceCall, ledger: Ledger, records: readonly StepRecord[]): Promise<void> {
+  const { pages, driver } = call.session;
+  if (!pages.hasSummary) return;
+  const deadline = driver.clock.now() + maxWaitSeconds * 1000;
+  for (;;) {
+    // Drop all cached facts, because a step on one master may have stopped the controllers of another.
+    call.session.forget();
+    const { world, change } = await call.observe(ledger, ["sdn"]);
+    const [fault] = pages.newFaults(world, change);
+    if (fault === undefined || driver.clock.now() >= deadline)
+      return pages.showSummary({ world, change }, previousHosts(call), records);
+    call.showProgress(`waiting up to ${maxWaitSeconds} s for this problem to clear: ${fault.problem}`);
+    await driver.clock.sleep(3);
+  }
+}

@@ -1,5 +1,6 @@
 /** Lists the resources in order, and connects them to the engine. Deleting a resource never changes a host. */
-import { collectEgress, collectSdn, collectPdbs, collectCapacity } from "../actions/collect-cluster.ts";
+import { collectCapacity, collectEgress, collectPdbs, collectSdn } from "../actions/collect-cluster.ts";
+import { needRules } from "../actions/collect-needs.ts";
 import { surveyMembers } from "../actions/etcd/collect.ts";
 import { collectStorage } from "../checks/dependents/collect.ts";
 import { collectHostsCleanup, collectRestorableFiles } from "../checks/hosts-file/collect.ts";
@@ -137,6 +138,7 @@ export const retirementChain = {
   kinds: ({ etcHosts }) => resourceKinds.filter((kind) => kind !== hostsFile || etcHosts === "clean"),
   actions: Object.assign({ edit: editAction }, ...resourceKinds.map((kind) => kind.actions)) as StepActions,
   collectors,
+  needRules,
   changeBasis,
   endBlockedDrains,
 } satisfies Chain;

@@ -60,13 +60,16 @@ function simulatedConnections(cluster: Cluster): HostConnections {
 }
 
 /** An in-memory audit record of the hosts that a run affects and the steps that it starts. */
-const simulatedRecord = (cluster: Cluster, run: string): AuditRecord => ({
+const simulatedRecord = (cluster: Cluster, run: string, observer: StepObserver): AuditRecord => ({
   begin: (subject) => {
     cluster.journal[run] ??= { subject, steps: [] };
     return resolved();
   },
-  step: async ({ resource }, { do: does, host }, work) => {
-    cluster.journal[run]?.steps.push({ resource, does, host });
+  step: async ({ resource }, step, work) => {
+    cluster.journal[run]?.steps.push({ resource, does: step.do, host: step.host });
+    // A step begins here, because the engine checks its needs before it calls the driver.
+    observer.at("before", step as Step);
+    cluster.tick();
     return work();
   },
   prepare: noop,
@@ -94,8 +97,6 @@ export const simulatedDriver = (cluster: Cluster, observer: StepObserver): Drive
   probes: simulatedProbes(cluster),
   apply: async (context, step) => {
     const perform = steps[step.do] as (scope: StepScope, step: Step) => unknown;
-    observer.at("before", step);
-    cluster.tick();
     let result: unknown;
     try {
       result = await perform(new StepScope(cluster, context, () => observer.at("within", step)), step);
@@ -114,5 +115,5 @@ export const simulatedDriver = (cluster: Cluster, observer: StepObserver): Drive
     const verify = (): Promise<void> => resolved().then(() => observer.requireEngine());
     return Promise.resolve({ freeSeconds: Infinity, verify, guard: () => undefined, release: noop });
   },
-  openRecord: (_archive, run) => simulatedRecord(cluster, run),
+  openRecord: (_archive, run) => simulatedRecord(cluster, run, observer),
 });

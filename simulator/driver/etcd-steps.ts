@@ -1,9 +1,5 @@
-/** Simulates the steps that change etcd, including the real steps' final safety checks and etcd's own errors. */
-import { recheckLeaderStop, recheckRemoval } from "../../providers/actions/etcd/apply-recheck.ts";
-import { unsafeRemovalRefusal } from "../../providers/actions/etcd/apply.ts";
-import { memberJoinRefusals } from "../../providers/actions/etcd/join-refusals.ts";
+/** Simulates the steps that change etcd, including etcd's own errors. */
 import { memberOfHost } from "../../providers/engine/model/members.ts";
-import { lostMemberRemoval } from "../../providers/engine/model/returns.ts";
 import { ExplainedError } from "../../providers/formats/text/explained-error.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import type { Cluster } from "../model/cluster.ts";
@@ -15,11 +11,9 @@ function requireLeader(cluster: Cluster, through: Machine): void {
     throw new Error(`etcd on ${through.name}: context deadline exceeded`);
 }
 
-async function removeIfSafe(scope: StepScope, step: { host: string; member: string; of: string }): Promise<void> {
-  const { cluster, context } = scope;
+function removeFromCluster(scope: StepScope, step: { host: string; member: string }): void {
+  const { cluster } = scope;
   if (!cluster.members.some(({ id }) => id === step.member)) return;
-  const { refusals } = await recheckRemoval(context, step.of);
-  if (refusals.length > 0) throw unsafeRemovalRefusal(step, refusals);
   requireLeader(cluster, scope.connect(step.host));
   // This mimics etcd's --strict-reconfig-check.
   const remaining = cluster.voters.filter(({ etcdData }) => etcdData?.member !== step.member).length;
@@ -42,18 +36,10 @@ export const etcdSteps: SimulatedSteps<
   | "join-member"
 > = {
   "move-leader": ({ cluster }, { to }) => (cluster.leader = to),
-  "stop-leader": async (scope, step) => {
-    const { refusals } = await recheckLeaderStop(scope.context, step);
-    if (refusals.length > 0) throw unsafeRemovalRefusal({ member: step.member, of: step.host }, refusals);
-    stopEtcd(scope, scope.connect(step.host));
-  },
+  "stop-leader": (scope, { host }) => stopEtcd(scope, scope.connect(host)),
   "stop-etcd-service": (scope, { host }) => stopEtcd(scope, scope.connect(host)),
-  "remove-member": removeIfSafe,
-  "remove-lost-member": ({ cluster, context, checkpoint }, step) =>
-    removeIfSafe(
-      new StepScope(cluster, { ...context, change: lostMemberRemoval(step.of, context.change) }, checkpoint),
-      step,
-    ),
+  "remove-member": removeFromCluster,
+  "remove-lost-member": removeFromCluster,
   "set-aside-data": (scope, { host }) => {
     const machine = scope.connect(host);
     if (memberOfHost(host, scope.context.change, scope.cluster.members) !== undefined || isEtcdEnabled(machine))
@@ -63,14 +49,10 @@ export const etcdSteps: SimulatedSteps<
       });
     machine.etcdData = undefined;
   },
-  "join-member": async (scope, { host, joining, through }) => {
+  "join-member": (scope, { host, joining, through }) => {
     const { cluster, context } = scope;
     const machine = scope.connect(host);
     if (memberOfHost(host, context.change, cluster.members) === undefined) {
-      const { world, change } = await context.session.collectFacts(context.change);
-      const refusals = memberJoinRefusals(host, world, change);
-      if (refusals.length > 0)
-        throw Refusal.ofAll("join-unsafe", refusals, `${host} was not added to etcd, because a safety check failed.`);
       cluster.setManifest(machine, "etcd.yaml", "enabled");
       scope.checkpoint();
       requireLeader(cluster, scope.connect(through));

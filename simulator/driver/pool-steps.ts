@@ -1,18 +1,11 @@
 /** Simulates the steps that change a load balancer, using the product's own code to edit haproxy.cfg. */
-import { serversNeedingFailover } from "../../providers/actions/pools/plan.ts";
 import {
-  backendOf,
   canSetServerState,
-  isStatsRowOf,
   isServerUp,
   serverStateEdits,
   toggleableApiLines,
 } from "../../providers/cluster/haproxy/server-state.ts";
-import { stayingMasters } from "../../providers/engine/model/change-hosts.ts";
-import { loneServerSections, identityAtBalancer } from "../../providers/engine/model/pools.ts";
-import { afterReturn } from "../../providers/engine/model/returns.ts";
-import type { Change } from "../../providers/engine/model/world.ts";
-import { isServing } from "../../providers/formats/haproxy/stats.ts";
+import { identityAtBalancer, loneServerSections } from "../../providers/engine/model/pools.ts";
 import { balancerFactsOf, serverStatsOf } from "../model/facts.ts";
 import { reloadHaproxy } from "../model/install.ts";
 import { textOf } from "../model/machine.ts";
@@ -20,7 +13,8 @@ import { haproxyPath } from "../model/texts.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
 
 /** Takes a master's API out of service on one load balancer, or puts it back. */
-function setInService(scope: StepScope, balancer: string, master: string, inService: boolean, change: Change): void {
+function setInService(scope: StepScope, balancer: string, master: string, inService: boolean): void {
+  const { change } = scope.context;
   const machine = scope.connect(balancer);
   const facts = balancerFactsOf(scope.cluster, machine);
   const identity = identityAtBalancer(facts, master, change);
@@ -42,15 +36,8 @@ function setInService(scope: StepScope, balancer: string, master: string, inServ
 }
 
 export const poolSteps: SimulatedSteps<"balance" | "put-back" | "take-out" | "restart-master"> = {
-  balance: (scope, step) => {
-    const { host, edits, up, gone } = step;
+  balance: (scope, { host, edits, up }) => {
     const machine = scope.connect(host);
-    const rows = serverStatsOf(scope.cluster, machine);
-    const others = rows.filter((row) => isServing(row) && !gone.some((server) => isStatsRowOf(row, server)));
-    const last = serversNeedingFailover(step).find(
-      (server) => isServerUp(rows, server) && !others.some(({ backend }) => backend === backendOf(server.section)),
-    );
-    if (last !== undefined) throw new Error(`${host}: no server other than ${last.server} is UP in ${last.section}`);
     const before = textOf(machine, haproxyPath);
     for (const edit of edits) scope.replaceFile(machine, edit);
     scope.checkpoint();
@@ -62,18 +49,16 @@ export const poolSteps: SimulatedSteps<"balance" | "put-back" | "take-out" | "re
     reloadHaproxy(machine);
     throw new Error(`The haproxy change on ${host} failed, and was rolled back. Not UP: ${down.join(", ")}.`);
   },
-  "put-back": (scope, { balancer, node }) => setInService(scope, balancer, node.name, true, scope.context.change),
+  "put-back": (scope, { balancer, node }) => setInService(scope, balancer, node.name, true),
   "take-out": (scope, { balancers, node }) => {
-    for (const balancer of balancers)
-      setInService(scope, balancer, node.name, false, afterReturn(scope.context.change));
+    for (const balancer of balancers) setInService(scope, balancer, node.name, false);
   },
   "restart-master": (scope, { host, balancers }) => {
-    const { cluster, context } = scope;
-    for (const other of stayingMasters(context.change)) if (other !== host) scope.requireApi(other);
-    for (const balancer of balancers) setInService(scope, balancer, host, false, context.change);
+    const { cluster } = scope;
+    for (const balancer of balancers) setInService(scope, balancer, host, false);
     cluster.restart(scope.connect(host), "apiserver.yaml");
     scope.checkpoint();
     scope.requireApi(host);
-    for (const balancer of balancers) setInService(scope, balancer, host, true, context.change);
+    for (const balancer of balancers) setInService(scope, balancer, host, true);
   },
 };

@@ -1,10 +1,10 @@
-/** The quorum, the backup and the CAs are verified once more, just before a member is removed. */
+/** The backup and the CAs are verified once more, just before a member is removed. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { authorityOf } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
-import { masterName, oneLineOf, powerOff } from "./support.ts";
+import { masterName, oneLineOf } from "./support.ts";
 
 const [m0, m1] = [masterName(0), masterName(1)];
 
@@ -55,21 +55,6 @@ it("a cluster that has no CA anywhere retires its first master", async () => {
   for (const machine of stack.cluster.machines) machine.pki = { ...machine.pki, authority: [] };
   await stack.deleteLine(m0).mustUp();
   assert.equal(stack.cluster.members.length, 3);
-});
-
-it("the leader is not stopped after another member has died", async () => {
-  const stack = (await adoptedStack()).deleteLine(m0);
-  const { error } = await stack.up({ incident: { at: "stop-leader", happen: () => powerOff(stack, masterName(2)) } });
-  assert.match(error, /a safety check failed/);
-  assert.equal(stack.cluster.voters.length, 3);
-});
-
-it("a member stays after another one has become unhealthy", async () => {
-  const stack = (await adoptedStack()).deleteLine(masterName(3));
-  await stack.up({
-    incident: { at: "remove-member", happen: () => (stack.cluster.machine(m1).etcdFault = "unhealthy") },
-  });
-  assert.equal(stack.cluster.members.length, 4);
 });
 
 it("a member stays if host-gone was acknowledged early, and its master then only stops accepting SSH", async () => {

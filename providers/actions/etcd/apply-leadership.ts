@@ -1,18 +1,16 @@
 /** Moves etcd's leadership away from a leaving member. */
 import { quorum } from "../../cluster/etcd/quorum.ts";
+import { backoffSeconds } from "../../engine/lifecycle/needs.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { findEtcdctlError, isUnsupportedCommand } from "../../formats/etcd/etcdctl-output.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
-import { backoffSeconds, etcdRetrySeconds, recheckLeaderStop } from "./apply-recheck.ts";
 import { disableEtcd } from "./apply-stop.ts";
 import {
   type MemberView,
   agreedLeader,
-  describeBlockers,
   describeLeaders,
   noLeader,
   queryLeader,
@@ -104,29 +102,8 @@ async function requestLeaderMove(context: StepContext, host: string, to: string)
   }
 }
 
-/** Stops the leaving leader, so etcd 3.2 transfers leadership. @throws Refusal if too few other members are healthy */
-export async function stopLeader(context: StepContext, step: Step<"stop-leader">): Promise<void> {
-  const { host, member } = step;
-  const giveUpAt = Date.now() + etcdRetrySeconds * 1000;
-  const refusals = await pollUntilDone(
-    context,
-    `it is safe to stop etcd on ${host}`,
-    etcdRetrySeconds,
-    async () => {
-      const { refusals: allRefusals, isPermanent } = await recheckLeaderStop(context, step);
-      return allRefusals.length === 0 || isPermanent || Date.now() >= giveUpAt
-        ? { done: allRefusals }
-        : { seen: describeBlockers(allRefusals) };
-    },
-    backoffSeconds,
-  );
-  if (refusals.length > 0)
-    throw Refusal.ofAll(
-      "member-not-removed",
-      refusals,
-      `The etcd leader on ${host} (member ${member}) was not stopped, because a safety check failed.`,
-    );
-  await requireChangeAllowed(context);
+/** Stops the leaving leader, so that etcd 3.2 transfers leadership. */
+export async function stopLeader(context: StepContext, { host, member }: Step<"stop-leader">): Promise<void> {
   await disableEtcd(context, host);
   await waitForOtherLeader(context, host, member);
 }

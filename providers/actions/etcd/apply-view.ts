@@ -1,4 +1,5 @@
 /** Queries the etcd hosts for their current view of the members and the leader, and runs etcdctl on them. */
+import type { ObservedMember } from "../../cluster/etcd/quorum.ts";
 import { etcdQueries, etcdShell } from "../../cluster/etcd/shell.ts";
 import { withFramedOutput } from "../../cluster/host/framed-output.ts";
 import { parseFramedOutput } from "../../cluster/host/sections.ts";
@@ -6,11 +7,12 @@ import { type MemberFacts, parseEtcdFacts } from "../../cluster/master/facts.ts"
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
+import { observedMembers, stayingEtcd } from "../../engine/model/members.ts";
+import type { Observation } from "../../engine/model/world.ts";
 import { findJsonList, parseEndpointStatus } from "../../formats/etcd/etcdctl-output.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { explanationText } from "../../formats/text/explained-error.ts";
 import { quote } from "../../formats/text/quote.ts";
-import { type Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { queryHost } from "../../remote/host/host.ts";
 
 export interface MemberView {
@@ -65,9 +67,15 @@ export const describeLeaders = (views: readonly MemberView[]): string =>
     })
     .join("; ");
 
-/** Describes refusals as the status of a step that is still waiting. The fixes apply only once the step gives up. */
-export const describeBlockers = (refusals: readonly Refusal[]): string =>
-  refusals.map(({ explanation }) => explanationText({ ...explanation, fix: undefined })).join(" ");
+/** Seconds to wait for a temporary fault to clear. etcd reports `unhealthy cluster` for about 5 s after any restart. */
+export const etcdRetrySeconds = 90;
+
+/** Adds the members to the cached facts, as a healthy remaining member lists them. There are none if none is healthy. */
+export async function observeEtcd(context: StepContext): Promise<Observation & { members: ObservedMember[] }> {
+  const { world, change } = await context.session.collectFacts(context.change, undefined, ["survey"]);
+  const view = stayingEtcd(world, change);
+  return { world, change, members: view ? observedMembers(world, change, view.etcd) : [] };
+}
 
 /** The leader id that etcd's status reports when there is no leader. */
 export const noLeader = "0";

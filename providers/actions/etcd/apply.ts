@@ -1,25 +1,27 @@
 /** Removes an etcd member, verifies that the other members are healthy, and renames the removed member's data folder. */
 import { renameEtcdDataScript } from "../../cluster/etcd/shell.ts";
 import { etcdManifest, masterPaths } from "../../cluster/paths.ts";
+import { awaitNeeds, backoffSeconds } from "../../engine/lifecycle/needs.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
 import { matchingMembers, memberOfHost } from "../../engine/model/members.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change } from "../../engine/model/world.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import { transferLeadership, waitForStepDown } from "./apply-leadership.ts";
-import { backoffSeconds, etcdRetrySeconds, recheckRemoval } from "./apply-recheck.ts";
 import {
   type MemberView,
   agreedLeader,
-  describeBlockers,
   describeLeaders,
+  etcdRetrySeconds,
   listMemberIds,
+  observeEtcd,
   queryMember,
   queryStayingMembers,
   runEtcdctl,
@@ -29,34 +31,30 @@ import {
 export const retryableEtcdErrors =
   /unhealthy cluster|too many learner|timeout|timed out|leader changed|no leader|deadline|unavailable|refused|reset|no answer|member not found|^$/i;
 
-/**
- * Removes an etcd member. Each attempt first repeats the safety checks, and afterwards reads the member list, in case
- * etcd's response was lost. Throws a Refusal if the removal is unsafe.
- */
-export async function removeMember(context: StepContext, step: Step<"remove-member">): Promise<void> {
-  const deadline = Date.now() + etcdRetrySeconds * 1000;
-  let memberIds: string[] = [];
+type RemovalStep = Step<"remove-member" | "remove-lost-member">;
+
+/** Removes an etcd member. Each attempt ends by reading the member list, in case etcd's response was lost. */
+export async function removeMember(context: StepContext, step: RemovalStep): Promise<void> {
   let hasTriedTransfer = false;
   let hasAwaitedStepDown = false;
-  const refusals = await pollUntilDone(
+  const memberIds = await pollUntilDone(
     context,
     {
       what: `etcd member ${step.member} is removed`,
       fix: `Check that etcd is healthy on the remaining hosts, then run \`${pulumiCli("up")}\` again.`,
     },
     etcdRetrySeconds,
-    async () => {
-      const idsBefore = await listMemberIds(context, step.host);
-      if (idsBefore === undefined) return { seen: "no remaining etcd host returned the member list" };
-      memberIds = idsBefore.filter((id) => id !== step.member);
-      if (!idsBefore.includes(step.member)) return { done: [] };
-      const check = await recheckRemoval(context, step.of);
-      if (check.refusals.length > 0)
-        return check.isPermanent || Date.now() >= deadline
-          ? { done: check.refusals }
-          : { seen: describeBlockers(check.refusals) };
-      const member = check.members.find(({ id }) => id === step.member);
-      if (member?.leader === true && !member.healthy && !hasAwaitedStepDown) {
+    async (isRetry) => {
+      if (isRetry) {
+        const ids = await listMemberIds(context, step.host);
+        if (ids === undefined) return { seen: "no remaining etcd host returned the member list" };
+        if (!ids.includes(step.member)) return { done: ids };
+        await awaitNeeds(context, step);
+      }
+      const { world, members } = await observeEtcd(context);
+      const member = members.find(({ id }) => id === step.member);
+      if (member === undefined) return { seen: "no healthy etcd member lists the member" };
+      if (member.leader && !member.healthy && !hasAwaitedStepDown) {
         hasAwaitedStepDown = true;
         await waitForStepDown(context, step.of, step.member);
         return {
@@ -64,7 +62,7 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
         };
       }
       // The member may have been elected leader since the plan was made.
-      if (member?.leader === true && member.healthy && check.isHostReachable && !hasTriedTransfer) {
+      if (member.leader && member.healthy && isReachable(world.hosts[step.of]) && !hasTriedTransfer) {
         hasTriedTransfer = true;
         await transferLeadership(context, step.of, step.member);
         return {
@@ -79,7 +77,8 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
         `removing etcd member ${step.member}`,
       );
       const idsAfter = await listMemberIds(context, step.host);
-      if (idsAfter?.includes(step.member) === false) return { done: [] };
+      if (idsAfter?.includes(step.member) === false)
+        return { done: members.flatMap(({ id }) => (id === step.member ? [] : id)) };
       if (!retryableEtcdErrors.test(output))
         throw new ExplainedError({
           summary: `Could not remove the etcd member of ${step.of} (${step.member}).`,
@@ -90,20 +89,11 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
     },
     backoffSeconds,
   );
-  if (refusals.length > 0) throw unsafeRemovalRefusal(step, refusals);
   await waitForStableEtcd(context, memberIds);
 }
 
-/** Combines the reasons that the last check before a removal found. */
-export const unsafeRemovalRefusal = (
-  { member, of }: { readonly member: string; readonly of: string },
-  reasons: readonly Refusal[],
-): Refusal =>
-  Refusal.ofAll(
-    "member-not-removed",
-    reasons,
-    `The etcd member of ${of} (${member}) was not removed, because a safety check failed.`,
-  );
+export const memberNotRemoved = ({ member, of }: RemovalStep): string =>
+  `The etcd member of ${of} (${member}) was not removed`;
 
 /** Runs `etcdctl member` with these arguments. Returns its output, or "no answer" if the response was lost. */
 export async function requestMemberChange(

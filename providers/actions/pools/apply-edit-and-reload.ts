@@ -14,6 +14,7 @@ import {
   configCheckCommand,
   isServerUp,
 } from "../../cluster/haproxy/server-state.ts";
+import type { Need } from "../../engine/lifecycle/needs.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { applyEdit, remoteHostOf, requireChangeAllowed, savedCopyPath } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -23,8 +24,7 @@ import { pulumiCli } from "../../formats/text/own-command.ts";
 import { readFile } from "../../remote/host/files.ts";
 import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 import { drainServers, undrainServers } from "./apply-drain.ts";
-import { haproxySettings, queryBalancer, verifySeconds, waitForOthersUp } from "./collect.ts";
-import { serversNeedingFailover } from "./plan.ts";
+import { haproxySettings, verifySeconds } from "./collect.ts";
 
 export const expectServers = (state: ExpectedServer["be"], servers: readonly PoolServer[]): ExpectedServer[] =>
   servers.map((server) => ({ server, be: state }));
@@ -192,15 +192,16 @@ async function restoreOldFiles(
   }
 }
 
+/** Without statistics, nothing shows whether a server is UP. Only the verification and its rollback protect such a pool. */
+export function poolEditNeeds({ host, on, gone, emptied = [] }: Step<"balance">): Need[] {
+  const servers = gone.filter(({ section }) => !emptied.includes(section));
+  return on.stats && servers.length > 0 ? [{ is: "other server in pools", balancer: host, servers }] : [];
+}
+
 /** Drains the leaving servers if possible, then edits, reloads and verifies haproxy. Rolls back on failure. */
 export async function editPools(context: StepContext, step: Step<"balance">): Promise<void> {
   const { host: name, on, drain, edits, peers } = step;
   const wanted = [...expectServers("gone", step.gone), ...expectServers("up", step.up)];
-  // Query haproxy again, because the statistics in the plan may be a minute old.
-  const currentFacts = on.stats === undefined ? on : await queryBalancer(context, name);
-  // If the socket has stopped responding since, no server is known to be UP until it responds again.
-  const stats = currentFacts.stats ?? (on.stats && []);
-  await waitForOthersUp(context, name, { ...currentFacts, stats }, serversNeedingFailover(step));
   if (drain.length === 0)
     return withBackgroundTasks((startTask) => {
       const onLoaded = () => startTask(() => drainServers(context, name, on, { servers: [], peers, then: [] }));

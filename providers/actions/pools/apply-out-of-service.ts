@@ -8,17 +8,23 @@ import {
   serverStateEdits,
   toggleableApiLines,
 } from "../../cluster/haproxy/server-state.ts";
+import type { Need } from "../../engine/lifecycle/needs.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
-import { identityAtBalancer, loneServerSections } from "../../engine/model/pools.ts";
+import { identityAtBalancer } from "../../engine/model/pools.ts";
 import { balancerBatches } from "../../engine/model/schedule.ts";
+import type { Step } from "../../engine/model/step.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { runConcurrently, withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 import { drainServers } from "./apply-drain.ts";
 import { editAndReload, expectServers, loadAndVerify } from "./apply-edit-and-reload.ts";
-import { queryBalancer, waitForOthersUp } from "./collect.ts";
+import { queryBalancer } from "./collect.ts";
+import { lastServerRefusals, linesToTakeOut, otherServersUp } from "./plan-out-of-service.ts";
+
+export const takeOutNeeds = ({ balancers, node }: Step<"take-out" | "restart-master">): Need[] =>
+  balancers.map((balancer) => ({ is: "other master in pools", balancer, host: node.name }));
 
 /** Drains a master in all haproxies at once, while `sideTask` runs. If anything fails, the master is put back. */
 export async function takeOutOfPools(
@@ -33,13 +39,10 @@ export async function takeOutOfPools(
       startTask(sideTask);
       const reloads = new Map<string, () => Promise<void>>();
       for (const { name, facts } of await queryBalancers(context, names)) {
-        const identity = identityAtBalancer(facts, node.name, context.change);
-        const loneSections = loneServerSections(facts, identity, context.change);
-        const lines = toggleableApiLines(facts.config, identity).filter(
-          ({ section }) => !loneSections.includes(section),
-        );
+        const { identity, loneSections, lines } = linesToTakeOut(facts, node.name, context.change);
         if (lines.length === 0) continue;
-        const otherServers = await waitForOthersUp(context, name, facts, lines);
+        const [refusal] = lastServerRefusals(name, facts, lines);
+        if (refusal) throw refusal;
         const peers = serverAddressesOf(lines, identity);
         if (canSetServerState(facts)) {
           await requireChangeAllowed(context);
@@ -49,7 +52,7 @@ export async function takeOutOfPools(
           continue;
         }
         const edits = serverStateEdits(name, facts, identity, true, loneSections);
-        const checks = [...expectServers("out", lines), ...expectServers("up", otherServers)];
+        const checks = [...expectServers("out", lines), ...expectServers("up", otherServersUp(facts, lines))];
         const onLoaded = () => startTask(() => drainServers(context, name, facts, { servers: [], peers, then: [] }));
         reloads.set(name, async () => {
           if (edits.length === 0) onLoaded();

@@ -1,12 +1,10 @@
 /** Queries the current state of one haproxy during a step. */
 import { type BalancerFacts, parseBalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { balancerProbe } from "../../cluster/haproxy/probe.ts";
-import { type PoolServer, isServerUp, isStatsRowOf } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { probeBalancerApi } from "../../engine/model/api-ports.ts";
 import { balancerProbeOptions } from "../../engine/model/pools.ts";
-import { serverEntries } from "../../formats/haproxy/edit.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { queryOrThrow } from "../../remote/host/host.ts";
@@ -43,46 +41,4 @@ export async function queryBalancer(context: StepContext, name: string): Promise
       fix: `Check the haproxy configuration files on ${name}, and their path in \`openshift-masters:loadBalancers.${name}.config\`. Then run \`${pulumiCli("up")}\` again.`,
     });
   return facts;
-}
-
-/** Waits until every leaving server has another server UP in its pool. Leaving servers that are DOWN are ignored. */
-export async function waitForOthersUp(
-  context: StepContext,
-  name: string,
-  facts: BalancerFacts,
-  leavingServers: readonly PoolServer[],
-): Promise<readonly PoolServer[]> {
-  const isSameServer = (a: PoolServer, b: PoolServer) => a.section === b.section && a.server === b.server;
-  const peers = serverEntries(facts.config).filter(
-    (server) =>
-      !server.disabled &&
-      leavingServers.some((target) => target.section === server.section) &&
-      !leavingServers.some((target) => isSameServer(target, server)),
-  );
-  if (facts.stats === undefined) return [];
-  let statRows = facts.stats;
-  await pollUntilDone(
-    context,
-    {
-      what: `another server is UP on ${name} to take over the traffic`,
-      fix: `Find out why haproxy on ${name} does not report the other servers of the backend as UP. Fix that, then run \`${pulumiCli("up")}\` again.`,
-    },
-    verifySeconds,
-    async () => {
-      const isDown = (server: PoolServer) =>
-        statRows.some((row) => isStatsRowOf(row, server) && row.status.startsWith("DOWN"));
-      const onlyServersUp = leavingServers.filter(
-        (target) =>
-          !isDown(target) && !peers.some((server) => server.section === target.section && isServerUp(statRows, server)),
-      );
-      if (onlyServersUp.length === 0) return { done: undefined };
-      statRows = (await queryBalancer(context, name)).stats ?? [];
-      return {
-        seen: onlyServersUp
-          .map((server) => `no server other than ${server.server} is UP in ${server.section}`)
-          .join("; "),
-      };
-    },
-  );
-  return peers.filter((server) => isServerUp(statRows, server));
 }

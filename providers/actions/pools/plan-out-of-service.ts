@@ -1,6 +1,10 @@
 /** Plans to take a remaining master out of the load balancer pools for a while, and to put it back. */
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import {
+  type PoolServer,
   canSetServerState,
+  isServerUp,
+  isStatsRowOf,
   runtimeCommand,
   serverStateEdits,
   toggleableApiLines,
@@ -9,12 +13,15 @@ import { apiPod } from "../../cluster/paths.ts";
 import { returningHosts } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { requireBalancerFacts } from "../../engine/model/planner.ts";
-import { loneServerSections, identityAtBalancer, isOutOfPool } from "../../engine/model/pools.ts";
+import { identityAtBalancer, isOutOfPool, loneServerSections } from "../../engine/model/pools.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable } from "../../formats/facts.ts";
+import { serverEntries } from "../../formats/haproxy/edit.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 
 export const putBackStep = (master: string, balancer: string, change: Change): Step => ({
   do: "put-back",
@@ -24,20 +31,44 @@ export const putBackStep = (master: string, balancer: string, change: Change): S
   title: `put ${master} back into the load balancer pools`,
 });
 
+/** Returns the server lines to disable for a master. It stays in each pool in which it is the only master. */
+export function linesToTakeOut(facts: BalancerFacts, master: string, change: Change) {
+  const identity = identityAtBalancer(facts, master, change);
+  const loneSections = loneServerSections(facts, identity, change);
+  const lines = toggleableApiLines(facts.config, identity).filter(({ section }) => !loneSections.includes(section));
+  return { identity, loneSections, lines };
+}
+
+/** Returns the servers that are UP in the pools of the leaving servers, and can take over their traffic. */
+export const otherServersUp = ({ config, stats = [] }: BalancerFacts, leaving: readonly PoolServer[]): PoolServer[] =>
+  serverEntries(config).filter((other) => {
+    const names = leaving.flatMap(({ section, server }) => (section === other.section ? server : []));
+    return names.length > 0 && !names.includes(other.server) && !other.disabled && isServerUp(stats, other);
+  });
+
+/** Refuses to take out a server that is not DOWN, if haproxy's statistics show no other server of its pool as UP. */
+export function lastServerRefusals(balancer: string, facts: BalancerFacts, leaving: readonly PoolServer[]): Refusal[] {
+  const servedSections = otherServersUp(facts, leaving).map(({ section }) => section);
+  return leaving.flatMap((target) => {
+    const isDown = facts.stats?.some((row) => isStatsRowOf(row, target) && row.status.startsWith("DOWN"));
+    if (facts.stats === undefined || isDown || servedSections.includes(target.section)) return [];
+    return new Refusal("server-down", {
+      summary: `On ${balancer}, no server other than ${target.server} is UP in ${target.section}.`,
+      fix: `Find out why haproxy on ${balancer} does not report the other servers of the backend as UP. Fix that, then run \`${pulumiCli("up")}\` again.`,
+    });
+  });
+}
+
 /** Describes how this load balancer takes a master out of service for a restart. Throws a Refusal if it cannot. */
 export function describePoolRemoval(world: World, balancer: string, name: string, change: Change): string {
   const facts = requireBalancerFacts(world, change, balancer);
-  const node = identityAtBalancer(facts, name, change);
-  const singleServerPools = loneServerSections(facts, node, change);
+  const { identity, loneSections, lines } = linesToTakeOut(facts, name, change);
   if (!canSetServerState(facts)) {
-    serverStateEdits(balancer, facts, node, true, singleServerPools);
+    serverStateEdits(balancer, facts, identity, true, loneSections);
     // The caller prefixes "<load balancer>: ", and a comment in a step's commands must follow two spaces.
     return " # add `disabled` to the master's server lines, then reload haproxy";
   }
-  return toggleableApiLines(facts.config, node)
-    .filter(({ section }) => !singleServerPools.includes(section))
-    .map((entry) => runtimeCommand(facts, entry, "drain"))
-    .join("; ");
+  return lines.map((entry) => runtimeCommand(facts, entry, "drain")).join("; ");
 }
 
 /** Returns the haproxies in which a reinstalled master must be disabled, as its port opens before its API is ready. */

@@ -58,10 +58,6 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-/** Returns the servers that the step removes from pools that must keep another server UP. */
-export const serversNeedingFailover = ({ gone, emptied = [] }: Step<"balance">): PoolServer[] =>
-  gone.filter(({ section }) => !emptied.includes(section));
-
 /** Describes the servers that should be UP after the step but are not. Returns undefined if all are UP. */
 export function describeServersNotUp(step: Step<"balance">, world: World): string | undefined {
   const facts = world.balancers[step.host];

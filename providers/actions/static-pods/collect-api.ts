@@ -1,5 +1,4 @@
 /** Checks whether a master's API server is listening and ready. */
-import { apiPortShell } from "../../cluster/host/probe.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { queryInStep } from "../../engine/lifecycle/step-context.ts";
 import { quote } from "../../formats/text/quote.ts";
@@ -7,18 +6,15 @@ import { quote } from "../../formats/text/quote.ts";
 /** The longest wait for a restarted API server. The kubelet's back-off lasts up to 5 min, and startup up to 1 min. */
 export const apiRestartSeconds = 390;
 
-/** A port number, or "api" for the port that is configured in the master's master-config.yaml. */
-type ApiPort = number | "api";
-
 /** Tries `/healthz/ready` (3.11), then `/readyz` (later releases). A ready API server responds with the body `ok`. */
-const readinessScript = (port: ApiPort): string =>
-  `${port === "api" ? `${apiPortShell}port=$(api_port)` : `port=${port}`}
+const readinessScript = (port: number): string =>
+  `port=${port}
 for p in healthz/ready readyz; do a=$(curl -sk --max-time 5 -w ' %{http_code}' "https://127.0.0.1:$port/$p"); case $a in *' 404'|*' 403') ;; *) break ;; esac; done; echo "/$p $a"`;
 
 export async function queryReadiness(
   context: StepContext,
   host: string,
-  port: ApiPort,
+  port: number,
 ): Promise<{ ready: boolean; isAnswering: boolean; seen: string }> {
   const stdout = await queryInStep(
     context,

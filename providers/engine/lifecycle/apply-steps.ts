@@ -15,6 +15,7 @@ import { describeCurrentStatus } from "../pages/cluster-status.ts";
 import { pluralize } from "../pages/layout.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { Interrupted } from "./interruption.ts";
+import { awaitNeeds } from "./needs.ts";
 import type { StepRecord } from "./resource-definition.ts";
 import { type Session, type StepContext, actionOf } from "./session.ts";
 import { requireChangeAllowed } from "./step-context.ts";
@@ -182,7 +183,9 @@ export function applyStep(context: StepContext, step: Step, stepPosition?: StepP
     async () => {
       await requireChangeAllowed(context);
       const runStep = async () => {
-        const result = await context.session.driver.apply(context, step);
+        const ownContext = { ...context, change: action.sees?.(context.change, step) ?? context.change };
+        if (action.needs) await awaitNeeds(ownContext, step);
+        const result = await context.session.driver.apply(ownContext, step);
         return typeof result === "object" && result !== null ? result : undefined;
       };
       return stepPosition === undefined ? runStep() : context.session.record.step(stepPosition, step, runStep);

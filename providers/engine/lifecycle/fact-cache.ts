@@ -12,7 +12,7 @@ import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, isReachable, orUnreachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { addressesOf } from "../../formats/roles.ts";
-import { haproxiesIn } from "../../formats/settings.ts";
+import { type HaproxySettings, haproxiesIn } from "../../formats/settings.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
@@ -60,8 +60,7 @@ const nodeCacheSeconds = 600;
 const goneHostCacheSeconds = 300;
 
 /** The cached facts that a step invalidates. `members` means all masters and etcd hosts. */
-export type ChangedFacts =
-  "nothing" | "host" | "cluster" | "host and cluster" | "host, cluster and balancers" | "members" | "everything";
+export type ChangedFacts = "nothing" | keyof typeof invalidatedOrigins;
 
 /** Where cached facts came from. `several` means from several hosts, or computed from other facts. */
 interface FactOrigin {
@@ -74,23 +73,18 @@ const mixedOrigin: FactOrigin = { of: "several" };
 const apiOnlyFacts: readonly ExtraFacts[] = ["budgets", "storage", "egress", "sdn", "room"];
 
 /** Maps what a step changes to the origins of the cached facts to drop. The origin `several` is always dropped. */
-const invalidatedOrigins: Record<Exclude<ChangedFacts, "nothing">, readonly (FactOrigin["of"] | "step's host")[]> = {
+const invalidatedOrigins = {
   host: ["step's host"],
   cluster: ["cluster"],
   "host and cluster": ["step's host", "cluster"],
   "host, cluster and balancers": ["step's host", "cluster", "balancer"],
   members: ["member"],
+  balancers: ["balancer"],
   everything: ["member", "balancer", "inventory", "cluster"],
-};
+} satisfies Record<string, (FactOrigin["of"] | "step's host")[]>;
 
-function isInvalidatedBy(
-  changes: Exclude<ChangedFacts, "nothing">,
-  stepHost: string,
-  { of, host }: FactOrigin,
-): boolean {
-  const origins = invalidatedOrigins[changes];
-  return of === "several" || origins.includes(of) || (origins.includes("step's host") && host === stepHost);
-}
+const isInvalidatedBy = (origins: readonly string[], stepHost: string, { of, host }: FactOrigin): boolean =>
+  of === "several" || origins.includes(of) || (origins.includes("step's host") && host === stepHost);
 
 export class FactCache {
   readonly #session: FactSource;
@@ -121,7 +115,7 @@ export class FactCache {
     this.#invalidationCount += 1;
     this.#nodeEntries.delete(host);
     for (const [key, { source }] of this.#entries)
-      if (isInvalidatedBy(changes, host, source)) this.#entries.delete(key);
+      if (isInvalidatedBy(invalidatedOrigins[changes], host, source)) this.#entries.delete(key);
   }
 
   /**
@@ -210,7 +204,7 @@ export class FactCache {
     const nodes = addressesOf(leavingNodes(change));
     const [hosts, balancers, inventory, initialCluster, local] = await Promise.all([
       this.hosts({ ...stayingAs(change, "master", "etcd"), ...returningMasters(change), ...leavingNow, ...nodes }),
-      this.#probeBalancers(change),
+      mapValuesAsync(haproxiesIn(this.#session.settings), (entry, name) => this.balancer(name, entry, change)),
       this.#cachedInventory(changeWithNodes),
       this.#cachedCluster(change),
       this.#probes.local(this.#session),
@@ -243,14 +237,12 @@ export class FactCache {
     return isReachable(facts) && clockOffset ? { ...facts, identity: { ...facts.identity, clockOffset } } : facts;
   }
 
-  #probeBalancers(change: Change): Promise<Record<string, BalancerFacts | Unreachable>> {
-    return mapValuesAsync(haproxiesIn(this.#session.settings), (entry, name) =>
-      probeBalancerApi(entry, change, (api) => {
-        const probe = balancerProbeOptions(entry, change, api);
-        const query = () => this.#probes.balancer(this.#session.host(name, entry.address), probe, api);
-        return this.#cached(`${name} ${JSON.stringify(probe)}`, query, { of: "balancer", host: name });
-      }),
-    );
+  balancer(name: string, entry: HaproxySettings, change: Change): Promise<BalancerFacts | Unreachable> {
+    return probeBalancerApi(entry, change, (api) => {
+      const probe = balancerProbeOptions(entry, change, api);
+      const query = () => this.#probes.balancer(this.#session.host(name, entry.address), probe, api);
+      return this.#cached(`${name} ${JSON.stringify(probe)}`, query, { of: "balancer", host: name });
+    });
   }
 
   /** Nodes may be many, so they are probed only on request, while hosts change, or if flanneld may need a restart. */

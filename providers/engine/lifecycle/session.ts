@@ -35,6 +35,7 @@ import type { StackResourceKinds } from "./declared-resources.ts";
 import type { FactCollectors } from "./fact-access.ts";
 import { type ChangedFacts, FactCache } from "./fact-cache.ts";
 import { Interruption } from "./interruption.ts";
+import type { Need, NeedRules } from "./needs.ts";
 import type { Clock, Probes } from "./probes.ts";
 import { RunPages } from "./run-pages.ts";
 
@@ -58,6 +59,7 @@ export interface Driver {
 export interface Chain extends StackResourceKinds {
   readonly actions: StepActions;
   readonly collectors: FactCollectors;
+  readonly needRules: NeedRules;
   changeBasis(settings: Settings): ChangeBasis;
   /** Cleans up after failed node drains, and returns the error message. `blocked` maps each node to its failure. */
   endBlockedDrains(
@@ -73,6 +75,12 @@ export interface StepAction<Name extends keyof Steps> {
    * @throws Refusal if the step is not allowed; RemoteError or Error if it fails or cannot be verified
    */
   readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
+  /** What must hold just before the step, in the order in which it is checked. */
+  readonly needs?: (step: Step<Name>) => readonly Need[];
+  /** Says what was not done because a need is not met, as a sentence without its full stop. */
+  readonly whenRefused?: (step: Step<Name>) => string;
+  /** The change as the step and its needs see it, if that is not the change of the run. */
+  readonly sees?: (change: Change, step: Step<Name>) => Change;
   /** The cached facts that the step invalidates. The default is all of them. */
   readonly changes?: ChangedFacts | ((step: Step<Name>) => ChangedFacts);
   /** Verifies the step after a lost response, in addition to planning again. Returns the problem, if there is one. */
@@ -127,7 +135,7 @@ export class Session {
   readonly set: string;
   readonly #createdAt = currentMoment();
   #sharedFacts = noSharedFacts;
-  readonly #factCache: FactCache;
+  readonly facts: FactCache;
   #lock: Promise<ClusterLock> | undefined;
   readonly #cachedResults = new Map<string, Promise<unknown>>();
   readonly #onlyCommand: AffectedHosts["only"];
@@ -138,7 +146,7 @@ export class Session {
 
   constructor(chain: Chain, settings: Settings, driver: Driver, { pages, only }: SessionOptions = {}) {
     this.chain = chain;
-    this.#factCache = new FactCache(this, chain.collectors);
+    this.facts = new FactCache(this, chain.collectors);
     this.settings = settings;
     this.#driver = driver;
     this.#onlyCommand = only;
@@ -183,7 +191,7 @@ export class Session {
   }
 
   forget(changes?: ChangedFacts): void {
-    this.#factCache.forget(changes);
+    this.facts.forget(changes);
   }
 
   async collectFacts(
@@ -194,14 +202,14 @@ export class Session {
   ): Promise<Observation> {
     Object.assign(this.#storedLogins, loginsOf(change));
     const result = await withTiming("look", (extras ?? []).join(), () =>
-      this.#factCache.at(change, begun, extras, knownIds),
+      this.facts.at(change, begun, extras, knownIds),
     );
     this.shareFacts({ initialCluster: withInitialState(this.#sharedFacts.initialCluster, result.world.cluster) });
     return result;
   }
 
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
-    return this.#factCache.hosts(hosts);
+    return this.facts.hosts(hosts);
   }
 
   /** Reads the key for the local backups, if they are encrypted. @throws Refusal for an invalid key file */
@@ -258,12 +266,12 @@ export class Session {
   async step<T>(work: () => Promise<T>, host: string, changes: ChangedFacts = "everything"): Promise<T> {
     this.#runningStepCount += 1;
     // The cache is cleared first only if the step may change everything. Other steps must ask for fresh facts.
-    if (changes === "everything") this.#factCache.forget(changes, host);
+    if (changes === "everything") this.facts.forget(changes, host);
     try {
       return await work();
     } finally {
       this.#runningStepCount -= 1;
-      this.#factCache.forget(changes, host);
+      this.facts.forget(changes, host);
     }
   }
 

@@ -45,7 +45,7 @@ export async function pollUntilDone<T>(
   context: StepContext,
   condition: string | AwaitedCondition,
   timeoutSeconds: number,
-  poll: () => Promise<{ done: T } | { seen: string }>,
+  poll: (isRetry: boolean) => Promise<{ done: T } | { seen: string }>,
   interval: number | ((pauseCount: number) => number) = 1,
 ): Promise<T> {
   const { what, fix } = typeof condition === "string" ? { what: condition, fix: undefined } : condition;
@@ -53,7 +53,7 @@ export async function pollUntilDone<T>(
   let reportedAt = startedAt;
   for (let pauseCount = 0; ; pauseCount += 1) {
     await requireEngineAlive();
-    const result = await poll();
+    const result = await poll(pauseCount > 0);
     if ("done" in result) return result.done;
     const elapsed = (Date.now() - startedAt) / 1000;
     if (elapsed > timeoutSeconds)

@@ -1,11 +1,10 @@
 /** Adds a master to the etcd cluster, and waits until its member has caught up with the others. */
-import { backoffSeconds, etcdRetrySeconds } from "../../actions/etcd/apply-recheck.ts";
-import { queryMember } from "../../actions/etcd/apply-view.ts";
+import { etcdRetrySeconds, queryMember } from "../../actions/etcd/apply-view.ts";
 import { requestMemberChange, retryableEtcdErrors, waitForStableEtcd } from "../../actions/etcd/apply.ts";
-import { memberJoinRefusals } from "../../actions/etcd/join-refusals.ts";
 import { masterLogsCommand } from "../../cluster/commands.ts";
 import { revisionOf } from "../../cluster/etcd/member-survey.ts";
 import { etcdManifest, etcdPod, masterPaths } from "../../cluster/paths.ts";
+import { awaitNeeds, backoffSeconds } from "../../engine/lifecycle/needs.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
@@ -13,7 +12,6 @@ import type { Step } from "../../engine/model/step.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 
 type JoinStep = Step<"join-member">;
 
@@ -25,41 +23,29 @@ const memberAddedText = " added to cluster ";
 /**
  * Enables the etcd pod first (it fails until the member exists), and then adds the member. In the opposite order, a
  * killed run could leave a member that never starts, and a two-member cluster would lose its quorum for good.
- * @throws Refusal with the reasons, if it is not safe to add the member now
  */
 export async function joinMember(context: StepContext, step: JoinStep): Promise<void> {
-  const deadline = Date.now() + etcdRetrySeconds * 1000;
-  // Polling ends with the etcd revision that the new member must reach, or with the reasons not to add it.
-  const revisionOrRefusals = await pollUntilDone<string | Refusal[]>(
+  const revisionToReach = await pollUntilDone(
     context,
     {
       what: `${step.host} is an etcd member`,
       fix: `Check that etcd is healthy on the current members, then run \`${pulumiCli("up")}\` again.`,
     },
     etcdRetrySeconds,
-    async () => {
-      context.session.forget();
+    async (isRetry) => {
+      if (isRetry) await awaitNeeds(context, step);
       const { world, change } = await context.session.collectFacts(context.change);
       const etcd = stayingEtcd(world, change)?.etcd;
       const doneResult = { done: revisionOf(etcd?.status) };
       if (etcd && memberOfHost(step.host, change, etcd.members)) return doneResult;
-      const refusals = memberJoinRefusals(step.host, world, change);
-      if (refusals.length > 0)
-        return Date.now() >= deadline ? { done: refusals } : { seen: refusalTexts(refusals).join(" ") };
       const output = await enablePodAndAddMember(context, step);
       // Do not confirm this with another query: a two-member etcd cluster does not answer until the new member runs.
       return output.includes(memberAddedText) ? doneResult : { seen: output };
     },
     backoffSeconds,
   );
-  if (Array.isArray(revisionOrRefusals))
-    throw Refusal.ofAll(
-      "join-unsafe",
-      revisionOrRefusals,
-      `${step.host} was not added to etcd, because a safety check failed.`,
-    );
   await enableEtcdPod(context, step.host);
-  await waitForStableEtcd(context, await waitUntilCaughtUp(context, step.host, revisionOrRefusals));
+  await waitForStableEtcd(context, await waitUntilCaughtUp(context, step.host, revisionToReach));
 }
 
 /** Returns the output of `etcdctl member add`. If it does not report success, the caller must check the member list. */

@@ -5,10 +5,11 @@
  */
 import { moveLeader, stopLeader } from "../../actions/etcd/apply-leadership.ts";
 import { stopEtcdService } from "../../actions/etcd/apply-stop.ts";
-import { removeMember, setAsideData } from "../../actions/etcd/apply.ts";
+import { memberNotRemoved, removeMember, setAsideData } from "../../actions/etcd/apply.ts";
 import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
 import { faultTolerance } from "../../cluster/etcd/quorum.ts";
 import { etcdPod } from "../../cluster/paths.ts";
+import type { Need } from "../../engine/lifecycle/needs.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { membersDown } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
@@ -27,6 +28,11 @@ const planRemovalsOrJoins: Planner = (world, change) =>
   noHostLeaves(change) && incomingMembers(change).length > 0
     ? [...planJoiningHosts(world, change), ...planEtcdConfEdits(world, change)]
     : planMembership(world, change);
+
+const removalNeeds = (host: string, member: string): Need[] => [
+  { is: "quorum after removal", host, member },
+  { is: "backup and CAs kept", host },
+];
 
 export const etcdMembership = {
   type: "EtcdMembership",
@@ -53,11 +59,26 @@ export const etcdMembership = {
   removals: () => [{ from: "the cluster", plan: planRemovalsOrJoins }],
   actions: {
     "move-leader": { apply: moveLeader, changes: "members" },
-    "stop-leader": { apply: stopLeader },
-    "remove-member": { apply: removeMember, whyUnverified: findRemovalProblem, changes: "members" },
+    "stop-leader": {
+      apply: stopLeader,
+      needs: ({ host, member }) => [...removalNeeds(host, member), { is: "quorum while stopped", host, member }],
+      whenRefused: ({ host, member }) => `The etcd leader on ${host} (member ${member}) was not stopped`,
+    },
+    "remove-member": {
+      apply: removeMember,
+      needs: ({ of, member }) => removalNeeds(of, member),
+      whenRefused: memberNotRemoved,
+      whyUnverified: findRemovalProblem,
+      changes: "members",
+    },
     "stop-etcd-service": { apply: stopEtcdService, settleSeconds: 60, changes: "members" },
     "set-aside-data": { apply: setAsideData, changes: "host" },
-    "join-member": { apply: joinMember, settleSeconds: 60 },
+    "join-member": {
+      apply: joinMember,
+      needs: ({ host }) => [{ is: "etcd ready for member", host }],
+      whenRefused: ({ host }) => `${host} was not added to etcd`,
+      settleSeconds: 60,
+    },
   },
   renewsOutputs: "until a return",
   liveOutputs: (world, change) => {

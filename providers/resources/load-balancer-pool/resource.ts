@@ -4,11 +4,11 @@
  * reloads, and verifies that the other servers are UP and the API answers through haproxy. If not, it rolls back. It
  * never leaves a pool without a server.
  */
-import { editPools } from "../../actions/pools/apply-edit-and-reload.ts";
+import { editPools, poolEditNeeds } from "../../actions/pools/apply-edit-and-reload.ts";
 import { putBackInPools } from "../../actions/pools/apply-out-of-service.ts";
-import { planBalancer, describeServersNotUp } from "../../actions/pools/plan.ts";
+import { describeServersNotUp, planBalancer } from "../../actions/pools/plan.ts";
 import { backendOf } from "../../cluster/haproxy/server-state.ts";
-import type { ResourceDefinition, FactKeeper } from "../../engine/lifecycle/resource-definition.ts";
+import type { FactKeeper, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import type { PoolsOutput } from "../../engine/model/inputs.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import type { World } from "../../engine/model/world.ts";
@@ -19,7 +19,7 @@ import { serverEntries } from "../../formats/haproxy/edit.ts";
 import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import { serverLinesToStore, describeLostServerLines } from "./remembered-lines.ts";
+import { describeLostServerLines, serverLinesToStore } from "./remembered-lines.ts";
 
 export interface PoolInputs {
   /** The `address:port` of each master's API, by host name. */
@@ -67,7 +67,7 @@ export const loadBalancerPool = {
       plan: planBalancer(name),
     })),
   actions: {
-    balance: { apply: editPools, whyUnverified: describeServersNotUp, changes: "host" },
+    balance: { apply: editPools, needs: poolEditNeeds, whyUnverified: describeServersNotUp, changes: "host" },
     "put-back": { apply: (context, { balancer, node }) => putBackInPools(context, balancer, node), changes: "host" },
   },
   storedFacts: (world, change, { loadBalancer }, { lines = {} }) => ({

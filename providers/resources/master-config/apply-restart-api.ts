@@ -30,18 +30,13 @@ import {
   requireChangeAllowed,
 } from "../../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
-import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
-import type { HostIdentity } from "../../formats/addresses.ts";
 import { explanationsOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { redact } from "../../remote/host/errors.ts";
 import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
 
-export async function restartMaster(stepContext: StepContext, step: Step<"restart-master">): Promise<void> {
-  // A returning master is already serving when this step runs, so it is counted among the remaining masters.
-  const context = { ...stepContext, change: afterReturn(stepContext.change) };
-  await awaitOtherMasters(context, step.node);
+export async function restartMaster(context: StepContext, step: Step<"restart-master">): Promise<void> {
   const restartData = await prepareRestart(remoteHostOf(context, step.host));
   await takeOutOfPools(context, step.balancers, step.node, () => awaitControllerLeaders(context, step.host));
   const oldPid = await findListeningPid(context, step.host, step.port);
@@ -49,26 +44,6 @@ export async function restartMaster(stepContext: StepContext, step: Step<"restar
   await withdrawEndpoint(context, step.host);
   await restartApi(context, step, oldPid, restartData);
   await putBackInAllPools(context, step.balancers, step.node);
-}
-
-function describeApiAnswer({ ready, seen }: { readonly ready: boolean; readonly seen: string }): string {
-  return ready ? "ready" : `not ready (${seen})`;
-}
-
-/** Waits until the APIs of all other remaining masters are ready, so that two APIs are never down at once. */
-async function awaitOtherMasters(context: StepContext, node: HostIdentity): Promise<void> {
-  const otherMasters = stayingMasters(context.change).filter((name) => name !== node.name);
-  if (otherMasters.length === 0) return;
-  const condition = {
-    what: `the API servers of all masters other than ${node.name} are ready`,
-    fix: `Repair each API server that is not ready, then run \`${pulumiCli("up")}\` again. The API server on ${node.name} is restarted only while all others are ready.`,
-  };
-  await pollUntilDone(context, condition, apiRestartSeconds, async () => {
-    const answers = await Promise.all(otherMasters.map((name) => queryReadiness(context, name, "api")));
-    return answers.every((answer) => answer.ready)
-      ? { done: true }
-      : { seen: answers.map((answer, n) => `${otherMasters[n] ?? ""} is ${describeApiAnswer(answer)}`).join("; ") };
-  });
 }
 
 /** The maximum wait for the old API to stop. The kubelet reads manifests every 20 s, then allows 30 s for a shutdown. */
@@ -117,7 +92,7 @@ async function restartApi(
       }
       const answer = await queryReadiness(context, name, port);
       isAnswering = answer.isAnswering;
-      return answer.ready ? { done: answer.seen } : { seen: `the API server is ${describeApiAnswer(answer)}` };
+      return answer.ready ? { done: answer.seen } : { seen: `the API server is not ready (${answer.seen})` };
     },
     (pollCount) => (pollCount < 120 ? fastPollSeconds : 1),
   );

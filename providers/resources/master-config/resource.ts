@@ -3,9 +3,11 @@
  * 2). Restarts their APIs one at a time, the controllers' leader last, each while it is out of the load balancers. If
  * there are several masters, the only ready API is never restarted.
  */
+import { takeOutNeeds } from "../../actions/pools/apply-out-of-service.ts";
 import { leasesHeldBy } from "../../cluster/api/leases.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { leavingMasters } from "../../engine/model/change-hosts.ts";
+import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { isReachable } from "../../formats/facts.ts";
@@ -37,6 +39,9 @@ export const masterConfig = {
   actions: {
     "restart-master": {
       apply: restartMaster,
+      // A returning master is already serving when this step runs, so it is counted among the remaining masters.
+      sees: afterReturn,
+      needs: (step) => [{ is: "other API servers ready", host: step.host }, ...takeOutNeeds(step)],
       whyUnverified: findApiProblem,
       settleSeconds: 90,
       changes: "host, cluster and balancers",

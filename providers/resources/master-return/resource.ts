@@ -3,13 +3,16 @@
  * resources are ordered for a retirement, so this one runs all of these steps except the inventory edit. It deletes
  * only the SDN's stale CNI file, and restarts an API only if that API has too few etcd endpoints.
  */
+import { memberNotRemoved, removeMember } from "../../actions/etcd/apply.ts";
+import { takeOutNeeds, takeOutOfPools } from "../../actions/pools/apply-out-of-service.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { hasOperation } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { hasNoOperations } from "../../engine/model/planner.ts";
+import { afterReturn, lostMemberRemoval } from "../../engine/model/returns.ts";
 import { restoreCredentials } from "./apply-credentials.ts";
 import { enableManifest, restoreNode, startNodeService } from "./apply.ts";
-import { restoreOnNewMachine, removeLostMember, disableInPoolsUntilReady } from "./new-machine/apply.ts";
+import { restoreOnNewMachine } from "./new-machine/apply.ts";
 import { planReturn, summarizeReturn } from "./plan.ts";
 
 export const masterReturn = {
@@ -23,8 +26,18 @@ export const masterReturn = {
   actions: {
     "restore-credentials": { apply: restoreCredentials, changes: "host" },
     "restore-master": { apply: restoreOnNewMachine, changes: "host", settleSeconds: 60 },
-    "take-out": { apply: disableInPoolsUntilReady },
-    "remove-lost-member": { apply: removeLostMember },
+    "take-out": {
+      apply: (context, { balancers, node }) => takeOutOfPools(context, balancers, node),
+      sees: afterReturn,
+      needs: takeOutNeeds,
+    },
+    // This needs no new backup, because the master gets its files and CAs back from its archive.
+    "remove-lost-member": {
+      apply: removeMember,
+      sees: (change, { of }) => lostMemberRemoval(of, change),
+      needs: ({ of, member }) => [{ is: "quorum after removal", host: of, member }],
+      whenRefused: memberNotRemoved,
+    },
     "start-node-service": { apply: startNodeService },
     "enable-manifest": { apply: enableManifest, settleSeconds: 90 },
     "restore-node": { apply: restoreNode },

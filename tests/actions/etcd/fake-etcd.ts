@@ -214,14 +214,17 @@ export class FakeEtcd {
     new RemoteError({ host: master(0), what, outcome: "unknown", seen: "the connection was lost (ECONNRESET)" });
 
   context(): StepContext {
+    let cached: World | undefined;
     const session = {
       run: "run",
       chain: retirementChain,
       driver: { ...sshDriver, probes: { ...sshDriver.probes, verifiedBackups: () => Promise.resolve(["master"]) } },
-      forget: () => undefined,
+      interruption: { throwIfCancelled: () => undefined },
+      forget: () => (cached = undefined),
       step: (work: () => Promise<unknown>) => work(),
       requirePermission: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),
-      collectFacts: (asked: Change) => Promise.resolve({ world: afterHandOver(this.world), change: asked }),
+      collectFacts: (asked: Change) =>
+        Promise.resolve({ world: (cached ??= afterHandOver(this.world)), change: asked }),
       hosts: () => Promise.resolve(this.world.hosts),
       host: (name: string, address: string) => {
         const run = (script: string, options: CommandOptions) =>

@@ -6,15 +6,18 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { afterEach, describe, it, mock } from "node:test";
-import { editPools } from "../../../providers/actions/pools/apply-edit-and-reload.ts";
 import { takeOutOfPools } from "../../../providers/actions/pools/apply-out-of-service.ts";
+import { queryBalancer } from "../../../providers/actions/pools/collect.ts";
 import { planBalancer } from "../../../providers/actions/pools/plan.ts";
+import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { applyStep } from "../../../providers/engine/lifecycle/apply-steps.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { identityOf } from "../../../providers/engine/model/identity.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { RemoteError, unknownOutcomeErrors } from "../../../providers/remote/host/errors.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { balancerParts, master, probeOutput, removalPlanOf, withBalancer } from "../../support/world.ts";
 
 const lb1 = "lb-1.example.com";
@@ -58,7 +61,17 @@ class RecordingBalancer {
     return this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve();
   }
   get context(): StepContext {
-    const session = { run: "run", host: () => this, requirePermission: () => this.requirePermission() };
+    const session = {
+      run: "run",
+      chain: retirementChain,
+      driver: sshDriver,
+      host: () => this,
+      requirePermission: () => this.requirePermission(),
+      interruption: { throwIfCancelled: () => undefined },
+      step: (work: () => unknown) => work(),
+      forget: () => undefined,
+      facts: { balancer: () => queryBalancer(this.context, lb1) },
+    };
     return {
       session: session as unknown as StepContext["session"],
       change,
@@ -114,11 +127,8 @@ describe("a pool is never left without a server", () => {
     const host = new RecordingBalancer();
     host.stats = csv(host.stats, "master3");
     const step = planned(world);
-    const error = await runWithMockTimers(() => editPools(host.context, step));
-    assert.match(
-      String(error),
-      /after 3\d s waiting until another server is UP on lb-1\S+ to take over the traffic\. Last status: no server other than master3 is UP in backend/,
-    );
+    const error = await runWithMockTimers(() => applyStep(host.context, step));
+    assert.match(String(error), /a safety check failed\.\n- On lb-1\S+ no server other than master3 is UP in backend/);
     assert.deepEqual([...new Set(host.done)], [probeTask]);
   });
   it("does not wait for servers that were DOWN at planning time and are UP now", { timeout: 10_000 }, async () => {
@@ -126,7 +136,7 @@ describe("a pool is never left without a server", () => {
     host.drains = true;
     // The fake clock does not advance here, so any wait makes the test time out.
     mock.timers.enable({ apis: ["setTimeout"] });
-    await editPools(host.context, planned(mastersDown(world, "master3")));
+    await applyStep(host.context, planned(mastersDown(world, "master3")));
     assert.deepEqual(host.done.slice(0, 2), [probeTask, drainTask]);
   });
   it("does not wait for another server in a pool that may be emptied", async () => {
@@ -134,15 +144,15 @@ describe("a pool is never left without a server", () => {
     host.stats = csv(host.stats, "master3");
     const step = planned(world);
     await runWithMockTimers(() =>
-      editPools(host.context, { ...step, emptied: step.gone.map(({ section }) => section) }),
+      applyStep(host.context, { ...step, emptied: step.gone.map(({ section }) => section) }),
     );
-    assert.deepEqual(host.done.slice(0, 2), [probeTask, drainTask]);
+    assert.equal(host.done[0], drainTask);
   });
   it("does not wait for another server if the leaving one is DOWN anyway", async () => {
     const host = new RecordingBalancer();
     host.stats = csv(host.stats);
     const step = planned(mastersDown(world));
-    const error = await runWithMockTimers(() => editPools(host.context, step));
+    const error = await runWithMockTimers(() => applyStep(host.context, step));
     assert.match(String(error), /nothing was to be drained/);
     // The servers that the failed drain may have affected are put back.
     assert.deepEqual(host.done, [probeTask, drainTask, "re-enabling the drained haproxy servers"]);
@@ -151,7 +161,7 @@ describe("a pool is never left without a server", () => {
     const host = new RecordingBalancer();
     host.stats = csv(host.stats, "master0");
     const error = await runWithMockTimers(() => takeOutOfPools(host.context, [lb1], identityOf(master(0), change)));
-    assert.match(String(error), /Last status: no server other than master0 is UP in backend/);
+    assert.match(String(error), /no server other than master0 is UP in backend/);
     assert.deepEqual([...new Set(host.done)], [probeTask]);
   });
 });
@@ -176,13 +186,13 @@ describe("if pulumi dies while a server is being drained", () => {
     const host = new RecordingBalancer();
     host.drains = true;
     host.meanwhile = () => (host.dead = true);
-    await assert.rejects(editPools(host.context, planned(world)), /pulumi is gone/);
+    await assert.rejects(applyStep(host.context, planned(world)), /pulumi is gone/);
     assert.deepEqual(host.done, [probeTask, drainTask]);
   });
   it("the file is edited as usual if pulumi is still running", async () => {
     const host = new RecordingBalancer();
     host.drains = true;
-    await editPools(host.context, planned(world));
+    await applyStep(host.context, planned(world));
     assert.deepEqual(
       [host.done[1], host.done.at(-1), host.done.filter((what) => what.startsWith("replacing")).length],
       [drainTask, "reloading and verifying haproxy", 1],
@@ -193,7 +203,7 @@ describe("if pulumi dies while a server is being drained", () => {
 it("changes nothing while the stats socket that the plan relied on does not respond", async () => {
   const balancer = new RecordingBalancer();
   balancer.stats = ["Connection refused", 1];
-  const error = await runWithMockTimers(() => editPools(balancer.context, planned(world)));
-  assert.match(String(error), /waiting until another server is UP/);
+  const error = await runWithMockTimers(() => applyStep(balancer.context, planned(world)));
+  assert.match(String(error), /no server other than master3 is UP/);
   assert.deepEqual(new Set(balancer.done), new Set([probeTask]));
 });

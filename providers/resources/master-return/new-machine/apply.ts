@@ -1,7 +1,5 @@
-/** Restores a master's backup on a reinstalled machine, disables it in haproxy, and removes its old etcd member. */
+/** Restores a master's backup on a reinstalled machine. */
 import { posix } from "node:path";
-import { removeMember } from "../../../actions/etcd/apply.ts";
-import { takeOutOfPools } from "../../../actions/pools/apply-out-of-service.ts";
 import { diffAgainstHost } from "../../../backup/new-machine/collect.ts";
 import { type RestoreRequest, restoreFiles } from "../../../backup/restore/apply.ts";
 import { entriesToRestore } from "../../../backup/restore/compare.ts";
@@ -13,7 +11,6 @@ import { masterPaths } from "../../../cluster/paths.ts";
 import type { StepContext } from "../../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../../engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../../engine/model/change-hosts.ts";
-import { afterReturn, lostMemberRemoval } from "../../../engine/model/returns.ts";
 import type { Step } from "../../../engine/model/step.ts";
 import { pluralize } from "../../../engine/pages/layout.ts";
 import type { Settings } from "../../../formats/settings.ts";
@@ -82,9 +79,3 @@ export async function unpackMaster(
     await restoreFiles(host, { ...commonOptions, decryption: {}, tarBuffer: await packAsTar([manifest]), differences });
   }
 }
-
-export const disableInPoolsUntilReady = (context: StepContext, { balancers, node }: Step<"take-out">): Promise<void> =>
-  takeOutOfPools({ ...context, change: afterReturn(context.change) }, balancers, node);
-
-export const removeLostMember = (context: StepContext, step: Step<"remove-lost-member">): Promise<void> =>
-  removeMember({ ...context, change: lostMemberRemoval(step.of, context.change) }, { ...step, do: "remove-member" });

@@ -1,0 +1,118 @@
+/** Every need that a step declares is broken just before that step, while the cached facts still look healthy. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import type { Need } from "../../providers/engine/lifecycle/needs.ts";
+import { actionOf } from "../../providers/engine/lifecycle/session.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { retirementChain } from "../../providers/resources/chain.ts";
+import { newMachineRisk } from "../../simulator/config.ts";
+import type { Cluster } from "../../simulator/model/cluster.ts";
+import { reinstall, site } from "../../simulator/model/install.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { hostFailures } from "../../simulator/search/failures.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import { masterName, oneLineOf, quickUp } from "./support.ts";
+
+const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
+
+type Prepare = () => Promise<Stack>;
+const retire =
+  (name: string): Prepare =>
+  async () =>
+    (await adoptedStack()).deleteLine(name);
+const retireWithMemberDown: Prepare = async () => (await retire(m0)()).acknowledge(`member-down:${m1}`);
+const rejoin: Prepare = async () => {
+  const stack = await adoptedStack();
+  await quickUp(stack.putLine(m3, { etcd: false }));
+  return stack.putLine(m3);
+};
+const replace: Prepare = async () => {
+  const stack = await adoptedStack({ masters: 5 });
+  return stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m2))));
+};
+
+/** Breaks something, and returns the function that repairs it. */
+type Fault = (cluster: Cluster, step: Step) => () => unknown;
+const sickMember: Fault = (cluster) => hostFailures["gets an unhealthy etcd"](cluster, cluster.machine(m1));
+const lostBackups: Fault = (cluster) => {
+  const { archives } = cluster;
+  cluster.archives = [];
+  return () => (cluster.archives = archives);
+};
+const stoppedApi: Fault = (cluster, { host }) => {
+  const other = cluster.machine(host === m1 ? m2 : m1);
+  cluster.setManifest(other, "apiserver.yaml", "disabled");
+  return () => cluster.setManifest(other, "apiserver.yaml", "enabled");
+};
+const [withoutSocket, withSocket] = [site.balancer(0).name, site.balancer(1).name];
+const emptyPool: Fault = (cluster, { host }) => {
+  const last = cluster.machine(host === withSocket ? m3 : host);
+  const haproxy = cluster.machine(withSocket).haproxy ?? assert.fail();
+  haproxy.maintenance = cluster.machines.filter((other) => other !== last).map(({ address }) => address);
+  last.otherPorts = [8443];
+  return () => ([haproxy.maintenance, last.otherPorts] = [[], []]);
+};
+
+const cases: readonly (readonly [Step["do"], Need["is"], Prepare, Fault, RegExp])[] = [
+  ["stop-leader", "quorum after removal", retire(m0), sickMember, /master-1.* is not healthy/],
+  ["stop-leader", "backup and CAs kept", retire(m0), lostBackups, /has no verified backup/],
+  ["stop-leader", "quorum while stopped", retireWithMemberDown, sickMember, /would cause a loss of quorum/],
+  ["remove-member", "quorum after removal", retire(m3), sickMember, /master-1.* is not healthy/],
+  ["remove-member", "backup and CAs kept", retire(m3), lostBackups, /has no verified backup/],
+  ["remove-lost-member", "quorum after removal", replace, sickMember, /master-1.* is not healthy/],
+  ["join-member", "etcd ready for member", rejoin, sickMember, /cannot join etcd while the member master-1/],
+  ["restart-master", "other API servers ready", retire(m3), stoppedApi, /The API server on \S+ is not ready/],
+  ["restart-master", "other master in pools", retire(m3), emptyPool, /no server other than \S+ is UP/],
+  ["take-out", "other master in pools", replace, emptyPool, /no server other than master2 is UP/],
+  ["balance", "other server in pools", retire(m3), emptyPool, /no server other than master3 is UP/],
+];
+
+for (const [kind, need, prepare, fault, reason] of cases) {
+  const at = (step: Step): boolean => step.do === kind && step.host !== withoutSocket;
+
+  it(`${kind} is refused without "${need}", and the next run finishes after the repair`, async () => {
+    const stack = await prepare();
+    const { cluster } = stack;
+    const hostsAndMembers = (): unknown => structuredClone([cluster.machines, cluster.members]);
+    let [repair, before]: [() => unknown, unknown] = [() => assert.fail(), undefined];
+    const happen = (step: Step): void => {
+      repair = fault(cluster, step);
+      cluster.settle();
+      before = hostsAndMembers();
+    };
+    const { error, steps } = await stack.up({ skipPreview: true, incident: { at, happen } });
+    assert.match(oneLineOf(error), new RegExp(`because a safety check failed\\. - .*${reason.source}`));
+    assert.deepEqual(hostsAndMembers(), before);
+    const step = steps.find(at) ?? assert.fail();
+    const declared = actionOf(step, retirementChain)
+      .needs?.(step)
+      .map(({ is }) => is);
+    assert.deepEqual(new Set(declared), new Set(cases.flatMap(([other, tested]) => (other === kind ? tested : []))));
+    repair();
+    cluster.settle();
+    await quickUp(stack);
+  });
+
+  if (fault === lostBackups) continue;
+  it(`${kind} waits for "${need}", and reads the facts again after each pause`, async (t) => {
+    const stack = await prepare();
+    const { cluster } = stack;
+    let pauses = 0;
+    const happen = (step: Step): void => {
+      const repair = fault(cluster, step);
+      cluster.settle();
+      const tick = cluster.tick.bind(cluster);
+      t.mock.method(cluster, "tick", (seconds = 1) => {
+        if (seconds > 30 && (pauses += 1) === 1) repair();
+        return tick(seconds);
+      });
+    };
+    const { error } = await stack.up({ skipPreview: true, incident: { at, happen } });
+    assert.deepEqual([error, pauses], ["", 1]);
+  });
+}
+
+it("every kind of step that declares needs has cases", () => {
+  const kinds = Object.entries(retirementChain.actions).flatMap(([kind, { needs }]) => (needs ? kind : []));
+  assert.deepEqual(new Set(kinds), new Set(cases.map(([kind]) => kind)));
+});

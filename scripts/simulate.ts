@@ -30,10 +30,12 @@ await main(async () => {
     console.log(lines.join("\n"));
     return violation === undefined ? 0 : 1;
   }
-  const { stories, runs, found } = await searchStories({ firstSeed: from, seconds });
+  const { stories, runs, found, unfollowed } = await searchStories({ firstSeed: from, seconds });
   for (const [name, [first = from]] of found) console.log(`${await describeFinding(first, name)}\n`);
   console.log(`${stories} stories with ${runs} runs, from seed ${from}`);
   for (const [name, seeds] of [...found].sort())
     console.log(`${String(seeds.length).padStart(5)} ${name} (seeds ${seeds.slice(0, 4).join(", ")})`);
+  if (unfollowed.size > 0) console.log("Remedies that the simulator could not follow:");
+  for (const [remedy, count] of [...unfollowed].sort()) console.log(`${String(count).padStart(5)} ${remedy}`);
   return found.size > 0 ? 1 : 0;
 });

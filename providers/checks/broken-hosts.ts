@@ -5,7 +5,7 @@ import { hasMember, observedMembers, stayingEtcd } from "../engine/model/members
 import { type Change, type World, memberDownRisk } from "../engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { hasSeparateEtcd } from "../formats/roles.ts";
-import { missingRisks, undefinedIfRefused } from "../formats/text/refusal.ts";
+import { type Remedy, missingRisks, undefinedIfRefused } from "../formats/text/refusal.ts";
 
 export interface BrokenHosts {
   readonly unreachable: ReadonlySet<string>;
@@ -35,10 +35,13 @@ export const assumeReportedHealthy = (
 ): ObservedMember[] =>
   members.map((member) => (isReported(member) ? { ...member, started: true, healthy: true } : member));
 
+type Advice = Readonly<{ text: string; remedies: readonly Remedy[]; risks?: readonly string[] }>;
+export const noAdvice: Advice = { text: "", remedies: [] };
+
 const memberCountRisks = ["below-three-masters", "even-members"];
 
 /** Returns the advice to retire the broken masters instead of repairing them. Empty if they cannot be retired. */
-export function retireInsteadAdvice(world: World, change: Change, previousMasters: HostAddresses | undefined): string {
+export function retireInsteadAdvice(world: World, change: Change, previousMasters: HostAddresses | undefined): Advice {
   const brokenHosts = findBrokenHosts(world, change);
   const brokenNames = [...brokenHosts.withEtcdDown];
   const etcdSource = stayingEtcd(world, change);
@@ -48,10 +51,10 @@ export function retireInsteadAdvice(world: World, change: Change, previousMaster
     hasSeparateEtcd(stayingHosts(change)) ||
     brokenNames.some((name) => previousMasters?.[name] === undefined)
   )
-    return "";
+    return noAdvice;
   const removalRefusals = (acceptedRisks: readonly string[]) =>
     decideRemovals({ members, leaving: brokenNames, acknowledge: acceptedRisks }).reasons;
-  if (brokenNames.length === 0 || removalRefusals(memberCountRisks).length > 0) return "";
+  if (brokenNames.length === 0 || removalRefusals(memberCountRisks).length > 0) return noAdvice;
   const hostGoneRisks = brokenNames
     .filter((name) => brokenHosts.unreachable.has(name))
     .map((name) => `host-gone:${name}`);
@@ -64,12 +67,13 @@ export function retireInsteadAdvice(world: World, change: Change, previousMaster
     hostGoneRisks.length === 0
       ? "You can"
       : `If the ${brokenNames.length === 1 ? "machine is" : "machines are"} permanently lost,`;
-  return `${opening} retire ${brokenNames.join(" and ")} by deleting ${brokenNames.length === 1 ? "its entry" : "their entries"} from \`openshift-masters:masters\`.${riskHint}`;
+  const text = `${opening} retire ${brokenNames.join(" and ")} by deleting ${brokenNames.length === 1 ? "its entry" : "their entries"} from \`openshift-masters:masters\`.${riskHint}`;
+  return { text, remedies: [{ do: "delete-entry", hosts: brokenNames }] };
 }
 
 /** Returns the ways to continue without a host's etcd member, one per line. Empty if the host has no member. */
-export function memberDownAdvice(name: string, world: World, change: Change): { text: string; risks: string[] } {
-  if (hasMember(name, world, change) !== true) return { text: "", risks: [] };
+export function memberDownAdvice(name: string, world: World, change: Change): Advice {
+  if (hasMember(name, world, change) !== true) return noAdvice;
   const hostGoneHint = isReachable(world.hosts[name])
     ? ""
     : ` You will then be asked to accept the risk \`host-gone:${name}\`.`;
@@ -80,5 +84,6 @@ export function memberDownAdvice(name: string, world: World, change: Change): { 
   return {
     text: `To continue while the etcd member on ${name} is down, acknowledge \`${risk}\`.\n${removalHint}`,
     risks: [risk],
+    remedies: [{ do: staysAs(name, change, "master") ? "leave-etcd" : "delete-entry", hosts: [name] }],
   };
 }

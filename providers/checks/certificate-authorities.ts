@@ -75,6 +75,7 @@ function refuseLostCa(
             `Make ${host} reachable again, or copy a backup archive of ${host}, with its manifest file, into that folder.`,
             `To continue ${outcome}, acknowledge \`${caLostRisk}\`.`,
           ];
+      const remedies = [{ do: "repair", hosts: [host] }, { do: "manual" }] as const;
       return new Refusal(
         isKeyMissing ? "archive-encrypted" : "authority-lost",
         {
@@ -85,7 +86,7 @@ function refuseLostCa(
           ],
           fix,
         },
-        { about: `${host} ${name}`, risks: isKeyMissing ? [] : [caLostRisk] },
+        { about: `${host} ${name}`, ...(!isKeyMissing && { risks: [caLostRisk], remedies }) },
       );
     });
 }

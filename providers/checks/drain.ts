@@ -210,18 +210,19 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
     const hasStaticPods =
       leavesAs(name, change, "master") || (leavesAs(name, change, "etcd") && facts.pods.includes(etcdPod.manifest));
     if (facts.listeners.length === 0 || !hasStaticPods) return [];
+    const command = `systemctl start ${facts.nodeService.unit}`;
     return new Refusal(
       "node-service-stopped",
       {
         summary: `The node service is not running on ${name}.`,
         details: `Without ${facts.nodeService.unit} (the kubelet), the pods on this host cannot be stopped, so the host cannot be retired.`,
         fix: [
-          `Run \`systemctl start ${facts.nodeService.unit}\` on ${name}.`,
+          `Run \`${command}\` on ${name}.`,
           balancerWarning(name, change),
           `If the service can no longer run, power the machine off and try again. You will then be asked to accept the risk \`host-gone:${name}\`.`,
         ],
       },
-      { about: name },
+      { about: name, remedies: [{ do: "run", host: name, command }, "power-off"] },
     );
   }),
 });

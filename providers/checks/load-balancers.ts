@@ -42,7 +42,7 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
       details: capitalizeReason(facts.unreachable),
       fix: `${adviceToReach(name, facts)}, or correct its entry in \`openshift-masters:loadBalancers\`.`,
     };
-    return { refusals: [new Refusal("balancer-unreachable", explanation, { about: name })] };
+    return { refusals: [new Refusal("balancer-unreachable", explanation, { about: name, remedies: ["repair"] })] };
   });
   const sharedHostResults = Object.keys(world.balancers).map((name) => checkSharedBalancer(name, world, change));
   return mergeCheckResults([...results, ...sharedHostResults, { notes: commandPoolNotes(change) }]);

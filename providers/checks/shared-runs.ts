@@ -24,7 +24,7 @@ import type { Paragraphs } from "../formats/text/explained-error.ts";
 import { pulumiCli } from "../formats/text/own-command.ts";
 import { truncatedList } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
-import { Refusal } from "../formats/text/refusal.ts";
+import { type Remedy, Refusal } from "../formats/text/refusal.ts";
 import { listsEtcdHost } from "./etcd/members.ts";
 import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns.ts";
 
@@ -160,11 +160,8 @@ const kindTitles: Readonly<Record<OperationKind, string>> = {
   completion: "the adoption",
 };
 
-const namesOf = (operations: readonly RunOperation[]): string =>
-  truncatedList(
-    operations.map(({ name }) => name),
-    3,
-  );
+const hostsOf = (operations: readonly RunOperation[]): string[] => operations.map(({ name }) => name);
+const namesOf = (operations: readonly RunOperation[]): string => truncatedList(hostsOf(operations), 3);
 
 const describeOperations = (operations: readonly RunOperation[]): string =>
   [...groupBy(operations, ({ kind }) => kindTitles[kind])]
@@ -178,12 +175,13 @@ function refuseConflict(operations: readonly RunOperation[], input: DecisionInpu
     const otherOperations = operations.filter((item) => otherKinds.includes(item.kind) && item !== arrivals[0]);
     if (arrivals.length === 0 || otherOperations.length === 0) continue;
     const firstOperations = arrivals.filter((item) => !otherOperations.includes(item));
+    const { fix, remedy } = conflictAdvice(arrivals, otherOperations, input);
     const explanation = {
       summary: "The stack configuration contains changes that need separate runs.",
       details: `A single run cannot combine ${describeOperations(firstOperations)} with ${describeOperations(otherOperations)}.`,
-      fix: conflictAdvice(arrivals, otherOperations, input),
+      fix,
     };
-    return [new Refusal(code, explanation)];
+    return [new Refusal(code, explanation, { remedies: [remedy] })];
   }
   return [];
 }
@@ -192,40 +190,42 @@ function conflictAdvice(
   arrivals: readonly RunOperation[],
   otherOperations: readonly RunOperation[],
   input: DecisionInput,
-): Paragraphs {
+): { fix: Paragraphs; remedy: Remedy } {
   const up = `\`${pulumiCli("up")}\``;
   const postponableGroup = [otherOperations, arrivals].find((operations) => operations.every(({ isNew }) => isNew));
-  if (postponableGroup !== undefined)
-    return `Make one change at a time. Undo your change for ${namesOf(postponableGroup)} in the stack configuration and run ${up}. Then make that change again in a second run.`;
+  if (postponableGroup !== undefined) {
+    const fix = `Make one change at a time. Undo your change for ${namesOf(postponableGroup)} in the stack configuration and run ${up}. Then make that change again in a second run.`;
+    return { fix, remedy: { do: "undo-edit", hosts: hostsOf(postponableGroup) } };
+  }
   const lostMasters = arrivals.filter(({ kind }) => kind === "replacement");
   if (lostMasters.length > 0) return replacementAdvice(lostMasters, input);
   const names = namesOf(arrivals);
-  const [edit, result] = arrivals.some(({ role }) => role === "etcd")
-    ? ["add `etcd: false` to the entry", "without an etcd member"]
-    : ["delete the entry", "retired"];
-  return [
+  const [action, edit, result] = arrivals.some(({ role }) => role === "etcd")
+    ? ["leave-etcd" as const, "add `etcd: false` to the entry", "without an etcd member"]
+    : ["delete-entry" as const, "delete the entry", "retired"];
+  const fix = [
     `Postpone ${describeOperations(arrivals)}. To do that, temporarily ${edit} of ${names} in \`openshift-masters:masters\` and run ${up}. That run leaves ${names} ${result}, and finishes any other change.`,
     `Then undo this temporary edit${arrivals.length === 1 ? "" : " for one master at a time,"} and run ${up} again.`,
   ];
+  return { fix, remedy: { do: action, hosts: hostsOf(arrivals) } };
 }
 
-function replacementAdvice(masters: readonly RunOperation[], { isFirstRun, change }: DecisionInput): Paragraphs {
+function replacementAdvice(masters: readonly RunOperation[], { isFirstRun, change }: DecisionInput) {
   const names = namesOf(masters);
   const isSingle = masters.length === 1;
-  const risks = truncatedList(
-    masters.map(({ name }) => `\`host-gone:${name}\``),
-    3,
-  );
+  const risks = masters.map(({ name }) => `\`host-gone:${name}\``);
   // The first run retires an undeclared master only if it is unreachable, so the machine must be powered off.
   const powerOffAdvice = isFirstRun
     ? `${isSingle ? `The new machine for ${names}` : "Each new machine"} must be unreachable during the retirement. Power it off. `
     : "";
-  return [
+  const fix = [
     `Split the work into separate runs. First retire ${names}. Retirements can share a run. Then restore ${names} onto the new ${isSingle ? "machine" : "machines"}.`,
-    `${powerOffAdvice}Delete ${names} from \`openshift-masters:masters\` and run \`${pulumiCli("up")}\`. You may be asked to accept the ${isSingle ? "risk" : "risks"} ${risks}.`,
+    `${powerOffAdvice}Delete ${names} from \`openshift-masters:masters\` and run \`${pulumiCli("up")}\`. You may be asked to accept the ${isSingle ? "risk" : "risks"} ${truncatedList(risks, 3)}.`,
     ...(isFirstRun ? masters.map(({ name }) => balancerWarning(name, change)) : []),
     `After that run, ${isFirstRun ? `power ${isSingle ? "the" : "each"} new machine on again, and ` : ""}add ${names} to the list again${isSingle ? "" : ", one master per run"}.`,
   ];
+  const retire: Remedy = { do: "delete-entry", hosts: hostsOf(masters) };
+  return { fix, remedy: isFirstRun ? { do: "power-off" as const, hosts: retire.hosts, and: retire } : retire };
 }
 
 function refuseSameHostConflict(operations: readonly RunOperation[], { change }: DecisionInput): Refusal[] {
@@ -237,7 +237,8 @@ function refuseSameHostConflict(operations: readonly RunOperation[], { change }:
         details: "You deleted the host from both `openshift-masters:nodes` and `openshift-masters:etcd.hosts`.",
         fix: `Put one of its two entries back into the stack configuration and run \`${pulumiCli("up")}\`. Then delete that entry and run \`${pulumiCli("up")}\` again.`,
       };
-      return new Refusal("node-not-alone", explanation, { about: name });
+      const remedies = (["nodes", "etcd.hosts"] as const).map((list): Remedy => ({ do: "declare", host: name, list }));
+      return new Refusal("node-not-alone", explanation, { about: name, remedies });
     }
     const keepsMember = (returnKinds as readonly OperationKind[]).includes(kind) && operation.roles.includes("etcd");
     if (!keepsMember || !mastersWithoutEtcd(change.settings).includes(name)) return [];
@@ -249,7 +250,7 @@ function refuseSameHostConflict(operations: readonly RunOperation[], { change }:
         "- Restore the master without `etcd: false`, and add that setting in a later run.",
       ],
     };
-    return new Refusal("restore-not-alone", explanation, { about: name });
+    return new Refusal("restore-not-alone", explanation, { about: name, remedies: ["delete-entry", "keep-etcd"] });
   });
 }
 

@@ -79,6 +79,8 @@ export interface SearchResult {
   readonly runs: number;
   /** Maps each class of violation that was found to the seeds that produce it. */
   readonly found: ReadonlyMap<string, readonly number[]>;
+  /** How often each remedy could not be followed, by `<refusal code>: <kind>`. */
+  readonly unfollowed: ReadonlyMap<string, number>;
 }
 
 /** @param shouldStop returns true for a violation that ends the search early */
@@ -87,14 +89,15 @@ export async function searchStories(
   shouldStop: (violation: Violation) => boolean = () => false,
 ): Promise<SearchResult> {
   const end = performance.now() + seconds * 1000;
-  const result = { stories: 0, runs: 0, found: new Map<string, number[]>() };
+  const result = { stories: 0, runs: 0, found: new Map<string, number[]>(), unfollowed: new Map<string, number>() };
   while (result.stories < maxStories && performance.now() < end) {
     const seed = firstSeed + result.stories;
-    const { violation, runs } = await playStory(storyOfSeed(seed)).catch((cause: unknown) => {
+    const { violation, runs, unfollowed } = await playStory(storyOfSeed(seed)).catch((cause: unknown) => {
       throw new Error(`the story of seed ${seed} throws`, { cause });
     });
     result.stories += 1;
     result.runs += runs;
+    for (const remedy of unfollowed) result.unfollowed.set(remedy, (result.unfollowed.get(remedy) ?? 0) + 1);
     if (violation === undefined) continue;
     result.found.set(classOf(violation), [...(result.found.get(classOf(violation)) ?? []), seed]);
     if (shouldStop(violation)) break;

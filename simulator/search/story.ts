@@ -48,6 +48,8 @@ export interface StoryResult {
   /** The first violation. The story stops there, because later violations may only be its consequences. */
   readonly violation: Violation | undefined;
   readonly runs: number;
+  /** The remedies that the simulator could not follow, each as `<refusal code>: <kind>`. */
+  readonly unfollowed: readonly string[];
   /** The number of rounds that were run. */
   readonly rounds: number;
 }
@@ -74,6 +76,7 @@ function describeRun({ refusal, error, plan, stoppedAt }: Run, { stop, targets }
 class StoryRunner {
   readonly lines: string[] = [];
   readonly violations: Violation[] = [];
+  readonly unfollowed: string[] = [];
   runs = 0;
   readonly #stack: Stack;
   readonly #everDeclared: StackConfig;
@@ -133,7 +136,7 @@ class StoryRunner {
   /** @returns whether following the advice led to a change that is accepted */
   async #followAdvice({ reasons }: Run): Promise<boolean> {
     const accepted = this.#past.at(-1)?.config ?? this.#everDeclared;
-    const outcome = await followAdvice(this.#stack, accepted, reasons);
+    const outcome = await followAdvice(this.#stack, accepted, reasons, this.unfollowed);
     if ("violation" in outcome) this.violations.push(outcome.violation);
     if (!("moves" in outcome)) return false;
     for (const move of outcome.moves) move.apply(this.#stack);
@@ -181,12 +184,13 @@ export async function playStory({ shape, rounds }: Story): Promise<StoryResult> 
     roundCount += 1;
     if (!(await runner.play(round))) break;
   }
-  const { lines, violations, runs } = runner;
+  const { lines, violations, runs, unfollowed } = runner;
   const verdicts = violations.map((violation) => `=> ${describeViolation(violation)}`);
   return {
     lines: [`a cluster of ${shape}`, ...lines, ...verdicts.slice(0, 4)],
     violation: violations[0],
     runs,
+    unfollowed,
     rounds: roundCount,
   };
 }

@@ -338,10 +338,11 @@ const computedCodes: Readonly<Record<string, readonly RefusalCode[]>> = {
 /** Returns the code of every `new Refusal` with `risks` in a file of providers/. */
 function codesWithRisks(file: string, text: string): string[] {
   const codes: string[] = [];
+  const offersRisk = text.includes('do: "acknowledge"') ? /\b(?:risks|remedies)\b/ : /\brisks\b/;
   const visit = (node: ts.Node): void => {
     const isRefusal = ts.isNewExpression(node) && node.expression.getText() === "Refusal";
     const [code, , facts] = isRefusal ? (node.arguments ?? []) : [];
-    if (code !== undefined && /\brisks\b/.test(facts?.getText() ?? ""))
+    if (code !== undefined && offersRisk.test(facts?.getText() ?? ""))
       codes.push(
         ...(ts.isStringLiteral(code)
           ? [code.text]

@@ -22,6 +22,7 @@ export function memberJoinRefusals(host: string, world: World, change: Change): 
   const view = stayingEtcd(world, change);
   const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
   if (members === undefined) return [etcdDownRefusal()];
+  const remedies = ["repair-etcd", { do: "leave-etcd", hosts: [host] }] as const;
   const healthRefusals = members
     .filter(({ started, healthy, alarms }) => !started || !healthy || alarms.length > 0)
     .map((member) => {
@@ -34,7 +35,7 @@ export function memberJoinRefusals(host: string, world: World, change: Change): 
           `Or, to keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`.`,
         ],
       };
-      return new Refusal("join-unsafe", explanation, { about: name });
+      return new Refusal("join-unsafe", explanation, { about: name, remedies });
     });
   if (members.length > 1 || change.settings.acknowledge.includes(secondMemberRisk)) return healthRefusals;
   const explanation = {
@@ -50,30 +51,31 @@ export function memberJoinRefusals(host: string, world: World, change: Change): 
 export function* hostJoinRefusals(host: string, world: World, change: Change): Generator<Refusal> {
   const facts = ifReachable<MasterFacts>(world.hosts[host]);
   if (facts === undefined) return;
-  const refusal = (code: RefusalCode, explanation: Explanation): Refusal =>
-    new Refusal(code, explanation, { about: host });
   const fix = [
     `Add ${host} to etcd with the openshift-ansible playbook playbooks/openshift-etcd/scaleup.yml.`,
     `Or, to keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`.`,
   ];
+  const needsScaleUp = (code: RefusalCode, explanation: Explanation): Refusal =>
+    new Refusal(code, { ...explanation, fix }, { about: host, remedies: [{ do: "manual" }, "leave-etcd"] });
   if (!hasEtcdManifest(facts))
-    yield refusal("join-no-manifest", {
+    yield needsScaleUp("join-no-manifest", {
       summary: `${host} cannot join etcd, because it has no etcd pod manifest.`,
       details: `etcd.yaml is neither in ${masterPaths.pods} nor in ${masterPaths.disabled}, where this program keeps the manifests of stopped pods.`,
-      fix,
     });
-  if (facts.nodeService?.active === false)
-    yield refusal("node-service-stopped", {
+  if (facts.nodeService?.active === false) {
+    const command = `systemctl start ${facts.nodeService.unit}`;
+    const explanation = {
       summary: `${host} cannot join etcd, because its node service is stopped.`,
       details: "The node service is needed to start the etcd pod.",
-      fix: `Run \`systemctl start ${facts.nodeService.unit}\` on ${host}.`,
-    });
+      fix: `Run \`${command}\` on ${host}.`,
+    };
+    yield new Refusal("node-service-stopped", explanation, { about: host, remedies: [{ do: "run", host, command }] });
+  }
   const clusterCas = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""])?.trust.etcd ?? [];
   if (clusterCas.length > 0 && !facts.trust.etcd.some((hash) => clusterCas.includes(hash)))
-    yield refusal("join-wrong-ca", {
+    yield needsScaleUp("join-wrong-ca", {
       summary: `${host} cannot join etcd, because it uses a different etcd CA.`,
       details: `${masterPaths.etcdCa} on ${host} differs from the same file on the current etcd members. The members would reject the certificates of ${host}.`,
-      fix,
     });
   yield* refuseExpiringCerts(host, facts);
 }

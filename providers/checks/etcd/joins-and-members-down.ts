@@ -37,7 +37,7 @@ function refuseUnhealthyRejoin(host: string, { hosts }: World): Refusal[] {
     details: `The health check failed: ${facts.etcd?.detail ?? facts.etcdOutput}`,
     fix: `Repair etcd on ${host}. To remove the member again instead, add \`etcd: false\` to the entry of ${host} in \`openshift-masters:masters\`.`,
   };
-  return [new Refusal("join-unfinished", explanation, { about: host })];
+  return [new Refusal("join-unfinished", explanation, { about: host, remedies: ["repair-etcd", "leave-etcd"] })];
 }
 
 export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {

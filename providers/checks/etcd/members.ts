@@ -17,8 +17,8 @@ import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { linesOfParagraphs, verbatim } from "../../formats/text/explained-error.ts";
 import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { memberDownAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
+import { type Remedy, Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { memberDownAdvice, noAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
 import { refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/half-retired.ts";
 
@@ -29,14 +29,13 @@ export function refuseNoRemainingEtcd(world: World, change: Change): Refusal[] {
   const leavingEtcdHosts = leavingHostNames(change).filter(
     (name) => isReachable(world.hosts[name]) && canHaveEtcd(world.hosts[name]),
   );
-  if (leavingEtcdHosts.length > 0)
-    return [
-      new Refusal("no-etcd-host-left", {
-        summary: "This change would retire every host that runs etcd.",
-        details: `etcd runs only on ${leavingEtcdHosts.join(", ")}.`,
-        fix: `Put the deleted entries back into the stack configuration. Add etcd members on remaining hosts with openshift-ansible, and run \`${pulumiCli("up")}\`. Then retire the old hosts.`,
-      }),
-    ];
+  const explanation = {
+    summary: "This change would retire every host that runs etcd.",
+    details: `etcd runs only on ${leavingEtcdHosts.join(", ")}.`,
+    fix: `Put the deleted entries back into the stack configuration. Add etcd members on remaining hosts with openshift-ansible, and run \`${pulumiCli("up")}\`. Then retire the old hosts.`,
+  };
+  const remedies = [{ do: "undo-edit", hosts: leavingEtcdHosts }] as const;
+  if (leavingEtcdHosts.length > 0) return [new Refusal("no-etcd-host-left", explanation, { remedies })];
   const urls = etcdUrlsOf(facts[0]);
   return [
     new Refusal("etcd-undeclared", {
@@ -78,8 +77,9 @@ export function* refuseUnhealthyMember(
     !hasSeparateEtcd(stayingHosts(change)) && etcd === undefined && files.etcdConf === undefined
       ? [`If ${name} is not meant to run etcd, list the hosts that do in \`openshift-masters:etcd.hosts\` instead.`]
       : [];
-  const skipAdvice = files.etcdConf === undefined ? { text: "", risks: [] } : memberDownAdvice(name, world, change);
-  if (etcd?.healthy !== true && !isReported)
+  const skip = files.etcdConf === undefined ? noAdvice : memberDownAdvice(name, world, change);
+  if (etcd?.healthy !== true && !isReported) {
+    const retirement = retireInsteadAdvice(world, change, previousMasters);
     yield new Refusal(
       "member-unhealthy",
       {
@@ -91,12 +91,13 @@ export function* refuseUnhealthyMember(
         ],
         fix: [
           etcd === undefined ? `Make sure that etcd on ${name} runs and can be queried.` : `Repair etcd on ${name}.`,
-          ...listAlternatives([retireInsteadAdvice(world, change, previousMasters), skipAdvice.text]),
+          ...listAlternatives([retirement.text, skip.text]),
           ...etcdHostsHints,
         ],
       },
-      { about: name, risks: skipAdvice.risks },
+      { about: name, risks: skip.risks ?? [], remedies: ["repair-etcd", ...retirement.remedies, ...skip.remedies] },
     );
+  }
   if (files.etcdConf === undefined)
     yield new Refusal(
       "etcd-conf-missing",
@@ -118,6 +119,9 @@ function listAlternatives(advice: readonly string[]): string[] {
 export const checkMembers: PreflightCheck = (world, change, previousMasters) => ({
   refusals: [...refuseMembers(world, change, previousMasters)],
 });
+
+const declareMemberHost = (host: string): Remedy[] =>
+  (["masters", "etcd.hosts"] as const).map((list) => ({ do: "declare", host, list }));
 
 function* refuseMembers(world: World, change: Change, previousMasters: HostAddresses | undefined): Generator<Refusal> {
   const etcdSource = stayingEtcd(world, change);
@@ -148,7 +152,7 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
             "- If the member is no longer needed, remove it with `etcdctl member remove`.",
           ],
         },
-        { about: member.id },
+        { about: member.id, remedies: [...(member.name ? declareMemberHost(member.name) : []), { do: "manual" }] },
       );
   for (const member of memberList)
     if (!member.started && staysAs(hostByMemberId.get(member.id) ?? "", change, "etcd"))
@@ -161,21 +165,23 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
         { about: member.id },
       );
   for (const name of stayingNames)
-    if (matchingMembers(name, change, memberList).length === 0)
+    if (matchingMembers(name, change, memberList).length === 0) {
+      const [action, advice] = noMemberAdvice(name, world, change);
       yield new Refusal(
         "member-missing",
         {
           summary: `${name} is in the stack configuration, but is not an etcd member.`,
           fix: [
-            noMemberAdvice(name, world, change),
+            advice,
             `Otherwise, add ${name} to etcd with these steps (see ${manualPathInProject("docs/how-to/replace-a-master.md")}):`,
             "- Make a copy of your inventory without the [lb] group. This protects haproxy.cfg from being overwritten.",
             "- Run openshift-ansible's playbooks/openshift-etcd/scaleup.yml with that copy.",
             `- Run \`${pulumiCli("up")}\` again.`,
           ],
         },
-        { about: name },
+        { about: name, remedies: [action, { do: "manual" }] },
       );
+    }
   const idsOf = (members: readonly ListedMember[]): string[] => members.map(({ id }) => id).toSorted();
   for (const name of stayingNames)
     if (idsOf(ifReachable(world.hosts[name])?.etcd?.members ?? memberList).join() !== idsOf(memberList).join())
@@ -216,14 +222,15 @@ function refuseEtcdDown(world: World, change: Change): Refusal[] {
   return errors.length === 0 ? [] : [new Refusal("etcd-down", explanation)];
 }
 
-function noMemberAdvice(name: string, { hosts }: World, change: Change): string {
+function noMemberAdvice(name: string, { hosts }: World, change: Change): ["delete-entry" | "leave-etcd", string] {
   const facts = hosts[name];
-  if (isReachable(facts) && isApiDisabled(facts))
-    return `${name} looks like a retired master, because its API server manifest is in ${masterPaths.disabled}. If the master was retired on purpose, delete its entry from the stack configuration.`;
+  const retiredText = `${name} looks like a retired master, because its API server manifest is in ${masterPaths.disabled}. If the master was retired on purpose, delete its entry from the stack configuration.`;
+  if (isReachable(facts) && isApiDisabled(facts)) return ["delete-entry", retiredText];
   const removalAdvice = staysAs(name, change, "master")
     ? `add \`etcd: false\` to the entry of ${name} in \`openshift-masters:masters\``
     : `delete the entry of ${name} from \`openshift-masters:etcd.hosts\``;
-  return `If the member was removed on purpose, ${removalAdvice}. The next run then removes the remaining references to the member.`;
+  const text = `If the member was removed on purpose, ${removalAdvice}. The next run then removes the remaining references to the member.`;
+  return [staysAs(name, change, "master") ? "leave-etcd" : "delete-entry", text];
 }
 
 /** Checks that each etcd manifest points to its own host's endpoint, since the snapshot may be taken on any member. */

@@ -26,7 +26,7 @@ export const checkListChange: PreflightCheck = (_world, change, previousMasters)
         details: `It was ${oldAddress} at the last run, and is now ${newAddress}. This program cannot change the address of a master.`,
         fix: `Set the address back to ${oldAddress} in \`openshift-masters:masters\`.`,
       },
-      { about: name },
+      { about: name, remedies: [{ do: "declare", host: name, list: "masters", address: oldAddress }] },
     );
   });
   return { refusals };
@@ -58,7 +58,8 @@ export function refuseInvalidReturn(
             details: `${retirementText}. Its address was ${address} then, but its entry in \`openshift-masters:masters\` now has ${newAddress ?? "another address"}.`,
             fix: [`Set the address back to ${address}.`, scaleUpAlternative(name)],
           };
-    return new Refusal("declared-again", explanation, { about: name });
+    const setBack = newAddress === address ? [] : [{ do: "declare", host: name, list: "masters", address } as const];
+    return new Refusal("declared-again", explanation, { about: name, remedies: [...setBack, "delete-entry"] });
   });
 }
 
@@ -73,6 +74,7 @@ function refuseReusedName(
   // If the retirement was imported from an older state format, there is no stored Node name to compare with.
   if (inherited === true || newNode === oldNode || newNode === name || stayingHosts(change)[name]?.address !== address)
     return [];
+  const declare = { do: "declare", host: newNode, list: "masters", address } as const;
   const newNodeText = escapeControls(newNode);
   return [
     new Refusal(
@@ -82,7 +84,7 @@ function refuseReusedName(
         details: `${name} was retired ${formatRetirementDate(left)}. The master at ${address} is now Node ${newNodeText}, and must be configured under its own name.`,
         fix: [`Delete the entry of ${name}.`, ...addMasterEntryAdvice(newNodeText, address)],
       },
-      { about: name },
+      { about: name, remedies: [{ do: "delete-entry", hosts: [name], and: declare }] },
     ),
   ];
 }

@@ -144,7 +144,8 @@ export function refuseOutdatedState(
   const departedMasters = Object.keys(deletedHosts).filter((name) => name in named || name in over);
   const hasApi = (name: string) => ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) === true;
   const masters = filterKeys(deletedHosts, (name) => !departedMasters.includes(name) && hasApi(name));
-  return Object.entries({ masters, nodes }).flatMap(([list, hosts]) => {
+  return (["masters", "nodes"] as const).flatMap((list) => {
+    const hosts = { masters, nodes }[list];
     const workingHosts = Object.keys(hosts);
     if (departedMasters.length === 0 || workingHosts.length === 0) return [];
     const shownHosts = workingHosts.slice(0, 10);
@@ -164,7 +165,7 @@ export function refuseOutdatedState(
           `Then run \`${pulumiCli("up")}\` to update the state. If you do want to retire a host, delete its entry again afterwards.`,
         ],
       },
-      { about: list },
+      { about: list, remedies: workingHosts.map((host) => ({ do: "declare", host, list, address: hosts[host] })) },
     );
   });
 }
@@ -206,13 +207,13 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
         is: "over",
         why: `${name} was retired, and a new master now runs at ${address}. This run does not retire the new master. The master is known to be new because ${other.text}.`,
       };
-    const { consequence, fix } = replacementRemedy(name, change, other.risks);
+    const { consequence, fix, remedies } = replacementRemedy(name, change, other.risks);
     const explanation = {
       summary: `${name} has been replaced since the last run.`,
       details: [`A different master now runs at ${address}: ${other.text}.`, consequence],
       fix,
     };
-    return { is: "refused", why: new Refusal("master-replaced", explanation, { about: name }) };
+    return { is: "refused", why: new Refusal("master-replaced", explanation, { about: name, remedies }) };
   }
   if (isActive) return { is: "leaving" };
   const otherNode = findSuccessorNode(trace, world, address);
@@ -299,7 +300,7 @@ export const refuseNameClash = (change: Change): Refusal[] =>
         details: `The entry of ${successor.name} in \`openshift-masters:${successor.role}\` also uses ${successor.sharedText}, so retiring ${name} could affect a host that must stay.`,
         fix: `Check the name and address of ${successor.name} in \`openshift-masters:${successor.role}\`, and correct them if they are wrong. If you did not mean to retire ${name}, undo the edit that removed its entry.`,
       },
-      { about: name },
+      { about: name, remedies: [{ do: "manual" }, "undo-edit"] },
     );
   });
 
@@ -314,7 +315,7 @@ const refuseRenamedMaster = (name: string, address: string, successor: Successor
         hostEntryYaml(name, address),
       ],
     },
-    { about: name },
+    { about: name, remedies: [{ do: "undo-edit", hosts: [successor.name, name] }] },
   );
 
 const refuseMoved = (name: string, successor: Successor): Refusal =>
@@ -336,7 +337,7 @@ const refuseMoved = (name: string, successor: Successor): Refusal =>
             ]),
       ],
     },
-    { about: name },
+    { about: name, remedies: [{ do: "undo-edit", hosts: [successor.name, name] }] },
   );
 
 const findSuccessorNode = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>

@@ -32,7 +32,7 @@ function refuseUnconfirmedId(name: string, address: string, { identity: { machin
         ],
         fix: `Run \`systemd-machine-id-setup\` on the machine at ${address}, then try again.`,
       },
-      { about: name },
+      { about: name, remedies: [{ do: "run", host: name, command: "systemd-machine-id-setup" }] },
     );
   const risk = `${identityRiskOf("machine", name)}:${machineId.slice(0, 12)}`;
   return new Refusal(
@@ -92,7 +92,7 @@ export function refuseFreshMachines(world: World, change: Change, before?: HostA
             `If no usable archive exists, you must reinstall the master. ${scaleUpAdvice(name)}`,
           ],
         },
-        { about: name },
+        { about: name, remedies: [{ do: "manual" }, "delete-entry"] },
       );
     return machine !== "" && facts.identity.machineId === machine ? [] : refuseUnconfirmedId(name, address, facts);
   });
@@ -105,6 +105,7 @@ function refuseWrongHostName(name: string, world: World, change: Change): Refusa
   if (identity === undefined || identity.hostname === "") return [];
   if ([name, ...identityOf(name, change).addresses].some((known) => hasHostName(identity, known))) return [];
   const node = escapeControls(nodeNameOf(name, change));
+  const command = `hostnamectl set-hostname ${node}`;
   return [
     new Refusal(
       "restore-other-name",
@@ -112,11 +113,11 @@ function refuseWrongHostName(name: string, world: World, change: Change): Refusa
         summary: `The new machine for ${name} has the wrong host name.`,
         details: `Its host name is ${escapeControls(identity.hostname)}, so it would not register as Node ${node}.`,
         fix: [
-          `If it is the right machine, run \`hostnamectl set-hostname ${node}\` on it.`,
+          `If it is the right machine, run \`${command}\` on it.`,
           `If it is the wrong machine, delete the entry of ${name} from \`openshift-masters:masters\`. ${name} is then treated as retired, and is not restored.`,
         ],
       },
-      { about: name },
+      { about: name, remedies: [{ do: "run", host: name, command }, "delete-entry"] },
     ),
   ];
 }

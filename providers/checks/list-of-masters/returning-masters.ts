@@ -44,7 +44,7 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
           details: [context, facts?.unreachable ?? noFactsReason],
           fix: `Make ${name} reachable over SSH. If you do not want to restore it, delete the entry of ${name} from \`openshift-masters:masters\` instead.`,
         },
-        { about: name },
+        { about: name, remedies: ["repair", "delete-entry"] },
       );
     }
     if (world.returnFacts?.archives?.[name] !== undefined) return [];
@@ -61,7 +61,7 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
         ],
         fix: [`If the original machine still exists, give it the address ${address} again.`, scaleUpAlternative(name)],
       },
-      { about: name },
+      { about: name, remedies: [{ do: "manual" }, "delete-entry"] },
     );
   });
 }
@@ -105,8 +105,12 @@ interface HostAndPeer {
 
 function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): Generator<Refusal> {
   const { name, facts, hasEtcd, peer, peerFacts } = host;
+  const remedies = [{ do: "manual" }, { do: "delete-entry", hosts: [name] }] as const;
   const refusal = (code: RefusalCode, subject: string, explanation: Explanation): Refusal =>
-    new Refusal(code, explanation, { about: `${name} ${subject}` });
+    new Refusal(code, explanation, {
+      about: `${name} ${subject}`,
+      remedies: code === "file-unreadable" ? [] : remedies,
+    });
   const needsEtcd = hasEtcd && facts.etcd?.healthy !== true;
   const manifests = [apiPod.manifest, controllersPod.manifest, ...(needsEtcd ? [etcdPod.manifest] : [])];
   const missingItems = [
@@ -183,6 +187,7 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
 
 /** Refuses if a port that the master needs is in use, by another service or by a static pod that is still stopping. */
 function refuseBusyPorts({ name, facts, hasEtcd }: HostAndPeer): Refusal[] {
+  const remedies = [{ do: "manual" }, { do: "delete-entry", hosts: [name] }] as const;
   const ports = {
     [apiPod.manifest]: facts.apiPort,
     [controllersPod.manifest]: controllersPod.port,
@@ -199,7 +204,7 @@ function refuseBusyPorts({ name, facts, hasEtcd }: HostAndPeer): Refusal[] {
         details: `Another process on ${name} listens on this port, which the static pod in ${manifest} needs.`,
         fix: `Stop that process. If you do not want to restore ${name}, delete the entry of ${name} from \`openshift-masters:masters\` instead.`,
       };
-      return new Refusal("restore-occupied", explanation, { about: `${name} ${port}` });
+      return new Refusal("restore-occupied", explanation, { about: `${name} ${port}`, remedies });
     });
 }
 

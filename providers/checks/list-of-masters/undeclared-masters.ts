@@ -5,7 +5,6 @@ import type { PreflightCheck, PreflightResult } from "../../engine/model/check-r
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
-import type { Explanation } from "../../formats/text/explained-error.ts";
 import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -94,12 +93,8 @@ function checkUnknownMasters(world: World, change: Change, before: HostAddresses
       if (isActiveInCluster(host)) notes.push(unknownMasterNote(host));
       continue;
     }
-    const refusalSubject = [host.name, ...host.addresses].join(" ");
     const address = host.addresses[0] ?? retiredMasters(change)[name] ?? name;
-    if (isEtcdMember(host))
-      refusals.push(
-        new Refusal("retired-master-active", explainActiveAgain(host, name, address), { about: refusalSubject }),
-      );
+    if (isEtcdMember(host)) refusals.push(refuseActiveAgain(host, name, address));
     else notes.push(reappearanceNote(host, name, address));
   }
   return { refusals, notes };
@@ -112,9 +107,9 @@ const unknownMasterNote = (host: UndeclaredHost): string =>
   `To finish such a retirement, clear your own Pulumi state with \`${pulumiCli("destroy")}\`. That command changes no host. Then run \`${pulumiCli("up")}\`. ` +
   `See ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old")}`;
 
-function explainActiveAgain({ sightings }: UndeclaredHost, name: string, address: string): Explanation {
-  const places = sightings.filter(({ place }) => place === "member" || place === "node");
-  return {
+function refuseActiveAgain(host: UndeclaredHost, name: string, address: string): Refusal {
+  const places = host.sightings.filter(({ place }) => place === "member" || place === "node");
+  const explanation = {
     summary: `${name} was retired, but it is a master of the cluster again.`,
     details: [
       `${name} (${address}) is not in the stack configuration, but it appears in:`,
@@ -122,6 +117,11 @@ function explainActiveAgain({ sightings }: UndeclaredHost, name: string, address
     ],
     fix: addMasterEntryAdvice(name, address),
   };
+  const remedies = [{ do: "declare", host: name, list: "masters", address }] as const;
+  return new Refusal("retired-master-active", explanation, {
+    about: [host.name, ...host.addresses].join(" "),
+    remedies,
+  });
 }
 
 function reappearanceNote(undeclared: UndeclaredHost, name: string, address: string): string {

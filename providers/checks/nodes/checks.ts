@@ -23,7 +23,7 @@ import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { noFactsReason } from "../list-of-masters/advice.ts";
 import { checkEmptiedPools, poolsLeftEmpty } from "../load-balancers.ts";
-import { refuseUnreadableHost } from "../reaching-the-hosts/unreachable.ts";
+import { refuseUnlessGone, refuseUnreadableHost } from "../reaching-the-hosts/unreachable.ts";
 
 /** Each leaving node must be reachable and able to stop its pods. An etcd member on the node is reported. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {
@@ -64,11 +64,11 @@ function checkMissingNode(name: string, world: World): Partial<PreflightResult> 
     details: `No Node is named ${name}, but the host name of that machine matches the Node ${nodeName}.`,
     fix: `A node can only be retired under its Node name. Add the host to \`openshift-masters:nodes\` as ${nodeName}, and run \`${pulumiCli("up")}\` to record that name. Then delete that entry to retire the node.`,
   };
-  return { refusals: [new Refusal("node-name-unknown", explanation, { about: name })] };
+  const remedies = [{ do: "declare", host: nodeName, list: "nodes" }] as const;
+  return { refusals: [new Refusal("node-name-unknown", explanation, { about: name, remedies })] };
 }
 
 function checkUnreachableNode(name: string, reason: string, world: World, change: Change): Partial<PreflightResult> {
-  const risk = `host-gone:${name}`;
   if (isAcknowledgedGone(name, world, change))
     return {
       notes: [
@@ -80,10 +80,10 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
     details: capitalizeReason(reason),
     fix: [
       `Make ${name} reachable, then try again.`,
-      `If ${name} is permanently gone, acknowledge \`${risk}\`. The run then skips every step that needs SSH access to ${name}. It also skips the drain, unless the Node is still Ready.`,
+      `If ${name} is permanently gone, acknowledge \`host-gone:${name}\`. The run then skips every step that needs SSH access to ${name}. It also skips the drain, unless the Node is still Ready.`,
     ],
   };
-  return { refusals: [new Refusal("leaving-unreachable", explanation, { about: name, risks: [risk] })] };
+  return { refusals: [refuseUnlessGone(name, explanation)] };
 }
 
 function refuseNotReadyNode(name: string, { nodeService }: MasterFacts): Partial<PreflightResult> {
@@ -97,7 +97,8 @@ function refuseNotReadyNode(name: string, { nodeService }: MasterFacts): Partial
       `If the service can no longer run, power the machine off and try again. You will then be asked to accept the risk \`host-gone:${name}\`.`,
     ],
   };
-  return { transient: [new Refusal("node-service-stopped", explanation, { about: name })] };
+  const remedies = [{ do: "manual" }, "power-off"] as const;
+  return { transient: [new Refusal("node-service-stopped", explanation, { about: name, remedies })] };
 }
 
 function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Partial<PreflightResult> {

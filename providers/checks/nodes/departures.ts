@@ -169,7 +169,8 @@ function decideNode(
       details: `You deleted the entry of ${name} (${storedNode.address}) to retire the node, but ${reason}. The retirement could therefore affect the wrong machine.`,
       fix: `Put the entry back into \`openshift-masters:nodes\` with the correct address, and run \`${pulumiCli("up")}\`. If you still want to retire the node, delete the entry again afterwards.`,
     };
-    return { is: "refused", why: new Refusal("node-replaced", explanation, { about: name }) };
+    const remedies = [{ do: "declare", host: name, list: "nodes" }] as const;
+    return { is: "refused", why: new Refusal("node-replaced", explanation, { about: name, remedies }) };
   };
   const otherNode = index.nodesAtAddress(storedNode.address).find((candidate) => candidate !== node);
   if (otherNode !== undefined) {

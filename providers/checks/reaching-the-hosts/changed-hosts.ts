@@ -14,7 +14,7 @@ import type { PreflightCheck, PreflightResult } from "../../engine/model/check-r
 import type { Change, World } from "../../engine/model/world.ts";
 import { hasRole } from "../../formats/roles.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
+import { type Remedy, Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import {
   type IdentityKind,
   type LastUpState,
@@ -63,7 +63,7 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
             `If no client uses this load balancer any more, acknowledge \`${forgottenBalancerRisk(name)}\` instead.`,
           ],
         },
-        { about: name, risks: [forgottenBalancerRisk(name)] },
+        { about: name, risks: [forgottenBalancerRisk(name)], remedies: ["undo-edit"] },
       ),
   );
   // Report acknowledgements that are no longer needed, because they might hide the next unexpected change.
@@ -149,8 +149,8 @@ function compareIdentity(
         };
   const code = identityChangeRisks[idKind];
   if (isHostLeaving) {
-    const { consequence, fix } = replacementRemedy(name, change, [idKind]);
-    return [new Refusal(code, { summary, details: [details, consequence], fix }, { about: name })];
+    const { consequence, fix, remedies } = replacementRemedy(name, change, [idKind]);
+    return [new Refusal(code, { summary, details: [details, consequence], fix }, { about: name, remedies })];
   }
   const fix = [ifUnexpected, `${ifExpected}, ${acknowledgeHint}`];
   return [new Refusal(code, { summary, details, fix }, { about: name, risks: [requiredRisk] })];
@@ -161,7 +161,7 @@ export function replacementRemedy(
   name: string,
   change: Change,
   idKinds: readonly IdentityKind[],
-): { consequence: string; fix: string[] } {
+): { consequence: string; fix: string[]; remedies: Remedy[] } {
   const risks = idKinds.map((kind) => `\`${identityRiskOf(kind, name)}\``).join(" and ");
   const upAdvice = `Then ${risks === "" ? "" : `add ${risks} to \`openshift-masters:acknowledge\` and `}run \`${pulumiCli("up")}\`, so that the replacement is recorded.`;
   if (!retiringHosts(change).includes(name))
@@ -172,16 +172,17 @@ export function replacementRemedy(
         `Remove \`etcd: false\` from the entry of ${name}. ${upAdvice}`,
         "To remove the new member too, set `etcd: false` again afterwards.",
       ],
+      remedies: [{ do: "keep-etcd", hosts: [name] }],
     };
-  const [role, settingName] = leavingMasters(change).includes(name)
-    ? ["master", "masters"]
-    : ["etcd host", "etcd.hosts"];
+  const list = leavingMasters(change).includes(name) ? "masters" : "etcd.hosts";
+  const role = list === "masters" ? "master" : "etcd host";
   return {
     consequence: `You deleted the entry to retire the old ${role}. This run would retire the new ${role} instead, so you must first confirm the replacement.`,
     fix: [
-      `Put the entry of ${name} back in \`openshift-masters:${settingName}\`:`,
+      `Put the entry of ${name} back in \`openshift-masters:${list}\`:`,
       hostEntryYaml(name, leavingHosts(change)[name]?.address ?? ""),
       `${upAdvice} To retire the replacement too, delete the entry again afterwards.`,
     ],
+    remedies: [{ do: "declare", host: name, list, address: leavingHosts(change)[name]?.address }],
   };
 }

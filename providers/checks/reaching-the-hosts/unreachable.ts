@@ -26,11 +26,11 @@ import {
   isReachable,
 } from "../../formats/facts.ts";
 import { asMasters } from "../../formats/roles.ts";
-import { joinSentences } from "../../formats/text/explained-error.ts";
+import { type Explanation, joinSentences } from "../../formats/text/explained-error.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { findBrokenHosts, memberDownAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
+import { findBrokenHosts, memberDownAdvice, noAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
 import { describeReadiness, refuseUnhealthyMember } from "../etcd/members.ts";
 import { noFactsReason } from "../list-of-masters/advice.ts";
 
@@ -62,7 +62,8 @@ function* refuseBrokenHost(name: string, world: World, change: Change, before?: 
   const facts = world.hosts[name];
   const isMaster = staysAs(name, change, "master");
   if (!isReachable(facts)) {
-    const { text, risks } = isMaster ? { text: "", risks: [] } : memberDownAdvice(name, world, change);
+    const retirement = retireInsteadAdvice(world, change, before);
+    const { text, risks = [], remedies } = isMaster ? noAdvice : memberDownAdvice(name, world, change);
     yield new Refusal(
       "host-unreachable",
       {
@@ -71,9 +72,9 @@ function* refuseBrokenHost(name: string, world: World, change: Change, before?: 
           `Every remaining ${isMaster ? "master" : "etcd host"} must be reachable over SSH.`,
           facts?.unreachable ?? noFactsReason,
         ],
-        fix: [`${adviceToReach(name, facts)} and try again.`, retireInsteadAdvice(world, change, before), text],
+        fix: [`${adviceToReach(name, facts)} and try again.`, retirement.text, text],
       },
-      { about: name, risks },
+      { about: name, risks, remedies: ["repair", ...retirement.remedies, ...remedies] },
     );
     return;
   }
@@ -141,9 +142,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
         ],
       };
       refusals.push(
-        hasAnswered(facts)
-          ? refuseUnreadableHost(name, facts, change)
-          : new Refusal("leaving-unreachable", explanation, { about: name, risks: [`host-gone:${name}`] }),
+        hasAnswered(facts) ? refuseUnreadableHost(name, facts, change) : refuseUnlessGone(name, explanation),
       );
     } else if (name in (before ?? {}))
       notes.push(
@@ -161,6 +160,9 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
   };
 };
 
+export const refuseUnlessGone = (name: string, explanation: Explanation): Refusal =>
+  new Refusal("leaving-unreachable", explanation, { about: name, risks: [`host-gone:${name}`], remedies: ["repair"] });
+
 /** A host that accepts a login is running, so `host-gone` does not apply until it is powered off. */
 export const refuseUnreadableHost = (name: string, facts: Unreachable, change: Change): Refusal =>
   new Refusal(
@@ -177,7 +179,7 @@ export const refuseUnreadableHost = (name: string, facts: Unreachable, change: C
         balancerWarning(name, change),
       ],
     },
-    { about: name },
+    { about: name, remedies: ["repair", "power-off"] },
   );
 
 /** Checks whether etcd or the cluster still refers to the host. If not, a retired host does not have to be reachable. */

@@ -88,7 +88,7 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
         details: `The cluster has no Node called ${name}. The host's address, ${address}, belongs to Node ${escapeControls(node.name)}, but no earlier run has confirmed that this Node is the same host.`,
         fix: `Put the entry of ${name} back in the stack configuration and run \`${pulumiCli("up")}\`, which records the Node name. Then delete the entry again.`,
       },
-      { about: name },
+      { about: name, remedies: ["undo-edit"] },
     );
   });
   const addressRefusals = Object.entries(allWithRole(change, "master", "node")).flatMap(([name, declared]) => {

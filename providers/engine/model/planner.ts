@@ -112,7 +112,7 @@ function requireFacts<T extends object>(name: string, facts: T | Unreachable | u
             ? `${adviceToReach(name, facts)}, then try again.`
             : `Make sure that ${name} runs at its configured address and is reachable over SSH. Then try again.`,
     },
-    { about: name },
+    { about: name, remedies: facts === undefined ? [] : ["repair"] },
   );
 }
 

@@ -1,11 +1,25 @@
 import { ExplainedError, type Explanation, verbatim } from "./explained-error.ts";
 import type { RefusalCode } from "./refusal-codes.ts";
 
+/** `undo-edit` puts an entry back as it was before the change. `repair` makes a host answer commands over SSH. */
+type HostAction = "undo-edit" | "delete-entry" | "leave-etcd" | "keep-etcd" | "repair" | "repair-etcd" | "power-off";
+
+/** One of the alternatives in a refusal's `fix`, up to the next run. `manual` is work that only the text describes. */
+export type Remedy = { readonly and?: Remedy } & Readonly<
+  | { do: "acknowledge"; risk: string }
+  | { do: HostAction; hosts: readonly string[] }
+  | { do: "declare"; host: string; list: "masters" | "nodes" | "etcd.hosts"; address?: string | undefined }
+  | { do: "run"; host: string; command: string }
+  | { do: "clear-state" | "manual" }
+>;
+
 export interface RefusalOptions {
   /** The host, member, pool or line that distinguishes this refusal from others with the same code. */
   readonly about?: string;
   /** The risks that the user can add to `openshift-masters:acknowledge` to override the refusal. */
   readonly risks?: readonly string[];
+  /** The remedies besides `risks`. A bare action applies to the host in `about`. */
+  readonly remedies?: readonly (Remedy | HostAction)[];
   readonly cause?: unknown;
 }
 
@@ -15,25 +29,29 @@ export class Refusal extends ExplainedError {
   readonly code: RefusalCode;
   readonly about: string;
   readonly risks: readonly string[];
+  readonly remedies: readonly Remedy[];
 
-  constructor(code: RefusalCode, explanation: Explanation, { about = "", risks = [], cause }: RefusalOptions = {}) {
+  constructor(code: RefusalCode, explanation: Explanation, options: RefusalOptions = {}) {
+    const { about = "", risks = [], remedies = [], cause } = options;
     super(explanation, { cause });
     this.code = code;
     this.about = about;
-    this.risks = risks;
+    const others = remedies.map((remedy) => (typeof remedy === "string" ? { do: remedy, hosts: [about] } : remedy));
+    this.remedies = [...risks.map((risk): Remedy => ({ do: "acknowledge", risk })), ...others];
+    this.risks = this.remedies.flatMap((remedy) => (remedy.do === "acknowledge" ? remedy.risk : []));
   }
 
-  /** Combines several refusals into one that lists them all, and has all of their risks. */
+  /** Combines several refusals into one that lists them all, and has all of their remedies. */
   static ofAll(code: RefusalCode, reasons: readonly Refusal[], summary: string): Refusal {
-    const risks = reasons.flatMap((reason) => reason.risks);
-    return new Refusal(code, { summary, details: refusalTexts(reasons).map((text) => `- ${text}`) }, { risks });
+    const remedies = reasons.flatMap((reason) => reason.remedies);
+    return new Refusal(code, { summary, details: refusalTexts(reasons).map((text) => `- ${text}`) }, { remedies });
   }
 
   /** Returns a copy of this refusal with a location, such as a host or a file, prefixed to its summary and `about`. */
   at(location: string): Refusal {
     const about = this.about === "" ? location : `${location}: ${this.about}`;
     const summary = `${location}: ${this.explanation.summary}`;
-    return new Refusal(this.code, { ...this.explanation, summary }, { about, risks: this.risks });
+    return new Refusal(this.code, { ...this.explanation, summary }, { about, remedies: this.remedies });
   }
 
   /** Checks whether two refusals have the same `code` and `about`. The wording of the message does not matter. */

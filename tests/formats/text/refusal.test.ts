@@ -55,6 +55,20 @@ describe("with a location prefix", () => {
   });
 });
 
+describe("the remedies of a refusal", () => {
+  const refusal = new Refusal(
+    "local-data",
+    { summary: "Data would be lost." },
+    { about: "m-1", risks: [risk], remedies: ["repair", { do: "manual" }] },
+  );
+  const expected = [{ do: "acknowledge", risk }, { do: "repair", hosts: ["m-1"] }, { do: "manual" }];
+  it("include its risks, and apply to its host by default", () => assert.deepEqual(refusal.remedies, expected));
+  it("stay the same when the refusal gets a location or is combined with others", () => {
+    for (const { remedies, risks } of [refusal.at("lb-0"), Refusal.ofAll("removal-unsafe", [refusal, line], "Unsafe.")])
+      assert.deepEqual([remedies, risks], [expected, [risk]]);
+  });
+});
+
 describe("several refusals combined into one", () => {
   const both = [
     new Refusal("even-members", { summary: "Four members would remain." }, { risks: ["even-members"] }),

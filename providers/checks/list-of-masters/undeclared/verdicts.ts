@@ -19,7 +19,7 @@ import type { Explanation } from "../../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../../formats/text/own-command.ts";
 import { escapeControls } from "../../../formats/text/quote.ts";
 import type { RefusalCode } from "../../../formats/text/refusal-codes.ts";
-import { Refusal } from "../../../formats/text/refusal.ts";
+import { type Remedy, Refusal } from "../../../formats/text/refusal.ts";
 import { addMasterEntryAdvice, explanationAsNote, hostEntryYaml, noFactsReason } from "../advice.ts";
 import {
   balancersLackingHost,
@@ -95,19 +95,22 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     outcome,
     text,
   });
-  const refuseIfActive = (
-    code: RefusalCode,
-    explanation: Explanation,
-    risks: readonly string[] = [],
-  ): UndeclaredVerdict => {
+  const refuseIfActive = (code: RefusalCode, remedies: Remedy[], explanation: Explanation): UndeclaredVerdict => {
     if (!isActive) return verdict("told", `${explanationAsNote(explanation)} This run will not change that host.`);
-    const refusal = new Refusal(code, explanation, { about: describeHost(undeclared), risks });
+    const refusal = new Refusal(code, explanation, { about: describeHost(undeclared), remedies });
     return { host: undeclared, outcome: "refused", text: refusal.message, refusal };
   };
+  const declare: Remedy = {
+    do: "declare",
+    host: undeclared.name,
+    list: "masters",
+    address: firstAddressOf(undeclared),
+  };
+  const hosts = [undeclared.name];
   const label = describeHost(undeclared);
   const placesList = ["The host appears in:", ...sightingListItems(undeclared.sightings)];
   if (isSeenIn(undeclared, "new") && (isActive || isListedAsMaster(undeclared)))
-    return refuseIfActive("scale-up-unfinished", {
+    return refuseIfActive("scale-up-unfinished", [{ do: "manual" }], {
       summary: `The scale-up of ${label} is not finished.`,
       details: [
         `The host is not in the stack configuration. It is listed in ${describePlaces(undeclared, "new")}, which means that it is still being added to the cluster.`,
@@ -126,7 +129,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     );
   const ambiguity = whyNotRetirable(undeclared, change);
   if (ambiguity !== undefined)
-    return refuseIfActive("undeclared-ambiguous", {
+    return refuseIfActive("undeclared-ambiguous", [{ do: "manual" }, { ...declare, address: undefined }], {
       summary: `Could not identify the master ${label}.`,
       details: ["The host is not configured in `openshift-masters:masters`.", ...placesList, ambiguity],
       fix: adviceToIdentify(undeclared, change),
@@ -136,7 +139,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     const reason = host === undefined ? noFactsReason : `Cause: ${host.unreachable}`;
     // A machine that accepts a login, or whose kubelet still reports to the cluster, is not gone.
     if (hasAnswered(host) || nodeOf(undeclared, world)?.ready === true)
-      return refuseIfActive("undeclared-running", {
+      return refuseIfActive("undeclared-running", [declare, { do: "power-off", hosts }, { do: "repair", hosts }], {
         summary: `The master ${label} is running, but is not in the stack configuration.`,
         details: [
           hasAnswered(host)
@@ -162,19 +165,15 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
         }),
       );
     if (!isActive) return verdict("told", unreachableHostNote(undeclared, risk, reason));
-    return refuseIfActive(
-      "undeclared-unreachable",
-      {
-        summary: `The master ${label} is unreachable and is not in the stack configuration.`,
-        details: [reason, "This program cannot tell whether the master is still running.", ...placesList],
-        fix: [
-          `If the machine is permanently down or was already being retired, acknowledge \`${risk}\`. The next run then removes it from the cluster.`,
-          "In any other case, the master needs an entry.",
-          ...adviceToDeclare(undeclared),
-        ],
-      },
-      [risk],
-    );
+    return refuseIfActive("undeclared-unreachable", [{ do: "acknowledge", risk }, declare], {
+      summary: `The master ${label} is unreachable and is not in the stack configuration.`,
+      details: [reason, "This program cannot tell whether the master is still running.", ...placesList],
+      fix: [
+        `If the machine is permanently down or was already being retired, acknowledge \`${risk}\`. The next run then removes it from the cluster.`,
+        "In any other case, the master needs an entry.",
+        ...adviceToDeclare(undeclared),
+      ],
+    });
   }
   if (areFactsComplete(world, change) && isRetirementBegun(undeclared, host, world, change))
     return verdict("leaves", describeHalfRetired(undeclared, world, change, "it is partly retired"));
@@ -185,14 +184,14 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     );
   const maintenanceSigns = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
   // Do not advise declaring a master that has lost its etcd member, because the next run would refuse it.
-  const advice =
-    stayingEtcd(world, change) !== undefined && hasLostMember(undeclared, host)
-      ? [
-          "This master is no longer an etcd member. To keep the master, first add it to etcd again, and then add the master to `openshift-masters:masters`.",
-          `To retire the master instead, move its apiserver.yaml from ${masterPaths.pods} to ${masterPaths.disabled}. Then run \`${pulumiCli("up")}\`, which finishes the retirement.`,
-        ]
-      : adviceToDeclare(undeclared);
-  return refuseIfActive("master-undeclared", {
+  const lacksMember = stayingEtcd(world, change) !== undefined && hasLostMember(undeclared, host);
+  const advice = lacksMember
+    ? [
+        "This master is no longer an etcd member. To keep the master, first add it to etcd again, and then add the master to `openshift-masters:masters`.",
+        `To retire the master instead, move its apiserver.yaml from ${masterPaths.pods} to ${masterPaths.disabled}. Then run \`${pulumiCli("up")}\`, which finishes the retirement.`,
+      ]
+    : adviceToDeclare(undeclared);
+  return refuseIfActive("master-undeclared", [lacksMember ? { do: "manual" } : declare], {
     summary: `The master ${label} is not in the stack configuration.`,
     details: [
       "The stack configuration must list every master. A master that was never listed there is not retired automatically.",

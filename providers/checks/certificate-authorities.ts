@@ -23,16 +23,13 @@ export const checkCaHandOver: PreflightCheck = (world, fullChange) => {
   const results = (["openshift", "etcd"] as const).map((name) => {
     const change = changeForCa(fullChange, name);
     const holders = findCaHolders(world, change, name);
-    return {
-      refusals: [...refuseCaHandover(world, change, holders), ...refuseLostCa(world, change, holders)],
-      notes: caHolderNotes(world, change, holders),
-    };
+    const refusals = [...refuseCaHandover(world, change, holders), ...refuseLostCa(world, change, holders)];
+    const isMissing = holders.holder === undefined && holders.liveCopies.length === 0;
+    const isLost = name === "etcd" && isMissing && !noHostLeaves(change) && isLossAccepted(change);
+    return { refusals, ...(isLost ? lostEtcdCa : { notes: caHolderNotes(world, change, holders) }) };
   });
-  const { refusals, notes } = mergeCheckResults(results);
-  const followUps = notes.includes(lostEtcdCaNote)
-    ? ["Create a new etcd CA with openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml."]
-    : [];
-  return { refusals, notes, left: followUps };
+  const { refusals, notes, left } = mergeCheckResults(results);
+  return { refusals, notes, left };
 };
 
 const lossTexts = {
@@ -93,24 +90,19 @@ function refuseLostCa(
 
 const isLossAccepted = ({ settings }: Change): boolean => settings.acknowledge.includes(caLostRisk);
 
-const lostEtcdCaNote =
-  "The etcd CA is lost. Until you create a new one, you cannot add etcd members or renew etcd certificates.";
+const lostEtcdCa = {
+  notes: ["The etcd CA is lost. Until you create a new one, you cannot add etcd members or renew etcd certificates."],
+  left: ["Create a new etcd CA with openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml."],
+};
 
 function caHolderNotes(world: World, change: Change, holders: CaHolders): string[] {
   const { hostOrder, holder, name } = holders;
   const eligibleHosts = eligibleCaHosts(change, name);
   const { what, group } = caDetails[name];
-  const isNoHostLeaving = noHostLeaves(change);
   const [firstHost, firstStayingHost] = [hostOrder[0] ?? "", hostOrder.find((host) => host in eligibleHosts)];
   const deadFirstHost = leavingHostNames(change).find((host) => !isReachable(world.hosts[host]) && host === firstHost);
-  const isCaLost =
-    name === "etcd" &&
-    holder === undefined &&
-    holders.liveCopies.length === 0 &&
-    !isNoHostLeaving &&
-    isLossAccepted(change);
-  const notes = isCaLost ? [lostEtcdCaNote] : [];
-  if (isNoHostLeaving)
+  const notes: string[] = [];
+  if (noHostLeaves(change))
     notes.push(...describeCaConflicts(holders), ...refusalTexts(refuseUntrustedCa(world, change, holders)));
   if (holder === undefined) return notes;
   if (holder.host in eligibleHosts && !isLeaving(firstHost, change) && holder.host !== firstStayingHost)

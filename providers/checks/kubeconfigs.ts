@@ -87,7 +87,7 @@ function describeManualFixes(allFindings: readonly Finding[]): string[] {
     const lines = [...new Set(group.flatMap((finding) => finding.lines))].map(String);
     const linesText = lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`;
     const hostNames = [...new Set(group.map(({ leaving }) => leaving))];
-    return `Fix the reference to ${truncatedList(hostNames, 2)} in ${what}${linesText}${describeHostsOf(what, hosts, 3)}. A preview with \`--diff\` shows how.`;
+    return `Fix the reference to ${truncatedList(hostNames, 2)} in ${what}${linesText}${describeHostsOf(group[0], hosts, 3)}. A preview with \`--diff\` shows how.`;
   });
 }
 

@@ -19,7 +19,6 @@ import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { classifyHostsEntries, deletableLines } from "../hosts-file/verdicts.ts";
 import { apiUrlChooser } from "./api-url.ts";
-import { dnsNamePrefix } from "./format.ts";
 
 /** Returns everything that still refers to a leaving host. The list is empty if no search for leftovers was run. */
 export function leftoverFindings(world: World, change: Change): Finding[] {
@@ -137,7 +136,7 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, patterns: Readonl
         const isOwnName = findMatchingLines(name, patterns.get(host.name)?.short ?? "$^").length > 0;
         if (leavingIps.length === 0 || isOwnName || host.own.has(canonicalAddress(name))) return [];
         const others = addresses.filter((address) => !leaving.some((each) => each.own.has(canonicalAddress(address))));
-        const place = { leaving: host.name, on: hostName, what: `${dnsNamePrefix}${name}`, lines: [] };
+        const place = { leaving: host.name, on: hostName, what: `DNS name ${name}`, isDnsName: true, lines: [] };
         const asks = clientUsingName({ name, leaving: host.name }, hostName, facts, change);
         if (asks === undefined) return [];
         const dnsAdvice = `This name resolves only to ${leavingIps.join(", ")} (${host.name}). Change the DNS record so that it points to the remaining masters.`;

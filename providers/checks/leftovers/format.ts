@@ -37,13 +37,11 @@ const mergeByPlace = (findings: readonly Finding[], describe: (outcome: FindingO
     lines: [...new Set(group.flatMap(({ lines }) => lines))].toSorted((a, b) => a - b),
   }));
 
-export const dnsNamePrefix = "DNS name ";
-
 /** Returns the text that follows a place to name its hosts. A DNS name is used by hosts, but is not stored on them. */
-export function describeHostsOf(what: string, hosts: readonly string[], maxHosts: number): string {
+export function describeHostsOf({ isDnsName = false }: Finding, hosts: readonly string[], maxHosts: number): string {
   if (hosts[0] === "the cluster") return "";
   const names = truncatedList(hosts, maxHosts);
-  return what.startsWith(dnsNamePrefix) ? ` (used by ${names})` : ` on ${names}`;
+  return isDnsName ? ` (used by ${names})` : ` on ${names}`;
 }
 
 /** Returns one line for each place, such as `/etc/hosts (line 7) on master-0, master-1: <advice>`. */
@@ -59,7 +57,7 @@ export function describeFindings(
   );
   const sentences = [...groups.values()].map((group) => {
     const [hosts, advice] = [group.map(({ on }) => on), describe(group[0].outcome)];
-    const hostsText = describeHostsOf(group[0].what, hosts, 6);
+    const hostsText = describeHostsOf(group[0], hosts, 6);
     return `${placeOf(group[0])}${hostsText}${advice === "" ? "" : `: ${advice}`}`;
   });
   return limitList(sentences, maxSentences);

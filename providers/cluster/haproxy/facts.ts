@@ -15,6 +15,8 @@ export interface BalancerFacts extends PartlyKnown {
   /** The parsed configuration files. Empty if they cannot be read or edited; `filesOutput` then has the reason. */
   readonly config: HaproxyConfig<FileFacts>;
   readonly filesOutput: string;
+  /** What to do if the files exceed a limit of this program. */
+  readonly filesFix?: string;
   /** The path of the running haproxy binary. `options` has its arguments, which `haproxy -c` also needs. */
   readonly program: string;
   readonly options: readonly string[];
@@ -50,12 +52,12 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
   const unitProperties = parseUnitSection(sections, "service");
   const args = sections.lines("words");
   const [socketLevel = "", ...socketWords] = sections.trimmed("socket").split(" ");
-  const { files, filesOutput } = parseConfigFiles(sections, path);
+  const { files, ...problem } = parseConfigFiles(sections, path);
   const standbyFor = sections.optional("standby", "whether it is a keepalived standby")?.trim() ?? "";
   return {
     identity: parseIdentity(sections),
     config: new HaproxyConfig(files),
-    filesOutput,
+    ...problem,
     program: sections.trimmed("program") || "haproxy",
     options: sections.lines("options"),
     valid: configCheck.state === "present",
@@ -97,21 +99,21 @@ const unusableFileReasons: Partial<Record<Section["state"], string>> = {
 };
 
 /** Returns haproxy's configuration files. Returns none if haproxy does not load `path`, as edits would do nothing. */
-function parseConfigFiles(sections: Sections, path: string): { files: FileFacts[]; filesOutput: string } {
+function parseConfigFiles(sections: Sections, path: string) {
   const loadedFiles = configFileNumbers(sections).map((n) => {
     const written = escapeControls(sections.text(`path:${n}`));
     return { n, written, problem: unusableFileReasons[sections.get(`config:${n}`).state] };
   });
   if (loadedFiles.length === 0) return { files: [], filesOutput: "the host did not report which files haproxy loads" };
   const unreadableFile = loadedFiles.find(({ problem }) => problem !== undefined);
-  if (unreadableFile !== undefined)
-    return {
-      files: [],
-      filesOutput:
-        loadedFiles.length > maxConfigFiles
-          ? `haproxy loads more than ${maxConfigFiles} configuration files, which is the most that openshift-masters can read`
-          : `${unreadableFile.written} ${unreadableFile.problem ?? ""}`,
-    };
+  if (unreadableFile !== undefined) {
+    const { n, written, problem = "" } = unreadableFile;
+    const tooMany = `haproxy loads more than ${maxConfigFiles} configuration files, which is the most that openshift-masters can read`;
+    if (loadedFiles.length > maxConfigFiles)
+      return { files: [], filesOutput: tooMany, filesFix: "Merge some of the configuration files." };
+    const isLarge = sections.get(`config:${n}`).state === "large";
+    return { files: [], filesOutput: `${written} ${problem}`, ...(isLarge && { filesFix: "Make that file smaller." }) };
+  }
   const expectedPath = sections.trimmed("configured");
   const isConfiguredPathLoaded =
     expectedPath !== "" &&

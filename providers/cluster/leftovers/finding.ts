@@ -9,6 +9,7 @@ export interface Finding {
   readonly on: string;
   /** A file's path, or an object such as `Endpoints default/kubernetes (addresses)`. */
   readonly what: string;
+  readonly isDnsName?: boolean;
   /** The numbers of the lines that contain the reference, starting at 1. Empty for an API object. */
   readonly lines: readonly number[];
   readonly outcome: FindingOutcome;

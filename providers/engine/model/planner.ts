@@ -145,13 +145,6 @@ export function requireClusterFacts({ cluster }: World): ClusterFacts {
   return cluster;
 }
 
-/** Picks the fix for the reason that `parseConfigFiles` gave for returning no haproxy configuration files. */
-function unreadConfigFix(reason: string, balancer: string): string {
-  if (reason.includes("4 MiB")) return "Make that file smaller.";
-  if (reason.includes("loads more than")) return "Merge some of the configuration files.";
-  return `Make sure that \`config\` in \`openshift-masters:loadBalancers.${balancer}\` names the file that haproxy uses, and that the file is readable. Then try again.`;
-}
-
 export function requireBalancerFacts(world: World, change: Change, balancer: string): BalancerFacts {
   const facts = requireFacts<BalancerFacts>(balancer, world.balancers[balancer]);
   const settings = change.settings.loadBalancers[balancer];
@@ -161,7 +154,9 @@ export function requireBalancerFacts(world: World, change: Change, balancer: str
       {
         summary: `Could not use ${path} on the load balancer ${balancer}.`,
         details: capitalizeReason(facts.filesOutput),
-        fix: unreadConfigFix(facts.filesOutput, balancer),
+        fix:
+          facts.filesFix ??
+          `Make sure that \`config\` in \`openshift-masters:loadBalancers.${balancer}\` names the file that haproxy uses, and that the file is readable. Then try again.`,
       },
       { about: balancer },
     );

@@ -70,13 +70,12 @@ export function parseVarsFiles(
     groups: variablesByName(files, "group_vars"),
     hosts: variablesByName(files, "host_vars"),
     unread: files.flatMap(({ path, problem }) => (problem === undefined ? [] : `${folder}/${path} (${problem})`)),
+    hasEncrypted: files.some(({ encrypted }) => encrypted),
     repeated: files.map(({ path, repeated = [] }) => ({ path: `${folder}/${path}`, lines: repeated })),
   };
 }
 
-const encryptedProblem = "encrypted by ansible-vault";
-
-type EntryVariables = Partial<ReturnType<typeof readVariableFile>> & { readonly problem?: string };
+type EntryVariables = Partial<ReturnType<typeof readVariableFile>> & Readonly<{ problem?: string; encrypted?: true }>;
 
 function readEntryVariables({ part }: VariableEntry): EntryVariables {
   if (part.state === "absent") return {};
@@ -88,7 +87,7 @@ function readEntryVariables({ part }: VariableEntry): EntryVariables {
     return { variables: keepUsedVariables(variables), repeated };
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    if (error.code === "inventory-encrypted") return { problem: encryptedProblem };
+    if (error.code === "inventory-encrypted") return { problem: "encrypted by ansible-vault", encrypted: true };
     // The parser's error message is not shown, because it may quote a secret.
     return {
       problem: `line ${error instanceof LineRefusal ? error.line : 1} is not a valid YAML \`name: value\` pair`,
@@ -118,9 +117,9 @@ export const repeatedVariableNotes = ({ files, varsFiles }: Inventories): string
         `${path} sets a variable more than once (line ${truncatedList(lines.map(String), 10)}). The last value is used, as in Ansible.`,
     );
 
-export function unreadVariableNotes({ unread }: VarsFiles): string[] {
+export function unreadVariableNotes({ unread, hasEncrypted = false }: VarsFiles): string[] {
   if (unread.length === 0) return [];
-  const vaultAdvice = unread.some((file) => file.endsWith(`(${encryptedProblem})`))
+  const vaultAdvice = hasEncrypted
     ? " The command must not prompt for the vault password. Set ANSIBLE_VAULT_PASSWORD_FILE, or set ANSIBLE_CONFIG to an ansible.cfg that names the password file."
     : "";
   return [

@@ -32,6 +32,7 @@ export interface VarsFiles {
   readonly byAnsible?: ReadonlyMap<string, Variables>;
   /** The `group_vars` and `host_vars` files that could not be read, each with the reason. */
   readonly unread: readonly string[];
+  readonly hasEncrypted?: boolean;
   /** For each vars file, the numbers of the lines that set a variable a second time. */
   readonly repeated: readonly { readonly path: string; readonly lines: readonly number[] }[];
 }

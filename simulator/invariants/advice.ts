@@ -40,7 +40,7 @@ const hostActions: Record<Extract<Remedy, { hosts: unknown }>["do"], HostEffect>
       if (entry) stack.putLine(host, entry, list);
     }
   },
-  "delete-entry": (stack, host) => stack.deleteLine(host),
+  "delete-entry": (stack, host) => stack.deleteLine(host, "masters").deleteLine(host, "etcd"),
   "leave-etcd": ({ config }, host) => Object.assign(config.masters[host] ?? {}, { etcd: false }),
   "keep-etcd": ({ config }, host) => delete config.masters[host]?.etcd,
   repair: changeMachine({ powered: true, ssh: true, commandError: undefined }),
@@ -114,15 +114,20 @@ export async function followAdvice(
     const { code = "", remedies = [] } = given[0] ?? {};
     codes.add(code);
     if (remedies.length === 0) unfollowed.push(`${code}: no data`);
-    const trials = remediesToTry(stack, given).flatMap((remedy) => {
+    const trials = [];
+    for (const remedy of remediesToTry(stack, given)) {
       const next = { label: describeRemedy(remedy), apply: (target: Stack) => applyRemedy(target, remedy, accepted) };
       const trial = stack.copy();
       next.apply(trial);
       const key = fingerprint(trial);
-      if (key !== fingerprint(stack)) return { next, trial, key };
+      if (key !== fingerprint(stack)) {
+        trials.push({ next, trial, key });
+        continue;
+      }
       unfollowed.push(`${code}: ${remedy.do}`);
-      return [];
-    });
+      // A person can do more of these than the model, which repairs only the etcd faults that it has injected.
+      isUndecided ||= ["manual", "run", "repair-etcd"].includes(remedy.do);
+    }
     for (const { next, trial, key } of trials) {
       if (seen.has(key)) continue;
       if (seen.add(key).size > maxTrials) return { undecided: true };
@@ -130,8 +135,7 @@ export async function followAdvice(
       if (result.refusal === "") return { moves: [...moves, next] };
       queue.push({ stack: trial, reasons: result.reasons, moves: [...moves, next] });
     }
-    const needsPerson = remedies.length === 0 || remedies.some((remedy) => ["manual", "run"].includes(remedy.do));
-    isUndecided ||= trials.length === 0 || needsPerson;
+    isUndecided ||= trials.length === 0 || remedies.length === 0;
   }
   if (isUndecided) return { undecided: true };
   return { violation: { invariant: 6, kind: "the refusals lead in a circle", detail: [...codes].join(" → ") } };

@@ -24,7 +24,6 @@ async function follow(stack: Stack, change: (stack: Stack) => unknown, reasons?:
 
 const changes: Readonly<Record<string, (stack: Stack) => unknown>> = {
   "repair master-2": (stack) => setPower(stack.deleteLine(other).cluster, stack.cluster.machine(host), false),
-  "repair-etcd master-2": (stack) => (stack.deleteLine(other).cluster.machine(host).etcdFault = "unhealthy"),
   "acknowledge host-gone:master-2": (stack) => (stack.deleteLine(host).cluster.machine(host).ssh = false),
   "undo-edit master-2": (stack) => stack.deleteLine(host).putLine(host, {}, "nodes"),
 };
@@ -56,6 +55,18 @@ it("ignores the words of a refusal", async () =>
     result: { undecided: true },
     unfollowed: ["host-unreachable: no data"],
   }));
+
+it("follows both parts of a remedy", async () => {
+  const reasons = refusalWith({
+    remedies: [{ do: "repair-etcd", hosts: [host], and: { do: "leave-etcd", hosts: [other] } }],
+  });
+  const { result } = await follow(
+    await newStack(),
+    ({ cluster }) => (cluster.machine(host).etcdFault = "unhealthy"),
+    reasons,
+  );
+  assert.equal(result, "repair-etcd master-2, leave-etcd master-3");
+});
 
 it("gives no verdict on a command", async () => {
   const reasons = refusalWith({ remedies: [{ do: "run", host, command: "true" }] });

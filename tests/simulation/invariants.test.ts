@@ -110,8 +110,8 @@ it("invariant 5 fails if every refresh considers the backups lost", async (t) =>
 it("invariant 6 fails if the advice of two refusals forms a loop", async (t) => {
   const name = masterName(0);
   t.mock.method(preflight, "checkChange", (...[, { settings }]: Parameters<typeof preflight.checkChange>) => {
-    const fix = name in settings.masters ? "Delete its entry." : "Put its entry back.";
-    const refusal = new Refusal("retired-master-active", { summary: `${name} is refused.`, fix });
+    const remedies = [name in settings.masters ? "delete-entry" : "undo-edit"] as const;
+    const refusal = new Refusal("retired-master-active", { summary: `${name} is refused.` }, { about: name, remedies });
     return { refusals: [refusal], transient: [], notes: [] };
   });
   assert.equal(await violationIn(retirement), "6: the refusals lead in a circle");

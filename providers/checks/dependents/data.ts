@@ -44,11 +44,13 @@ const dataLoss = (name: string, remedy = "Move the data to another host."): Loss
 });
 
 const volumeName = ({ name, claim }: PersistentVolume): string => (claim === "" ? name : `${name} (${claim})`);
+const withShownName = (volume: PersistentVolume) => ({ ...volume, shown: volumeName(volume) });
 
-const describeVolumes = (kind: string, names: readonly string[]): string =>
-  names.length === 1
-    ? `the ${kind} volume ${names.join()}`
-    : `${names.length} ${kind} volumes: ${listFirstFive(names.map((name) => name.replace(/^of the pod /, "the volume $&")))}`;
+/** A volume in a pod's spec has no name to show, so it needs a `noun` when it is one of a list. */
+const describeVolumes = (kind: string, volumes: readonly { shown: string; noun?: string }[]): string =>
+  volumes.length === 1
+    ? `the ${kind} volume ${volumes[0]?.shown ?? ""}`
+    : `${volumes.length} ${kind} volumes: ${listFirstFive(volumes.map(({ shown, noun = "" }) => noun + shown))}`;
 
 const podsOf = ({ room }: World): readonly CapacityPod[] => ifKnown(room)?.pods ?? [];
 
@@ -63,25 +65,23 @@ export function findServedVolumes(
   const isNetworkVolume = ({ servers, glusterEndpoints }: StorageServers): boolean =>
     servers.length + glusterEndpoints.length > 0;
   const volumes = [
-    ...storage.volumes.filter(isNetworkVolume).map((volume) => ({ ...volume, shown: volumeName(volume) })),
+    ...storage.volumes.filter(isNetworkVolume).map(withShownName),
     ...podsOf(world)
       .filter((pod) => isNetworkVolume(pod.volumes))
-      .map((pod) => ({ ...pod.volumes, shown: `of the pod ${namespacedName(pod)}` })),
+      .map((pod) => ({ ...pod.volumes, noun: "the volume ", shown: `of the pod ${namespacedName(pod)}` })),
   ];
-  const servers = volumes.flatMap(({ shown, servers: ownServers }) =>
-    ownServers.map((server) => ({ shown, ...server })),
-  );
+  const servers = volumes.flatMap((volume) => volume.servers.map((server) => ({ ...volume, ...server })));
   const serversByProtocol = groupBy(
     servers.filter(({ host }) => isThisHost(host)),
     ({ protocol }) => protocol,
   );
   const found = [...serversByProtocol].map(([protocol, group]): Dependent => {
-    const names = [...new Set(group.map(({ shown }) => shown))];
+    const served = [...groupBy(group, ({ shown }) => shown).values()].map(([first]) => first);
     const remedy =
       protocol === "Ceph"
-        ? `In the definition of ${names.length === 1 ? "this volume" : "each volume"}, replace the Ceph monitor ${name} with another monitor.`
+        ? `In the definition of ${served.length === 1 ? "this volume" : "each volume"}, replace the Ceph monitor ${name} with another monitor.`
         : undefined;
-    return { relation: `serves ${describeVolumes(protocol, names)}`, loss: dataLoss(name, remedy) };
+    return { relation: `serves ${describeVolumes(protocol, served)}`, loss: dataLoss(name, remedy) };
   });
   const hasHostAddress = (endpoints: string): boolean =>
     (storage.endpoints.get(endpoints) ?? []).some((ip) => isThisHost(ip));
@@ -89,9 +89,8 @@ export function findServedVolumes(
   if (gluster.length > 0) {
     const endpoints = [...new Set(gluster.flatMap(({ glusterEndpoints }) => glusterEndpoints.filter(hasHostAddress)))];
     const endpointsAdvice = `Use \`oc edit endpoints\` to replace the address of ${name} in the Endpoints ${listFirstFive(endpoints)}. heketi does not update Endpoints.`;
-    const names = gluster.map(({ shown }) => shown);
     found.push({
-      relation: `serves ${describeVolumes("GlusterFS", names)}`,
+      relation: `serves ${describeVolumes("GlusterFS", gluster)}`,
       loss: dataLoss(name, `${glusterRemedy} ${endpointsAdvice}`),
       followUp: endpointsAdvice,
     });
@@ -108,7 +107,7 @@ function findLocalVolumes(name: string, { volumes }: StorageFacts, world: World,
   if (!leavesAs(name, change, "node")) return {};
   const { certain, possible } = findVolumesOnHost(name, volumes, world, change);
   const found = [...groupBy(certain, ({ hostVolume }) => hostVolume?.kind ?? "")].map(([kind, group]) => ({
-    relation: `has the only copy of ${describeVolumes(kind, group.map(volumeName))}`,
+    relation: `has the only copy of ${describeVolumes(kind, group.map(withShownName))}`,
     loss: dataLoss(name, "Move the data to another host, and delete the volume."),
   }));
   const paths = [...new Set(possible.flatMap(({ hostVolume }) => hostVolume?.path ?? []))];

@@ -284,6 +284,7 @@ describe("the configuration files", () => {
       [facts.config.files, facts.filesOutput],
       [[], "haproxy loads more than 64 configuration files, which is the most that openshift-masters can read"],
     );
+    assert.equal(facts.filesFix, "Merge some of the configuration files.");
   });
   it("reports each file's modification time and the time of its newest copy", async () => {
     const path = host.file("haproxy.cfg", "#\n");

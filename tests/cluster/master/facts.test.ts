@@ -381,6 +381,7 @@ describe("parseBalancerFacts", () => {
     it(`reports a configuration that is ${state}`, () => {
       const facts = balancerFrom({ "config:1": { state } });
       assert.deepEqual([facts.config.files, facts.filesOutput], [[], `/etc/haproxy/haproxy.cfg ${problem}`]);
+      assert.equal(facts.filesFix, state === "large" ? "Make that file smaller." : undefined);
     });
   it("keeps the last four lines of `haproxy -c`, escaped", () => {
     const facts = balancerFrom({ valid: ["1\n2\n[ALERT] \x1b[31mparsing\n4\n5\n", 1] });

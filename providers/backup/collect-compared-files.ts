@@ -1,5 +1,6 @@
 /** Collects the files that are compared between masters. A master that will be restored is read from its archive. */
 import { posix } from "node:path";
+import { maxLinkDepth } from "../cluster/drill/archived-files.ts";
 import { summarizeCertificates } from "../cluster/master/certificate-summary.ts";
 import type { CertsAndSecrets } from "../cluster/master/configured-files.ts";
 import { pathsOutside } from "../cluster/master/pod-mounts.ts";
@@ -21,9 +22,6 @@ import { type RemoteHost, queryOrUnknown } from "../remote/host/host.ts";
 import { readBackup } from "./restore/apply.ts";
 import { readVerifiedFiles } from "./store/master-archives.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
-
-/** The maximum number of symbolic links to follow, in case they form a loop. */
-const maxLinkDepth = 20;
 
 /** Resolves the archive's symbolic links in any component of the path. */
 function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, linksLeft = maxLinkDepth): string {

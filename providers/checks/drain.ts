@@ -30,14 +30,10 @@ import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
 export const checkDrains: PreflightCheck = (world, change) => {
   // If one node's drain is blocked, the other nodes are still drained.
   const hasDrainableNode = nodesToDrain(world, change).some(({ isBlocked }) => !isBlocked);
-  const results = Object.keys(leavingAs(change, "node")).flatMap((name): PreflightResult[] => {
+  const results = Object.keys(leavingAs(change, "node")).flatMap((name): Partial<PreflightResult>[] => {
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
     const evictable = pods.filter(isEvictable);
-    const podRiskResult = {
-      refusals: refuseRiskyPods(name, evictable, change.settings.acknowledge),
-      transient: [],
-      notes: [],
-    };
+    const podRiskResult = { refusals: refuseRiskyPods(name, evictable, change.settings.acknowledge) };
     // Another check refuses an unreachable host. Report its pods too, so the user can acknowledge all risks at once.
     if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [podRiskResult];
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];

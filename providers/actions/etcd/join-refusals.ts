@@ -11,6 +11,8 @@ import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { etcdDownRefusal, refuseExpiringCerts } from "./health.ts";
 
 const secondMemberRisk = "second-member";
+const stayOutAdvice = (host: string): string =>
+  `Or, to keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`.`;
 
 function describeMemberFault({ started, healthy }: ObservedMember): string {
   if (!started) return "has not started";
@@ -30,10 +32,7 @@ export function memberJoinRefusals(host: string, world: World, change: Change): 
       const explanation = {
         summary: `${host} cannot join etcd while the member ${name} ${describeMemberFault(member)}.`,
         details: "All current members must be healthy and free of alarms before a member is added.",
-        fix: [
-          `Repair the etcd member ${name} (id ${id}).`,
-          `Or, to keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`.`,
-        ],
+        fix: [`Repair the etcd member ${name} (id ${id}).`, stayOutAdvice(host)],
       };
       return new Refusal("join-unsafe", explanation, { about: name, remedies });
     });
@@ -53,7 +52,7 @@ export function* hostJoinRefusals(host: string, world: World, change: Change): G
   if (facts === undefined) return;
   const fix = [
     `Add ${host} to etcd with the openshift-ansible playbook playbooks/openshift-etcd/scaleup.yml.`,
-    `Or, to keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`.`,
+    stayOutAdvice(host),
   ];
   const needsScaleUp = (code: RefusalCode, explanation: Explanation): Refusal =>
     new Refusal(code, { ...explanation, fix }, { about: host, remedies: [{ do: "manual" }, "leave-etcd"] });

@@ -37,7 +37,7 @@ export interface VerifiedBackup {
   readonly takenAt?: string;
 }
 
-const entry = z.object({
+export const manifestEntrySchema = z.object({
   path: z.string(),
   type: z.enum(["file", "folder", "symlink", "link", "other"]),
   mode: z.string(),
@@ -53,7 +53,7 @@ const manifestSchema = z.object({
   takenAt: z.string(),
   sha256: z.string().regex(/^[0-9a-f]{64}$/),
   paths: z.array(z.string().regex(/^\/[^\0]*[^/\0]$/)),
-  entries: z.array(entry),
+  entries: z.array(manifestEntrySchema),
 });
 
 /**

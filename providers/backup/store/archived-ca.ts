@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { type ArchivedCa, findArchivedCas } from "../../cluster/archive/archived-ca.ts";
 import { extraCaFolders } from "../../cluster/paths.ts";
+import { manifestEntrySchema } from "../restore/apply.ts";
 import { newestFirst } from "../sets.ts";
 import { isUnaltered, readManifest, tarArchivesIn } from "./local-archive.ts";
 
@@ -12,15 +13,7 @@ const manifestSchema = z.object({
   sha256,
   bytes: z.number(),
   takenAt: z.iso.datetime(),
-  entries: z.array(
-    z.object({
-      path: z.string(),
-      type: z.enum(["file", "folder", "symlink", "link", "other"]),
-      size: z.number(),
-      sha256: z.string().optional(),
-      target: z.string().optional(),
-    }),
-  ),
+  entries: z.array(manifestEntrySchema.omit({ mode: true, uid: true, gid: true })),
   serials: z.record(z.string(), z.string()).default({}),
   encrypted: z.object({}).optional(),
   stored: z.object({ sha256, bytes: z.number() }).optional(),

@@ -3,6 +3,7 @@ import { rm } from "node:fs/promises";
 import { posix } from "node:path";
 import { z } from "zod";
 import { listBackupsScript, removeBackupsScript } from "../../cluster/archive/shell.ts";
+import { splitIntoChunks } from "../../formats/collections.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
@@ -140,8 +141,7 @@ async function removeHostCopies(
 ): Promise<void> {
   const paths = expiredCopies.filter((file) => file.host === host.name).map(({ archive }) => archive);
   try {
-    for (let offset = 0; offset < paths.length; offset += removalBatchSize) {
-      const batch = paths.slice(offset, offset + removalBatchSize);
+    for (const batch of splitIntoChunks(paths, removalBatchSize)) {
       await host.run(removeBackupsScript(batch), { what: "deleting old backups", deadline: 300 });
       for (const path of batch) options.log(`${host.name}: deleted the old backup ${path}`);
     }

@@ -5,6 +5,7 @@ import {
   type QuorumState,
   decideRemovals,
   quorumState,
+  requireAcknowledged,
 } from "../../cluster/etcd/quorum.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { isLeaving, leavingMasters, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
@@ -16,7 +17,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
-import { type Explanation, linesOfParagraphs } from "../../formats/text/explained-error.ts";
+import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { assumeReportedHealthy } from "../broken-hosts.ts";
@@ -136,15 +137,6 @@ const refuseEvenMembers = (count: number, acceptedRisks: readonly string[]): Ref
     summary: `etcd would have an even number of members (${count}).`,
     details: `A cluster of ${count} etcd members tolerates no more failures than a cluster of ${count - 1}.`,
   });
-
-function requireAcknowledged(
-  risk: "below-three-masters" | "even-members",
-  acceptedRisks: readonly string[],
-  explanation: Explanation,
-): Refusal[] {
-  const fix = `To continue anyway, acknowledge \`${risk}\`.`;
-  return acceptedRisks.includes(risk) ? [] : [new Refusal(risk, { ...explanation, fix }, { risks: [risk] })];
-}
 
 function describeMemberRemoval({ name, id, before, after }: MemberRemoval): string {
   const formatQuorum = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>

@@ -71,9 +71,7 @@ function* refuseIncompleteMaster(name: string, { cluster, balancers }: World, ch
             "A master that you add to `openshift-masters:masters` must already be a working part of the cluster.",
           fix: `Finish installing ${name} as a master, and check that \`oc get nodes\` lists it. Then try again.`,
         },
-        {
-          about: name,
-        },
+        { about: name, remedies: [{ do: "manual" }] },
       );
     if (!cluster.endpoints.addresses.includes(address))
       yield new Refusal(
@@ -97,7 +95,7 @@ function* refuseIncompleteMaster(name: string, { cluster, balancers }: World, ch
           details: `${name} is in \`openshift-masters:masters\`, but the haproxy configuration has no server line for ${address}.`,
           fix: `Add a server line for ${name} to the haproxy backend on ${balancer} first.`,
         },
-        { about: `${name} ${balancer}` },
+        { about: `${name} ${balancer}`, remedies: [{ do: "manual" }] },
       );
   }
 }

@@ -7,7 +7,8 @@ export interface ArchivedFiles {
   readonly read: (path: string) => string | undefined;
 }
 
-const maxLinkDepth = 20;
+/** The maximum number of symbolic links to follow, in case they form a loop. */
+export const maxLinkDepth = 20;
 
 export function archivedFilesOf(
   host: string,

@@ -1,4 +1,5 @@
 /** Decides whether etcd members may be removed, and in which order. The caller checks again before each removal. */
+import type { Explanation } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -293,26 +294,23 @@ function unsafeOrderRefusals(
 
 /** Refuses a final member count that is even or below three, unless acknowledged. Interim counts are not checked. */
 function memberCountRefusals(count: number, hostNoun: string, acknowledge: readonly string[]): Refusal[] {
-  const refuseUnlessAccepted = (
-    risk: "below-three-masters" | "even-members",
-    summary: string,
-    details: string,
-  ): Refusal[] => {
-    const fix = `To continue anyway, acknowledge \`${risk}\`.`;
-    return acknowledge.includes(risk) ? [] : [new Refusal(risk, { summary, details, fix }, { risks: [risk] })];
-  };
-  const tooFewRefusals = refuseUnlessAccepted(
-    "below-three-masters",
-    `Only ${count} ${hostNoun}${count === 1 ? "" : "s"} would remain.`,
-    `A highly available cluster needs at least three ${hostNoun}s.`,
-  );
-  const evenCountRefusals = refuseUnlessAccepted(
-    "even-members",
-    `etcd would have an even number of members (${count}).`,
-    `A cluster of ${count} etcd members tolerates no more failures than a cluster of ${count - 1}, so an odd number is recommended.`,
-  );
-  return [
-    ...(count > 0 && count < 3 ? tooFewRefusals : []),
-    ...(count > 0 && count % 2 === 0 ? evenCountRefusals : []),
-  ];
+  if (count <= 0) return [];
+  const tooFewRefusals = requireAcknowledged("below-three-masters", acknowledge, {
+    summary: `Only ${count} ${hostNoun}${count === 1 ? "" : "s"} would remain.`,
+    details: `A highly available cluster needs at least three ${hostNoun}s.`,
+  });
+  const evenCountRefusals = requireAcknowledged("even-members", acknowledge, {
+    summary: `etcd would have an even number of members (${count}).`,
+    details: `A cluster of ${count} etcd members tolerates no more failures than a cluster of ${count - 1}, so an odd number is recommended.`,
+  });
+  return [...(count < 3 ? tooFewRefusals : []), ...(count % 2 === 0 ? evenCountRefusals : [])];
+}
+
+export function requireAcknowledged(
+  risk: "below-three-masters" | "even-members",
+  acceptedRisks: readonly string[],
+  explanation: Explanation,
+): Refusal[] {
+  const fix = `To continue anyway, acknowledge \`${risk}\`.`;
+  return acceptedRisks.includes(risk) ? [] : [new Refusal(risk, { ...explanation, fix }, { risks: [risk] })];
 }

@@ -66,7 +66,7 @@ export function resolveInventory(files: readonly Inventory[], varsFiles: VarsFil
   return { hosts, groups };
 }
 
-const NO_VARIABLES: Variables = new Map();
+export const NO_VARIABLES: Variables = new Map();
 
 /** The parents and children of every group, in Ansible's order. `depth` is the longest distance from `all`. */
 interface GroupGraph {

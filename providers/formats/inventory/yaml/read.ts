@@ -21,6 +21,7 @@ import {
   refuseEncrypted,
   refuseLine,
 } from "../model/inventory.ts";
+import { NO_VARIABLES } from "../model/resolve.ts";
 import { usedVariableNames } from "../variables.ts";
 import { type DuplicateKeyHandler, type MappingPair, formatOnOneLine, pairsOfMapping, resolveAlias } from "./values.ts";
 
@@ -249,8 +250,6 @@ function refuseIfInvalid<T>(line: number, description: string, read: () => T): T
     throw error;
   }
 }
-
-const NO_VARIABLES: Variables = new Map();
 
 /** Reads a mapping of variables, including those that come from YAML aliases and merge keys (`<<`). */
 function readVariables(

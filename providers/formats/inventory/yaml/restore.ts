@@ -91,10 +91,10 @@ function planInsertion(hunk: Hunk, texts: InventoryVersions): Insertion {
   const first = texts.alignment[at];
   if (first !== undefined && rest.every(({ body }, n) => texts.lines[first + n]?.body === body))
     return { index: first, deleteCount: rest.length, lines };
-  throw new Refusal("lines-not-restorable", {
-    summary: `The inventory was edited at the host's former position (line ${hunk.from + 1} of the backup).`,
-  });
+  throw notRestorable(`The inventory was edited at the host's former position (line ${hunk.from + 1} of the backup).`);
 }
+
+const notRestorable = (summary: string): Refusal => new Refusal("lines-not-restorable", { summary });
 
 /** Finds where to insert a host's lines: after its former predecessor, before its successor, or at the end. */
 function findInsertIndex({ from, at }: Hunk, { baseLines, lines, alignment, formerLines }: InventoryVersions): number {
@@ -115,16 +115,12 @@ function findInsertIndex({ from, at }: Hunk, { baseLines, lines, alignment, form
   const header = alignedLines.find(({ line }) => line.childPath === first.path);
   const neighbor = lineAbove ?? lineBelow ?? header;
   if (neighbor === undefined)
-    throw new Refusal("lines-not-restorable", {
-      summary: `The inventory no longer has the YAML mapping that contains line ${from + 1} of the backup.`,
-    });
+    throw notRestorable(`The inventory no longer has the YAML mapping that contains line ${from + 1} of the backup.`);
   const isIndentUnchanged =
     (neighbor === header ? neighbor.line.indent < first.indent : true) &&
     lines[neighbor.now]?.indent === neighbor.line.indent;
   if (!isIndentUnchanged)
-    throw new Refusal("lines-not-restorable", {
-      summary: `The inventory is now indented differently from line ${from + 1} of the backup.`,
-    });
+    throw notRestorable(`The inventory is now indented differently from line ${from + 1} of the backup.`);
   if (neighbor === lineBelow) return neighbor.now;
   return endOfBlock(lines, neighbor.now, first.indent - (neighbor === header ? 1 : 0));
 }
@@ -178,9 +174,7 @@ function verifyRestored(text: string, lostPairs: readonly MissingPair[]): { text
         matches.length === 0
           ? `would end up outside the group ${group}`
           : `would get a different value for ${key ?? "ansible_port"} than before`;
-      throw new Refusal("lines-not-restorable", {
-        summary: `If the backup's lines were copied unchanged, ${name} ${result}.`,
-      });
+      throw notRestorable(`If the backup's lines were copied unchanged, ${name} ${result}.`);
     }),
   );
   return { text, restored: restoredLocations.toSorted((a, b) => a.line - b.line) };

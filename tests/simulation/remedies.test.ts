@@ -350,7 +350,7 @@ function codesWithRisks(file: string, text: string): string[] {
       );
     ts.forEachChild(node, visit);
   };
-  if (text.includes("risks")) visit(ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true));
+  if (offersRisk.test(text)) visit(ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true));
   return codes;
 }
 

@@ -49,9 +49,12 @@ export async function assertAdviceResolves(stack: Stack, accepted: Stack["config
     const run = await stack.mustUp();
     const isPostponed = announcesSecondRun(run);
     if (!isPostponed) assert.deepEqual((await checkNothingLeft(stack)).map(describeViolation), []);
-    if (reasons.length === 0 && !isPostponed) return;
+    const missing = Object.keys(wanted.masters).filter((name) => !(name in stack.config.masters));
+    if (reasons.length === 0 && !isPostponed && missing.length === 0) return;
     accepted = stack.config;
     stack.configure({ ...wanted, acknowledge: stack.config.acknowledge });
+    // The advice is to add postponed masters again one per run.
+    for (const name of missing.slice(1)) stack.deleteLine(name, "masters");
   }
   assert.fail("four runs have not done both operations");
 }

@@ -22,10 +22,13 @@ const createStacks = async () => {
   );
 };
 
-/** A run creates its transcript before it may change anything, so an empty one does not count as work. */
+/** A run creates a .gitignore and an empty transcript before it may change anything. Neither counts as work. */
 const hasWorked = (name: string): boolean => {
   const folder = operatorArchive(name);
-  return existsSync(folder) && readdirSync(folder).some((name) => statSync(join(folder, name)).size > 0);
+  return (
+    existsSync(folder) &&
+    readdirSync(folder).some((name) => name !== ".gitignore" && statSync(join(folder, name)).size > 0)
+  );
 };
 /** Lists the backup files on a master. */
 const backupFilesOn = async (host: string) =>

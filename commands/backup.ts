@@ -16,7 +16,7 @@ import { pluralize } from "../providers/engine/pages/layout.ts";
 import { ExplainedError, messageOf } from "../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
-import { changeBasis, retirementChain } from "../providers/resources/chain.ts";
+import { retirementChain } from "../providers/resources/chain.ts";
 import { planSnapshot } from "../providers/resources/etcd-snapshot/plan.ts";
 import { etcdSnapshot } from "../providers/resources/etcd-snapshot/resource.ts";
 import { masterBackup } from "../providers/resources/master-backup/resource.ts";
@@ -108,7 +108,7 @@ async function takeBackupSet(
 }
 
 async function collectDeclaredHosts(session: Session): Promise<{ world: World; change: Change; missed: string[] }> {
-  const { world, change } = await session.collectFacts(changeOf(emptyLedger, changeBasis(session.settings)));
+  const { world, change } = await session.collectFacts(changeOf(emptyLedger, session.settings));
   return { world, ...hostsInService(world, change) };
 }
 

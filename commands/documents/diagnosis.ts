@@ -5,7 +5,7 @@ import { isServerUp, toggleableApiLines } from "../../providers/cluster/haproxy/
 import { changeOf, withRetirements } from "../../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { declaredResources } from "../../providers/engine/lifecycle/declared-resources.ts";
-import { allWithRole, aliasesByHost } from "../../providers/engine/model/change-hosts.ts";
+import { aliasesByHost, allWithRole } from "../../providers/engine/model/change-hosts.ts";
 import { formatFault, healthComponents } from "../../providers/engine/model/check-result.ts";
 import { cordonedMasters, findMasterFaults } from "../../providers/engine/model/health/health.ts";
 import { identityAtBalancer } from "../../providers/engine/model/pools.ts";
@@ -23,7 +23,7 @@ import {
   refusalTexts,
   undefinedIfRefused,
 } from "../../providers/formats/text/refusal.ts";
-import { changeBasis, retirementChain } from "../../providers/resources/chain.ts";
+import { resourceChain, retirementChain } from "../../providers/resources/chain.ts";
 import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
 import { findingsSchema } from "./findings.ts";
 
@@ -79,13 +79,13 @@ export type HostState = z.infer<typeof hostSchema>;
 export type RetirementAnswer = z.infer<typeof answerSchema>;
 
 /** Returns a Change in which no host is added or removed. */
-export const noChangeOf = (settings: Settings): Change => changeOf(emptyLedger, changeBasis(settings));
+export const noChangeOf = (settings: Settings): Change => changeOf(emptyLedger, settings);
 
 /** Returns the Change that would retire one of the configured masters. */
 export function retirementOf(name: string, settings: Settings): Change {
   const masters = filterKeys(settings.masters, (other) => other !== name);
   const leaving = filterKeys(addressesOf(settings.masters), (other) => other === name);
-  return changeOf(withRetirements(emptyLedger, leaving), changeBasis({ ...settings, masters }));
+  return changeOf(withRetirements(emptyLedger, leaving), { ...settings, masters });
 }
 
 /** Checks whether this master could be retired. Refusals that remain after accepting all risks need a repair. */
@@ -96,7 +96,7 @@ export function checkRetirement(
   secondsOf: (step: Step) => number,
 ): RetirementAnswer {
   const before = allWithRole(change, "master");
-  const result = runPreflightChecks(world, change, before);
+  const result = runPreflightChecks(world, change, before, resourceChain);
   const against = [...result.refusals, ...result.transient];
   const { acknowledge } = change.settings;
   // Never suggest accepting the risk of an unreachable host (it may still be running), of a member that is down (it
@@ -108,7 +108,7 @@ export function checkRetirement(
     ...change,
     settings: { ...change.settings, acknowledge: [...acknowledge, ...risks] },
   };
-  const withRisks = risks.length === 0 ? result : runPreflightChecks(world, accepted, before);
+  const withRisks = risks.length === 0 ? result : runPreflightChecks(world, accepted, before, resourceChain);
   const faults = [...withRisks.refusals, ...withRisks.transient];
   const { notes, routine = [], left = [], degraded = [], dependents } = withRisks;
   const seconds =
@@ -135,7 +135,7 @@ function retirementSeconds(
   const parts = declaredResources(retirementChain, change.settings).map(({ kind, inputs }) => ({
     type: kind.type,
     beside: kind.beside,
-    steps: kind.plan(world, change, inputs),
+    steps: kind.plan(world, change, inputs, resourceChain),
   }));
   return outlineOf({ world, change, before, parts, notes: [], left: [], secondsOf }).seconds;
 }

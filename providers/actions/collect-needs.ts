@@ -5,7 +5,6 @@ import type { StepContext } from "../engine/lifecycle/session.ts";
 import { stayingAs } from "../engine/model/change-hosts.ts";
 import { memberOfHost, stayingEtcd } from "../engine/model/members.ts";
 import { requireBalancerFacts } from "../engine/model/planner.ts";
-import type { World } from "../engine/model/world.ts";
 import { filterKeys } from "../formats/collections.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
 import { pulumiCli } from "../formats/text/own-command.ts";
@@ -91,7 +90,7 @@ async function checkPools(
 ): Promise<NeedVerdict> {
   const { balancer } = need;
   const found = await context.session.facts.balancer(balancer, haproxySettings(context, balancer), context.change);
-  const facts = requireBalancerFacts({ balancers: { [balancer]: found } } as World, context.change, balancer);
+  const facts = requireBalancerFacts({ balancers: { [balancer]: found } }, context.change, balancer);
   // If the socket that the plan relied on has stopped responding, no server is known to be UP.
   const reasons =
     "servers" in need

@@ -56,9 +56,7 @@ function refuseLostCa(
   return leavingHostNames(change)
     .filter(
       (host) =>
-        !isReachable(world.hosts[host]) &&
-        !hasAnswered(world.hosts[host]) &&
-        isStillInCluster(host, world, change, undefined),
+        !isReachable(world.hosts[host]) && !hasAnswered(world.hosts[host]) && isStillInCluster(host, world, change),
     )
     .map((host) => {
       const isEncrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
@@ -110,7 +108,7 @@ function caHolderNotes(world: World, change: Change, holders: CaHolders): string
       `Before you run an openshift-ansible playbook, move ${holder.host} to the top of [${group}] in the inventory. That host has the newest copy of ${caHolderFiles[name]}. The playbooks use the copy on the group's first host (now ${firstStayingHost ?? "missing"}).`,
     );
   const isCaOnHost = holder.made === undefined && holder.archive === undefined;
-  if (deadFirstHost !== undefined && isCaOnHost && isStillInCluster(deadFirstHost, world, change, undefined))
+  if (deadFirstHost !== undefined && isCaOnHost && isStillInCluster(deadFirstHost, world, change))
     notes.push(
       `New certificates may reuse serial numbers that ${deadFirstHost} has already issued. This does not block the change. ${deadFirstHost} is unreachable, so ${holder.host} provides ${what}. The serial number on ${holder.host} is ${holder.serial}.`,
     );

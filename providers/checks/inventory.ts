@@ -1,5 +1,6 @@
 /** Checks that the inventory can be parsed and lists the masters being adopted. Other findings are only notes. */
 import { editedInventory, leavesAsNode, leavingHostVars } from "../actions/inventory/leaving.ts";
+import { inventoryReturnNotes } from "../actions/inventory/plan-return.ts";
 import { findMatchingLines, hostPatterns } from "../cluster/host/patterns.ts";
 import { type InventoryFacts, inventoryPathOf } from "../cluster/inventory/facts.ts";
 import { ignoredFilesWithHosts, renameCommand } from "../cluster/inventory/ignored-files.ts";
@@ -84,7 +85,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       ...repeatedVariableNotes(texts.read()),
       ...unreadFileNotes,
       ...unlistedHosts,
-      ...(hasOperation(change, "rejoin", "return") ? change.planners.inventoryNotes(world, change) : []),
+      ...(hasOperation(change, "rejoin", "return") ? inventoryReturnNotes(world, change) : []),
     ].map(withHostPrefix),
     ...ansibleMessages,
   ];

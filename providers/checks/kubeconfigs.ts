@@ -3,6 +3,7 @@ import type { ApiClientKind, Finding } from "../cluster/leftovers/finding.ts";
 import { leavingHostNames } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
 import { noHostLeaves } from "../engine/model/planner.ts";
+import type { ResourcePlans } from "../engine/model/resource-plans.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { groupBy } from "../formats/collections.ts";
 import { isReachable } from "../formats/facts.ts";
@@ -49,16 +50,16 @@ const refuseClients = (allFindings: readonly Finding[]): Refusal[] =>
   });
 
 /** Refuses if cluster queries fail because `oc` points to a leaving master. Any other error would follow from this. */
-export function refuseOcOnLeavingMaster(world: World, change: Change): Refusal[] {
+export function refuseOcOnLeavingMaster(world: World, change: Change, plans: ResourcePlans): Refusal[] {
   if (isReachable(world.cluster) && world.cluster.unknown.length === 0) return [];
-  const allFindings = leftoverFindings(world, change);
+  const allFindings = leftoverFindings(world, change, plans);
   return allFindings.some(({ asks }) => asks === "oc") ? refuseClients(allFindings) : [];
 }
 
 /** Reports references to leaving hosts. It refuses only if a client would lose the API, not for a stale reference. */
-export const checkLeftovers: PreflightCheck = (world, change) => {
+export const checkLeftovers: PreflightCheck = (world, change, _before, plans) => {
   if (world.leftovers === undefined || noHostLeaves(change)) return {};
-  const allFindings = leftoverFindings(world, change);
+  const allFindings = leftoverFindings(world, change, plans);
   const searchGaps = unsearchedPlaces(world);
   const removals = leavingHostNames(change).flatMap((leaving) => describeRemovals(leaving, allFindings));
   const routineNotes = [...removals, ...describeRemainingFindings(allFindings)];

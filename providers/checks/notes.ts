@@ -1,5 +1,6 @@
 /** Adds notes to the plan summary about dead hosts, the controllers' lease and postponed restarts. Nothing is refused. */
 import { findCaHolders } from "../actions/ca-holders.ts";
+import { mastersAwaitingRestart } from "../actions/plan-master-config.ts";
 import { describeHeldLeases, leaseHolders } from "../cluster/api/leases.ts";
 import type { CaName } from "../cluster/archive/archived-ca.ts";
 import { caDetails } from "../cluster/master/ca-transfer.ts";
@@ -13,7 +14,7 @@ import {
   retiringHosts,
 } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, capitalizeReason } from "../engine/model/check-result.ts";
-import { mastersAwaitingRestart, restartsAfterReturn } from "../engine/model/restart-reasons.ts";
+import { restartsAfterReturn } from "../engine/model/restart-reasons.ts";
 import { type Change, type World, isAcknowledgedGone } from "../engine/model/world.ts";
 import { pluralize } from "../engine/pages/layout.ts";
 import { formatHosts } from "../engine/pages/outline.ts";

@@ -1,10 +1,11 @@
 /** Checks that all planned file edits are possible, and reports the nodes and file contents that will not be edited. */
+import { planFlannel } from "../actions/plan-flannel.ts";
 import { etcdConfReader } from "../cluster/master/facts.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { allWithRole, stayingAs } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, capitalizeReason, catchRefusals } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
-import { clusterPlanners } from "../engine/model/planner.ts";
+import { clusterPlanners } from "../engine/model/resource-plans.ts";
 import { pluralize } from "../engine/pages/layout.ts";
 import { formatHosts } from "../engine/pages/outline.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
@@ -27,7 +28,7 @@ export const checkUnreachableNodes: PreflightCheck = (world) => ({
 
 /** The flannel configuration is only edited on declared hosts, so undeclared Nodes are reported. */
 export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
-  const steps = undefinedIfRefused(() => change.planners.flannel(world, change)) ?? [];
+  const steps = undefinedIfRefused(() => planFlannel(world, change)) ?? [];
   const removedHosts = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
   if (removedHosts.length === 0 || !isReachable(world.cluster)) return {};
   const declared = Object.keys(allWithRole(change, "node")).map((name) => identityOf(name, change));
@@ -74,11 +75,11 @@ export const checkUnmarkedComments: PreflightCheck = ({ hosts }, change) => {
 };
 
 /** Tries every edit in memory on the hosts' current files, so that a failing edit is refused before anything changes. */
-export const checkEdits: PreflightCheck = (world, change) => {
+export const checkEdits: PreflightCheck = (world, change, _before, plans) => {
   const changeWithRisksAccepted = withLoneServersAccepted(world, change);
   // Other checks report unreachable hosts, quorum problems, and pools with a single server.
   return {
-    refusals: clusterPlanners(change)
+    refusals: clusterPlanners(change, plans)
       .flatMap((plan) => catchRefusals(() => plan(world, changeWithRisksAccepted)))
       .filter(({ code }) => code !== "removal-unsafe"),
   };

@@ -12,32 +12,19 @@ import type { ResourceKind } from "../engine/lifecycle/resource-definition.ts";
 import type { Chain, StepAction, StepActions } from "../engine/lifecycle/session.ts";
 import { applyEdit, remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { hasOperation } from "../engine/model/change-hosts.ts";
-import { changeToPlan } from "../engine/model/declared-hosts.ts";
-import { afterReturn } from "../engine/model/returns.ts";
-import type { ChangeBasis, RemovalPlan, SharedPlanners } from "../engine/model/world.ts";
-import { mapValues } from "../formats/collections.ts";
-import type { Settings } from "../formats/settings.ts";
 import { collectAnsibleCheck, collectGitStatus } from "./ansible-inventory/collect.ts";
-import { inventoryReturnNotes, planInventoryReturn, withMastersInInventory } from "./ansible-inventory/plan-return.ts";
 import { ansibleInventory } from "./ansible-inventory/resource.ts";
 import { collectCaHolderArchives } from "./certificate-authority/collect.ts";
 import { certificateAuthority } from "./certificate-authority/resource.ts";
 import { controllers } from "./controllers/resource.ts";
-import { planEtcdConfReturn } from "./etcd-membership/plan.ts";
 import { etcdMembership } from "./etcd-membership/resource.ts";
 import { etcdSnapshot } from "./etcd-snapshot/resource.ts";
-import { planFlannel, planFlannelReturn } from "./flannel-network/plan.ts";
 import { flannelNetwork } from "./flannel-network/resource.ts";
-import { planHostsRestore } from "./hosts-file/plan.ts";
 import { hostsFile } from "./hosts-file/resource.ts";
-import { planPoolsReturn } from "./load-balancer-pool/plan-return.ts";
-import { loadBalancerPool, poolsOutputOf } from "./load-balancer-pool/resource.ts";
+import { loadBalancerPool } from "./load-balancer-pool/resource.ts";
 import { masterBackup } from "./master-backup/resource.ts";
-import { planMasterConfigReturn, planRestartsAfterReturn } from "./master-config/plan-return.ts";
-import { planMasterConfig } from "./master-config/plan.ts";
 import { masterConfig } from "./master-config/resource.ts";
 import { collectReturnFacts } from "./master-return/collect.ts";
-import { planReturn } from "./master-return/plan.ts";
 import { masterReturn } from "./master-return/resource.ts";
 import { endBlockedDrains } from "./node-drain/apply-nodes.ts";
 import { nodeDrain } from "./node-drain/resource.ts";
@@ -96,49 +83,11 @@ const collectors: FactCollectors = {
   allNodes: () => Promise.resolve({}),
 };
 
-const sharedPlanners: SharedPlanners = {
-  masterConfig: planMasterConfig,
-  flannel: planFlannel,
-  masterReturn: planReturn,
-  inventoryReturn: planInventoryReturn,
-  inventoryNotes: inventoryReturnNotes,
-  returnPlanners: {
-    hostsFile: planHostsRestore,
-    etcdConf: planEtcdConfReturn,
-    masterConfig: planMasterConfigReturn,
-    flannel: planFlannelReturn,
-    pools: planPoolsReturn,
-    restarts: planRestartsAfterReturn,
-  },
-  outputsAfterReturn: (world, change) => {
-    const changeAfterReturn = afterReturn(change);
-    return {
-      ...certificateAuthority.liveOutputs(withMastersInInventory(world, change), changeAfterReturn, {}, {}),
-      ...etcdMembership.liveOutputs(world, changeAfterReturn),
-      ...serviceEndpoints.liveOutputs(world),
-      pools: mapValues(world.balancers, (_facts, name) => poolsOutputOf(world, name)),
-    };
-  },
-};
-
-/** Returns the part of a Change that depends only on the settings. */
-export const changeBasis = (settings: Settings): ChangeBasis => ({
-  settings,
-  planners: sharedPlanners,
-  removals: resourceKinds.flatMap((kind) =>
-    (kind.removals?.(settings) ?? []).map((removal): RemovalPlan => ({
-      type: kind.type,
-      ...removal,
-      plan: (world, change) => removal.plan(world, changeToPlan(kind, change)),
-    })),
-  ),
-});
-
 export const retirementChain = {
   kinds: ({ etcHosts }) => resourceKinds.filter((kind) => kind !== hostsFile || etcHosts === "clean"),
   actions: Object.assign({ edit: editAction }, ...resourceKinds.map((kind) => kind.actions)) as StepActions,
   collectors,
   needRules,
-  changeBasis,
+  plans: resourceKinds,
   endBlockedDrains,
 } satisfies Chain;

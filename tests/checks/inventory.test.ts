@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isLeaving } from "../../providers/engine/model/change-hosts.ts";
-import { inventoryReturnNotes } from "../../providers/resources/ansible-inventory/plan-return.ts";
-import { planInventory } from "../../providers/resources/ansible-inventory/plan.ts";
+import { inventoryReturnNotes } from "../../providers/actions/inventory/plan-return.ts";
+import { planInventory } from "../../providers/actions/inventory/plan.ts";
 import { preflightTexts as judge } from "../support/preflight.ts";
 import { inventoryOfFile, inventoryText, master, masterAddress, mastersOf, removalPlanOf } from "../support/world.ts";
 

@@ -5,6 +5,7 @@ import { refuseTooManyNodes } from "../../providers/checks/shared-runs.ts";
 import { withNodesLeaving } from "../../providers/engine/model/change-edits.ts";
 import { asNodes } from "../../providers/formats/roles.ts";
 import { refusalTexts } from "../../providers/formats/text/refusal.ts";
+import { resourceChain } from "../../providers/resources/chain.ts";
 import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
 import { workerAddresses, worldWithWorkers } from "../support/nodes-world.ts";
 import { changeWithout, mastersOf } from "../support/world.ts";
@@ -17,7 +18,7 @@ it("more than a hundred nodes in one change are refused", () => {
 it("Preflight waits while the pods' requests cannot be queried", () => {
   const change = withNodesLeaving(changeWithout(4, []), asNodes({ "node-1": workerAddresses["node-1"] ?? "" }));
   const world = { ...worldWithWorkers(), room: { unknown: "no answer" } };
-  const { refusals, transient } = runPreflightChecks(world, change, mastersOf(4));
+  const { refusals, transient } = runPreflightChecks(world, change, mastersOf(4), resourceChain);
   assert.deepEqual(refusals, []);
   assert.match(
     refusalTexts(transient).join("\n"),

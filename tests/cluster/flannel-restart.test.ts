@@ -14,7 +14,7 @@ import {
 import { explanationText } from "../../providers/formats/text/explained-error.ts";
 import { parseNodeFacts } from "../../providers/cluster/master/facts.ts";
 import { renderSteps } from "../../providers/engine/pages/steps.ts";
-import { planFlannel } from "../../providers/resources/flannel-network/plan.ts";
+import { planFlannel } from "../../providers/actions/plan-flannel.ts";
 import { FakeShellHost, shells } from "../support/fake-host.ts";
 import { nodeParts, probeOutput, removalPlanOf } from "../support/world.ts";
 

@@ -1,27 +1,30 @@
 /** Tests the properties that the planners of all resources share, and how their plans fit together. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { planInventory } from "../../providers/actions/inventory/plan.ts";
+import { planFlannel } from "../../providers/actions/plan-flannel.ts";
+import { planMasterConfig } from "../../providers/actions/plan-master-config.ts";
 import { planBalancer } from "../../providers/actions/pools/plan.ts";
 import { planStaticPods } from "../../providers/actions/static-pods/plan.ts";
 import { planBackups } from "../../providers/backup/plan.ts";
+import { changeOf } from "../../providers/engine/ledger/change.ts";
 import { withLeaving } from "../../providers/engine/model/change-edits.ts";
 import { leavingHostNames, leavingHosts } from "../../providers/engine/model/change-hosts.ts";
-import { clusterPlanners } from "../../providers/engine/model/planner.ts";
+import { clusterPlanners } from "../../providers/engine/model/resource-plans.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { Planner, World } from "../../providers/engine/model/world.ts";
 import { diffOf, editsOfStep } from "../../providers/engine/pages/steps.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import type { Role } from "../../providers/formats/roles.ts";
 import { FactsUnavailable, Refusal } from "../../providers/formats/text/refusal.ts";
-import { planInventory } from "../../providers/resources/ansible-inventory/plan.ts";
+import { resourceChain } from "../../providers/resources/chain.ts";
 import { planControllers } from "../../providers/resources/controllers/plan.ts";
 import { planMembership } from "../../providers/resources/etcd-membership/plan.ts";
 import { planSnapshot } from "../../providers/resources/etcd-snapshot/plan.ts";
-import { planFlannel } from "../../providers/resources/flannel-network/plan.ts";
-import { planMasterConfig } from "../../providers/resources/master-config/plan.ts";
 import { planDrain } from "../../providers/resources/node-drain/plan.ts";
 import { planNodeRemoval } from "../../providers/resources/node-removal/plan.ts";
 import { planEndpoints } from "../../providers/resources/service-endpoints/plan.ts";
+import { retiringLedger } from "../engine/ledger/ledgers.ts";
 import { chainPlanners } from "../support/chain-planners.ts";
 import {
   configuredAt,
@@ -29,18 +32,19 @@ import {
   healthyWorld,
   inventoryOfFile,
   master,
+  masterAddress,
   memberIdOf,
   probedAt,
   removalPlanOf,
-  startedAt,
   replaceOrThrow,
+  startedAt,
   unreachable,
   withBalancer,
   withCluster,
   withEtcd,
   withFile,
-  withMaster,
   withHaproxyConfig,
+  withMaster,
   worldAfter,
 } from "../support/world.ts";
 import { briefSteps, changedText, onlyStep, worldAfterSteps } from "./plan-helpers.ts";
@@ -383,7 +387,7 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
       ([name]) => !["CertificateAuthority", "Controllers", "NodeDrain", "StaticPods", "MasterReturn"].includes(name),
     );
     assert.deepEqual(
-      clusterPlanners(change).map((plan) => briefSteps(plan(world, change))),
+      clusterPlanners(change, resourceChain).map((plan) => briefSteps(plan(world, change))),
       cluster.map(([, plan]) => briefSteps(plan(world, change))),
     );
   });
@@ -404,3 +408,13 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
 
 it("in the test fixtures, a host is configured, then started, then probed", () =>
   assert.ok(configuredAt < startedAt && startedAt < probedAt));
+
+it("a Change is plain data", () => {
+  const change = changeOf(retiringLedger({ [master(3)]: masterAddress(3) }), removalPlanOf(4, [3]).change.settings);
+  assert.deepEqual(structuredClone(change), change);
+});
+
+it("the run begins in the first resource and ends in the last", () => {
+  const positionsOf = (key: string): number[] => resourceChain.flatMap((kind, at) => (key in kind ? at : []));
+  assert.deepEqual([positionsOf("checkChange"), positionsOf("endsRun")], [[0], [resourceChain.length - 1]]);
+});

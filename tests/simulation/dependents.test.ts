@@ -11,7 +11,7 @@ import type { Step } from "../../providers/engine/model/step.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
-import { retirementChain } from "../../providers/resources/chain.ts";
+import { resourceChain, retirementChain } from "../../providers/resources/chain.ts";
 import { preflight } from "../../providers/resources/preflight/resource.ts";
 import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";
@@ -490,7 +490,7 @@ describe("doctor", () => {
       ["storage", "volume-query-failed", /Could not check whether master-3\S+ stores .* volume\. Cause: denied/],
       ["egress", "egress-query-failed", /Could not check whether master-3\S+ hosts egress IPs.*: denied/],
     ] as const) {
-      const { transient } = runPreflightChecks(without(part), change, undefined);
+      const { transient } = runPreflightChecks(without(part), change, undefined, resourceChain);
       assert.deepEqual(
         transient.map((refusal) => refusal.code),
         [code],

@@ -4,8 +4,11 @@
  */
 import assert from "node:assert/strict";
 import type { PreflightResult } from "../../providers/engine/model/check-result.ts";
+import type { Change, KnownIdentities, World } from "../../providers/engine/model/world.ts";
+import type { HostAddresses } from "../../providers/formats/facts.ts";
 import { manualPath } from "../../providers/formats/text/own-command.ts";
 import { Refusal, missingRisks, refusalTexts } from "../../providers/formats/text/refusal.ts";
+import { resourceChain } from "../../providers/resources/chain.ts";
 import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
 
 type WithMessages<Value> = Value extends readonly Refusal[] ? readonly string[] : Value;
@@ -49,10 +52,15 @@ export function withRefusalMessages<Told extends Partial<PreflightResult>>(repor
 }
 
 /** Preflight drops duplicates from its result, so their comparisons are checked while it runs. */
-export function preflightTexts(...args: Parameters<typeof runPreflightChecks>): ResultWithMessages {
+export function preflightTexts(
+  world: World,
+  change: Change,
+  before: HostAddresses | undefined,
+  ...lastUp: [KnownIdentities?, (readonly string[])?]
+): ResultWithMessages {
   Refusal.prototype.isSameAs = checkedIsSameAs;
   try {
-    return withRefusalMessages(runPreflightChecks(...args));
+    return withRefusalMessages(runPreflightChecks(world, change, before, resourceChain, ...lastUp));
   } finally {
     // Other test files share this process.
     Refusal.prototype.isSameAs = isSameAs;

@@ -39,7 +39,6 @@ import { serverEntries } from "../../providers/formats/haproxy/edit.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { asMasters } from "../../providers/formats/roles.ts";
 import { type Settings, declaredHosts } from "../../providers/formats/settings.ts";
-import { changeBasis } from "../../providers/resources/chain.ts";
 import { jsonPart, leaderRowOf, podRowOf, rowOf, rowsPart } from "./oc-output.ts";
 
 /**
@@ -120,10 +119,7 @@ export function changeWithout(count: number, leaving: readonly number[], acknowl
     );
   const staying = pick(true);
   const settings: Settings = checkSettings(settingsWith(staying, acknowledge));
-  return withLeaving(
-    withStaying({ hosts: {}, ...changeBasis(settings) }, declaredHosts(settings)),
-    asMasters(pick(false)),
-  );
+  return withLeaving(withStaying({ hosts: {}, settings }, declaredHosts(settings)), asMasters(pick(false)));
 }
 
 /** The times at which the configuration was written, the components were started, and the hosts were probed. */

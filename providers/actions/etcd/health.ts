@@ -10,7 +10,7 @@ import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { isLeaving, leavingMembers, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
-import { type PreflightCheck, catchRefusals } from "../../engine/model/check-result.ts";
+import { type PreflightResult, catchRefusals } from "../../engine/model/check-result.ts";
 import { memberRemovalInput, observedMembers, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
@@ -24,7 +24,7 @@ const warnCertDays = 30;
 const secondsPerDay = 86_400;
 
 /** Checks etcd's health. It refuses only if a member is still to be removed, but always reports expiring certificates. */
-export const checkEtcdHealth: PreflightCheck = (world, change) => {
+export const checkEtcdHealth = (world: World, change: Change): Partial<PreflightResult> => {
   const view = stayingEtcd(world, change);
   const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
   const expiries = Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) =>
@@ -72,7 +72,7 @@ export function etcdRefusals(world: World, change: Change, plannedOrder?: readon
   if (lookupRefusals.length > 0) return lookupRefusals;
   const members = observedMembers(world, change, view.etcd);
   const { reasons } = decideRemovals({ ...memberRemovalInput(members, change), planned: plannedOrder });
-  const { refusals = [], transient = [] } = checkEtcdHealth(world, change, undefined);
+  const { refusals = [], transient = [] } = checkEtcdHealth(world, change);
   return [...reasons, ...refusals, ...transient];
 }
 

@@ -5,15 +5,16 @@
  * - A master rejoins etcd only if this program removed its member.
  * - An operation from an earlier run continues until it is recorded as finished, or the cluster shows that it is done.
  */
+import { planInventoryReturn } from "../../actions/inventory/plan-return.ts";
 import { hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
 import { type DecisionInput, settleOperation } from "../../engine/ledger/decision.ts";
 import {
   type Ledger,
   type Operation,
   type Operations,
+  declaredHostsIn,
   fieldByHost,
   isUnfinished,
-  declaredHostsIn,
   mustNotStartServices,
   operationsOn,
   removalsOn,
@@ -31,7 +32,7 @@ import {
 } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
 import { matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
-import { clusterPlanners, isStillReferenced } from "../../engine/model/planner.ts";
+import { clusterPlanners, isStillReferenced } from "../../engine/model/resource-plans.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, KnownIdentities, World } from "../../engine/model/world.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
@@ -118,7 +119,7 @@ function decideMemberRemovals(
     );
   const known = fieldByHost(ledger, "identity");
   const requestedHosts = {
-    ...filterKeys(unfinished, (name) => shouldResumeRemoval(name, world, changeForHost(name, unfinished), known)),
+    ...filterKeys(unfinished, (name) => shouldResumeRemoval(name, input, changeForHost(name, unfinished), known)),
     ...asEtcdMembers({
       ...etcdHostsKnownByIdOnly(world, change, ledger),
       ...deletedEtcdHosts(ledger, change.settings),
@@ -147,12 +148,12 @@ function decideMemberRemovals(
 }
 
 function decideRejoin(name: string, address: string, input: DecisionInput): Operation<"etcd"> {
-  const { ledger, world, change, newId } = input;
+  const { ledger, world, change, plans, newId } = input;
   const lastOperation = ledger.hosts[name]?.operations?.etcd;
   const rejoinChange = withRejoining(change, [name]);
   /** Checks whether the rejoin's plan still has a step that `isRelevant` accepts. Returns true if planning fails. */
   const needsStep = (isRelevant: (step: Step) => boolean): boolean =>
-    [...clusterPlanners(change), change.planners.inventoryReturn].some(
+    [...clusterPlanners(change, plans), planInventoryReturn].some(
       (plan) => undefinedIfRefused(() => plan(world, rejoinChange))?.some(isRelevant) ?? true,
     );
   const rejoin: Operation<"etcd"> =
@@ -205,9 +206,14 @@ function mastersLeavingEtcd(world: World, change: Change, earlier: ClusterHosts)
 }
 
 /** Checks whether to resume an unfinished etcd member removal. It is dropped if the host now has a different member. */
-function shouldResumeRemoval(name: string, world: World, change: Change, known: KnownIdentities): boolean {
+function shouldResumeRemoval(
+  name: string,
+  { world, plans }: DecisionInput,
+  change: Change,
+  known: KnownIdentities,
+): boolean {
   const members = matchingMembers(name, change, stayingEtcd(world, change)?.etcd.members ?? []);
   const isMemberToRemove = ({ id }: { readonly id: string }): boolean =>
     leavesAs(name, change, "etcd") && (id === known[name]?.member || stayingMasters(change).includes(name));
-  return members.every(isMemberToRemove) && isStillReferenced(world, change);
+  return members.every(isMemberToRemove) && isStillReferenced(world, change, plans);
 }

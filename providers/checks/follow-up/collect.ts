@@ -1,4 +1,5 @@
 /** Checks the retired hosts again, and searches the declared hosts and the cluster for references to them. */
+import { mastersAwaitingRestart } from "../../actions/plan-master-config.ts";
 import type { FoundCredential } from "../../cluster/credentials/facts.ts";
 import { credentialsOf, isUsedInNewRole } from "../../cluster/credentials/table.ts";
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
@@ -10,7 +11,6 @@ import { loginsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
 import { withObservedNames } from "../../engine/model/host-names.ts";
 import { describeMachineChange } from "../../engine/model/identity.ts";
-import { mastersAwaitingRestart } from "../../engine/model/restart-reasons.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { type RetirementRecord, credentialsToHandle } from "../../engine/pages/follow-up.ts";
 import { ownValue, splitIntoChunks } from "../../formats/collections.ts";
@@ -57,10 +57,13 @@ export async function collectFollowUp(
   names: readonly string[],
 ): Promise<FollowUpFacts> {
   if (names.length === 0) return { hosts: [], searches: [], mastersToRestart: [] };
-  const basis = session.chain.changeBasis(session.settings);
-  const retiringChange = changeThatRetires(names, storedState.ledger, basis);
+  const { settings } = session;
+  const retiringChange = changeThatRetires(names, storedState.ledger, settings);
   // Retired hosts are no longer in the configuration, so their SSH settings are taken from the stored state.
-  const queryChange = withLogIns(changeOf(withoutOpenOperations(storedState.ledger), basis), loginsOf(retiringChange));
+  const queryChange = withLogIns(
+    changeOf(withoutOpenOperations(storedState.ledger), settings),
+    loginsOf(retiringChange),
+  );
   const { world: observed, change: idleChange } = await session.collectFacts(queryChange, undefined, ["allNodes"]);
   const ledger = closeFinishedOperations(storedState.ledger, observed, idleChange);
   const change = withObservedNames(observed, retiringChange);
@@ -174,7 +177,7 @@ async function probeFormerHost(
 async function searchReferences(hosts: readonly FormerHost[], context: CheckContext): Promise<ReferenceSearch> {
   const { session, idleChange, ledger } = context;
   const names = hosts.map(({ name }) => name);
-  const change = withObservedNames(context.world, changeThatRetires(names, ledger, { ...idleChange, removals: [] }));
+  const change = withObservedNames(context.world, changeThatRetires(names, ledger, session.settings));
   const retiredHostFacts = Object.fromEntries(
     names.map((name) => [name, { unreachable: "this program never searches a retired host" }]),
   );
@@ -195,15 +198,15 @@ async function searchReferences(hosts: readonly FormerHost[], context: CheckCont
   // If a retirement skipped unreachable hosts, the next `up` removes the references there, so no manual fix is needed.
   const unfinishedHosts = new Set(hosts.flatMap(({ name, removal }) => (removal.state === "ended" ? [] : [name])));
   const findings = [
-    ...leftoverFindings(world, change).filter(({ leaving }) => !unfinishedHosts.has(leaving)),
-    ...(unfinishedHosts.size === 0 ? [] : leftoverFindings(world, { ...change, removals: idleChange.removals })).filter(
-      ({ leaving }) => unfinishedHosts.has(leaving),
+    ...leftoverFindings(world, change, []).filter(({ leaving }) => !unfinishedHosts.has(leaving)),
+    ...(unfinishedHosts.size === 0 ? [] : leftoverFindings(world, change, session.chain.plans)).filter(({ leaving }) =>
+      unfinishedHosts.has(leaving),
     ),
   ];
   return {
     findings,
     keepReasons: hostsCleanup.held,
-    hostsFiles: classifyHostsEntries({ ...world, hostsCleanup }, change),
+    hostsFiles: classifyHostsEntries({ ...world, hostsCleanup }, change, []),
     uncheckedPlaces: [
       ...unsearchedPlaces(world),
       ...Object.entries(hostsCleanup.files).flatMap(([name, facts]) =>

@@ -13,10 +13,11 @@ import { isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
 import { mergeLeavingNodes } from "../../engine/model/nodes.ts";
-import type { Change, ChangeBasis, World } from "../../engine/model/world.ts";
+import type { Change, World } from "../../engine/model/world.ts";
 import { addressMatcher } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
+import type { Settings } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { FormerHostState } from "./facts.ts";
 
@@ -28,12 +29,12 @@ export const retirementsByHost = ({ hosts }: Ledger): Record<string, Removal> =>
   });
 
 /** Builds a hypothetical change that retires the named hosts again. It is only used for queries and is never applied. */
-export function changeThatRetires(names: readonly string[], ledger: Ledger, basis: ChangeBasis): Change {
+export function changeThatRetires(names: readonly string[], ledger: Ledger, settings: Settings): Change {
   const operationIds = new Set(names.map((name) => retirementIn(ledger.hosts[name] ?? {})?.removal.id));
   const reopenedLedger = updateOperations(withoutOpenOperations(ledger), ({ operation }) =>
     operationIds.has(operation.id) ? { state: "open" } : undefined,
   );
-  return mergeLeavingNodes(changeOf(reopenedLedger, basis));
+  return mergeLeavingNodes(changeOf(reopenedLedger, settings));
 }
 
 export const storedMachineIdOf = ({ identity, node }: HostRecord = {}): string | undefined =>

@@ -1,4 +1,5 @@
 /** Decides which retired hosts are due to be deleted from /etc/hosts. This needs no access to the files themselves. */
+import { mastersAwaitingRestart } from "../../actions/plan-master-config.ts";
 import { etcHostsMarker, markersOnMasters } from "../../engine/ledger/finished-operations.ts";
 import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
 import {
@@ -13,7 +14,6 @@ import { isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { isIdentifyingName } from "../../engine/model/host-names.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
-import { mastersAwaitingRestart } from "../../engine/model/restart-reasons.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { addressMatcher } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";

@@ -1,6 +1,7 @@
 /** Writes the plan's notes about /etc/hosts entries that this run does not delete or does not restore. */
 import { returningHosts } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
+import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { shortNames } from "../../engine/pages/layout.ts";
 import { groupBy } from "../../formats/collections.ts";
@@ -18,12 +19,12 @@ const sentencesByReason = (reasons: HostReasons, formatSentence: (names: string,
     linesOfParagraphs(formatSentence(listNames(group.map(([name]) => name)), escapeAsOneLine(reason))),
   );
 
-function cleanupNotes(world: World, change: Change): string[] {
+function cleanupNotes(world: World, change: Change, plans: ResourcePlans): string[] {
   const { held = {}, files = {} } = world.hostsCleanup ?? {};
   const unreachableHosts = Object.entries(files).flatMap(([host, facts]): HostReasons =>
     isReachable(facts) ? [] : [[host, facts.unreachable]],
   );
-  const keptEntries = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { verdicts }]) =>
+  const keptEntries = Object.entries(classifyHostsEntries(world, change, plans)).flatMap(([host, { verdicts }]) =>
     verdicts.flatMap(({ retiredHost, kept }) => (kept === undefined ? [] : [{ host, retiredHost, kept }])),
   );
   return [
@@ -46,7 +47,7 @@ function cleanupNotes(world: World, change: Change): string[] {
   ];
 }
 
-export const checkHostsFiles: PreflightCheck = (world, change) => {
+export const checkHostsFiles: PreflightCheck = (world, change, _before, plans) => {
   const restoreFailures = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): HostReasons =>
     typeof edit === "string" ? [[host, edit]] : [],
   );
@@ -54,7 +55,7 @@ export const checkHostsFiles: PreflightCheck = (world, change) => {
     .map(([name, { address }]) => `${name} (${address})`)
     .join(", ");
   return {
-    notes: cleanupNotes(world, change),
+    notes: cleanupNotes(world, change, plans),
     left: sentencesByReason(restoreFailures, (hosts, reason) =>
       reason === unreadableHostsFile
         ? `Could not read /etc/hosts on ${hosts} over SSH. This run restores ${returningNames}. If the retirement deleted a restored host from that file, add the entry back manually. To find out, compare the file with its /etc/hosts.before-* copies.`

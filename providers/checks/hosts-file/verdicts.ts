@@ -5,6 +5,7 @@ import { addressInChange, loginsOf, returningHosts, uncleanedHosts } from "../..
 import { identityOf } from "../../engine/model/identity.ts";
 import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
 import { editOfHostFile } from "../../engine/model/planner.ts";
+import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
@@ -43,13 +44,13 @@ export function namePatterns(name: string, change: Change): HostPatterns {
   return { whole: short, short };
 }
 
-export function classifyHostsEntries(world: World, change: Change): Record<string, FileVerdicts> {
+export function classifyHostsEntries(world: World, change: Change, plans: ResourcePlans): Record<string, FileVerdicts> {
   const { ready = [], files = {} } = world.hostsCleanup ?? {};
   if (ready.length === 0) return {};
   const cleanupChange = withCleanupHostsLeaving(change);
   const [ownerOf, readyHosts] = [entryOwnerFinder(world, cleanupChange), new Set(ready)];
   const hasReferences = Object.values(files).some((facts) => isReachable(facts) && facts.references.length > 0);
-  const plans = hasReferences ? planRemovals(world, change) : [];
+  const removals = hasReferences ? planRemovals(world, change, plans) : [];
   return mapValues(files, (facts, host) => {
     if (!isReachable(facts)) return undefined;
     const entriesByHost = groupBy(parseHostsEntries(facts.file.text), ownerOf);
@@ -59,7 +60,7 @@ export function classifyHostsEntries(world: World, change: Change): Record<strin
         (facts.readOnly &&
           `Delete the entries manually. This program does not edit the file, because ${facts.readOnly}.`) ??
         findSshUse({ host, retiredHost: retired }, facts, cleanupChange) ??
-        findRemainingReference({ host, retiredHost: retired }, facts, plans, cleanupChange);
+        findRemainingReference({ host, retiredHost: retired }, facts, removals, cleanupChange);
       return [{ retiredHost: retired, entries, ...(keepReason !== undefined && { kept: keepReason }) }];
     });
     return { file: facts.file, verdicts };
@@ -85,12 +86,12 @@ function findSshUse(
 function findRemainingReference(
   { host, retiredHost: retired }: EntryPlace,
   { references }: SearchedHostsFile,
-  plans: RemovalSteps,
+  removals: RemovalSteps,
   change: Change,
 ): string | undefined {
   const remainingReference = references.find(({ leaving, path, lines }) => {
     if (leaving !== retired) return false;
-    const removed = plannedRemoval(plans, host, path, namePatterns(retired, change).short)?.lines ?? [];
+    const removed = plannedRemoval(removals, host, path, namePatterns(retired, change).short)?.lines ?? [];
     return lines.some((line) => !removed.includes(line));
   });
   return (

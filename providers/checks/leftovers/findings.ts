@@ -11,6 +11,7 @@ import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { isLeaving, keepsBalancer, leavingHostNames, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
+import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import { leavingPatterns } from "../../engine/model/search-patterns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -21,12 +22,12 @@ import { classifyHostsEntries, deletableLines } from "../hosts-file/verdicts.ts"
 import { apiUrlChooser } from "./api-url.ts";
 
 /** Returns everything that still refers to a leaving host. The list is empty if no search for leftovers was run. */
-export function leftoverFindings(world: World, change: Change): Finding[] {
+export function leftoverFindings(world: World, change: Change, plans: ResourcePlans): Finding[] {
   const { leftovers } = world;
   if (leftovers === undefined) return [];
   const patterns = new Map(leavingPatterns(world, change).map((host) => [host.name, host.words]));
-  const plans = planRemovals(world, change);
-  const hostsFileVerdicts = classifyHostsEntries(world, change);
+  const removals = planRemovals(world, change, plans);
+  const hostsFileVerdicts = classifyHostsEntries(world, change, plans);
   const apiUrlFor = apiUrlChooser(world, change);
   const nodeUnit = nodeServiceOf(world);
   const fileFindings = Object.entries(leftovers.hosts).flatMap(([hostName, facts]) => {
@@ -42,7 +43,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       const removal =
         path === hostsFilePath
           ? { type: "HostsFile", lines: deletableLines(hostsFileVerdicts[hostName], leaving) }
-          : pattern && plannedRemoval(plans, hostName, path, pattern.whole);
+          : pattern && plannedRemoval(removals, hostName, path, pattern.whole);
       const removedLines = new Set(removal?.lines);
       const serverLines = new Set(
         serverFindings.flatMap((server) => (server.what === path && server.leaving === leaving ? server.lines : [])),
@@ -70,7 +71,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
     return [...serverFindings, ...others];
   });
   const objectFindings = isReachable(leftovers.cluster)
-    ? leftovers.cluster.named.map((mention) => objectFinding(mention, plans))
+    ? leftovers.cluster.named.map((mention) => objectFinding(mention, removals))
     : [];
   const masters = onlyLeavingAs(change, "master");
   return [
@@ -80,7 +81,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
     ),
     ...apiNameFindings(leftovers, masters, patterns),
     ...objectFindings,
-    ...nodeFindings(world, masters, plans),
+    ...nodeFindings(world, masters, removals),
   ];
 }
 
@@ -164,20 +165,20 @@ function clientUsingName(
   return clients.includes("oc") ? "oc" : clients[0];
 }
 
-const hasStep = (plans: RemovalSteps, type: string, matches: (step: Step) => boolean): boolean =>
-  plans.some((plan) => plan.type === type && plan.steps.some(matches));
+const hasStep = (removals: RemovalSteps, type: string, matches: (step: Step) => boolean): boolean =>
+  removals.some((plan) => plan.type === type && plan.steps.some(matches));
 
-function objectFinding(mention: ObjectMention, plans: RemovalSteps): Finding {
+function objectFinding(mention: ObjectMention, removals: RemovalSteps): Finding {
   const { leaving, kind, namespace, name, key } = mention;
   const outcome = ((): FindingOutcome => {
     if (namespace === "default" && name === "kubernetes" && key === "addresses")
-      return hasStep(plans, "ServiceEndpoints", (step) => step.do === "await-endpoints")
+      return hasStep(removals, "ServiceEndpoints", (step) => step.do === "await-endpoints")
         ? { fixedBy: "ServiceEndpoints" }
         : {
             left: `The API server on the retired host is still running, or stopped so recently that its address has not been removed yet. Wait a minute, then check with \`oc get ${objectArgs(mention).join(" ")}\`.`,
           };
     if (key === "leader" || key === "holderIdentity")
-      return hasStep(plans, "Controllers", (step) => step.do === "disable-manifest" && step.lease)
+      return hasStep(removals, "Controllers", (step) => step.do === "disable-manifest" && step.lease)
         ? { fixedBy: "Controllers" }
         : {
             left: "The retired host still holds this leader lease. Another host should take the lease over within a minute. If none does, the component has no active leader, so check the logs of the controllers on the remaining masters.",
@@ -188,7 +189,7 @@ function objectFinding(mention: ObjectMention, plans: RemovalSteps): Finding {
   return { leaving, on: "the cluster", what: `${kind} ${objectName} (${key})`, lines: [], outcome };
 }
 
-function nodeFindings(world: World, change: Change, plans: RemovalSteps): Finding[] {
+function nodeFindings(world: World, change: Change, removals: RemovalSteps): Finding[] {
   const nodeNamesInCluster = isReachable(world.cluster) ? world.cluster.nodes.map(({ name }) => name) : [];
   return leavingPatterns(world, change)
     .filter(({ name }) => nodeNamesInCluster.includes(name))
@@ -197,7 +198,7 @@ function nodeFindings(world: World, change: Change, plans: RemovalSteps): Findin
       on: "the cluster",
       what: `Node ${nodeNameOf(name, change)}`,
       lines: [],
-      outcome: hasStep(plans, "NodeRemoval", (step) => step.do === "delete-node" && step.node === name)
+      outcome: hasStep(removals, "NodeRemoval", (step) => step.do === "delete-node" && step.node === name)
         ? { fixedBy: "NodeRemoval" }
         : {
             left: `After the retirement, delete the Node manually with \`${deleteNodeCommand(nodeNameOf(name, change))}\`.`,

@@ -34,6 +34,7 @@ import {
 import { type Successor, successorOf } from "../../engine/model/declared-hosts.ts";
 import { type ClusterTrace, clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { describeMachineChange, identityOf } from "../../engine/model/identity.ts";
+import { type ResourcePlans, removalPlanners } from "../../engine/model/resource-plans.ts";
 import type { Change, RemainingReference, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
@@ -170,7 +171,7 @@ export function refuseOutdatedState(
   });
 }
 
-function decideDeparture(name: string, { ledger, world, change }: DecisionInput): DepartureVerdict {
+function decideDeparture(name: string, { ledger, world, change, plans }: DecisionInput): DepartureVerdict {
   const address = leavingHosts(change)[name]?.address ?? name;
   const known = retiringIdentity(name, ledger, world);
   const previousMasters = declaredHostsIn(ledger, "master");
@@ -218,7 +219,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   if (isActive) return { is: "leaving" };
   const otherNode = findSuccessorNode(trace, world, address);
   if (otherNode !== undefined) {
-    const manualStepText = isInMemberLists(name, world, change)
+    const manualStepText = isInMemberLists(name, world, change, plans)
       ? ` Files on the remaining hosts still list ${name} as an etcd member. Remove ${name} manually from master-config.yaml, ${masterPaths.etcdConf} and /etc/sysconfig/flanneld, on each host that has these files.`
       : "";
     const reused = canonicalAddress(otherNode.address ?? "") === canonicalAddress(address) ? "address" : "name";
@@ -227,14 +228,14 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   }
   const references = findMasterReferences(name, world, change);
   // Once a master has left permanently, its name in a file may refer to a newer host that reuses the name.
-  return wasDeclared || references.length > 0 || isInMemberLists(name, world, change)
+  return wasDeclared || references.length > 0 || isInMemberLists(name, world, change, plans)
     ? { is: "named", at: references }
     : { is: "over", why: "" };
 }
 
-const isInMemberLists = (name: string, world: World, change: Change): boolean => {
+const isInMemberLists = (name: string, world: World, change: Change, plans: ResourcePlans): boolean => {
   const leaving = asMasters({ [name]: leavingHosts(change)[name]?.address ?? name });
-  return change.removals.some(
+  return removalPlanners(change, plans).some(
     ({ onlyIfListedIn, plan }) =>
       onlyIfListedIn === undefined &&
       undefinedIfRefused(() =>

@@ -1,4 +1,5 @@
 /** Checks that a newly declared master already works: it needs a Node, an API endpoint and its load balancer entries. */
+import { planInventoryReturn } from "../../actions/inventory/plan-return.ts";
 import {
   adoptedMasters,
   allWithRole,
@@ -116,7 +117,7 @@ function etcdGroupAdvice(name: string, world: World, change: Change): string[] {
     hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]),
   );
   const needsManualEdit =
-    listedHosts?.length === 0 && undefinedIfRefused(() => change.planners.inventoryReturn(world, change))?.length === 0;
+    listedHosts?.length === 0 && undefinedIfRefused(() => planInventoryReturn(world, change))?.length === 0;
   return needsManualEdit ? [`Add ${name} to the [etcd] group of the inventory, because it runs an etcd member.`] : [];
 }
 

@@ -9,6 +9,7 @@ import { type PreflightCheck, catchRefusals, mergeCheckResults } from "../../eng
 import { describeMachineChange, identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
+import { planRestoreStages } from "../../engine/model/resource-plans.ts";
 import {
   asRejoining,
   formatRetirementDate,
@@ -66,7 +67,7 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
   });
 }
 
-export const checkReturns: PreflightCheck = (world, change) => {
+export const checkReturns: PreflightCheck = (world, change, _before, plans) => {
   if (!hasOperation(change, "return")) return {};
   const [peer = ""] = stayingMasters(change).filter((name) => isReachable(world.hosts[name]));
   const hosts = Object.keys(returningHosts(change)).flatMap((name) => {
@@ -92,7 +93,7 @@ export const checkReturns: PreflightCheck = (world, change) => {
     };
     return [result, checkAgainstPeers(name, facts, world, change), checkNewMachine(name, world, change)];
   });
-  return mergeCheckResults([...hosts, { refusals: catchRefusals(() => change.planners.masterReturn(world, change)) }]);
+  return mergeCheckResults([...hosts, { refusals: catchRefusals(() => planRestoreStages(world, change, plans)) }]);
 };
 
 interface HostAndPeer {

@@ -5,6 +5,7 @@
  * - A master that openshift-ansible reinstalled, or that its retirement left intact, is adopted instead.
  * - A return continues until it is recorded as finished. Once the Node is restored, the host is not changed any more.
  */
+import { planInventoryReturn } from "../../actions/inventory/plan-return.ts";
 import { hasEtcdManifest, isFreshInstall, isManifestDisabled } from "../../cluster/master/facts.ts";
 import { apiPod, controllersPod } from "../../cluster/paths.ts";
 import { type DecisionInput, settleOperation } from "../../engine/ledger/decision.ts";
@@ -181,10 +182,10 @@ export const isDisabledInPools = (name: string, { world, change }: DecisionInput
   );
 
 /** Checks whether the master is missing from a pool, the inventory or another host's files. True if that is unknown. */
-export function isMissingFromLists(name: string, { world, change }: DecisionInput): boolean {
+export function isMissingFromLists(name: string, input: DecisionInput): boolean {
   const isListEdit = ({ do: what }: Step): boolean => ["edit", "balance", "restart-flannel"].includes(what);
   return (
-    needsAdoptionStep(name, world, change, isListEdit) ||
-    undefinedIfRefused(() => change.planners.inventoryReturn(world, withReturning(change, {})))?.length !== 0
+    needsAdoptionStep(name, input, isListEdit) ||
+    undefinedIfRefused(() => planInventoryReturn(input.world, withReturning(input.change, {})))?.length !== 0
   );
 }

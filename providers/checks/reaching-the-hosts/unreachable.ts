@@ -14,7 +14,7 @@ import {
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
 import { balancerWarning } from "../../engine/model/declared-hosts.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
-import { isStillReferenced } from "../../engine/model/planner.ts";
+import { isStillReferenced } from "../../engine/model/resource-plans.ts";
 import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
 import {
   type HostAddresses,
@@ -121,7 +121,7 @@ function refuseSharedMachine(world: World, name: string, change: Change): Refusa
   });
 }
 
-export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
+export const checkLeavingHosts: PreflightCheck = (world, change, before, plans) => {
   const refusals: Refusal[] = [];
   const notes: string[] = [];
   const destroyAdvice =
@@ -132,7 +132,9 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
     const facts = world.hosts[name];
     if (facts === undefined || isReachable(facts) || isAcknowledgedGone(name, world, change)) continue;
     const reason = facts.unreachable;
-    if (isStillInCluster(name, world, change, before)) {
+    const asMaster = withLeaving(change, asMasters({ [name]: leavingHosts(change)[name]?.address ?? name }));
+    const wasMaster = leavesAs(name, change, "node") && name in (before ?? {});
+    if (isStillInCluster(name, world, change) || (wasMaster && isStillReferenced(world, asMaster, plans))) {
       const explanation = {
         summary: `${name} is being retired, but it is unreachable.`,
         details: reason,
@@ -182,20 +184,13 @@ export const refuseUnreadableHost = (name: string, facts: Unreachable, change: C
     { about: name, remedies: ["repair", "power-off"] },
   );
 
-/** Checks whether etcd or the cluster still refers to the host. If not, a retired host does not have to be reachable. */
-export function isStillInCluster(
-  name: string,
-  world: World,
-  change: Change,
-  before: HostAddresses | undefined,
-): boolean {
+/** Checks whether the host still has an etcd member or a Node. True if that is unknown. */
+export function isStillInCluster(name: string, world: World, change: Change): boolean {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   const isMember = trueUnlessRefused(() => memberOfHost(name, change, members) !== undefined);
   if (!leavesAs(name, change, "node")) return isMember;
   const isNode = !isReachable(world.cluster) || world.cluster.nodes.some((node) => node.name === name);
-  if (isMember || isNode) return true;
-  const address = leavingHosts(change)[name]?.address ?? name;
-  return name in (before ?? {}) && isStillReferenced(world, withLeaving(change, asMasters({ [name]: address })));
+  return isMember || isNode;
 }
 
 /** If all hosts are unreachable for the same reason, such as a wrong SSH key, only that reason is reported. */

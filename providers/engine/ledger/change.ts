@@ -2,7 +2,7 @@
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { type ClusterHost, addressesOf, hasAnyRole } from "../../formats/roles.ts";
-import { declaredHosts, hostLoginSettings } from "../../formats/settings.ts";
+import { type Settings, declaredHosts, hostLoginSettings } from "../../formats/settings.ts";
 import {
   type ChangeHost,
   type HostOperations,
@@ -15,7 +15,7 @@ import {
   retiredMasters,
 } from "../model/change-hosts.ts";
 import { withNamesOfNodes } from "../model/nodes.ts";
-import type { Change, ChangeBasis } from "../model/world.ts";
+import type { Change } from "../model/world.ts";
 import {
   type HostRecord,
   type Ledger,
@@ -88,7 +88,7 @@ function uncleanedHostOf(record: HostRecord): UncleanedHost | undefined {
 /** Builds the Change for the operations that this run works on. @param masters overrides the configured masters */
 export function changeOf(
   ledger: Ledger,
-  { settings, removals, planners }: ChangeBasis,
+  settings: Settings,
   masters: HostAddresses = addressesOf(settings.masters),
 ): Change {
   const declared = declaredHosts(settings, masters);
@@ -122,7 +122,7 @@ export function changeOf(
     });
   });
   const operationIds = listOperations(ledger).flatMap(({ operation: { id, state } }) => (state === "open" ? [id] : []));
-  const change = { hosts, ...(operationIds.length > 0 && { operationIds }), settings, removals, planners };
+  const change = { hosts, ...(operationIds.length > 0 && { operationIds }), settings };
   return withNamesOfNodes(change, aliasesByHost(change));
 }
 

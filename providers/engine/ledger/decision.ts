@@ -1,6 +1,7 @@
 /** The types for Preflight's decision about which hosts a run retires, brings back or adopts. */
 import type { Refusal } from "../../formats/text/refusal.ts";
 import type { PreflightResult } from "../model/check-result.ts";
+import type { ResourcePlans } from "../model/resource-plans.ts";
 import type { Change, RemainingReference, World } from "../model/world.ts";
 import { type Ledger, type Operation, type OperationRole, emptyLedger } from "./ledger.ts";
 
@@ -56,6 +57,7 @@ export interface DecisionInput {
   /** True if the stack has no state yet, so this run takes over an existing cluster. */
   readonly isFirstRun: boolean;
   readonly hasUnreachableHosts: boolean;
+  readonly plans: ResourcePlans;
   readonly newId: (role: OperationRole, name: string) => string;
 }
 

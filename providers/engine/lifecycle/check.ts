@@ -29,9 +29,8 @@ export async function followDecision(call: ResourceCall): Promise<PreparedCheck>
   const { kind, session, olds, news } = call;
   if (call.oldHosts) session.shareFacts(kind.sharedFacts?.(olds, session.sharedFacts) ?? {});
   const { decision } = session.sharedFacts;
-  const { removals } = session.chain.changeBasis(session.settings);
   const ledger = decision
-    ? ledgerForResource({ kind, decision, removals }, olds)
+    ? ledgerForResource({ kind, decision, settings: session.settings }, olds)
     : ledgerWithoutDecision(kind, olds, news);
   const { world, change } = await call.observe(ledger);
   const refusals = kind.findRefusals?.(change, olds, session.sharedFacts) ?? [];

@@ -36,8 +36,9 @@ import { withDeclaredNames, withObservedNames } from "../model/host-names.ts";
 import { identityOf, nodeNameOf } from "../model/identity.ts";
 import { missingMasters } from "../model/inventory.ts";
 import { mergeLeavingNodes } from "../model/nodes.ts";
-import { hasNoOperations, isStillReferenced, noHostEverLeft, noHostLeaves, usesFlannel } from "../model/planner.ts";
+import { hasNoOperations, noHostEverLeft, noHostLeaves, usesFlannel } from "../model/planner.ts";
 import { balancerProbeOptions } from "../model/pools.ts";
+import { type ResourcePlans, isStillReferenced } from "../model/resource-plans.ts";
 import { leavingPatterns } from "../model/search-patterns.ts";
 import {
   type Change,
@@ -89,6 +90,7 @@ const isInvalidatedBy = (origins: readonly string[], stepHost: string, { of, hos
 export class FactCache {
   readonly #session: FactSource;
   readonly #collectors: FactCollectors;
+  readonly #plans: ResourcePlans;
   readonly #entries = new Map<string, { at: number; result: Promise<object>; source: FactOrigin }>();
   readonly #nodeEntries = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
   readonly #goneHostEntries = new Map<string, { at: number; facts: Unreachable }>();
@@ -97,7 +99,8 @@ export class FactCache {
   #nodeQueue: Promise<unknown> = Promise.resolve();
   #invalidationCount = 0;
 
-  constructor(session: FactSource, collectors: FactCollectors) {
+  constructor(session: FactSource, collectors: FactCollectors, plans: ResourcePlans) {
+    this.#plans = plans;
     this.#session = session;
     this.#collectors = collectors;
   }
@@ -153,7 +156,8 @@ export class FactCache {
     const referenced = filterKeys(
       leavingHosts(change),
       (name, host) =>
-        halfRetired.has(name) && isStillReferenced(initialWorld, withLeaving(namedChange, { [name]: host })),
+        halfRetired.has(name) &&
+        isStillReferenced(initialWorld, withLeaving(namedChange, { [name]: host }), this.#plans),
     );
     const answered = {
       ...initialWorld,

@@ -74,10 +74,10 @@ export class ResourceCall {
   }
 
   changeOf(ledger: Ledger, inputs = this.news): Change {
-    const { chain, settings, sharedFacts } = this.session;
+    const { settings, sharedFacts } = this.session;
     // Only Preflight stores the hosts' identities, so other resources take them from the facts that it shares.
     const fullLedger = withField(ledger, "identity", { ...sharedFacts.identities, ...fieldByHost(ledger, "identity") });
-    return changeOf(fullLedger, chain.changeBasis(settings), addressesOfInput(inputs[this.kind.list]));
+    return changeOf(fullLedger, settings, addressesOfInput(inputs[this.kind.list]));
   }
 
   /** Collects facts. A leaving host counts as unreachable if a different machine now has its address. */
@@ -88,13 +88,13 @@ export class ResourceCall {
   }
 
   plan({ world, change }: Observation): Step[] {
-    return this.kind.plan(world, changeToPlan(this.kind, change), this.news);
+    return this.kind.plan(world, changeToPlan(this.kind, change), this.news, this.session.chain.plans);
   }
 
   /** Computes outputs from the facts. On an error, the old outputs are kept, so that the retirement continues. */
   async liveOutputs({ world, change }: Observation): Promise<Outputs> {
     try {
-      return { ...this.kind.liveOutputs?.(world, change, this.news, this.olds) };
+      return { ...this.kind.liveOutputs?.(world, change, this.news, this.olds, this.session.chain.plans) };
     } catch (error) {
       await this.warnIfBug(error);
       return {};

@@ -1,13 +1,13 @@
 /** The interfaces that a resource implements so that the engine can run it. */
 import type { HostAddresses } from "../../formats/facts.ts";
-import type { Settings } from "../../formats/settings.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
 import type { Decision } from "../ledger/decision.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { PreflightResult } from "../model/check-result.ts";
+import type { DeclaredPlans, ResourcePlans } from "../model/resource-plans.ts";
 import type { SharedFacts } from "../model/shared-facts.ts";
 import type { Step } from "../model/step.ts";
-import type { Change, ExtraFacts, RemovalPlan, World } from "../model/world.ts";
+import type { Change, ExtraFacts, World } from "../model/world.ts";
 import type { RowSummary } from "../pages/outline.ts";
 import type { ResourceDeclaration } from "./declared-resources.ts";
 import type { LocalProbes } from "./probes.ts";
@@ -20,16 +20,14 @@ export interface StepRecord {
 }
 
 /** `I` is the inputs other than the list of masters. `O` is the outputs, any of which an older state may lack. */
-export interface ResourceDefinition<I = object, O = object> extends ResourceDeclaration<I> {
+export interface ResourceDefinition<I = object, O = object> extends ResourceDeclaration<I>, DeclaredPlans {
   /** The names of the inputs that cause an update when they change. The list of hosts always does. */
   readonly updateOn?: readonly string[];
   /** The names of the resource's own outputs. The inputs and `record`, which every resource has, are not listed. */
   readonly outputs?: readonly string[];
-  /** Set if the resource takes part in retiring a node. The value says how long it plans steps for that node. */
-  readonly retiresNodes?: "while the Node is there" | "until done";
   readonly extraFacts?: readonly ExtraFacts[];
   /** Returns the steps that still have to be run. It must be a pure function. */
-  plan(world: World, change: Change, inputs: I): Step[];
+  plan(world: World, change: Change, inputs: I, plans: ResourcePlans): Step[];
   /** True if the steps run at every create and update, even if they ran before. Taking a backup is an example. */
   readonly always?: boolean;
   /** Set for the last resource. It reports every operation, and the run ends in its calls (see `run.ts`). */
@@ -37,10 +35,8 @@ export interface ResourceDefinition<I = object, O = object> extends ResourceDecl
   readonly summarize?: (steps: readonly Step[], world: World, change: Change) => RowSummary;
   /** The code that applies the kinds of steps that this resource defines. Its plan may use other kinds too. */
   readonly actions?: Partial<StepActions>;
-  /** Returns the planners that remove leaving hosts. Preflight counts a host as retired once they plan no steps. */
-  removals?(settings: Settings): readonly Omit<RemovalPlan, "type">[];
   /** Computes outputs from the facts. An omitted output keeps its last value. */
-  liveOutputs?(world: World, change: Change, inputs: I, before: Partial<O>): Partial<O>;
+  liveOutputs?(world: World, change: Change, inputs: I, before: Partial<O>, plans: ResourcePlans): Partial<O>;
   /** Set if an `up` without changes refreshes the outputs. After a master's return, MasterReturn may supply them. */
   readonly renewsOutputs?: "always" | "until a return";
   /** Computes outputs from the results of the steps. @param returned the masters that were brought back */
@@ -52,7 +48,13 @@ export interface ResourceDefinition<I = object, O = object> extends ResourceDecl
 /** Implemented by Preflight, which decides for all resources which hosts a run retires, brings back or adopts. */
 export interface RunDecider<I = object> {
   decide(session: Session, olds: Partial<I>, stored: Ledger): Promise<Decision>;
-  checkChange(world: World, change: Change, before: HostAddresses | undefined, decision: Decision): PreflightResult;
+  checkChange(
+    world: World,
+    change: Change,
+    before: HostAddresses | undefined,
+    decision: Decision,
+    plans: ResourcePlans,
+  ): PreflightResult;
   /** Adds the hosts' identities, egress IPs and dependents to the stored state, after the checks have passed. */
   recordObserved(world: World, change: Change, decision: Decision): Ledger;
 }

@@ -1,14 +1,14 @@
 /** Each resource stores its own copy of the ledger (the record of all hosts), to track which work it has done. */
 import { filterKeys, mapValues } from "../../formats/collections.ts";
-import { withoutOpenOperations, withRetirements } from "../ledger/change.ts";
+import type { Settings } from "../../formats/settings.ts";
+import { withRetirements, withoutOpenOperations } from "../ledger/change.ts";
 import type { Decision } from "../ledger/decision.ts";
 import { type Ledger, type ListedOperation, listOperations, updateOperations, withField } from "../ledger/ledger.ts";
 import { parseLedger } from "../ledger/parse.ts";
 import { type Inputs, addressesOfInput, withoutHosts } from "../model/inputs.ts";
-import type { RemovalPlan } from "../model/world.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 
-type LedgerOwner = Pick<ResourceKind, "type" | "list" | "retiresNodes" | "always" | "endsRun">;
+type LedgerOwner = Pick<ResourceKind, "removals" | "list" | "retiresNodes" | "always" | "endsRun">;
 
 export const storedLedger = ({ list }: Pick<LedgerOwner, "list">, properties: Inputs): Ledger =>
   parseLedger(properties, {
@@ -35,11 +35,11 @@ export const mustBeRetried = (kind: LedgerOwner, operations: readonly ListedOper
 interface ResourceRun {
   readonly kind: LedgerOwner;
   readonly decision: Decision;
-  readonly removals: readonly RemovalPlan[];
+  readonly settings: Settings;
 }
 
 function shouldProcess({ name, role, operation }: ListedOperation, isNew: boolean, run: ResourceRun): boolean {
-  const { kind, decision, removals } = run;
+  const { kind, decision, settings } = run;
   const isUnreported = isNew && kind.endsRun === true;
   const { state, direction } = operation;
   if (state === "superseded") return false;
@@ -51,7 +51,7 @@ function shouldProcess({ name, role, operation }: ListedOperation, isNew: boolea
   if (role === "node") return decision.presentNodes.includes(name) || (isNew && kind.retiresNodes === "until done");
   if (role === "etcd") return state === "open" || isNew;
   const references = decision.staleListings[name];
-  const onlyIfListedIn = removals.find(({ type }) => type === kind.type)?.onlyIfListedIn;
+  const onlyIfListedIn = kind.removals?.(settings)[0]?.onlyIfListedIn;
   if (onlyIfListedIn !== undefined) return state === "open" && (references?.includes(onlyIfListedIn) ?? true);
   // A master that has already left the cluster is only removed from config files. It gets no second backup or report.
   return isNew || (state === "open" && (kind.always !== true || references === undefined));

@@ -104,7 +104,8 @@ function runChecks({ kind, session, oldHosts }: ResourceCall, { world, change }:
   const { refusals, ignoredMasters, remarks } = decision;
   // If Preflight refused to decide which hosts leave, skip the checks, because they could examine the wrong host.
   if (refusals.length > 0) return { refusals, transient: [], notes: [] };
-  const result = kind.checkChange?.(world, change, oldHosts && withoutHosts(oldHosts, ignoredMasters), decision);
+  const before = oldHosts && withoutHosts(oldHosts, ignoredMasters);
+  const result = kind.checkChange?.(world, change, before, decision, session.chain.plans);
   return mergeCheckResults([remarks, result ?? {}, { notes: Object.values(ignoredMasters).filter(Boolean) }]);
 }
 

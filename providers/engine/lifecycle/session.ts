@@ -28,9 +28,10 @@ import {
   returningHosts,
   stayingAs,
 } from "../model/change-hosts.ts";
+import type { ResourcePlans } from "../model/resource-plans.ts";
 import { type SharedFacts, noSharedFacts } from "../model/shared-facts.ts";
 import type { Step, Steps } from "../model/step.ts";
-import type { Change, ChangeBasis, ExtraFacts, KnownIdentities, Observation, World } from "../model/world.ts";
+import type { Change, ExtraFacts, KnownIdentities, Observation, World } from "../model/world.ts";
 import type { StackResourceKinds } from "./declared-resources.ts";
 import type { FactCollectors } from "./fact-access.ts";
 import { type ChangedFacts, FactCache } from "./fact-cache.ts";
@@ -60,7 +61,7 @@ export interface Chain extends StackResourceKinds {
   readonly actions: StepActions;
   readonly collectors: FactCollectors;
   readonly needRules: NeedRules;
-  changeBasis(settings: Settings): ChangeBasis;
+  readonly plans: ResourcePlans;
   /** Cleans up after failed node drains, and returns the error message. `blocked` maps each node to its failure. */
   endBlockedDrains(
     context: StepContext,
@@ -146,7 +147,7 @@ export class Session {
 
   constructor(chain: Chain, settings: Settings, driver: Driver, { pages, only }: SessionOptions = {}) {
     this.chain = chain;
-    this.facts = new FactCache(this, chain.collectors);
+    this.facts = new FactCache(this, chain.collectors, chain.plans);
     this.settings = settings;
     this.#driver = driver;
     this.#onlyCommand = only;

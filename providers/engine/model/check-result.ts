@@ -2,6 +2,7 @@
 import type { HostAddresses } from "../../formats/facts.ts";
 import { joinSentences } from "../../formats/text/explained-error.ts";
 import { FactsUnavailable, Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import type { ResourcePlans } from "./resource-plans.ts";
 import type { Change, World } from "./world.ts";
 
 export interface PreflightResult {
@@ -24,6 +25,7 @@ export type PreflightCheck = (
   world: World,
   change: Change,
   before: HostAddresses | undefined,
+  plans: ResourcePlans,
 ) => Partial<PreflightResult>;
 
 export const mergeCheckResults = (parts: readonly Partial<PreflightResult>[]): Required<PreflightResult> => ({

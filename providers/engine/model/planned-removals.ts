@@ -3,14 +3,18 @@ import { findMatchingLines } from "../../cluster/host/patterns.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { editsOfStep } from "../pages/steps.ts";
+import { type ResourcePlans, removalPlanners } from "./resource-plans.ts";
 import type { Step } from "./step.ts";
 import type { Change, World } from "./world.ts";
 
 export type RemovalSteps = readonly { type: string; steps: readonly Step[] }[];
 
 /** Returns the steps with which each resource removes the leaving hosts. A refused plan counts as having no steps. */
-export const planRemovals = (world: World, change: Change): RemovalSteps =>
-  change.removals.map(({ type, plan }) => ({ type, steps: undefinedIfRefused(() => plan(world, change)) ?? [] }));
+export const planRemovals = (world: World, change: Change, plans: ResourcePlans): RemovalSteps =>
+  removalPlanners(change, plans).map(({ type, plan }) => ({
+    type,
+    steps: undefinedIfRefused(() => plan(world, change)) ?? [],
+  }));
 
 /** Finds the resource that plans to edit this file, and the lines matching `pattern` that its edit removes. */
 export function plannedRemoval(

@@ -10,8 +10,7 @@ import {
   hasAnswered,
   isReachable,
 } from "../../formats/facts.ts";
-import { FactsUnavailable, undefinedIfRefused, withRefusalContext } from "../../formats/text/refusal.ts";
-import { withAdopted, withNodesLeaving, withRejoining, withRetiredNodes } from "./change-edits.ts";
+import { FactsUnavailable, withRefusalContext } from "../../formats/text/refusal.ts";
 import {
   type KnownHosts,
   adoptedMasters,
@@ -25,7 +24,7 @@ import {
 import { capitalizeReason } from "./check-result.ts";
 import { hasMember } from "./members.ts";
 import type { Step } from "./step.ts";
-import { type Change, type Planner, type World, isAcknowledgedGone } from "./world.ts";
+import { type Change, type World, isAcknowledgedGone } from "./world.ts";
 
 /** Computes the edit of a host's file without writing it. Adds the host and path to any refusal that `edit` throws. */
 export function editOfHostFile(
@@ -145,7 +144,7 @@ export function requireClusterFacts({ cluster }: World): ClusterFacts {
   return cluster;
 }
 
-export function requireBalancerFacts(world: World, change: Change, balancer: string): BalancerFacts {
+export function requireBalancerFacts(world: Pick<World, "balancers">, change: Change, balancer: string): BalancerFacts {
   const facts = requireFacts<BalancerFacts>(balancer, world.balancers[balancer]);
   const settings = change.settings.loadBalancers[balancer];
   const path = settings?.kind === "haproxy" ? `the haproxy configuration ${settings.config}` : "the configuration";
@@ -176,23 +175,3 @@ export const hasNoOperations = (change: Change): boolean =>
 /** True if no host was ever removed and none is being changed, so no service needs a restart to load an edited file. */
 export const noHostEverLeft = (change: Change): boolean =>
   hasNoOperations(change) && Object.keys({ ...retiredMasters(change), ...removedMembers(change) }).length === 0;
-
-/** Returns the planners that remove the leaving hosts from the cluster, and need no facts from those hosts. */
-export const clusterPlanners = (change: Change): Planner[] =>
-  change.removals.flatMap(({ from, plan }) => (from === "the cluster" ? [plan] : []));
-
-/** True for an edit that removes no leaving host, such as one that only changes `masterCount`. */
-const removesNoHost = (step: Step): boolean => step.do === "edit" && step.takesOut?.length === 0;
-
-/** Checks whether the cluster still refers to the leaving hosts, without contacting those hosts. True if unknown. */
-export const isStillReferenced = (world: World, change: Change): boolean =>
-  clusterPlanners(change).some((plan) => {
-    const steps = undefinedIfRefused(() =>
-      plan(world, withRetiredNodes(withNodesLeaving(withAdopted(withRejoining(change, []), []), {}), {})),
-    );
-    // Two kinds of steps do not count: re-enabling a haproxy server, and restarts (their file is already edited).
-    return (
-      steps === undefined ||
-      steps.some((step) => !["put-back", "restart-master", "restart-flannel"].includes(step.do) && !removesNoHost(step))
-    );
-  });

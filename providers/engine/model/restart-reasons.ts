@@ -51,12 +51,3 @@ export const restartsAfterReturn = (world: World, change: Change): string[] =>
         return facts !== undefined && isApiOlderThanConfig(facts);
       })
     : [];
-
-/** Returns the masters whose running API still uses a removed host, because the setting `restart` is `later`. */
-export function mastersAwaitingRestart(world: World, change: Change): string[] {
-  if (change.settings.restart === "now") return [];
-  const changeWithRestart = { ...change, settings: { ...change.settings, restart: "now" as const } };
-  return change.planners
-    .masterConfig(world, changeWithRestart)
-    .flatMap((step) => (step.do === "restart-master" ? [step.host] : []));
-}

@@ -21,7 +21,6 @@ import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
 import type { Settings } from "../../formats/settings.ts";
 import type { Identity } from "../ledger/ledger.ts";
 import type { KnownHosts } from "./change-hosts.ts";
-import type { OutputsAfterReturn } from "./inputs.ts";
 import { isLeavingNode } from "./nodes.ts";
 import type { Step } from "./step.ts";
 
@@ -100,33 +99,12 @@ export interface Change extends KnownHosts {
   /** The ids of the operations (such as retirements) that this change works on. */
   readonly operationIds?: readonly string[];
   readonly settings: Settings;
-  readonly removals: readonly RemovalPlan[];
-  readonly planners: SharedPlanners;
 }
 
 /** The facts, and the change with the host names that they revealed. */
 export interface Observation {
   readonly world: World;
   readonly change: Change;
-}
-
-export type ChangeBasis = Pick<Change, "settings" | "removals" | "planners">;
-
-/** Planners that checks and MasterReturn use. They are passed in, so that no resource imports another. */
-export interface SharedPlanners {
-  readonly masterConfig: Planner;
-  readonly flannel: Planner;
-  readonly masterReturn: Planner;
-  /** Adds the missing masters to the inventory, as if no host were leaving. */
-  readonly inventoryReturn: Planner;
-  /** Explains why some declared masters cannot be added to the inventory. */
-  readonly inventoryNotes: (world: World, change: Change) => string[];
-  /** The planners with which MasterReturn does the other resources' share of bringing a master back. */
-  readonly returnPlanners: Readonly<
-    Record<"hostsFile" | "etcdConf" | "masterConfig" | "flannel" | "pools" | "restarts", Planner>
-  >;
-  /** Computes the outputs that earlier resources will have once MasterReturn has brought the master back. */
-  readonly outputsAfterReturn: (world: World, change: Change) => Partial<OutputsAfterReturn>;
 }
 
 export type Planner = (world: World, change: Change) => Step[];
@@ -136,15 +114,6 @@ export type Planner = (world: World, change: Change) => Step[];
  * inventory's master groups. Anywhere else, its name and address may belong to another host by now.
  */
 export type RemainingReference = "server" | "group";
-
-export interface RemovalPlan {
-  readonly type: string;
-  /** Where the plan cleans up. Cleanup on the leaving host is not needed if that host is gone. */
-  readonly from: "the cluster" | "the host";
-  /** Once the host has left the cluster, the plan runs only if haproxy (`server`) or the inventory (`group`) lists it. */
-  readonly onlyIfListedIn?: RemainingReference;
-  readonly plan: Planner;
-}
 
 /** True if a leaving host accepts no login and is acknowledged as gone. The steps on that host are then skipped. */
 export const isAcknowledgedGone = (name: string, world: World, change: Change): boolean =>

@@ -14,11 +14,11 @@ import { groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
-import type { PlannedEdit } from "./plan-commit.ts";
-import { planRestoreAfterRemovals } from "./plan-return.ts";
-import { planRemoval } from "./plan.ts";
-import { withEditedFiles } from "./restore-masters.ts";
-import { findUncommittedEdits, hasUncommittedFiles } from "./uncommitted-edits.ts";
+import type { PlannedEdit } from "../../actions/inventory/plan-commit.ts";
+import { planRestoreAfterRemovals } from "../../actions/inventory/plan-return.ts";
+import { planRemoval } from "../../actions/inventory/plan.ts";
+import { withEditedFiles } from "../../actions/inventory/restore-masters.ts";
+import { findUncommittedEdits, hasUncommittedFiles } from "../../actions/inventory/uncommitted-edits.ts";
 
 /** Caches Ansible's output for each run, by the hash of its input, because Ansible takes seconds to start. */
 const outputCacheByRun = new WeakMap<FactSource, Map<string, string>>();

@@ -4,8 +4,8 @@ import { isReachable } from "../../formats/facts.ts";
 import { inventoryGroups } from "../../formats/inventory/files.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { commitInventory, moveHostVars, replaceInventoryFile, restoreHostVars } from "./apply.ts";
-import { inventoryReturnNotes, planRemovalAndReturn } from "./plan-return.ts";
-import { planInventory } from "./plan.ts";
+import { inventoryReturnNotes, planRemovalAndReturn } from "../../actions/inventory/plan-return.ts";
+import { planInventory } from "../../actions/inventory/plan.ts";
 
 export const ansibleInventory = {
   type: "AnsibleInventory",

@@ -4,11 +4,14 @@
  * The leaving host is never changed. A Pulumi refresh reports lost and duplicate CAs.
  */
 import { caDriftNotes, currentCaHolder } from "../../actions/ca-holders.ts";
+import { withMastersInInventory } from "../../actions/inventory/plan-return.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { membersDown } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
+import { afterReturn } from "../../engine/model/returns.ts";
+import type { Change, World } from "../../engine/model/world.ts";
 import { formatStepHosts } from "../../engine/pages/outline.ts";
-import { handOverCa, copyAdditionalCa } from "./apply.ts";
+import { copyAdditionalCa, handOverCa } from "./apply.ts";
 import { planCaHolderBackups } from "./plan-backup.ts";
 import { planCaHandOvers } from "./plan.ts";
 
@@ -35,11 +38,12 @@ export const certificateAuthority = {
     "take-signer": { apply: copyAdditionalCa, changes: "host" },
   },
   renewsOutputs: "until a return",
-  liveOutputs: (world, change, _inputs, oldOutputs) => {
-    const oldEtcdCaHost = oldOutputs.certificateAuthorities?.etcd ?? "";
-    const etcdCaHost =
-      currentCaHolder(world, change, "etcd") || (membersDown(change).includes(oldEtcdCaHost) ? oldEtcdCaHost : "");
-    return { certificateAuthorities: { openshift: currentCaHolder(world, change, "openshift"), etcd: etcdCaHost } };
-  },
+  liveOutputs: (world, change, _inputs, before) => caOutputs(world, change, before.certificateAuthorities?.etcd),
+  outputsAfterReturn: (world, change) => caOutputs(withMastersInInventory(world, change), afterReturn(change)),
   notes: (world, change, outputs) => caDriftNotes(world, change, outputs.certificateAuthorities),
 } satisfies ResourceDefinition<object, Pick<OutputsAfterReturn, "certificateAuthorities">>;
+
+function caOutputs(world: World, change: Change, oldHolder = ""): Pick<OutputsAfterReturn, "certificateAuthorities"> {
+  const etcd = currentCaHolder(world, change, "etcd") || (membersDown(change).includes(oldHolder) ? oldHolder : "");
+  return { certificateAuthorities: { openshift: currentCaHolder(world, change, "openshift"), etcd } };
+}

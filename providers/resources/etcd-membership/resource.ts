@@ -16,13 +16,14 @@ import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { incomingMembers } from "../../engine/model/joining.ts";
 import { stayingEtcd, stayingMembers } from "../../engine/model/members.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
-import type { Planner } from "../../engine/model/world.ts";
+import { afterReturn } from "../../engine/model/returns.ts";
+import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { bracketIpv6 } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { joinMember } from "./apply-join.ts";
-import { findRemovalProblem, planEtcdConfEdits, planMembership } from "./plan.ts";
+import { findRemovalProblem, planEtcdConfEdits, planEtcdConfReturn, planMembership } from "./plan.ts";
 
 const planRemovalsOrJoins: Planner = (world, change) =>
   noHostLeaves(change) && incomingMembers(change).length > 0
@@ -44,6 +45,7 @@ export const etcdMembership = {
   outputs: ["etcd"],
   list: "members",
   plan: planRemovalsOrJoins,
+  restores: { "config files": planEtcdConfReturn },
   summarize: (steps, _world, change) => {
     const removedMembers = steps.flatMap((step) =>
       step.do === "remove-member" ? [`${step.member} (${formatHosts([step.of], change)})`] : [],
@@ -81,16 +83,18 @@ export const etcdMembership = {
     },
   },
   renewsOutputs: "until a return",
-  liveOutputs: (world, change) => {
-    const members = stayingMembers(world, change);
-    const etcdView = stayingEtcd(world, change);
-    const leader =
-      Object.entries(members).find(([, member]) => member.id === etcdView?.etcd.status?.leaderId)?.[0] ?? "";
-
-    const isHealthy = Object.keys(members).every(
-      (name) => membersDown(change).includes(name) || ifReachable(world.hosts[name])?.etcd?.healthy,
-    );
-    const tolerance = Math.max(0, faultTolerance(etcdView?.etcd.members.length ?? 0) - membersDown(change).length);
-    return isHealthy ? { etcd: { members, leader, faultTolerance: tolerance } } : {};
-  },
+  liveOutputs: etcdOutputs,
+  outputsAfterReturn: (world, change) => etcdOutputs(world, afterReturn(change)),
 } satisfies ResourceDefinition<{ members: HostAddresses }, Pick<OutputsAfterReturn, "etcd">>;
+
+function etcdOutputs(world: World, change: Change): Partial<Pick<OutputsAfterReturn, "etcd">> {
+  const members = stayingMembers(world, change);
+  const etcdView = stayingEtcd(world, change);
+  const leader = Object.entries(members).find(([, member]) => member.id === etcdView?.etcd.status?.leaderId)?.[0] ?? "";
+
+  const isHealthy = Object.keys(members).every(
+    (name) => membersDown(change).includes(name) || ifReachable(world.hosts[name])?.etcd?.healthy,
+  );
+  const tolerance = Math.max(0, faultTolerance(etcdView?.etcd.members.length ?? 0) - membersDown(change).length);
+  return isHealthy ? { etcd: { members, leader, faultTolerance: tolerance } } : {};
+}

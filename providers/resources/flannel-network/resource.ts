@@ -3,12 +3,18 @@
  * but never docker. Masters are updated one by one, then nodes, `flannel.atOnce` at a time. A failed or unreachable
  * node is listed in the output `left`, and the next `pulumi up` retries it.
  */
-import { summarizeFlannel } from "../../actions/plan-flannel.ts";
+import {
+  findFlannelProblem,
+  planFlannel,
+  planFlannelReturn,
+  refuseUnrecordedNodes,
+  summarizeFlannel,
+  unreachableNodes,
+} from "../../actions/plan-flannel.ts";
 import type { AllNodesResource, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { restartFlannel } from "./apply-restart.ts";
-import { findFlannelProblem, planFlannel, refuseUnrecordedNodes, unreachableNodes } from "./plan.ts";
 
 export const flannelNetwork = {
   type: "FlannelNetwork",
@@ -21,6 +27,7 @@ export const flannelNetwork = {
   plan: planFlannel,
   findRefusals: ({ settings }, oldInputs, { decision }) =>
     decision?.hadNodeRecords === false ? refuseUnrecordedNodes(oldInputs.nodes ?? {}, settings) : [],
+  restores: { flannel: planFlannelReturn },
   summarize: (steps) => ({ what: "flannel", on: summarizeFlannel(steps) }),
   removals: () => [{ from: "the cluster", plan: planFlannel }],
   actions: { "restart-flannel": { apply: restartFlannel, whyUnverified: findFlannelProblem, changes: "host" } },

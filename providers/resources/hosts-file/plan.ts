@@ -1,9 +1,10 @@
 /** Plans to delete the entries of retired hosts from /etc/hosts, and to restore the entries of a returning master. */
-import { findRestorations, classifyHostsEntries } from "../../checks/hosts-file/verdicts.ts";
+import { classifyHostsEntries, findRestorations } from "../../checks/hosts-file/verdicts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { etcHostsMarker } from "../../engine/ledger/finished-operations.ts";
 import { returningHosts, stayingMasters, staysAs, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { fileEditStep } from "../../engine/model/planner.ts";
+import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
@@ -17,16 +18,18 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-export const planHostsCleanup: Planner = (world, change) => {
-  const edits = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { file, verdicts }]): Step[] => {
-    const deletions = verdicts.filter(({ kept }) => kept === undefined);
-    if (deletions.length === 0) return [];
-    const names = deletions.map(({ retiredHost: retired }) => retired);
-    const entries = deletions.flatMap((verdict) => verdict.entries);
-    const editedText = withoutEntries(file.text, entries);
-    const title = `delete the /etc/hosts entries for ${truncatedList(names, 5)}`;
-    return [{ ...fileEditStep(host, { before: file, after: editedText }, title, names), apart: true }];
-  });
+export const planHostsCleanup = (world: World, change: Change, plans: ResourcePlans): Step[] => {
+  const edits = Object.entries(classifyHostsEntries(world, change, plans)).flatMap(
+    ([host, { file, verdicts }]): Step[] => {
+      const deletions = verdicts.filter(({ kept }) => kept === undefined);
+      if (deletions.length === 0) return [];
+      const names = deletions.map(({ retiredHost: retired }) => retired);
+      const entries = deletions.flatMap((verdict) => verdict.entries);
+      const editedText = withoutEntries(file.text, entries);
+      const title = `delete the /etc/hosts entries for ${truncatedList(names, 5)}`;
+      return [{ ...fileEditStep(host, { before: file, after: editedText }, title, names), apart: true }];
+    },
+  );
   return [...edits, ...planCleanupRecord(world, change)];
 };
 

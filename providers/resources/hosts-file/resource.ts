@@ -8,7 +8,7 @@ import type { ResourceDefinition } from "../../engine/lifecycle/resource-definit
 import { pluralize } from "../../engine/pages/layout.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import type { Settings } from "../../formats/settings.ts";
-import { planHostsCleanup } from "./plan.ts";
+import { planHostsCleanup, planHostsRestore } from "./plan.ts";
 
 export const hostsFile = {
   type: "HostsFile",
@@ -19,7 +19,8 @@ export const hostsFile = {
   updateOn: ["restart"],
   retiresNodes: "until done",
   extraFacts: ["hostsCleanup"],
-  plan: planHostsCleanup,
+  plan: (world, change, _inputs, plans) => planHostsCleanup(world, change, plans),
+  restores: { "/etc/hosts": planHostsRestore },
   summarize: (steps, _world, change) => {
     const edits = steps.filter((step) => step.do === "edit");
     const names = [...new Set(edits.flatMap(({ takesOut = [] }) => takesOut))];

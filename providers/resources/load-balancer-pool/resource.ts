@@ -14,11 +14,13 @@ import { isLeavingNode } from "../../engine/model/nodes.ts";
 import type { World } from "../../engine/model/world.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import { defaultApiPort, endpointsAtPort } from "../../formats/addresses.ts";
+import { mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
 import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { planPoolsReturn } from "./plan-return.ts";
 import { describeLostServerLines, serverLinesToStore } from "./remembered-lines.ts";
 
 export interface PoolInputs {
@@ -44,6 +46,7 @@ export const loadBalancerPool = {
   retiresNodes: "until done",
   updateOn: ["loadBalancer", "config", "service"],
   plan: (world, change, { loadBalancer, lines }) => planBalancer(loadBalancer, lines)(world, change),
+  restores: { "load balancer": planPoolsReturn },
   summarize: (steps, _world, change) => {
     const balancers = steps.map(({ host }) => host);
     const removedHosts = steps.flatMap(({ takesOut = [] }) => takesOut);
@@ -78,13 +81,14 @@ export const loadBalancerPool = {
   }),
   notes: (world, change, { loadBalancer, lines = {} }) => describeLostServerLines(world, change, loadBalancer, lines),
   renewsOutputs: "until a return",
+  outputsAfterReturn: (world) => ({ pools: mapValues(world.balancers, (_facts, name) => poolsOutputOf(world, name)) }),
   liveOutputs: (world, _change, { loadBalancer }) => {
     const pools = poolsOutputOf(world, loadBalancer);
     return pools ? { pools } : {};
   },
 } satisfies ResourceDefinition<PoolInputs, { pools: PoolsOutput }> & FactKeeper<PoolInputs>;
 
-export function poolsOutputOf(world: World, balancer: string): PoolsOutput | undefined {
+function poolsOutputOf(world: World, balancer: string): PoolsOutput | undefined {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return undefined;
   const pools: PoolsOutput = {};

@@ -9,7 +9,13 @@ import { afterReturn, asRejoining } from "../../engine/model/returns.ts";
 import type { Planner } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { addNoProxy, withMasterCount } from "../../formats/master-config.ts";
-import { clientUrlsEditor, withFileTimeKept, mastersInRestartOrder, noProxyEditor, restartStep } from "./plan.ts";
+import {
+  clientUrlsEditor,
+  withFileTimeKept,
+  mastersInRestartOrder,
+  noProxyEditor,
+  restartStep,
+} from "../../actions/plan-master-config.ts";
 
 /** Plans the edits that add a returning master. No API is restarted, because it works without the new etcd endpoint. */
 export const planMasterConfigReturn: Planner = (world, change) => {

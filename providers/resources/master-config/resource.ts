@@ -3,6 +3,7 @@
  * 2). Restarts their APIs one at a time, the controllers' leader last, each while it is out of the load balancers. If
  * there are several masters, the only ready API is never restarted.
  */
+import { findApiProblem, planMasterConfig } from "../../actions/plan-master-config.ts";
 import { takeOutNeeds } from "../../actions/pools/apply-out-of-service.ts";
 import { leasesHeldBy } from "../../cluster/api/leases.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
@@ -12,7 +13,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { restartMaster } from "./apply-restart-api.ts";
-import { findApiProblem, planMasterConfig } from "./plan.ts";
+import { planMasterConfigReturn, planRestartsAfterReturn } from "./plan-return.ts";
 
 export const masterConfig = {
   type: "MasterConfig",
@@ -22,6 +23,7 @@ export const masterConfig = {
   list: "masters",
   updateOn: ["restart"],
   plan: planMasterConfig,
+  restores: { "config files": planMasterConfigReturn, "restart API": planRestartsAfterReturn },
   summarize: (steps, world, change) => {
     const restarts = steps.flatMap((step) => (step.do === "restart-master" ? [step] : []));
     const balancerNames = [...new Set(restarts.flatMap(({ balancers }) => balancers))];

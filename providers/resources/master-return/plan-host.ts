@@ -57,8 +57,7 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-export const withSummaryLabel = (line: string, steps: readonly Step[]): Step[] =>
-  steps.map((step) => ({ ...step, line }));
+const withSummaryLabel = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
 
 export function planReturningHost(name: string, master: ReturningMaster, world: World, change: Change): Step[] {
   if (isNodeRestored(name, world, change)) return [];

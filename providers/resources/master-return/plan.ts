@@ -1,29 +1,20 @@
-/** Orders and summarizes the steps that bring a retired master back. It must work before clients are sent to it. */
+/** Orders and summarizes the steps that bring a retired master back. */
 import { summarizeFlannel } from "../../actions/plan-flannel.ts";
 import { apiPod } from "../../cluster/paths.ts";
-import { hasOperation, returningHosts } from "../../engine/model/change-hosts.ts";
+import { returningHosts } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { type RowSummary, formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
-import { planReturningHost, withSummaryLabel } from "./plan-host.ts";
+import { planReturningHost } from "./plan-host.ts";
 
 const summaryLabelOrder = ["prepare host", "etcd", "start pods", "node"];
 
-export const planReturn: Planner = (world, change) => {
-  if (!hasOperation(change, "return")) return [];
+export const planReturningHosts: Planner = (world, change) => {
   const hostSteps = Object.entries(returningHosts(change)).flatMap(([name, master]) =>
     planReturningHost(name, master, world, change),
   );
-  const planners = change.planners.returnPlanners;
-  return [
-    ...withSummaryLabel("/etc/hosts", planners.hostsFile(world, change)),
-    ...summaryLabelOrder.flatMap((line) => hostSteps.filter((step) => step.line === line)),
-    ...withSummaryLabel("config files", [...planners.etcdConf(world, change), ...planners.masterConfig(world, change)]),
-    ...withSummaryLabel("flannel", planners.flannel(world, change)),
-    ...withSummaryLabel("load balancer", planners.pools(world, change)),
-    ...withSummaryLabel("restart API", planners.restarts(world, change)),
-  ];
+  return summaryLabelOrder.flatMap((line) => hostSteps.filter((step) => step.line === line));
 };
 
 /** Summarizes the steps of a master's return that share one line of the printed plan. */

@@ -9,11 +9,12 @@ import type { ResourceDefinition } from "../../engine/lifecycle/resource-definit
 import { hasOperation } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { hasNoOperations } from "../../engine/model/planner.ts";
+import { planRestoreStages } from "../../engine/model/resource-plans.ts";
 import { afterReturn, lostMemberRemoval } from "../../engine/model/returns.ts";
 import { restoreCredentials } from "./apply-credentials.ts";
 import { enableManifest, restoreNode, startNodeService } from "./apply.ts";
 import { restoreOnNewMachine } from "./new-machine/apply.ts";
-import { planReturn, summarizeReturn } from "./plan.ts";
+import { planReturningHosts, summarizeReturn } from "./plan.ts";
 
 export const masterReturn = {
   type: "MasterReturn",
@@ -21,7 +22,8 @@ export const masterReturn = {
   outputs: ["afterwards"],
   list: "masters",
   extraFacts: ["returnFacts", "hostsRestore", "returnEgress"],
-  plan: planReturn,
+  plan: (world, change, _inputs, plans) => planRestoreStages(world, change, plans),
+  restores: { host: planReturningHosts },
   summarize: summarizeReturn,
   actions: {
     "restore-credentials": { apply: restoreCredentials, changes: "host" },
@@ -44,10 +46,12 @@ export const masterReturn = {
   },
   renewsOutputs: "always",
   // Earlier resources wrote their outputs before the master was restored, so `afterwards` holds the current values.
-  liveOutputs: (world, change, _inputs, { afterwards: oldValues = {} }) => {
+  liveOutputs: (world, change, _inputs, { afterwards: oldValues = {} }, plans) => {
     // Keep the output `afterwards` up to date until a host leaves or joins. Then the earlier resources' outputs apply.
     const needsUpdate =
       hasOperation(change, "return") || (hasNoOperations(change) && Object.keys(oldValues).length > 0);
-    return { afterwards: needsUpdate ? { ...oldValues, ...change.planners.outputsAfterReturn(world, change) } : {} };
+    if (!needsUpdate) return { afterwards: {} };
+    const parts = plans.map(({ outputsAfterReturn }) => outputsAfterReturn?.(world, change) ?? {});
+    return { afterwards: parts.reduce((all, part) => ({ ...all, ...part }), oldValues) };
   },
 } satisfies ResourceDefinition<object, { afterwards: Partial<OutputsAfterReturn> }>;

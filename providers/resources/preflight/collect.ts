@@ -20,7 +20,7 @@ export async function collectDecisionFacts(
   ledger: Ledger,
   isFirstRun: boolean,
 ): Promise<DecisionFacts> {
-  const { settings, chain } = session;
+  const { settings } = session;
   const unfinishedJoins = listOperations(ledger).filter(
     ({ operation }) => operation.direction === "in" && isUnfinished(operation),
   );
@@ -30,7 +30,7 @@ export async function collectDecisionFacts(
   const retiringMasters = filterKeys(startedRetirements(ledger, settings), (name) => !(name in removedMasters));
   const change = changeOf(
     withRetirements(withoutOpenOperations(ledger), { ...retiringMasters, ...removedMasters }),
-    chain.changeBasis(settings),
+    settings,
   );
 
   // The cluster is queried through the first master that answers, so masters that may not have joined yet come last.

@@ -26,6 +26,7 @@ import { withHostNames } from "../../engine/model/change-edits.ts";
 import { aliasesByHost, membersDown } from "../../engine/model/change-hosts.ts";
 import { withObservedNames } from "../../engine/model/host-names.ts";
 import { usesFlannel } from "../../engine/model/planner.ts";
+import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
@@ -38,6 +39,7 @@ export interface DecisionContext {
   /** The id of this run, which includes its date. */
   readonly run: string;
   readonly isFirstRun: boolean;
+  readonly plans: ResourcePlans;
   /** The risks that were acknowledged at the last `up`. */
   readonly acknowledged: readonly string[];
 }
@@ -61,12 +63,13 @@ export function decide(oldLedger: Ledger, facts: DecisionFacts, context: Decisio
   const names = { ...fieldByHost(updatedLedger, "names"), ...aliasesByHost(provisionalChange) };
   /** Returns a Change with the configured hosts, and with the masters that the given state lists as returning. */
   const changeFromConfig = (sourceLedger: Ledger): Change =>
-    withObservedNames(world, withHostNames(changeOf(sourceLedger, provisionalChange), names));
+    withObservedNames(world, withHostNames(changeOf(sourceLedger, settings), names));
   const initialInput: DecisionInput = {
     ledger: updatedLedger,
     world,
     change: changeFromConfig(closedLedger),
     isFirstRun: context.isFirstRun,
+    plans: context.plans,
     hasUnreachableHosts: hasUnreachableHosts(world, provisionalChange),
     newId,
   };

@@ -55,10 +55,11 @@ export const preflight = {
   plan: () => [],
   decide: async (session, oldInputs, oldLedger) => {
     const isFirstRun = !("masters" in oldInputs);
-    const context = { run: session.set, isFirstRun, acknowledged: oldInputs.acknowledge ?? [] };
+    const acknowledged = oldInputs.acknowledge ?? [];
+    const context = { run: session.set, isFirstRun, acknowledged, plans: session.chain.plans };
     return decide(oldLedger, await collectDecisionFacts(session, oldLedger, isFirstRun), context);
   },
-  checkChange: (world, change, before, { ledger, oldLedger, acknowledged: acknowledgedRisks, migrationRefusals }) => {
+  checkChange: (world, change, before, { ledger, oldLedger, acknowledged, migrationRefusals }, plans) => {
     const redeclareRefusals = refuseInvalidReturn(world, change, before, oldLedger);
     const earlyRefusals =
       redeclareRefusals.length > 0
@@ -66,14 +67,8 @@ export const preflight = {
         : [...refuseWrongReturnHost(world, change), ...refuseFreshMachines(world, change, before)];
     if (earlyRefusals.length > 0) return { refusals: earlyRefusals, transient: [], notes: [] };
     const resumedHosts = resumedRetirements(oldLedger);
-    const result = runPreflightChecks(
-      world,
-      change,
-      before,
-      fieldByHost(ledger, "identity"),
-      acknowledgedRisks,
-      resumedHosts,
-    );
+    const identities = fieldByHost(ledger, "identity");
+    const result = runPreflightChecks(world, change, before, plans, identities, acknowledged, resumedHosts);
     const isRefused = result.refusals.length + result.transient.length > 0;
     return isRefused ? { ...result, refusals: [...migrationRefusals, ...result.refusals] } : result;
   },

@@ -48,6 +48,7 @@ import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../../engine/model/check-result.ts";
 import { mergeLeavingNodes } from "../../engine/model/nodes.ts";
+import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import type { Change, KnownIdentities, World } from "../../engine/model/world.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { dedupeRefusals } from "../../formats/text/refusal.ts";
@@ -73,6 +74,7 @@ export function runPreflightChecks(
   world: World,
   change: Change,
   before: HostAddresses | undefined,
+  plans: ResourcePlans,
   identities: KnownIdentities = {},
   acceptedRisks: readonly string[] = [],
   resumedHosts: readonly string[] = [],
@@ -82,14 +84,14 @@ export function runPreflightChecks(
   const addressRefusals = refuseUnknownAddresses(world, change);
   const wrongHostRefusals = [
     // An unknown address may be a typo, so also report any problems with the other edits to the list of masters.
-    ...(addressRefusals.length > 0 ? (checkListChange(world, change, before).refusals ?? []) : []),
+    ...(addressRefusals.length > 0 ? (checkListChange(world, change, before, plans).refusals ?? []) : []),
     ...addressRefusals,
     ...refuseNameClash(change),
     ...refuseMixedUpAddresses(world, change),
     ...refuseWrongAddresses(world, onlyLeavingAs(change, "master"), before),
     ...refuseAmbiguousNodes(world, change),
     ...refuseNoRemainingEtcd(world, change),
-    ...refuseOcOnLeavingMaster(world, change),
+    ...refuseOcOnLeavingMaster(world, change, plans),
   ];
   if (wrongHostRefusals.length > 0) return { refusals: wrongHostRefusals, transient: [], notes: [] };
   const checks: PreflightCheck[] = [
@@ -135,7 +137,9 @@ export function runPreflightChecks(
     checkEarlyAcknowledgements,
   ];
   const results = checks.map((check) =>
-    runCheck(check.name, () => check(world, workerNodeChecks.has(check) ? mergeLeavingNodes(change) : change, before)),
+    runCheck(check.name, () =>
+      check(world, workerNodeChecks.has(check) ? mergeLeavingNodes(change) : change, before, plans),
+    ),
   );
   results.push(runCheck("checkDependents", () => checkDependents(world, mergeLeavingNodes(change), resumedHosts)));
   results.push(

@@ -8,9 +8,10 @@ import type { Finding } from "../../cluster/leftovers/finding.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { leavingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { hasNoOperations } from "../../engine/model/planner.ts";
+import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import { keepsAnotherRole } from "../../engine/model/search-patterns.ts";
 import type { Step } from "../../engine/model/step.ts";
-import type { Change, Planner, World } from "../../engine/model/world.ts";
+import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -36,8 +37,8 @@ declare module "../../engine/model/step.ts" {
 }
 
 /** Plans the report on each leaving host. Credentials are destroyed first, so the report lists those that remain. */
-export const planReport: Planner = (world, change) => {
-  const allFindings = leftoverFindings(world, change);
+export const planReport = (world: World, change: Change, plans: ResourcePlans): Step[] => {
+  const allFindings = leftoverFindings(world, change, plans);
   return Object.keys(leavingAs(change, "master", "etcd", "node")).flatMap((host, index): Step[] => {
     const facts = world.hosts[host];
     const unreachableReason = isReachable(facts)

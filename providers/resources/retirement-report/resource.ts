@@ -22,9 +22,9 @@ export const retirementReport = {
   list: "masters",
   retiresNodes: "until done",
   extraFacts: ["leftovers", "sdn"],
-  plan: (world, change) => [
+  plan: (world, change, _inputs, plans) => [
     ...planVerification(world, change),
-    ...planReport(world, change),
+    ...planReport(world, change, plans),
     ...planRecordFinished(change),
   ],
   summarize: (steps, _world, change) => {

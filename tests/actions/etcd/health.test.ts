@@ -235,7 +235,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
 describe("etcd's health", () => {
   for (const [what, state, refusals, transient, notes] of cases)
     it(what, () => {
-      const found = withRefusalMessages(checkEtcdHealth(state, change, undefined));
+      const found = withRefusalMessages(checkEtcdHealth(state, change));
       assertMessages(found.refusals, refusals);
       assertMessages(found.transient, transient);
       assertMessages(found.notes, notes);
@@ -263,7 +263,7 @@ describe("etcd's health", () => {
   ];
   for (const [what, state, of] of idle)
     it(`refuses nothing, but reports the certificate, if ${what}`, () => {
-      const found = withRefusalMessages(checkEtcdHealth(state, of, undefined));
+      const found = withRefusalMessages(checkEtcdHealth(state, of));
       assert.deepEqual([found.refusals ?? [], found.transient ?? []], [[], []]);
       assertMessages(found.notes, [/^The certificate \/etc\/etcd\/peer\.crt on master-1\.example\.com expired on/]);
       assert.deepEqual(etcdRefusals(state, of), []);

@@ -9,7 +9,7 @@ import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { RetirementRecord } from "../../../providers/engine/pages/follow-up.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
-import { retirementChain } from "../../../providers/resources/chain.ts";
+import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
 import { retirementReport } from "../../../providers/resources/retirement-report/resource.ts";
 import { SharedFactsHolder, noConnections, silentRecord } from "../../engine/lifecycle/fake-session-parts.ts";
@@ -116,7 +116,10 @@ describe("the search for leftovers", () => {
 });
 
 /** The report resource without its cluster verification, which would wait for kubelets and controllers. */
-const reporting = { ...retirementReport, plan: planReport };
+const reporting = {
+  ...retirementReport,
+  plan: (world: World, change: Change) => planReport(world, change, resourceChain),
+};
 
 describe("the final report", () => {
   let printed: string[] = [];

@@ -1,7 +1,7 @@
 /** Tests how each leftover is assigned to a resource or to the administrator, and how Preflight reports it. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { needsManualFix, leftoverFindings } from "../../../providers/checks/leftovers/findings.ts";
+import { leftoverFindings, needsManualFix } from "../../../providers/checks/leftovers/findings.ts";
 import { describeFindings, unsearchedPlaces } from "../../../providers/checks/leftovers/format.ts";
 import { findMatchingLines } from "../../../providers/cluster/host/patterns.ts";
 import type { ObjectMention } from "../../../providers/cluster/leftovers/cluster.ts";
@@ -14,6 +14,7 @@ import { leavingPatterns } from "../../../providers/engine/model/search-patterns
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
+import { resourceChain } from "../../../providers/resources/chain.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
@@ -125,6 +126,7 @@ describe("a retired master that remains a load balancer", () => {
     leftoverFindings(
       { ...world, leftovers: { hosts: { [node0]: { ...none, ...facts } }, cluster: { named: [], unknown: [] } } },
       change,
+      resourceChain,
     ).filter(({ on }) => on === node0);
 
   for (const host of [m3, "api.example.com"])
@@ -153,7 +155,7 @@ describe("a healthy cluster that loses master-3", () => {
     object("Lease", "kube-system", "kube-controller-manager", "holderIdentity"),
   ];
   it("every reference is removed by one of the resources", () => {
-    const found = leftoverFindings(withLeftovers(world, change, {}, objects), change);
+    const found = leftoverFindings(withLeftovers(world, change, {}, objects), change, resourceChain);
     assert.deepEqual(found.filter(({ outcome }) => needsManualFix(outcome)).map(summarize), []);
     const messages = found.map(summarize);
     for (const line of [
@@ -190,7 +192,7 @@ describe("a healthy cluster that loses master-3", () => {
     );
   });
   it("nothing is reported if no search was run, or if no host leaves", () => {
-    assert.deepEqual(leftoverFindings(world, change), []);
+    assert.deepEqual(leftoverFindings(world, change, resourceChain), []);
     const adopted = removalPlanOf(4, []);
     const quiet = judge(withLeftovers(adopted.world, adopted.change), adopted.change, mastersOf(4));
     assert.deepEqual(
@@ -211,7 +213,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
   const { world, change } = removalPlanOf(4, [3]);
   it("only the unedited line is left in a file that a resource edits", () => {
     const state = withFile(world, m1, "masterConfig", (text) => `${text}masterPublicURL: https://${m3}:8443\n`);
-    const found = leftoverFindings(withLeftovers(state, change), change).filter(
+    const found = leftoverFindings(withLeftovers(state, change), change, resourceChain).filter(
       ({ on, what }) => on === m1 && what.endsWith("config.yaml"),
     );
     assert.deepEqual(found.map(summarize), [
@@ -228,7 +230,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     const state = withFile(world, m1, "masterEnv", (text) =>
       replaceOrThrow(text, `${m3},`, `${m3},http://192.168.55.21:1,`),
     );
-    const found = leftoverFindings(withLeftovers(state, change), change).filter(
+    const found = leftoverFindings(withLeftovers(state, change), change, resourceChain).filter(
       ({ on, what }) => on === m1 && what.endsWith("master.env"),
     );
     assert.deepEqual(found.map(summarize), ["master-1 /etc/origin/master/master.env:3 → left"]);
@@ -242,6 +244,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
         change,
       ),
       change,
+      resourceChain,
     ).filter(({ on }) => on === lb0);
     assert.deepEqual(found.map(summarize), [
       "lb-0 /etc/haproxy/haproxy.cfg:27 → LoadBalancerPool",
@@ -252,6 +255,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     const found = leftoverFindings(
       withLeftovers(world, change, { [lb0]: [{ leaving: m3, path: "/etc/haproxy/old.cfg", lines: [3] }] }),
       change,
+      resourceChain,
     );
     assert.match(
       adviceOf(found, "/etc/haproxy/old.cfg"),
@@ -260,7 +264,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
   });
   it("references are left if their resource cannot compute its plan", () => {
     const state = withLeftovers(world, change);
-    const found = leftoverFindings({ ...state, hosts: unreachable(world, m1).hosts }, change);
+    const found = leftoverFindings({ ...state, hosts: unreachable(world, m1).hosts }, change, resourceChain);
     assert.ok(!found.some(({ outcome }) => !needsManualFix(outcome) && outcome.fixedBy === "MasterConfig"));
     assert.match(
       adviceOf(found, "/etc/origin/master/master.env"),
@@ -275,6 +279,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
         object("Endpoints", "kube-system", "etcd", "addresses"),
       ]),
       change,
+      resourceChain,
     );
     assert.match(
       adviceOf(found, "DaemonSet kube-service-catalog/apiserver (args)"),
@@ -299,6 +304,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
         object("DeploymentConfig", "default", "registry-console", "OPENSHIFT_OAUTH_PROVIDER_URL"),
       ]),
       change,
+      resourceChain,
     );
     const table: [string, RegExp][] = [
       [
@@ -337,7 +343,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     );
     const off = { ...state, hosts: { ...state.hosts, [m3]: { unreachable: "off" } } };
     const acknowledged = { ...change, settings: { ...change.settings, acknowledge: [`host-gone:${m3}`] } };
-    const found = leftoverFindings(off, acknowledged);
+    const found = leftoverFindings(off, acknowledged, resourceChain);
     assert.deepEqual(found.map(summarize), [
       "the cluster Endpoints default/kubernetes (addresses) → left",
       "the cluster Lease kube-system/kube-controller-manager (holderIdentity) → left",
@@ -448,7 +454,7 @@ describe("the plan of the report", () => {
   const { world, change } = removalPlanOf(5, [2, 3]);
   it("has one step for each leaving host, with the references to that host", () => {
     const more = { [m0]: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] };
-    const steps = planReport(withBalancer(withLeftovers(world, change, more), lb0, {}), change);
+    const steps = planReport(withBalancer(withLeftovers(world, change, more), lb0, {}), change, resourceChain);
     assert.deepEqual(
       steps.map(({ do: what, host }) => `${what} ${host}`),
       [`report ${m2}`, `report ${m3}`],
@@ -462,9 +468,10 @@ describe("the plan of the report", () => {
     }
   });
   it("does not check a host that is gone", () => {
-    const [step] = planReport(unreachable(world, m2), change);
+    const [step] = planReport(unreachable(world, m2), change, resourceChain);
     assert.match(step?.title ?? "", /the credentials that are probably still on this unreachable host/);
     assert.ok(step?.do === "report" && step.gone?.includes("Timed out"));
   });
-  it("is empty if no host leaves", () => assert.deepEqual(planReport(world, removalPlanOf(5, []).change), []));
+  it("is empty if no host leaves", () =>
+    assert.deepEqual(planReport(world, removalPlanOf(5, []).change, resourceChain), []));
 });

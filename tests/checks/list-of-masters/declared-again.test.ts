@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import { type Decision, noDecision } from "../../../providers/engine/ledger/decision.ts";
 import { storedLedger } from "../../../providers/engine/lifecycle/resource-ledger.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
+import { resourceChain } from "../../../providers/resources/chain.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
 import { withRefusalMessages } from "../../support/preflight.ts";
 import {
@@ -31,7 +32,7 @@ const decided = (known: object): Decision => ({
   oldLedger: storedLedger(preflight, { masters: mastersOf(3), retired: { [m3]: formerAddress }, known }),
 });
 const refusalsFor = (world: World, known: object) =>
-  withRefusalMessages(preflight.checkChange(world, change, mastersOf(3), decided(known))).refusals;
+  withRefusalMessages(preflight.checkChange(world, change, mastersOf(3), decided(known), resourceChain)).refusals;
 
 const noEtcd = { etcd: undefined, etcdOutput: "nothing listens on port 2379" };
 const worlds: [string, World][] = [

@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planStaticPods } from "../../../providers/actions/static-pods/plan.ts";
-import { clusterPlanners } from "../../../providers/engine/model/planner.ts";
+import { clusterPlanners } from "../../../providers/engine/model/resource-plans.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
+import { resourceChain } from "../../../providers/resources/chain.ts";
 import { planControllers } from "../../../providers/resources/controllers/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
@@ -42,7 +43,9 @@ describe("a master that was retired after the state was written", () => {
   it("causes no refusal and no step if it is reachable", () => {
     assert.deepEqual(judge(retiredWorld, change, four).refusals, []);
     assert.deepEqual(
-      [...clusterPlanners(change), planControllers, planStaticPods].flatMap((plan) => plan(retiredWorld, change)),
+      [...clusterPlanners(change, resourceChain), planControllers, planStaticPods].flatMap((plan) =>
+        plan(retiredWorld, change),
+      ),
       [],
     );
   });

@@ -7,8 +7,9 @@ import { fieldByHost } from "../../../providers/engine/ledger/ledger.ts";
 import { isLeaving } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change, KnownIdentities, World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
+import { resourceChain } from "../../../providers/resources/chain.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
-import { withRefusalMessages, preflightTexts as judge } from "../../support/preflight.ts";
+import { preflightTexts as judge, withRefusalMessages } from "../../support/preflight.ts";
 import {
   changeWithout,
   master,
@@ -81,10 +82,14 @@ describe("the stored identities", () => {
     const ledger = preflight.recordObserved(world, noChange, noDecision);
     assert.deepEqual(fieldByHost(ledger, "identity"), known);
     assert.equal(
-      preflight.checkChange(reinstalled(1), noChange, mastersOf(4), { ...noDecision, ledger }).refusals.length,
+      preflight.checkChange(reinstalled(1), noChange, mastersOf(4), { ...noDecision, ledger }, resourceChain).refusals
+        .length,
       1,
     );
-    assert.deepEqual(preflight.checkChange(reinstalled(1), noChange, mastersOf(4), noDecision).refusals, []);
+    assert.deepEqual(
+      preflight.checkChange(reinstalled(1), noChange, mastersOf(4), noDecision, resourceChain).refusals,
+      [],
+    );
   });
 });
 

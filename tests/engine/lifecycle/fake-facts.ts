@@ -4,7 +4,7 @@ import type { FactSource } from "../../../providers/engine/lifecycle/fact-access
 import { FactCache } from "../../../providers/engine/lifecycle/fact-cache.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { retirementChain } from "../../../providers/resources/chain.ts";
+import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 
 /** @param answer returns a host's output, or throws to make the host unreachable */
 export function fakeFactCache(
@@ -30,6 +30,6 @@ export function fakeFactCache(
         }),
       }) as unknown as RemoteHost,
   };
-  const looks = new FactCache(access, retirementChain.collectors);
+  const looks = new FactCache(access, retirementChain.collectors, resourceChain);
   return { access, looks };
 }

@@ -2,10 +2,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type FreshPlan, reasonNotDone } from "../../../providers/engine/lifecycle/apply-read-back.ts";
+import { removalPlanners } from "../../../providers/engine/model/resource-plans.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, Planner, World } from "../../../providers/engine/model/world.ts";
 import { planCaHandOvers } from "../../../providers/resources/certificate-authority/plan.ts";
-import { retirementChain } from "../../../providers/resources/chain.ts";
+import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import {
   master,
@@ -45,7 +46,7 @@ function firstStep(does: Step["do"], number = 0): { step: Step; plan: Planner; w
 const planners = (change: Change): Planner[] => [
   planCaHandOvers,
   planDrain,
-  ...change.removals.map(({ plan }) => plan),
+  ...removalPlanners(change, resourceChain).map(({ plan }) => plan),
 ];
 
 describe("every step of a removal", () => {

@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, it, mock } from "node:test";
+import { planFlannel } from "../../../providers/actions/plan-flannel.ts";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import type { ChangedFacts } from "../../../providers/engine/lifecycle/fact-cache.ts";
 import { Session } from "../../../providers/engine/lifecycle/session.ts";
@@ -20,8 +21,7 @@ import { asMasters, asNodes } from "../../../providers/formats/roles.ts";
 import { declaredHosts } from "../../../providers/formats/settings.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import type { RecordEntry } from "../../../providers/remote/record/entries.ts";
-import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
-import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { rowsPart } from "../../support/oc-output.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
@@ -73,7 +73,7 @@ class FakeHostSession {
     });
     const { [m3]: address = "", ...survivors } = four;
     this.change = withLeaving(
-      withStaying({ hosts: {}, ...changeBasis(settings) }, declaredHosts(settings, survivors)),
+      withStaying({ hosts: {}, settings }, declaredHosts(settings, survivors)),
       asMasters({ [m3]: address }),
     );
     this.session = new Session(retirementChain, settings, sshDriver);

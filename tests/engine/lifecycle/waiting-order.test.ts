@@ -10,7 +10,7 @@ import { resourceLabel } from "../../../providers/engine/model/inputs.ts";
 import { balancerBatches } from "../../../providers/engine/model/schedule.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
-import { retirementChain } from "../../../providers/resources/chain.ts";
+import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { mastersOf, removalPlanOf, settingsWith } from "../../support/world.ts";
 
 type BalancerSort = "reloads" | "restarts" | "command";
@@ -126,7 +126,7 @@ it("the plan, its details and its hash do not depend on the order in which the r
   const resources = declaredResources(retirementChain, change.settings).map(({ kind, inputs }) => ({
     kind,
     label: resourceLabel(kind, inputs),
-    steps: kind.plan(world, change, inputs),
+    steps: kind.plan(world, change, inputs, resourceChain),
   }));
   async function pageAfter(checked: typeof resources): Promise<string> {
     let shown = "";

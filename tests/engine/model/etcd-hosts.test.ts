@@ -5,12 +5,13 @@ import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { withObservedNames } from "../../../providers/engine/model/host-names.ts";
+import { removalPlanners } from "../../../providers/engine/model/resource-plans.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { declaredHosts } from "../../../providers/formats/settings.ts";
-import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
+import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { planSnapshot } from "../../../providers/resources/etcd-snapshot/plan.ts";
 import {
   type EtcdHosts,
@@ -43,7 +44,7 @@ function buildCluster(
   });
   const world = worldWithEtcdOn(places, leaving, declared);
   const change: Change = withLeaving(
-    withStaying({ hosts: {}, ...changeBasis(settings) }, declaredHosts(settings, pick(true))),
+    withStaying({ hosts: {}, settings }, declaredHosts(settings, pick(true))),
     asMasters(pick(false)),
   );
   return { world, change: withObservedNames(world, change) };
@@ -58,14 +59,15 @@ const refusalMessages = (world: World, change: Change, before?: Record<string, s
 function runAllSteps(world: World, change: Change): { steps: (readonly [string, Step])[]; then: World } {
   let then = world;
   const steps = declaredResources(retirementChain, change.settings).flatMap(({ kind, inputs }) =>
-    kind.plan(then, change, inputs).map((step) => {
+    kind.plan(then, change, inputs, resourceChain).map((step) => {
       then = worldAfter(then, step);
       return [kind.type, step] as const;
     }),
   );
   return { steps, then };
 }
-const left = (world: World, change: Change): Step[] => change.removals.flatMap(({ plan }) => plan(world, change));
+const left = (world: World, change: Change): Step[] =>
+  removalPlanners(change, resourceChain).flatMap(({ plan }) => plan(world, change));
 
 function assertEtcdUnchanged(places: EtcdHosts): void {
   const { world, change } = buildCluster(places, [3]);

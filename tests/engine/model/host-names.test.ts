@@ -8,10 +8,12 @@ import { type MasterFacts, parseMasterFacts } from "../../../providers/cluster/m
 import { withHostNames, withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { type HostNames, aliasesByHost, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { withDeclaredNames, withObservedNames } from "../../../providers/engine/model/host-names.ts";
+import { removalPlanners } from "../../../providers/engine/model/resource-plans.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { type HostAddresses, isReachable } from "../../../providers/formats/facts.ts";
 import { type ClusterHost, asMasters } from "../../../providers/formats/roles.ts";
+import { resourceChain } from "../../../providers/resources/chain.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
@@ -50,7 +52,7 @@ interface NamesOfHosts {
 /** Builds the facts of a healthy cluster that uses these names. */
 function buildCluster(leaving: readonly number[], names: NamesOfHosts, called: Record<string, HostNames> = {}) {
   const { declared, node, hostname = master, line = master } = names;
-  const { settings, removals, planners } = removalPlanOf(count, []).change;
+  const { settings } = removalPlanOf(count, []).change;
   const hosts = (some: readonly number[]): HostAddresses =>
     Object.fromEntries(some.map((n) => [declared(n), masterAddress(n)]));
   const staying = hosts(all.filter((n) => !leaving.includes(n)));
@@ -72,7 +74,7 @@ function buildCluster(leaving: readonly number[], names: NamesOfHosts, called: R
   const change: Change = withHostNames(
     withLeaving(
       withStaying(
-        { hosts: {}, settings: { ...settings, ...checkSettings(settingsWith(staying)) }, removals, planners },
+        { hosts: {}, settings: { ...settings, ...checkSettings(settingsWith(staying)) } },
         asMasters(staying),
       ),
       asMasters(hosts(leaving)),
@@ -125,11 +127,13 @@ for (const [shape, names] of Object.entries(namings))
     it("retires one of four masters, and no file that OpenShift reads refers to it afterwards", () => {
       const { world, change, before } = buildCluster([3], names, aliasesByHost(buildCluster([], names).change));
       assert.deepEqual(judge(world, change, before).refusals, []);
-      const steps = [planDrain, ...change.removals.map(({ plan }) => plan)].flatMap((plan) => plan(world, change));
+      const steps = [planDrain, ...removalPlanners(change, resourceChain).map(({ plan }) => plan)].flatMap((plan) =>
+        plan(world, change),
+      );
       const commands = steps.flatMap((step) => step.commands ?? []).join("\n");
       assert.match(commands, new RegExp(`oc adm drain ${names.node(3)} `));
       assert.match(commands, new RegExp(`oc delete node ${names.node(3)}$`, "m"));
-      const then = change.removals.reduce(
+      const then = removalPlanners(change, resourceChain).reduce(
         (state, { plan }) => plan(state, change).reduce((now, step) => worldAfter(now, step), state),
         world,
       );
@@ -143,7 +147,7 @@ for (const [shape, names] of Object.entries(namings))
       assert.ok(isReachable(then.inventory));
       for (const { text } of inventoryFiles(then.inventory)) assert.doesNotMatch(text, /master-3|ocp-m3/);
       assert.deepEqual(
-        change.removals.flatMap(({ plan }) => plan(then, change)),
+        removalPlanners(change, resourceChain).flatMap(({ plan }) => plan(then, change)),
         [],
       );
     });
@@ -209,7 +213,7 @@ describe("APIs and load balancers on port 443, with the controllers on the defau
     const { world, change } = hosts([3]);
     const { refusals, transient } = judge(world, change, mastersOf(count));
     assert.deepEqual([...refusals, ...transient], []);
-    const steps = change.removals.flatMap(({ plan }) => plan(world, change));
+    const steps = removalPlanners(change, resourceChain).flatMap(({ plan }) => plan(world, change));
     assert.deepEqual(
       steps.flatMap((step) => (step.do === "disable-manifest" ? [step.port] : [])),
       [8444, 443, 2379],

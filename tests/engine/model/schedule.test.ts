@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { type ScheduleStage, scheduleOf } from "../../../providers/engine/model/schedule.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
-import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
+import { planFlannel } from "../../../providers/actions/plan-flannel.ts";
 import { removalPlanOf } from "../../support/world.ts";
 
 const backup = (host: string): Step => ({ do: "backup", host, what: "master", title: "backup" });

@@ -7,6 +7,7 @@ import { type PlannedResource, goneMasterWarnings, outlineOf } from "../../../pr
 import { renderPlan } from "../../../providers/engine/pages/plan-page.ts";
 import { renderRunSummary } from "../../../providers/engine/pages/summary-page.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
+import { resourceChain } from "../../../providers/resources/chain.ts";
 import { runPreflightChecks } from "../../../providers/resources/preflight/run-checks.ts";
 import { checkedRefusals, manualReference, refusalsWithMessages, refusedHeading } from "../../support/preflight.ts";
 import { changeWithout, healthyWorld, master, mastersOf, removalPlanOf, unreachable } from "../../support/world.ts";
@@ -178,7 +179,7 @@ describe("a refusal", () => {
   });
   it("shows an `acknowledge` line with the new risks and those already accepted", () => {
     const { world, change } = removalPlanOf(3, [2], ["even-members", "local-data:m-9"]);
-    const { refusals } = runPreflightChecks(world, change, mastersOf(3));
+    const { refusals } = runPreflightChecks(world, change, mastersOf(3), resourceChain);
     assert.equal(refusals.length, 1);
     assert.match(
       renderRefusals(checkedRefusals(refusals), { ...unwrapped, acceptedRisks: change.settings.acknowledge }),
@@ -187,7 +188,10 @@ describe("a refusal", () => {
   });
   it("for too few masters suggests undoing the change before it offers the risk", () => {
     const { world, change } = removalPlanOf(3, [2]);
-    const page = renderRefusals(checkedRefusals(runPreflightChecks(world, change, mastersOf(3)).refusals), unwrapped);
+    const page = renderRefusals(
+      checkedRefusals(runPreflightChecks(world, change, mastersOf(3), resourceChain).refusals),
+      unwrapped,
+    );
     assert.match(
       page,
       /by mistake, put it back\.\n {2}To continue anyway, acknowledge `below-three-masters`\..*\nTo accept these risks, /s,
@@ -208,7 +212,10 @@ describe("a refusal", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const before = mastersOf(4);
     const page = (name: string) =>
-      renderRefusals(checkedRefusals(runPreflightChecks(unreachable(world, name), change, before).refusals), unwrapped);
+      renderRefusals(
+        checkedRefusals(runPreflightChecks(unreachable(world, name), change, before, resourceChain).refusals),
+        unwrapped,
+      );
     assert.match(
       page("master-3.example.com"),
       /only for a machine that is permanently powered off\. .* a master that still runs, its API server keeps serving .*\[host-gone:master-3\.example\.com\]\n\nSee /s,

@@ -3,7 +3,7 @@ import { declaredResources } from "../../../providers/engine/lifecycle/declared-
 import { leavingHostNames } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { Plan } from "../../../providers/engine/pages/outline.ts";
-import { retirementChain } from "../../../providers/resources/chain.ts";
+import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 
 /** Returns the plan that the checks of all resources would produce. */
@@ -15,7 +15,7 @@ export function planOf(world: World, change: Change, before: Plan["before"], mor
     steps:
       kind.always === true && before !== undefined && leavingHostNames(change).length === 0
         ? []
-        : kind.plan(world, change, inputs),
+        : kind.plan(world, change, inputs, resourceChain),
     ...(kind.summarize === undefined ? {} : { summarize: kind.summarize }),
   }));
   const attention = notes.filter((note) => !routine.includes(note));

@@ -7,7 +7,7 @@ import { diffOf, editsOfStep, renderSteps, stepLabel } from "../../../providers/
 import { type FileReplacement, isReachable } from "../../../providers/formats/facts.ts";
 import { maskLine } from "../../../providers/formats/text/mask.ts";
 import { planMembership } from "../../../providers/resources/etcd-membership/plan.ts";
-import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
+import { planMasterConfig } from "../../../providers/actions/plan-master-config.ts";
 import { cpuMilliseconds } from "../../support/cpu-time.ts";
 import { fileFactsOf, master, memberIdOf, removalPlanOf, withFile } from "../../support/world.ts";
 

@@ -13,7 +13,7 @@ import {
   readInventories,
 } from "../../../providers/formats/inventory/files.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
-import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
+import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import { fileFactsOf, removalPlanOf, worldAfter } from "../../support/world.ts";
 

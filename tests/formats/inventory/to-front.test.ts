@@ -5,7 +5,7 @@ import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
-import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
+import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import {
   caFactsAt,
   inventoryOfFile,

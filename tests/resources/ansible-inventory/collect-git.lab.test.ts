@@ -29,7 +29,7 @@ import { addressesOf, asNodes } from "../../../providers/formats/roles.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
 import { collectGitStatus } from "../../../providers/resources/ansible-inventory/collect.ts";
-import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
+import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import { inventoryText, master, removalPlanOf } from "../../support/world.ts";
 

@@ -40,7 +40,7 @@ import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
 import { checkEditsWithAnsible } from "../../../providers/resources/ansible-inventory/collect.ts";
-import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
+import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import { inventoryText, removalPlanOf } from "../../support/world.ts";
 import { withoutAnsible } from "./ansible.ts";

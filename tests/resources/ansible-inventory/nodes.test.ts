@@ -5,7 +5,7 @@ import { checkInventory } from "../../../providers/checks/inventory.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { HostAddresses } from "../../../providers/formats/facts.ts";
-import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
+import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import { largeInventory } from "../../formats/inventory/large.ts";
 import { cpuMilliseconds } from "../../support/cpu-time.ts";
 import { fileFactsOf, inventoryOfFile, inventoryText, master, mastersOf, removalPlanOf } from "../../support/world.ts";
@@ -16,7 +16,7 @@ const withoutNode = inventoryText(3).replace(/^node-0.*\n/m, "");
 const textAfter = (steps: readonly Step[]): string | undefined =>
   steps.find((step) => step.do === "edit-inventory")?.edit.after;
 const notesOf = (seen: World, change: Change): readonly string[] =>
-  checkInventory(seen, change, mastersOf(3)).notes ?? [];
+  checkInventory(seen, change, mastersOf(3), []).notes ?? [];
 
 it("a node is removed from every group, and the CA holder is moved to the top only if a master leaves too", () => {
   const text = (inventory: string): string =>

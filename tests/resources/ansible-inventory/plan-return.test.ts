@@ -5,7 +5,7 @@ import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
-import { planInventoryReturn } from "../../../providers/resources/ansible-inventory/plan-return.ts";
+import { planInventoryReturn } from "../../../providers/actions/inventory/plan-return.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
 import {
   fileFactsOf,

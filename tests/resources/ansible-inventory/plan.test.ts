@@ -6,7 +6,7 @@ import { leavingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { addressesOf } from "../../../providers/formats/roles.ts";
 import { FactsUnavailable } from "../../../providers/formats/text/refusal.ts";
-import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
+import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import { inventoryOfFile, inventoryText, removalPlanOf } from "../../support/world.ts";
 import { onlyStep } from "../plan-helpers.ts";
 

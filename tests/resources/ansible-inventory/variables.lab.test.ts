@@ -15,7 +15,7 @@ import type { StepContext } from "../../../providers/engine/lifecycle/session.ts
 import { type Unreachable, isReachable } from "../../../providers/formats/facts.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
-import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
+import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import { putInHome, useEmptyHome } from "../../remote/home.ts";
 import { preflightTexts } from "../../support/preflight.ts";
 import { masterAddress, mastersOf, removalPlanOf } from "../../support/world.ts";

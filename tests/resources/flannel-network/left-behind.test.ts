@@ -1,6 +1,7 @@
 /** Tests how FlannelNetwork handles failing nodes. The real resource runs on a fake session with simulated hosts. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
+import { planFlannel } from "../../../providers/actions/plan-flannel.ts";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import { parseNodeFacts } from "../../../providers/cluster/master/facts.ts";
 import { updateOperations } from "../../../providers/engine/ledger/ledger.ts";
@@ -14,8 +15,7 @@ import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
-import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
-import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { flannelNetwork } from "../../../providers/resources/flannel-network/resource.ts";
 import { decisionToRetire } from "../../engine/ledger/ledgers.ts";
 import {
@@ -132,7 +132,7 @@ class FlannelHosts {
     this.world = { ...this.world, nodes: { ...this.world.nodes, [name]: { ...facts, flanneld } } };
   }
   #write(name: string): void {
-    const declared = withStaying({ hosts: {}, ...changeBasis(this.settings), removals: [] }, asMasters(three));
+    const declared = withStaying({ hosts: {}, settings: this.settings }, asMasters(three));
     const change = withLeaving(declared, asMasters({ [m3]: four[m3] ?? "" }));
     const edit = planFlannel(this.world, change).find((step) => step.do === "edit" && step.host === name);
     this.world = worldAfter(this.world, edit ?? assert.fail(`${name} has nothing to edit`));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceFacts } from "../../../providers/cluster/host/facts.ts";
-import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
+import { planFlannel } from "../../../providers/actions/plan-flannel.ts";
 import { flanneldText, master, removalPlanOf, unreachable, withMaster, withNode } from "../../support/world.ts";
 import { briefSteps, worldAfterSteps } from "../plan-helpers.ts";
 

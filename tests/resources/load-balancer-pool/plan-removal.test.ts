@@ -5,7 +5,7 @@ import { planBalancer } from "../../../providers/actions/pools/plan.ts";
 import { canSetServerState } from "../../../providers/cluster/haproxy/server-state.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
-import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
+import { planMasterConfig } from "../../../providers/actions/plan-master-config.ts";
 import { haproxyText, removalPlanOf, replaceOrThrow, withBalancer, withHaproxyConfig } from "../../support/world.ts";
 import { changedText, onlyStep } from "../plan-helpers.ts";
 

@@ -29,7 +29,7 @@ import {
   serverLinesToStore,
   describeLostServerLines,
 } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
-import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
+import { planMasterConfig } from "../../../providers/actions/plan-master-config.ts";
 import {
   changeWithout,
   fileFactsOf,

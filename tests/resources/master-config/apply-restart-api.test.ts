@@ -9,7 +9,7 @@ import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { replaceFailures } from "../../../providers/remote/host/replace-script.ts";
 import { restartMaster } from "../../../providers/resources/master-config/apply-restart-api.ts";
-import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
+import { planMasterConfig } from "../../../providers/actions/plan-master-config.ts";
 import { failureWithFakeClock, withFakeClock } from "../../support/fake-clock.ts";
 import { leaderRowOf, rowsPart } from "../../support/oc-output.ts";
 import { master, probeOutput, removalPlanOf } from "../../support/world.ts";

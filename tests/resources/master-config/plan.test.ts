@@ -1,32 +1,31 @@
 /** Tests MasterConfig's plan: its edits, the order of the API restarts, and the report after a failed restart. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { mastersAwaitingRestart, planMasterConfig } from "../../../providers/actions/plan-master-config.ts";
 import { endpointRemovalCommands } from "../../../providers/cluster/api/change-scripts.ts";
 import { withLeaving, withRetired } from "../../../providers/engine/model/change-edits.ts";
 import { leavingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { outOfPoolMessages } from "../../../providers/engine/model/pools.ts";
-import { mastersAwaitingRestart } from "../../../providers/engine/model/restart-reasons.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { addressesOf } from "../../../providers/formats/roles.ts";
-import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
 import { masterConfig } from "../../../providers/resources/master-config/resource.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
   master,
-  removalPlanOf,
-  unreachable,
-  withBalancer,
-  withCluster,
   masterAddress,
   masterConfigText,
   masterEnvText,
   mastersOf,
   probedAt,
-  startedAt,
+  removalPlanOf,
   replaceOrThrow,
+  startedAt,
+  unreachable,
+  withBalancer,
+  withCluster,
   withFile,
-  withMaster,
   withHaproxyConfig,
+  withMaster,
   worldAfter,
 } from "../../support/world.ts";
 import { briefSteps, changedText } from "../plan-helpers.ts";

@@ -10,7 +10,7 @@ import { withReturning } from "../../../providers/engine/model/change-edits.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { restoreHostVars } from "../../../providers/resources/ansible-inventory/apply.ts";
-import { planInventoryReturn } from "../../../providers/resources/ansible-inventory/plan-return.ts";
+import { planInventoryReturn } from "../../../providers/actions/inventory/plan-return.ts";
 import { changeWithout, healthyWorld, inventoryText, master, masterAddress } from "../../support/world.ts";
 
 test("the newest variables are moved back, and the variables of other hosts are left alone", async (t) => {

@@ -13,7 +13,7 @@ import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
+import { retirementChain } from "../../../providers/resources/chain.ts";
 import { nodeDrain } from "../../../providers/resources/node-drain/resource.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
 import { decisionToRetire, retirementsIn } from "../../engine/ledger/ledgers.ts";
@@ -233,7 +233,7 @@ describe("the resources after Preflight", () => {
     const facts = (
       await cluster.session.collectFacts(
         withLeaving(
-          withStaying({ hosts: {}, ...changeBasis(cluster.session.settings) }, asMasters(three)),
+          withStaying({ hosts: {}, settings: cluster.session.settings }, asMasters(three)),
           asMasters({ [m3]: masterAddress(3) }),
         ),
       )

@@ -6,16 +6,18 @@ import { type QuorumState, quorum } from "../../../providers/cluster/etcd/quorum
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { withLeaving, withLogIns, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { leavingHostNames, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
+import { removalPlanners } from "../../../providers/engine/model/resource-plans.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
+import { resourceChain } from "../../../providers/resources/chain.ts";
 import { chainPlanners } from "../../support/chain-planners.ts";
 import { type ResultWithMessages, preflightTexts as judge } from "../../support/preflight.ts";
 import {
   archivedCaOf,
-  caFactsAt,
   ca,
+  caFactsAt,
   changeWithout,
   etcdManifestText,
   fileFactsOf,
@@ -29,15 +31,15 @@ import {
   nodeAddresses,
   poweredOff,
   removalPlanOf,
-  sha256OfText,
   replaceOrThrow,
+  sha256OfText,
   unreachable,
   withBalancer,
   withCluster,
   withEtcd,
   withFile,
-  withMaster,
   withHaproxyConfig,
+  withMaster,
   withNode,
   worldAfter,
 } from "../../support/world.ts";
@@ -128,7 +130,7 @@ describe("an address that belongs to another host is the only refusal, because o
       `${old} is being retired, but its name or address is still configured. The entry of master-1.example.com in \`openshift-masters:masters\` also uses the address ${address}, so retiring ${old} could affect a host that must stay. Check the name and address of master-1.example.com in \`openshift-masters:masters\`, and correct them if they are wrong. If you did not mean to retire ${old}, undo the edit that removed its entry.`,
     ]);
     assert.deepEqual(
-      asked.removals.flatMap(({ plan }) => plan(world, asked)),
+      removalPlanners(asked, resourceChain).flatMap(({ plan }) => plan(world, asked)),
       [],
     );
   });

@@ -17,7 +17,7 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { planBackups } from "../../../providers/backup/plan.ts";
 import { findReasonNotToDestroy } from "../../../providers/checks/destroying-credentials.ts";
 import { destroyFilesScript } from "../../../providers/cluster/credentials/destroy-script.ts";
-import { parseHashedFiles, hashedFilesScript } from "../../../providers/cluster/credentials/facts.ts";
+import { hashedFilesScript, parseHashedFiles } from "../../../providers/cluster/credentials/facts.ts";
 import { destroyableCredentials } from "../../../providers/cluster/credentials/table.ts";
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
@@ -25,7 +25,7 @@ import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, KnownIdentities, World } from "../../../providers/engine/model/world.ts";
 import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
-import { retirementChain } from "../../../providers/resources/chain.ts";
+import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
 import { retirementReport } from "../../../providers/resources/retirement-report/resource.ts";
@@ -55,7 +55,10 @@ const change: Change = {
 /** The Change after all earlier resources have run. */
 const retiredChange = declaredResources(retirementChain, change.settings)
   .filter(({ kind }) => kind.always !== true)
-  .reduce((world, { kind, inputs }) => kind.plan(world, change, inputs).reduce(worldAfter, world), before.world);
+  .reduce(
+    (world, { kind, inputs }) => kind.plan(world, change, inputs, resourceChain).reduce(worldAfter, world),
+    before.world,
+  );
 const facts = retiredChange.hosts[name];
 const machine = isReachable(facts) ? facts.identity.machineId : assert.fail("not reachable");
 const identities: KnownIdentities = { [name]: { machine } };
@@ -376,7 +379,7 @@ describe("nothing is destroyed", () => {
 describe("the plan", () => {
   const keeps: Change = before.change;
   it("destroys before it reports, and shows the commands", () => {
-    const [first, second, ...more] = planReport(before.world, change);
+    const [first, second, ...more] = planReport(before.world, change, resourceChain);
     assert.deepEqual([first?.do, second?.do, more], ["destroy-credentials", "report", []]);
     const commands = first?.commands?.join("\n") ?? "";
     assert.match(commands, /^shred -u -- \/etc\/origin\/master\/admin\.kubeconfig /);
@@ -391,7 +394,7 @@ describe("the plan", () => {
       [unreachable(before.world, name), change],
     ] as const)
       assert.deepEqual(
-        planReport(world, of).map((step) => [step.do, "destroyed" in step]),
+        planReport(world, of, resourceChain).map((step) => [step.do, "destroyed" in step]),
         [["report", false]],
       );
   });
@@ -401,7 +404,8 @@ describe("the plan", () => {
     assert.deepEqual(backups(keeps), [false, false, false, false]);
   });
   it("the plan's summary line mentions the destruction", () => {
-    const line = (of: Change) => retirementReport.summarize(planReport(before.world, of), before.world, of).on;
+    const line = (of: Change) =>
+      retirementReport.summarize(planReport(before.world, of, resourceChain), before.world, of).on;
     assert.equal(line(keeps), "check cluster health; list what still refers to master-3, and its credentials");
     assert.equal(
       line(change),

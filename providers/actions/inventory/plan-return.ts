@@ -1,5 +1,5 @@
 /** Plans to add healthy masters that are missing from the inventory, using their lines in its backup copies. */
-import { caHostsAfterReturn } from "../../actions/inventory/leaving.ts";
+import { caHostsAfterReturn } from "./leaving.ts";
 import { type InventoryFacts, hostVarsOf, originalHostVarsPath } from "../../cluster/inventory/facts.ts";
 import { returningMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";

@@ -1,20 +1,20 @@
 /** Plans the edits of master-config.yaml and master.env on the remaining masters, and the restarts of their APIs. */
-import { withAdoptedServers } from "../../actions/pools/changed-pools.ts";
-import { describePoolRemoval, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
-import { endpointRemovalCommands } from "../../cluster/api/change-scripts.ts";
-import { leasesHeldBy } from "../../cluster/api/leases.ts";
-import { apiManifestPath, restartAnnotation } from "../../cluster/master/restart-annotation.ts";
-import { masterPaths } from "../../cluster/paths.ts";
-import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
+import { withAdoptedServers } from "./pools/changed-pools.ts";
+import { describePoolRemoval, putBackStep } from "./pools/plan-out-of-service.ts";
+import { endpointRemovalCommands } from "../cluster/api/change-scripts.ts";
+import { leasesHeldBy } from "../cluster/api/leases.ts";
+import { apiManifestPath, restartAnnotation } from "../cluster/master/restart-annotation.ts";
+import { masterPaths } from "../cluster/paths.ts";
+import { onlyLeavingAs } from "../engine/model/change-edits.ts";
 import {
   adoptedMasters,
   allWithRole,
   hasOperation,
   stayingHosts,
   stayingMasters,
-} from "../../engine/model/change-hosts.ts";
-import { identityOf } from "../../engine/model/identity.ts";
-import { clientUrlToAdd, incomingMembers, noProxyItems } from "../../engine/model/joining.ts";
+} from "../engine/model/change-hosts.ts";
+import { identityOf } from "../engine/model/identity.ts";
+import { clientUrlToAdd, incomingMembers, noProxyItems } from "../engine/model/joining.ts";
 import {
   type EditedList,
   type ListEditor,
@@ -25,14 +25,14 @@ import {
   noHostEverLeft,
   noHostLeaves,
   requireMasterFacts,
-} from "../../engine/model/planner.ts";
-import { haproxyNames, isOutOfPool } from "../../engine/model/pools.ts";
-import { faultOnMaster } from "../../engine/model/read-back.ts";
-import { isApiOlderThanConfig, isRestartUnderWay, usesTooFewMembers } from "../../engine/model/restart-reasons.ts";
-import type { Step } from "../../engine/model/step.ts";
-import type { Change, Planner, World } from "../../engine/model/world.ts";
-import type { HostIdentity } from "../../formats/addresses.ts";
-import { type FileFacts, ifReachable } from "../../formats/facts.ts";
+} from "../engine/model/planner.ts";
+import { haproxyNames, isOutOfPool } from "../engine/model/pools.ts";
+import { faultOnMaster } from "../engine/model/read-back.ts";
+import { isApiOlderThanConfig, isRestartUnderWay, usesTooFewMembers } from "../engine/model/restart-reasons.ts";
+import type { Step } from "../engine/model/step.ts";
+import type { Change, Planner, World } from "../engine/model/world.ts";
+import type { HostIdentity } from "../formats/addresses.ts";
+import { type FileFacts, ifReachable } from "../formats/facts.ts";
 import {
   addClientUrl,
   addNoProxy,
@@ -41,10 +41,10 @@ import {
   dropNoProxy,
   isEtcdUrl,
   masterCountOf,
-} from "../../formats/master-config.ts";
-import { FactsUnavailable, undefinedIfRefused } from "../../formats/text/refusal.ts";
+} from "../formats/master-config.ts";
+import { FactsUnavailable, undefinedIfRefused } from "../formats/text/refusal.ts";
 
-declare module "../../engine/model/step.ts" {
+declare module "../engine/model/step.ts" {
   interface Steps {
     "restart-master": {
       readonly node: HostIdentity;
@@ -210,4 +210,13 @@ function describeConfigEdit(list: EditedList): string {
     oldCount === newCount ? "" : `set masterCount to ${newCount ?? ""}`,
   ];
   return parts.filter((part) => part !== "").join(", ");
+}
+
+/** Returns the masters whose running API still uses a removed host, because the setting `restart` is `later`. */
+export function mastersAwaitingRestart(world: World, change: Change): string[] {
+  if (change.settings.restart === "now") return [];
+  const changeWithRestart = { ...change, settings: { ...change.settings, restart: "now" as const } };
+  return planMasterConfig(world, changeWithRestart).flatMap((step) =>
+    step.do === "restart-master" ? [step.host] : [],
+  );
 }

@@ -1,5 +1,5 @@
 /** Plans the git commits for the setting `inventory.commit`, including edits that an earlier run did not commit. */
-import { describeGroupRemoval, leavingIdentities, maxNamesInTitle } from "../../actions/inventory/leaving.ts";
+import { describeGroupRemoval, leavingIdentities, maxNamesInTitle } from "./leaving.ts";
 import { type InventoryFacts, editableFiles } from "../../cluster/inventory/facts.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";

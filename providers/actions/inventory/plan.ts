@@ -6,7 +6,7 @@ import {
   leavingHostVars,
   leavingIdentities,
   maxNamesInTitle,
-} from "../../actions/inventory/leaving.ts";
+} from "./leaving.ts";
 import {
   type InventoryFacts,
   type InventoryFileFacts,

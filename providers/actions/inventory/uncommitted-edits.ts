@@ -1,10 +1,5 @@
 /** Finds the edits that an earlier run made and did not commit, by replaying them on the committed files. */
-import {
-  caHoldersByGroup,
-  caHostsToPutFirst,
-  caHostsAfterReturn,
-  leavingIdentities,
-} from "../../actions/inventory/leaving.ts";
+import { caHoldersByGroup, caHostsToPutFirst, caHostsAfterReturn, leavingIdentities } from "./leaving.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../../cluster/inventory/facts.ts";
 import { withHostNames, withLeaving, withNodesLeaving } from "../../engine/model/change-edits.ts";
 import {

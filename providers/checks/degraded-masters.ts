@@ -1,17 +1,11 @@
 /** Reports degraded or cordoned masters, and refuses a retirement if no remaining master runs the controllers. */
 import { uncordonCommand } from "../cluster/commands.ts";
 import { controllersPod } from "../cluster/paths.ts";
+import { adoptedMasters, leavingAs, rejoiningMasters, stayingMasters } from "../engine/model/change-hosts.ts";
 import {
-  adoptedMasters,
-  hasOperation,
-  leavingMasters,
-  rejoiningMasters,
-  stayingMasters,
-} from "../engine/model/change-hosts.ts";
-import {
-  type PreflightResult,
   type MasterFault,
   type PreflightCheck,
+  type PreflightResult,
   formatFault,
 } from "../engine/model/check-result.ts";
 import { cordonedMasters, findMasterFaults } from "../engine/model/health/health.ts";
@@ -37,7 +31,7 @@ function checkRemainingControllers(
   world: World,
   change: Change,
 ): Partial<PreflightResult> {
-  if (leavingMasters(change).length === 0 && !hasOperation(change, "nodeRemoval")) return {};
+  if (Object.keys(leavingAs(change, "master", "node")).length === 0) return {};
   const masters = stayingMasters(change);
   const faults = allFaults.filter(({ part }) => part === "controllers");
   if (masters.length === 0 || faults.length < masters.length) return {};

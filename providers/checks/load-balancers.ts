@@ -15,7 +15,7 @@ import {
   capitalizeReason,
   mergeCheckResults,
 } from "../engine/model/check-result.ts";
-import { mergeLeavingNodes } from "../engine/model/nodes.ts";
+import { everyRole, forRoles } from "../engine/model/nodes.ts";
 import { hasNoOperations } from "../engine/model/planner.ts";
 import { identityAtBalancer } from "../engine/model/pools.ts";
 import type { Change, World } from "../engine/model/world.ts";
@@ -31,7 +31,6 @@ import { escapeControls } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
 import { findBrokenHosts } from "./broken-hosts.ts";
-import { checkSharedBalancer } from "./shared-balancers.ts";
 
 export const checkLoadBalancers: PreflightCheck = (world, change) => {
   const { withApiDown } = findBrokenHosts(world, change);
@@ -44,8 +43,7 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
     };
     return { refusals: [new Refusal("balancer-unreachable", explanation, { about: name, remedies: ["repair"] })] };
   });
-  const sharedHostResults = Object.keys(world.balancers).map((name) => checkSharedBalancer(name, world, change));
-  return mergeCheckResults([...results, ...sharedHostResults, { notes: commandPoolNotes(change) }]);
+  return mergeCheckResults([...results, { notes: commandPoolNotes(change) }]);
 };
 
 /** Checks `apiPort` of each load balancer of kind `command`. A wrong port would take all masters out of service. */
@@ -263,7 +261,7 @@ export const poolsLeftEmpty = (world: World, change: Change): PoolAtRisk[] =>
     const settings = change.settings.loadBalancers[balancer];
     if (!isReachable(facts) || settings?.kind !== "haproxy") return [];
     const sections = undefinedIfRefused(() =>
-      emptiableSections(facts.config, facts, settings, mergeLeavingNodes(change)),
+      emptiableSections(facts.config, facts, settings, forRoles(everyRole, change)),
     );
     return (sections ?? []).map((section) => ({ balancer, section, risk: loneServerRisk(backendOf(section)) }));
   });

@@ -1,10 +1,9 @@
 /** Checks that a haproxy running on a master or a node can be distinguished from the host's other services. */
 import type { BalancerFacts } from "../cluster/haproxy/facts.ts";
 import { portOfApi } from "../cluster/haproxy/probe.ts";
-import { allWithRole, returningMasters } from "../engine/model/change-hosts.ts";
-import type { PreflightResult } from "../engine/model/check-result.ts";
+import { allWithRole, leavesAs, returningMasters } from "../engine/model/change-hosts.ts";
+import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
-import { isLeavingNode } from "../engine/model/nodes.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { hostApiPort, isAddressOf } from "../formats/addresses.ts";
 import { ifReachable } from "../formats/facts.ts";
@@ -15,11 +14,14 @@ import type { Explanation } from "../formats/text/explained-error.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
 
-export function checkSharedBalancer(name: string, world: World, change: Change): Partial<PreflightResult> {
+export const checkSharedBalancers: PreflightCheck = (world, change) =>
+  mergeCheckResults(Object.keys(world.balancers).map((name) => checkSharedBalancer(name, world, change)));
+
+function checkSharedBalancer(name: string, world: World, change: Change): Partial<PreflightResult> {
   const [entry, facts] = [change.settings.loadBalancers[name], ifReachable(world.balancers[name])];
   if (entry?.kind !== "haproxy" || facts === undefined) return {};
   const isMaster = name in allWithRole(change, "master") || name in returningMasters(change);
-  if (!isMaster && !isLeavingNode(name, change)) return {};
+  if (!isMaster && !leavesAs(name, change, "node")) return {};
   const apiPort = isMaster ? hostApiPort(identityOf(name, change)) : undefined;
   const problems = [
     ...(isMaster ? apiPortProblems(name, entry, facts, change) : []),

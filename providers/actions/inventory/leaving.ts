@@ -5,13 +5,13 @@ import { editInventoryFolder } from "../../cluster/inventory/ignored-files.ts";
 import { caDetails } from "../../cluster/master/ca-transfer.ts";
 import {
   type KnownHosts,
-  keepsBalancer,
   leavesAs,
   leavingHostNames,
   returningMasters,
+  sharesRole,
   stayingHosts,
 } from "../../engine/model/change-hosts.ts";
-import { stayingEtcdHosts, identityOf } from "../../engine/model/identity.ts";
+import { identityOf, stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
@@ -23,7 +23,7 @@ import { noVarsFiles } from "../../formats/inventory/model/inventory.ts";
 import { type KeptGroup, formatGroups, nonEtcdGroups } from "../../formats/inventory/model/leave-group.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type CaCopy, findCaHolders, hasSameCertificate, caHolderAfter } from "../ca-holders.ts";
+import { type CaCopy, caHolderAfter, findCaHolders, hasSameCertificate } from "../ca-holders.ts";
 
 export const maxNamesInTitle = 5;
 
@@ -35,10 +35,9 @@ export const leavingIdentities = (change: KnownHosts): LeavingIdentity[] =>
   leavingHostNames(change).map((name) => {
     const identity = identityOf(name, change);
     if (!leavesAs(name, change, "master", "node")) return { ...identity, onlyEtcd: true };
-    const isStaying = leavesAsNode(name, change) && Object.hasOwn(stayingHosts(change), name);
     const keptGroups: KeptGroup[] = [
-      ...(isStaying && name in stayingEtcdHosts(change) ? (["etcd"] as const) : []),
-      ...(keepsBalancer(name, change) ? (["lb"] as const) : []),
+      ...(leavesAsNode(name, change) && name in stayingEtcdHosts(change) ? (["etcd"] as const) : []),
+      ...(sharesRole(name, change, "balancer") ? (["lb"] as const) : []),
     ];
     return keptGroups.length === 0 ? identity : { ...identity, keeps: keptGroups };
   });

@@ -1,5 +1,5 @@
 /** Finds what depends on a host that is being retired: data, egress IPs, workloads, and the clients of its haproxy. */
-import { keepsBalancer, leavingHosts, fullyLeavingHosts } from "../../engine/model/change-hosts.ts";
+import { fullyLeavingHosts, leavingHosts, sharesRole } from "../../engine/model/change-hosts.ts";
 import { type Dependents, joinDependents } from "../../engine/model/dependent.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { findStoredData } from "./data.ts";
@@ -16,7 +16,7 @@ export function hostsLeavingCluster(change: Change): string[] {
 
 /** Reports that the host is still a declared load balancer. This is not a loss, because its haproxy keeps running. */
 const findBalancerClients = (name: string, _world: World, change: Change): Partial<Dependents> =>
-  keepsBalancer(name, change)
+  sharesRole(name, change, "balancer")
     ? { found: [{ relation: "is still configured as a load balancer, so do not power it off or wipe it" }] }
     : {};
 

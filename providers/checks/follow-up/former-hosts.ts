@@ -12,7 +12,7 @@ import { successorOf } from "../../engine/model/declared-hosts.ts";
 import { isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
-import { mergeLeavingNodes } from "../../engine/model/nodes.ts";
+import { everyRole, forRoles } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { addressMatcher } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
@@ -34,7 +34,7 @@ export function changeThatRetires(names: readonly string[], ledger: Ledger, sett
   const reopenedLedger = updateOperations(withoutOpenOperations(ledger), ({ operation }) =>
     operationIds.has(operation.id) ? { state: "open" } : undefined,
   );
-  return mergeLeavingNodes(changeOf(reopenedLedger, settings));
+  return forRoles(everyRole, changeOf(reopenedLedger, settings));
 }
 
 export const storedMachineIdOf = ({ identity, node }: HostRecord = {}): string | undefined =>

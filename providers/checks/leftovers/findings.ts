@@ -8,7 +8,7 @@ import { type AdviceContext, adviceFor, isKubeconfig } from "../../cluster/lefto
 import { objectAdvice, objectArgs } from "../../cluster/leftovers/object-advice.ts";
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
-import { isLeaving, keepsBalancer, leavingHostNames, staysAs } from "../../engine/model/change-hosts.ts";
+import { isLeaving, leavingHostNames, sharesRole, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
 import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
@@ -54,7 +54,7 @@ export function leftoverFindings(world: World, change: Change, plans: ResourcePl
       const fixedLines = lines.filter((line) => removedLines.has(line));
       const left = lines.filter((line) => !removedLines.has(line) && !serverLines.has(line));
       const kubeconfig = parsedKubeconfig && { cluster: parsedKubeconfig.cluster, isCurrent: false };
-      const caveat = keepsBalancer(leaving, change)
+      const caveat = sharesRole(leaving, change, "balancer")
         ? "The retired host keeps running as a load balancer. If the line is for that load balancer (haproxy's port or a keepalived peer), keep the line and skip the rest of this advice. Continue only if the line is for the master's API or etcd. "
         : "";
       const advice = caveat + adviceFor({ path, leaving, ...adviceContext, ...(kubeconfig && { kubeconfig }) });
@@ -92,14 +92,14 @@ const nodeServiceOf = ({ hosts }: World): string =>
 
 /** Checks whether a URL points to the haproxy on a leaving host instead of its API. That haproxy keeps running. */
 const pointsToHaproxy = (url: string, name: string, change: Change): boolean =>
-  keepsBalancer(name, change) &&
+  sharesRole(name, change, "balancer") &&
   URL.canParse(url) &&
   Number(new URL(url).port || 443) !== hostApiPort(identityOf(name, change));
 
 /** Returns the program that depends on this kubeconfig, or undefined if only administrators use it. */
 function clientOf(path: string, hostName: string, change: Change): ApiClientKind | undefined {
   // This host only runs haproxy. Its kubelet was stopped when it was retired.
-  if (keepsBalancer(hostName, change) && !staysAs(hostName, change, "node")) return undefined;
+  if (sharesRole(hostName, change, "balancer") && !staysAs(hostName, change, "node")) return undefined;
   if (path.startsWith(`${masterPaths.nodeFolder}/`)) return "kubelet";
   if (!staysAs(hostName, change, "master")) return undefined;
   if (path === masterPaths.adminKubeconfig) return "oc";

@@ -3,6 +3,7 @@ import { isRouterPod } from "../../actions/drain/capacity.ts";
 import { isEvictable } from "../../actions/drain/dry-run.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
+import { leavingHostNames } from "../../engine/model/change-hosts.ts";
 import {
   type PreflightCheck,
   type PreflightResult,
@@ -12,7 +13,6 @@ import {
 } from "../../engine/model/check-result.ts";
 import { nodesMatchingHostName, realNodeName } from "../../engine/model/foreign-machines.ts";
 import { nodeNameOf, stayingEtcdHosts } from "../../engine/model/identity.ts";
-import { leavingNodeNames } from "../../engine/model/nodes.ts";
 import { identityAtBalancer, poolsOfLeavingNodes } from "../../engine/model/pools.ts";
 import { type Change, type World, cannotBeDrained, isAcknowledgedGone } from "../../engine/model/world.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
@@ -29,7 +29,7 @@ import { refuseUnlessGone, refuseUnreadableHost } from "../reaching-the-hosts/un
 export const checkLeavingNodes: PreflightCheck = (world, change) => {
   const cluster = ifReachable(world.cluster);
   if (cluster === undefined || cluster.unknown.length > 0) return {};
-  const results = leavingNodeNames(change).map((name): Partial<PreflightResult> => {
+  const results = leavingHostNames(change).map((name): Partial<PreflightResult> => {
     const node = cluster.nodes.find((candidate) => candidate.name === name);
     if (node === undefined) return checkMissingNode(name, world);
     const facts = world.hosts[name];
@@ -152,7 +152,7 @@ export const checkUnmanagedRouters: PreflightCheck = ({ room, balancers }, chang
         isReachable(facts) &&
         trueUnlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)).length > 0),
     );
-  const hosts = leavingNodeNames(change).filter(
+  const hosts = leavingHostNames(change).filter(
     (name) => routers.some(({ node }) => node === nodeNameOf(name, change)) && !isInPool(name),
   );
   if (hosts.length === 0) return {};

@@ -14,7 +14,7 @@ import {
   fieldByHost,
   operationsOn,
 } from "../../engine/ledger/ledger.ts";
-import { keepsBalancer } from "../../engine/model/change-hosts.ts";
+import { sharesRole } from "../../engine/model/change-hosts.ts";
 import { declaredEntries } from "../../engine/model/declared-hosts.ts";
 import { realNodeName } from "../../engine/model/foreign-machines.ts";
 import { describeMachineChange, nodeNameOf } from "../../engine/model/identity.ts";
@@ -69,7 +69,7 @@ export function decideNodes(input: DecisionInput): NodeDecision {
       };
     // A node has not moved to `etcd.hosts` or `loadBalancers` if it was already listed there before.
     const wasDeclaredIn = (role: string): boolean =>
-      role === "etcd.hosts" ? name in etcdHosts : role === "loadBalancers" && keepsBalancer(name, change);
+      role === "etcd.hosts" ? name in etcdHosts : role === "loadBalancers" && sharesRole(name, change, "balancer");
     const successor = [name, node.address, node.logIn?.sshAddress ?? name, node.node ?? name]
       .flatMap((word) => hostsByAlias.get(canonicalAddress(word)) ?? [])
       .find((host) => !(host.name === name && wasDeclaredIn(host.role)));

@@ -107,11 +107,12 @@ export function changeOf(
     const isDeclared = Object.hasOwn(masters, name) || Object.hasOwn(settings.etcd.hosts, name);
     const configuredLogin = isDeclared || operations.removal ? hostLoginSettings(settings, name) : undefined;
     const recordedLogin = operations.removal && !isDeclared ? record.logIn : undefined;
+    const balancer = sharedBalancerState(name, ledger, settings);
     return omitUndefined<ChangeHost>({
       keeps: operations.return ? undefined : stayingHost,
       operations,
-      lost: lostRolesOf(record, Object.hasOwn(masters, name)),
-      sharedBalancer: sharedBalancerState(name, ledger, settings),
+      lost: { ...lostRolesOf(record, Object.hasOwn(masters, name)), ...(balancer === "deleted" && { balancer: true }) },
+      sharedRoles: balancer === "declared" ? ["balancer"] : undefined,
       dependents: openRemovalsOf(record).find((removal) => removal.dependents)?.dependents,
       uncleaned: settings.etcHosts === "clean" && declaredHost === undefined ? uncleanedHostOf(record) : undefined,
       isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,

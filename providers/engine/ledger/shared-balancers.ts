@@ -5,14 +5,17 @@
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import { type Settings, haproxiesIn } from "../../formats/settings.ts";
-import type { ChangeHost } from "../model/change-hosts.ts";
 import { type Ledger, fieldByHost, removalsOn, withField } from "./ledger.ts";
 
 /** The `acknowledge` entry that lets this program stop managing a load balancer whatever its pools still list. */
 export const forgottenBalancerRisk = (name: string): string => `balancer-forgotten:${name}`;
 
 /** Checks whether a recorded load balancer is still declared. Undefined if unrecorded, or replaced by another one. */
-export function sharedBalancerState(name: string, ledger: Ledger, settings: Settings): ChangeHost["sharedBalancer"] {
+export function sharedBalancerState(
+  name: string,
+  ledger: Ledger,
+  settings: Settings,
+): "declared" | "deleted" | undefined {
   const address = ownValue(ledger.hosts, name)?.sharedBalancer;
   if (address === undefined) return undefined;
   const isSameAddress = (other: string): boolean => canonicalAddress(other) === canonicalAddress(address);

@@ -35,7 +35,7 @@ import { withoutForeignMachines } from "../model/foreign-machines.ts";
 import { withDeclaredNames, withObservedNames } from "../model/host-names.ts";
 import { identityOf, nodeNameOf } from "../model/identity.ts";
 import { missingMasters } from "../model/inventory.ts";
-import { mergeLeavingNodes } from "../model/nodes.ts";
+import { everyRole, forRoles } from "../model/nodes.ts";
 import { hasNoOperations, noHostEverLeft, noHostLeaves, usesFlannel } from "../model/planner.ts";
 import { balancerProbeOptions } from "../model/pools.ts";
 import { type ResourcePlans, isStillReferenced } from "../model/resource-plans.ts";
@@ -176,7 +176,7 @@ export class FactCache {
     const collect: CollectFacts = (extra) =>
       cacheIfFresh(
         `${extra} ${unreachableNames}`,
-        () => this.#collectors[extra](this.#session, baseWorld, mergeLeavingNodes(known), collect),
+        () => this.#collectors[extra](this.#session, baseWorld, forRoles(everyRole, known), collect),
         apiOnlyFacts.includes(extra) ? clusterOrigin : mixedOrigin,
       );
     const extraResults = await Promise.all(extras.map(collect));
@@ -204,7 +204,7 @@ export class FactCache {
 
   async #collectBaseFacts(change: Change, halfRetired: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
     const leavingNow = filterKeys(leavingAs(change, "master", "etcd"), (name) => !halfRetired.has(name));
-    const changeWithNodes = mergeLeavingNodes(change);
+    const changeWithNodes = forRoles(everyRole, change);
     const nodes = addressesOf(leavingNodes(change));
     const [hosts, balancers, inventory, initialCluster, local] = await Promise.all([
       this.hosts({ ...stayingAs(change, "master", "etcd"), ...returningMasters(change), ...leavingNow, ...nodes }),
@@ -263,7 +263,7 @@ export class FactCache {
     if (!needsNodes) return {};
     // The probe also searches each node for references to the leaving hosts, so it needs those hosts' aliases.
     const world = noHostLeaves(change) ? undefined : { ...(await pendingFacts), nodes: {} };
-    const targets = world ? leavingPatterns(world, mergeLeavingNodes(withObservedNames(world, change))) : [];
+    const targets = world ? leavingPatterns(world, forRoles(everyRole, withObservedNames(world, change))) : [];
     return this.#queueNodeProbe(extras.includes("nodes") ? cacheSeconds : nodeCacheSeconds, targets);
   }
 
@@ -326,7 +326,7 @@ export class FactCache {
       unreachable:
         "no query was sent, because no master would remain after this change. Check the entries in `openshift-masters:masters`",
     };
-    const leavingNames = Object.keys(leavingAs(mergeLeavingNodes(change), "node"));
+    const leavingNames = Object.keys(leavingAs(forRoles(everyRole, change), "node"));
     const stayingAddresses = stayingAs(change, "master");
     // If no master counts as staying, because the only one is provisionally marked as returning, query that one.
     const masters = Object.keys(stayingAddresses).length > 0 ? stayingAddresses : returningMasters(change);

@@ -58,7 +58,7 @@ export function describeCommandsSent(
 /** Returns the hosts whose retirement this step is part of. A step about one node counts only for that node. */
 export function hostsRetiredBy(kind: ResourceKind, step: Step, change: Change): string[] {
   const subjectHost = "node" in step && typeof step.node === "string" ? step.node : step.host;
-  if (kind.retiresNodes === undefined) return retiringHosts(change);
+  if (!kind.roles.includes("node")) return retiringHosts(change);
   if (isLeavingNode(subjectHost, change)) return [subjectHost];
   const nodes = isLeaving(subjectHost, change) ? [] : leavingNodeNames(change);
   return [...retiringHosts(change), ...nodes.filter((name) => step.do !== "balance" || step.takesOut?.includes(name))];

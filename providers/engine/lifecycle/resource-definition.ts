@@ -25,6 +25,8 @@ export interface ResourceDefinition<I = object, O = object> extends ResourceDecl
   readonly updateOn?: readonly string[];
   /** The names of the resource's own outputs. The inputs and `record`, which every resource has, are not listed. */
   readonly outputs?: readonly string[];
+  /** Set if the resource has no work for a retired node once its Node object is gone. */
+  readonly needsNodeObject?: true;
   readonly extraFacts?: readonly ExtraFacts[];
   /** Returns the steps that still have to be run. It must be a pure function. */
   plan(world: World, change: Change, inputs: I, plans: ResourcePlans): Step[];

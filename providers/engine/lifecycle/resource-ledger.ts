@@ -8,7 +8,7 @@ import { parseLedger } from "../ledger/parse.ts";
 import { type Inputs, addressesOfInput, withoutHosts } from "../model/inputs.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 
-type LedgerOwner = Pick<ResourceKind, "removals" | "list" | "retiresNodes" | "always" | "endsRun">;
+type LedgerOwner = Pick<ResourceKind, "removals" | "list" | "roles" | "needsNodeObject" | "always" | "endsRun">;
 
 export const storedLedger = ({ list }: Pick<LedgerOwner, "list">, properties: Inputs): Ledger =>
   parseLedger(properties, {
@@ -21,7 +21,7 @@ export function unprocessedOperations(kind: LedgerOwner, ledger: Ledger, olds: I
   if (!(kind.list in olds)) return [];
   const processedIds = new Set(listOperations(storedLedger(kind, olds)).map(({ operation }) => operation.id));
   return listOperations(ledger).filter(({ name, role, operation }) => {
-    if (processedIds.has(operation.id) || (role === "node" && kind.retiresNodes === undefined)) return false;
+    if (processedIds.has(operation.id) || !kind.roles.includes(role)) return false;
     // In old state formats, a resource has no record of masters that were retired before it was created. Skip those.
     const isLegacyRemoval = operation.inherited === true && role === "master" && operation.direction === "out";
     return !isLegacyRemoval || name in addressesOfInput(olds[kind.list]);
@@ -30,7 +30,7 @@ export function unprocessedOperations(kind: LedgerOwner, ledger: Ledger, olds: I
 
 /** The report and a node's retirement must be retried after a failure, even if the host is already retired by then. */
 export const mustBeRetried = (kind: LedgerOwner, operations: readonly ListedOperation[]): boolean =>
-  kind.endsRun === true || (kind.retiresNodes === "until done" && operations.some(({ role }) => role === "node"));
+  kind.endsRun === true || (!kind.needsNodeObject && operations.some(({ role }) => role === "node"));
 
 interface ResourceRun {
   readonly kind: LedgerOwner;
@@ -48,7 +48,7 @@ function shouldProcess({ name, role, operation }: ListedOperation, isNew: boolea
   // If a run was interrupted just after a master rejoined etcd, the rejoin must still be verified and recorded.
   const needsVerifying = isUnreported && role === "etcd" && state === "done" && operation.inherited !== true;
   if (direction === "in") return state === "open" || needsVerifying;
-  if (role === "node") return decision.presentNodes.includes(name) || (isNew && kind.retiresNodes === "until done");
+  if (role === "node") return decision.presentNodes.includes(name) || (isNew && !kind.needsNodeObject);
   if (role === "etcd") return state === "open" || isNew;
   const references = decision.staleListings[name];
   const onlyIfListedIn = kind.removals?.(settings)[0]?.onlyIfListedIn;

@@ -12,14 +12,17 @@ export interface KnownHosts {
   readonly hosts: Readonly<Record<string, ChangeHost>>;
 }
 
+/** A role that the state records beside `master` or `node`, so that a reused name is not mistaken for it. */
+type SharedRole = Extract<Role, "balancer">;
+
 export interface ChangeHost {
   /** The host's address and remaining roles. Undefined if the host is not declared, or is a returning master. */
   readonly keeps?: ClusterHost;
   readonly operations?: HostOperations;
   /** The roles that the host has lost, in this change or earlier. For information only: it causes no steps. */
   readonly lost?: LostRoles;
-  /** Set for a load balancer that was also a master or a node. Shows whether it is still in `loadBalancers`. */
-  readonly sharedBalancer?: "declared" | "deleted";
+  /** The other roles of a master or a node, which its retirement leaves alone. */
+  readonly sharedRoles?: readonly SharedRole[];
   /** Descriptions of what depends on a host that is being retired, as recorded by Preflight. */
   readonly dependents?: readonly string[];
   /** Set if a retired or leaving host may still be listed in /etc/hosts files, and `etcHosts` is `clean`. */
@@ -36,7 +39,7 @@ export interface ChangeHost {
 export interface HostOperations {
   /** The host's address and the roles it gives up. No roles means that it has left, but config files still list it. */
   readonly removal?: ClusterHost;
-  /** Set if the host was deleted from `nodes`. Only resources that retire nodes treat this as a removal. */
+  /** Set if the host was deleted from `nodes`. `forRoles` makes it the `removal` for the role `node`. */
   readonly nodeRemoval?: ClusterHost;
   readonly return?: ReturningMaster;
   /** Set if the host's member rejoins etcd. Until then, the host lacks the role `etcd`. */
@@ -50,6 +53,8 @@ export interface LostRoles {
   readonly master?: string;
   readonly etcd?: ClusterHost;
   readonly node?: NodeBinding;
+  /** Set if a load balancer on a master or a node was deleted from `loadBalancers`. */
+  readonly balancer?: true;
 }
 
 export interface UncleanedHost {
@@ -104,7 +109,7 @@ export const returningHosts = selector(({ operations }) => operations?.return);
 export const rejoiningMasters = nameSelector(({ operations }) => operations?.rejoin);
 export const adoptedMasters = nameSelector(({ operations }) => operations?.adoption);
 export const membersDown = nameSelector(({ isMemberDown }) => isMemberDown);
-export const deletedSharedBalancers = nameSelector(({ sharedBalancer }) => sharedBalancer === "deleted" || undefined);
+export const deletedSharedBalancers = nameSelector(({ lost }) => lost?.balancer);
 export const retiredMasters = selector(({ lost }) => lost?.master);
 export const removedMembers = selector(({ lost }) => lost?.etcd);
 export const retiredNodeBindings = selector(({ lost }) => lost?.node);
@@ -141,9 +146,9 @@ export const staysAs = (name: string, change: KnownHosts, ...roles: readonly Rol
 export const leavesAs = (name: string, change: KnownHosts, ...roles: readonly Role[]): boolean =>
   hasRole(leavingHosts(change), name, ...roles);
 
-/** True if the host is also declared as a haproxy, which keeps running after the host is retired as master or node. */
-export const keepsBalancer = (name: string, { hosts }: KnownHosts): boolean =>
-  ownValue(hosts, name)?.sharedBalancer === "declared";
+/** True if the machine has this role too, and continues in it after it is retired as a master or a node. */
+export const sharesRole = (name: string, { hosts }: KnownHosts, role: SharedRole): boolean =>
+  ownValue(hosts, name)?.sharedRoles?.includes(role) === true;
 
 export const leavingHostNames = (change: KnownHosts): string[] => Object.keys(leavingHosts(change));
 
@@ -168,7 +173,8 @@ export const retiringHosts = (change: KnownHosts): string[] =>
 /** Returns the leaving hosts that are not declared in any other role. */
 export const fullyLeavingHosts = (change: KnownHosts): string[] =>
   Object.keys(leavingHosts(change)).filter(
-    (name) => (leavesAs(name, change, "master") && !keepsBalancer(name, change)) || !(name in stayingHosts(change)),
+    (name) =>
+      (leavesAs(name, change, "master") && !sharesRole(name, change, "balancer")) || !(name in stayingHosts(change)),
   );
 
 /** Returns the address of each host that has one of the roles, with staying hosts before leaving hosts. */

@@ -3,16 +3,9 @@ import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { withRole } from "../../formats/roles.ts";
 import { withLeaving } from "./change-edits.ts";
-import {
-  keepsBalancer,
-  leavingHostNames,
-  leavingHosts,
-  loginsOf,
-  returningHosts,
-  stayingHosts,
-} from "./change-hosts.ts";
+import { leavingHostNames, leavingHosts, loginsOf, returningHosts, sharesRole, stayingHosts } from "./change-hosts.ts";
 import { stayingEtcdHosts } from "./identity.ts";
-import { mergeLeavingNodes, withoutLeavingNodes } from "./nodes.ts";
+import { type RetiredRoles, controlPlaneRoles, forRoles } from "./nodes.ts";
 import type { Change } from "./world.ts";
 
 /** A declared host that has the name or address of a leaving host. */
@@ -49,7 +42,7 @@ export function successorOf(name: string, change: Change): Successor | undefined
     [leavingHosts(change)[name]?.address ?? name, loginsOf(change)[name]?.sshAddress ?? name].map(canonicalAddress),
   );
   for (const [role, otherName, { address, sshAddress }] of declaredEntries(change)) {
-    if (otherName === name && role === "loadBalancers" && keepsBalancer(name, change)) continue;
+    if (otherName === name && role === "loadBalancers" && sharesRole(name, change, "balancer")) continue;
     if (otherName === name && role !== "etcd.hosts" && onlyLeavesEtcd(name, address, change)) continue;
     if (otherName === name) return { name: otherName, role, sharedText: `the name ${name}` };
     const sharedAddress = [address, sshAddress].find(
@@ -75,11 +68,9 @@ function withoutReplacedHosts(change: Change): Change {
     : withLeaving(change, hostsToRemove);
 }
 
-/** Returns the change that a resource plans for. It includes leaving nodes only if the resource retires nodes. */
-export function changeToPlan({ retiresNodes }: { readonly retiresNodes?: string }, change: Change): Change {
-  const hosts = withoutReplacedHosts(withoutLeavingNodes(change));
-  return retiresNodes === undefined ? hosts : mergeLeavingNodes(hosts);
-}
+/** Returns the change that a resource with these roles plans for. */
+export const changeToPlan = ({ roles }: { readonly roles: RetiredRoles }, change: Change): Change =>
+  forRoles(roles, withoutReplacedHosts(forRoles(controlPlaneRoles, change)));
 
 /** Returns a sentence to add to any advice to shut this host down. Empty unless a declared haproxy runs on the host. */
 export const balancerWarning = (name: string, { settings }: Pick<Change, "settings">): string =>

@@ -1,15 +1,9 @@
-/** Includes or excludes the leaving nodes among a change's leaving hosts, as only some resources retire nodes. */
+/** Selects the leaving hosts that a check or a resource applies to, by the role in which each host is retired. */
 import { filterKeys, mapValues } from "../../formats/collections.ts";
+import type { ClusterHost, ClusterHosts, Role } from "../../formats/roles.ts";
 import type { NodeBinding } from "../ledger/ledger.ts";
 import { withHostNames, withLeaving } from "./change-edits.ts";
-import {
-  type HostNames,
-  type KnownHosts,
-  hasOperation,
-  leavingHosts,
-  leavingNodes,
-  retiredNodeBindings,
-} from "./change-hosts.ts";
+import { type HostNames, type KnownHosts, leavingHosts, leavingNodes, retiredNodeBindings } from "./change-hosts.ts";
 
 export type NodeBindings = Readonly<Record<string, NodeBinding>>;
 
@@ -17,18 +11,21 @@ export const leavingNodeNames = (change: KnownHosts): string[] => Object.keys(le
 
 export const isLeavingNode = (name: string, change: KnownHosts): boolean => Object.hasOwn(leavingNodes(change), name);
 
-export const mergeLeavingNodes = <T extends KnownHosts>(change: T): T =>
-  hasOperation(change, "nodeRemoval")
-    ? withLeaving(change, { ...leavingHosts(change), ...leavingNodes(change) })
-    : change;
+/** A master is retired in the role `master`, although it also runs a node and may have an etcd member. */
+export type RetiredRoles = readonly Exclude<Role, "balancer">[];
+export const controlPlaneRoles: RetiredRoles = ["master", "etcd"];
+export const everyRole: RetiredRoles = ["master", "etcd", "node"];
 
-export const withoutLeavingNodes = <T extends KnownHosts>(change: T): T =>
-  hasOperation(change, "nodeRemoval")
-    ? withLeaving(
-        change,
-        filterKeys(leavingHosts(change), (name) => !isLeavingNode(name, change)),
-      )
-    : change;
+const retiredAs = ({ roles }: ClusterHost): RetiredRoles[number] =>
+  roles.includes("master") ? "master" : roles.includes("node") ? "node" : "etcd";
+
+/** Returns the change in which exactly the hosts that are retired in these roles count as leaving. */
+export function forRoles<T extends KnownHosts>(roles: RetiredRoles, change: T): T {
+  const select = (hosts: ClusterHosts) => filterKeys(hosts, (_name, host) => roles.includes(retiredAs(host)));
+  const selected = { ...select(leavingHosts(change)), ...select(leavingNodes(change)) };
+  const isSame = JSON.stringify(selected) === JSON.stringify(leavingHosts(change));
+  return isSame ? change : withLeaving(change, selected);
+}
 
 /** Sets the aliases of the change's hosts to `names`, plus the recorded aliases of the leaving nodes. */
 export const withNamesOfNodes = <T extends KnownHosts>(change: T, names: Readonly<Record<string, HostNames>>): T =>

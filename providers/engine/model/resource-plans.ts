@@ -5,6 +5,7 @@ import { withAdopted, withNodesLeaving, withRejoining, withRetiredNodes } from "
 import { hasOperation } from "./change-hosts.ts";
 import { changeToPlan } from "./declared-hosts.ts";
 import type { OutputsAfterReturn } from "./inputs.ts";
+import type { RetiredRoles } from "./nodes.ts";
 import type { Step } from "./step.ts";
 import type { Change, Planner, RemainingReference, World } from "./world.ts";
 
@@ -21,7 +22,8 @@ interface RemovalPlan {
 
 export interface DeclaredPlans {
   readonly type: string;
-  readonly retiresNodes?: "while the Node is there" | "until done";
+  /** The resource works on the hosts that are retired in these roles. Its plans see no other host as leaving. */
+  readonly roles: RetiredRoles;
   /** Returns the planners that remove leaving hosts. Preflight counts a host as retired once they plan no steps. */
   removals?(settings: Settings): readonly RemovalPlan[];
   /** The resource's part of restoring a master, by stage. MasterReturn runs these steps. */

@@ -1,11 +1,12 @@
 /** Removes retired hosts from the Ansible inventory (vendor's guide, sections 5.2.1.3 step 5 and 5.2.1.4 step 3). */
+import { inventoryReturnNotes, planRemovalAndReturn } from "../../actions/inventory/plan-return.ts";
+import { planInventory } from "../../actions/inventory/plan.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import { everyRole } from "../../engine/model/nodes.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { inventoryGroups } from "../../formats/inventory/files.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { commitInventory, moveHostVars, replaceInventoryFile, restoreHostVars } from "./apply.ts";
-import { inventoryReturnNotes, planRemovalAndReturn } from "../../actions/inventory/plan-return.ts";
-import { planInventory } from "../../actions/inventory/plan.ts";
 
 export const ansibleInventory = {
   type: "AnsibleInventory",
@@ -14,7 +15,7 @@ export const ansibleInventory = {
   inputs: ({ inventory: { path = "" } }) => ({ path }),
   outputs: ["inventory"],
   list: "masters",
-  retiresNodes: "until done",
+  roles: everyRole,
   updateOn: ["path"],
   extraFacts: ["ansible", "git", "returnFacts"],
   plan: planRemovalAndReturn,

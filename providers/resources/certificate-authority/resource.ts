@@ -8,6 +8,7 @@ import { withMastersInInventory } from "../../actions/inventory/plan-return.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { membersDown } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
+import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { formatStepHosts } from "../../engine/pages/outline.ts";
@@ -20,6 +21,7 @@ export const certificateAuthority = {
   name: "certificate-authority",
   outputs: ["certificateAuthorities"],
   list: "masters",
+  roles: controlPlaneRoles,
   extraFacts: ["holderArchives"],
   plan: (world, change) => {
     const handOvers = planCaHandOvers(world, change);

@@ -4,6 +4,7 @@
  * controllers have a leader. The manifest is moved to disabled/, never deleted.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { formatStepHosts } from "../../engine/pages/outline.ts";
 import { planControllers } from "./plan.ts";
 
@@ -11,6 +12,7 @@ export const controllers = {
   type: "Controllers",
   name: "controllers",
   list: "masters",
+  roles: controlPlaneRoles,
   plan: planControllers,
   summarize: (steps, _world, change) => ({
     what: "controllers",

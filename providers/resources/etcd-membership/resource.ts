@@ -15,6 +15,7 @@ import { membersDown } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { incomingMembers } from "../../engine/model/joining.ts";
 import { stayingEtcd, stayingMembers } from "../../engine/model/members.ts";
+import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
@@ -44,6 +45,7 @@ export const etcdMembership = {
   }),
   outputs: ["etcd"],
   list: "members",
+  roles: controlPlaneRoles,
   plan: planRemovalsOrJoins,
   restores: { "config files": planEtcdConfReturn },
   summarize: (steps, _world, change) => {

@@ -20,6 +20,7 @@ import { masterPaths } from "../../cluster/paths.ts";
 import { removedHostsIn } from "../../engine/ledger/parse.ts";
 import type { LocalProbes, StoredSnapshot } from "../../engine/lifecycle/probes.ts";
 import type { BackupFileOwner, ResourceDefinition, StepRecord } from "../../engine/lifecycle/resource-definition.ts";
+import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
@@ -46,6 +47,7 @@ export const etcdSnapshot = {
   inputs: ({ backup: { stamp, drill } }) => ({ stamp, ...(drill && { drill }) }),
   outputs: ["snapshot", "configs"],
   list: "masters",
+  roles: controlPlaneRoles,
   updateOn: ["stamp", "drill"],
   plan: (world, change) => [
     ...planSnapshot(world, change),

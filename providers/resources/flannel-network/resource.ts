@@ -12,6 +12,7 @@ import {
   unreachableNodes,
 } from "../../actions/plan-flannel.ts";
 import type { AllNodesResource, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { restartFlannel } from "./apply-restart.ts";
@@ -22,6 +23,7 @@ export const flannelNetwork = {
   inputs: ({ nodes }) => ({ nodes: addressesOf(nodes) }),
   outputs: ["left"],
   list: "masters",
+  roles: controlPlaneRoles,
   updateOn: ["nodes"],
   extraFacts: ["nodes"],
   plan: planFlannel,

@@ -5,6 +5,7 @@
  */
 import { recordOnMasters, sshRecordWriter } from "../../actions/apply-record-end.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import { everyRole } from "../../engine/model/nodes.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -17,7 +18,7 @@ export const hostsFile = {
   inputs: ({ restart }) => ({ restart }),
   list: "masters",
   updateOn: ["restart"],
-  retiresNodes: "until done",
+  roles: everyRole,
   extraFacts: ["hostsCleanup"],
   plan: (world, change, _inputs, plans) => planHostsCleanup(world, change, plans),
   restores: { "/etc/hosts": planHostsRestore },

@@ -1,13 +1,7 @@
 /** Records haproxy's server lines in the stack's state, so that they can be restored if they go missing. */
 import { restoreLostLines } from "../../actions/pools/plan.ts";
 import { withStaying } from "../../engine/model/change-edits.ts";
-import {
-  keepsBalancer,
-  leavesAs,
-  leavingHosts,
-  stayingHosts,
-  stayingMasters,
-} from "../../engine/model/change-hosts.ts";
+import { leavesAs, leavingHosts, sharesRole, stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
@@ -54,7 +48,7 @@ export function serverLinesToStore(
   // A host that stops being a master but stays as a load balancer keeps its master role, so its lines are stored.
   const remainingHosts = filterKeys(
     stayingHosts(change),
-    (name) => !(leavesAs(name, change, "master") && keepsBalancer(name, change)),
+    (name) => !(leavesAs(name, change, "master") && sharesRole(name, change, "balancer")),
   );
   const hosts = { ...leavingHosts(change), ...remainingHosts };
   const names = Object.keys(withRole(hosts, "master"));

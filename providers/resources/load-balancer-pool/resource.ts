@@ -10,7 +10,7 @@ import { describeServersNotUp, planBalancer } from "../../actions/pools/plan.ts"
 import { backendOf } from "../../cluster/haproxy/server-state.ts";
 import type { FactKeeper, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import type { PoolsOutput } from "../../engine/model/inputs.ts";
-import { isLeavingNode } from "../../engine/model/nodes.ts";
+import { everyRole, isLeavingNode } from "../../engine/model/nodes.ts";
 import type { World } from "../../engine/model/world.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import { defaultApiPort, endpointsAtPort } from "../../formats/addresses.ts";
@@ -43,7 +43,7 @@ export const loadBalancerPool = {
   },
   outputs: ["pools"],
   list: "servers",
-  retiresNodes: "until done",
+  roles: everyRole,
   updateOn: ["loadBalancer", "config", "service"],
   plan: (world, change, { loadBalancer, lines }) => planBalancer(loadBalancer, lines)(world, change),
   restores: { "load balancer": planPoolsReturn },

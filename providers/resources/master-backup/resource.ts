@@ -18,6 +18,7 @@ import {
 import { removedHostsIn } from "../../engine/ledger/parse.ts";
 import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
 import type { BackupFileOwner, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -43,6 +44,7 @@ export const masterBackup = {
   inputs: ({ backup: { stamp } }) => ({ stamp }),
   outputs: ["backups"],
   list: "masters",
+  roles: controlPlaneRoles,
   updateOn: ["stamp"],
   plan: (world, change) => [
     ...planBackups(world, change),

@@ -8,6 +8,7 @@ import { takeOutNeeds } from "../../actions/pools/apply-out-of-service.ts";
 import { leasesHeldBy } from "../../cluster/api/leases.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { leavingMasters } from "../../engine/model/change-hosts.ts";
+import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
@@ -21,6 +22,7 @@ export const masterConfig = {
   /** `restart` is an input only while its value is `later`, so that changing it back to `now` triggers an update. */
   inputs: ({ restart }) => (restart === "later" ? { restart } : {}),
   list: "masters",
+  roles: controlPlaneRoles,
   updateOn: ["restart"],
   plan: planMasterConfig,
   restores: { "config files": planMasterConfigReturn, "restart API": planRestartsAfterReturn },

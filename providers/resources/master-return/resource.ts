@@ -8,6 +8,7 @@ import { takeOutNeeds, takeOutOfPools } from "../../actions/pools/apply-out-of-s
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { hasOperation } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
+import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { hasNoOperations } from "../../engine/model/planner.ts";
 import { planRestoreStages } from "../../engine/model/resource-plans.ts";
 import { afterReturn, lostMemberRemoval } from "../../engine/model/returns.ts";
@@ -21,6 +22,7 @@ export const masterReturn = {
   name: "return",
   outputs: ["afterwards"],
   list: "masters",
+  roles: controlPlaneRoles,
   extraFacts: ["returnFacts", "hostsRestore", "returnEgress"],
   plan: (world, change, _inputs, plans) => planRestoreStages(world, change, plans),
   restores: { host: planReturningHosts },

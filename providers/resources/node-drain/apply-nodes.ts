@@ -7,7 +7,7 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { leavingHosts } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
-import { leavingNodeNames, mergeLeavingNodes } from "../../engine/model/nodes.ts";
+import { everyRole, forRoles, leavingNodeNames } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
@@ -38,7 +38,7 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
       return triedPodCount === from ? undefined : `${triedPodCount} of ${pluralize(from, "pod")} checked`;
     },
   );
-  const leavingNodes = Object.keys(leavingHosts(mergeLeavingNodes(context.change))).map((node) =>
+  const leavingNodes = Object.keys(leavingHosts(forRoles(everyRole, context.change))).map((node) =>
     nodeNameOf(node, context.change),
   );
   const scheduledPods = podsOfWorkload(pods).filter(({ node }) => node !== "" && !leavingNodes.includes(node));

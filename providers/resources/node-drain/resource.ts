@@ -5,7 +5,7 @@
  */
 import { mustMove, namespacedName } from "../../actions/drain/dry-run.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
-import { isLeavingNode } from "../../engine/model/nodes.ts";
+import { everyRole, isLeavingNode } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
@@ -22,7 +22,8 @@ export const nodeDrain = {
   type: "NodeDrain",
   name: "drain",
   list: "masters",
-  retiresNodes: "while the Node is there",
+  roles: everyRole,
+  needsNodeObject: true,
   extraFacts: ["budgets", "room"],
   plan: planDrain,
   summarize: summarizeDrain,

@@ -1,5 +1,6 @@
 /** Stops and disables a leaving host's node service, and deletes its Node, but only after its etcd member is gone. */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import { everyRole } from "../../engine/model/nodes.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import { deleteNode, stopNodeService } from "./apply.ts";
 import { planNodeRemoval } from "./plan.ts";
@@ -8,7 +9,8 @@ export const nodeRemoval = {
   type: "NodeRemoval",
   name: "nodes",
   list: "masters",
-  retiresNodes: "while the Node is there",
+  roles: everyRole,
+  needsNodeObject: true,
   plan: planNodeRemoval,
   summarize: (steps, _world, change) => {
     const nodes = steps.map((step) => (step.do === "delete-node" ? step.node : step.host));

@@ -6,9 +6,9 @@ import { identitiesToKeep } from "../../checks/host-identities.ts";
 import { refuseInvalidReturn } from "../../checks/list-of-masters/changed-list.ts";
 import { refuseFreshMachines } from "../../checks/list-of-masters/new-machines.ts";
 import { refuseWrongReturnHost } from "../../checks/list-of-masters/returning-masters.ts";
-import { fieldByHost, declaredHostsIn, withField } from "../../engine/ledger/ledger.ts";
-import type { RunDecider, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
-import { mergeLeavingNodes } from "../../engine/model/nodes.ts";
+import { declaredHostsIn, fieldByHost, withField } from "../../engine/ledger/ledger.ts";
+import type { ResourceDefinition, RunDecider } from "../../engine/lifecycle/resource-definition.ts";
+import { everyRole, forRoles } from "../../engine/model/nodes.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
@@ -35,7 +35,7 @@ export const preflight = {
     ),
   }),
   list: "masters",
-  retiresNodes: "until done",
+  roles: everyRole,
   updateOn: ["acknowledge", "etcdHosts", "withoutEtcd"],
   extraFacts: [
     "budgets",
@@ -81,7 +81,7 @@ export const preflight = {
       acknowledgedRisks,
     });
     const updatedLedger = withSavedEgress(withField(ledger, "identity", identities), world, change);
-    return withRecordedDependents(updatedLedger, world, mergeLeavingNodes(change), resumedRetirements(oldLedger));
+    return withRecordedDependents(updatedLedger, world, forRoles(everyRole, change), resumedRetirements(oldLedger));
   },
   notes: formerMemberNotes,
 } satisfies ResourceDefinition<PreflightInputs> & RunDecider<PreflightInputs>;

@@ -43,26 +43,61 @@ import {
   refuseUnknownAddresses,
   refuseWrongAddresses,
 } from "../../checks/reaching-the-hosts/wrong-addresses.ts";
+import { checkSharedBalancers } from "../../checks/shared-balancers.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../../engine/model/check-result.ts";
-import { mergeLeavingNodes } from "../../engine/model/nodes.ts";
+import { type RetiredRoles, controlPlaneRoles, everyRole, forRoles } from "../../engine/model/nodes.ts";
 import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import type { Change, KnownIdentities, World } from "../../engine/model/world.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { dedupeRefusals } from "../../formats/text/refusal.ts";
 
-/** Only these checks see the worker nodes that are being retired as leaving hosts. */
-const workerNodeChecks = new Set([
-  checkPoolsOfNodes,
-  checkDrains,
-  checkCapacity,
-  checkInventory,
-  checkUndeclaredNodes,
-  checkLeftovers,
-  checkHostsFiles,
-]);
+/** The checks, in the order of their refusals. Each sees the hosts that are retired in its roles as leaving. */
+const checks: readonly (readonly [PreflightCheck, RetiredRoles])[] = [
+  [checkUnknownFacts, controlPlaneRoles],
+  [checkListChange, controlPlaneRoles],
+  [checkStayingHosts, controlPlaneRoles],
+  [checkClocks, controlPlaneRoles],
+  [checkMembers, controlPlaneRoles],
+  [checkUndeclaredMasters, controlPlaneRoles],
+  [checkQuorum, controlPlaneRoles],
+  [checkEtcdHealth, controlPlaneRoles],
+  [checkEtcdRejoins, controlPlaneRoles],
+  [checkReturns, controlPlaneRoles],
+  [checkReturningEgress, controlPlaneRoles],
+  [checkMembersDown, controlPlaneRoles],
+  [checkAdoption, controlPlaneRoles],
+  [checkNodeNames, controlPlaneRoles],
+  [checkLoadBalancers, controlPlaneRoles],
+  [checkSharedBalancers, everyRole],
+  [checkCommandPorts, controlPlaneRoles],
+  [checkLoneServers, controlPlaneRoles],
+  [checkLeavingHosts, controlPlaneRoles],
+  [checkNodeServices, controlPlaneRoles],
+  [checkLeavingNodes, ["node"]],
+  [checkPoolsOfNodes, everyRole],
+  [checkUnmanagedRouters, ["node"]],
+  [checkDrains, everyRole],
+  [checkCapacity, everyRole],
+  [checkCaHandOver, controlPlaneRoles],
+  [checkInventory, everyRole],
+  [checkUnreachableNodes, controlPlaneRoles],
+  [checkUndeclaredNodes, everyRole],
+  [checkBackupSpace, controlPlaneRoles],
+  [checkEtcdEndpoints, controlPlaneRoles],
+  [checkEdits, everyRole],
+  [checkUnmarkedComments, controlPlaneRoles],
+  [checkLeftovers, everyRole],
+  [checkHostsFiles, everyRole],
+  [checkControllersLease, controlPlaneRoles],
+  [checkDegradedMasters, everyRole],
+  [checkCordonedMasters, controlPlaneRoles],
+  [checkGoneHosts, controlPlaneRoles],
+  [checkWaitingRestarts, controlPlaneRoles],
+  [checkEarlyAcknowledgements, controlPlaneRoles],
+];
 
 /**
  * @param before the masters at the last `up`, or undefined on the first run for this cluster
@@ -94,60 +129,12 @@ export function runPreflightChecks(
     ...refuseOcOnLeavingMaster(world, change, plans),
   ];
   if (wrongHostRefusals.length > 0) return { refusals: wrongHostRefusals, transient: [], notes: [] };
-  const checks: PreflightCheck[] = [
-    checkUnknownFacts,
-    checkListChange,
-    checkStayingHosts,
-    checkClocks,
-    checkMembers,
-    checkUndeclaredMasters,
-    checkQuorum,
-    checkEtcdHealth,
-    checkEtcdRejoins,
-    checkReturns,
-    checkReturningEgress,
-    checkMembersDown,
-    checkAdoption,
-    checkNodeNames,
-    checkLoadBalancers,
-    checkCommandPorts,
-    checkLoneServers,
-    checkLeavingHosts,
-    checkNodeServices,
-    checkLeavingNodes,
-    checkPoolsOfNodes,
-    checkUnmanagedRouters,
-    checkDrains,
-    checkCapacity,
-    checkCaHandOver,
-    checkInventory,
-    checkUnreachableNodes,
-    checkUndeclaredNodes,
-    checkBackupSpace,
-    checkEtcdEndpoints,
-    checkEdits,
-    checkUnmarkedComments,
-    checkLeftovers,
-    checkHostsFiles,
-    checkControllersLease,
-    checkDegradedMasters,
-    checkCordonedMasters,
-    checkGoneHosts,
-    checkWaitingRestarts,
-    checkEarlyAcknowledgements,
-  ];
-  const results = checks.map((check) =>
-    runCheck(check.name, () =>
-      check(world, workerNodeChecks.has(check) ? mergeLeavingNodes(change) : change, before, plans),
-    ),
-  );
-  results.push(runCheck("checkDependents", () => checkDependents(world, mergeLeavingNodes(change), resumedHosts)));
-  results.push(
-    runCheck("sameHosts", () =>
-      checkChangedHosts(world, change, { identities, before, acknowledgedRisks: acceptedRisks }),
-    ),
-  );
-  const mergedResult = mergeCheckResults(results);
+  const lastUp = { identities, before, acknowledgedRisks: acceptedRisks };
+  const mergedResult = mergeCheckResults([
+    ...checks.map(([check, roles]) => runCheck(check.name, () => check(world, forRoles(roles, change), before, plans))),
+    runCheck("checkDependents", () => checkDependents(world, forRoles(everyRole, change), resumedHosts)),
+    runCheck("sameHosts", () => checkChangedHosts(world, forRoles(controlPlaneRoles, change), lastUp)),
+  ]);
   const [refusals, transient] = [dedupeRefusals(mergedResult.refusals), dedupeRefusals(mergedResult.transient)];
   const isTemporary = isElectingLeader(world, change);
   return {

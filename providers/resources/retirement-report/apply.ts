@@ -5,7 +5,7 @@ import { credentialsOf } from "../../cluster/credentials/table.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { aliasesByHost, leavingAs, recordedDependents, stayingMasters } from "../../engine/model/change-hosts.ts";
-import { mergeLeavingNodes } from "../../engine/model/nodes.ts";
+import { everyRole, forRoles } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import type { ClusterVerification } from "../../engine/pages/summary-page.ts";
@@ -60,7 +60,7 @@ export async function verifyCluster(context: StepContext, step: Step<"prove-clus
       progress = updateProgress(progress, facts, now);
       const foundRegressions: Regression[] = findRegressions(facts, progress, now, {
         initialState: sharedFacts.initialCluster,
-        leavingHosts: Object.keys(leavingAs(mergeLeavingNodes(change), "node")),
+        leavingHosts: Object.keys(leavingAs(forRoles(everyRole, change), "node")),
         hostOfNode: (node) => hostByNodeName.get(node) ?? node,
         lastApiStart: step.since,
         elapsedSeconds,

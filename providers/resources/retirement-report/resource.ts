@@ -7,20 +7,20 @@ import { recordEnd } from "../../actions/apply-record-end.ts";
 import { planRecordFinished } from "../../engine/ledger/finished-operations.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { retiringHosts } from "../../engine/model/change-hosts.ts";
-import { leavingNodeNames } from "../../engine/model/nodes.ts";
+import { everyRole, leavingNodeNames } from "../../engine/model/nodes.ts";
 import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { destroyCredentials } from "./apply-destroy-credentials.ts";
-import { verifyCluster, reportRetirement } from "./apply.ts";
-import { planVerification, planReport } from "./plan.ts";
+import { reportRetirement, verifyCluster } from "./apply.ts";
+import { planReport, planVerification } from "./plan.ts";
 
 export const retirementReport = {
   type: "RetirementReport",
   name: "report",
   outputs: ["report"],
   list: "masters",
-  retiresNodes: "until done",
+  roles: everyRole,
   extraFacts: ["leftovers", "sdn"],
   plan: (world, change, _inputs, plans) => [
     ...planVerification(world, change),

@@ -2,6 +2,7 @@
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
+import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import type { World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { isReachable } from "../../formats/facts.ts";
@@ -13,6 +14,7 @@ export const serviceEndpoints = {
   name: "endpoints",
   outputs: ["endpoints"],
   list: "masters",
+  roles: controlPlaneRoles,
   plan: planEndpoints,
   summarize: (_steps, _world, change) => ({
     what: "endpoints",

@@ -4,6 +4,7 @@ import { describeStuckLease, planStaticPods } from "../../actions/static-pods/pl
 import { apiPod } from "../../cluster/paths.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
+import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { formatStepHosts } from "../../engine/pages/outline.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
@@ -13,6 +14,7 @@ export const staticPods = {
   name: "static-pods",
   outputs: ["manifests"],
   list: "masters",
+  roles: controlPlaneRoles,
   plan: planStaticPods,
   summarize: (steps, _world, change) => ({
     what: "stop API",

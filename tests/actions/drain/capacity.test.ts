@@ -11,7 +11,7 @@ import {
   parseQuantity,
 } from "../../../providers/cluster/api/capacity-facts.ts";
 import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
-import { mergeLeavingNodes } from "../../../providers/engine/model/nodes.ts";
+import { everyRole, forRoles } from "../../../providers/engine/model/nodes.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { asNodes } from "../../../providers/formats/roles.ts";
 import { capacityNodeOf, capacityPodOf, routerPod } from "../../support/nodes-world.ts";
@@ -23,7 +23,8 @@ const gibibyte = 2 ** 30;
 const noObjects = { volumes: [], services: [] };
 
 const nodesLeaving = (...names: string[]): Change =>
-  mergeLeavingNodes(
+  forRoles(
+    everyRole,
     withNodesLeaving(changeWithout(4, []), asNodes(Object.fromEntries(names.map((name) => [name, name])))),
   );
 

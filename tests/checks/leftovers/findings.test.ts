@@ -119,7 +119,7 @@ describe("a retired master that remains a load balancer", () => {
   const { world, change: plain } = removalPlanOf(4, [3]);
   const change: Change = {
     ...plain,
-    hosts: { ...plain.hosts, [m3]: { ...plain.hosts[m3], sharedBalancer: "declared" } },
+    hosts: { ...plain.hosts, [m3]: { ...plain.hosts[m3], sharedRoles: ["balancer"] } },
   };
   const path = "/etc/origin/node/node.kubeconfig";
   const findingsOf = (facts: Partial<HostLeftovers>): Finding[] =>

@@ -4,11 +4,12 @@ import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { type Decision, noDecision } from "../../../providers/engine/ledger/decision.ts";
 import { updateOperations } from "../../../providers/engine/ledger/ledger.ts";
 import { Interruption } from "../../../providers/engine/lifecycle/interruption.ts";
-import type { ResourceKind, FactKeeper } from "../../../providers/engine/lifecycle/resource-definition.ts";
+import type { FactKeeper, ResourceKind } from "../../../providers/engine/lifecycle/resource-definition.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { leavingHosts, retiredMasters, stayingAs } from "../../../providers/engine/model/change-hosts.ts";
 import type { Inputs } from "../../../providers/engine/model/inputs.ts";
+import { controlPlaneRoles } from "../../../providers/engine/model/nodes.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { stripSchemeAndPort } from "../../../providers/formats/addresses.ts";
@@ -135,6 +136,7 @@ const unavailableReference = manualReference("facts-unavailable", "reaching-the-
 const kindOf = (hosts: FakeSession, more: Partial<ResourceKind> = {}): ResourceKind => ({
   type: "FlannelNetwork",
   list: "masters",
+  roles: controlPlaneRoles,
   updateOn: ["stamp"],
   plan: () => hosts.left.map(restart),
   ...more,

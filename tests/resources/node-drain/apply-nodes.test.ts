@@ -5,7 +5,7 @@ import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import { applyPlannedSteps } from "../../../providers/engine/lifecycle/apply-steps.ts";
 import { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
-import { mergeLeavingNodes } from "../../../providers/engine/model/nodes.ts";
+import { everyRole, forRoles } from "../../../providers/engine/model/nodes.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { filterKeys } from "../../../providers/formats/collections.ts";
@@ -87,7 +87,7 @@ class FakeNodes {
       host: (name: string) => ({ name, ask: run, run }),
       driver: sshDriver,
     } as unknown as Session;
-    const steps = planDrain(worldWithWorkers(), mergeLeavingNodes(change));
+    const steps = planDrain(worldWithWorkers(), forRoles(everyRole, change));
     return applyPlannedSteps(
       { session, change, sharedFacts: noSharedFacts, log: nothing },
       { resource: "NodeDrain", steps, refused: nothing, begin: nothing, note: nothing },

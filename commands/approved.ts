@@ -4,26 +4,28 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { planFileVariable } from "../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../providers/engine/pages/document.ts";
+import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { approvedPlanEnvVar } from "../providers/remote/record/origin.ts";
+import { takeOption } from "./pulumi-args.ts";
 
 /** Splits the value of `--approved` from the other arguments. Throws a Refusal if the preview would be skipped. */
-export function parseApprovedOption(args: readonly string[]): { approved: string; rest: string[] } {
-  const at = args.findIndex((arg) => /^--approved(?:=|$)/.test(arg));
-  const [, joined] = /^--approved=(.*)$/.exec(args[at] ?? "") ?? [];
-  const approved = joined ?? args[at + 1] ?? "";
-  const rest = [...args.slice(0, at), ...args.slice(at + (joined === undefined ? 2 : 1))];
+export function parseApprovedOption(
+  args: readonly string[],
+  environment = process.env,
+): { approved: string; rest: string[] } {
+  const { value: approved = "", rest } = takeOption(args, "approved");
   if (approved === "" || approved.startsWith("-"))
     throw new Refusal("usage", {
       summary: "The option --approved needs a value.",
       fix: `Pass the ID of the plan, such as 7f3a-91c2-0b5d, or a file written by \`${cliCommand("plan", "--json")}\`.`,
     });
-  if (rest.some((arg) => /^(?:-f|--skip-preview)(?:=true)?$/.test(arg)))
+  if (new PulumiArgs(rest, environment).isOn("skip-preview"))
     throw new Refusal("usage", {
       summary: "The options --approved and --skip-preview (-f) cannot be combined.",
       details: "The preview is needed to compare the current plan with the approved plan.",
-      fix: "Remove --skip-preview.",
+      fix: new PulumiArgs(rest).isOn("skip-preview") ? "Remove --skip-preview." : "Unset PULUMI_OPTION_SKIP_PREVIEW.",
     });
   return { approved, rest };
 }

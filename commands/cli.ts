@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 /** The entry point of `openshift-masters <command>`. It runs our own commands, and passes all others to pulumi. */
 import { isPrivateKeyText, keyFileAdvice } from "../providers/formats/inline-keys.ts";
+import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
 import { ownCliVariable } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
@@ -8,7 +9,7 @@ import { main } from "../tools/progress.ts";
 import { type OwnCommandName, helpByName, isOwnCommand } from "./help-texts.ts";
 import { generalHelp, helpOf, withErrorPage } from "./help.ts";
 import { enterFolder } from "./project.ts";
-import { commandIndex, takeOption, wantsHelp } from "./pulumi-args.ts";
+import { takeOption, wantsHelp } from "./pulumi-args.ts";
 
 type SubcommandRun = (args: readonly string[]) => Promise<number>;
 
@@ -51,18 +52,18 @@ function printText(text: string): number {
 
 async function runCommandLine(): Promise<number> {
   process.env[ownCliVariable] = "1";
-  const { value: folder, rest: allArgs } = takeOption(process.argv.slice(2), "--cwd", "-C");
+  const { value: folder, rest: allArgs } = takeOption(process.argv.slice(2), "cwd");
   if (folder !== undefined) enterFolder(folder);
   const commandLine = allArgs.join(" ");
   const text = Object.hasOwn(texts, commandLine) ? texts[commandLine] : undefined;
   if (text !== undefined) return printText(text());
   // As with pulumi, options may come before the command.
-  const at = commandIndex(allArgs);
+  const at = new PulumiArgs(allArgs).verbIndex;
   const [verb = "", args] = [allArgs[at], allArgs.toSpliced(at, 1)];
   const [topic = ""] = args;
   if (verb === "help" && isOwnCommand(topic)) return printText(helpOf(topic));
   if (!isOwnCommand(verb)) return (await import("./pulumi.ts")).pulumiCommand(allArgs);
-  if (wantsHelp(args)) return printText(helpOf(verb));
+  if (wantsHelp(allArgs)) return printText(helpOf(verb));
   const run = await commands[verb]();
   return withErrorPage(verb, () => {
     refuseInlineKey(args);

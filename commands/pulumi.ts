@@ -8,7 +8,7 @@ import { main } from "../tools/progress.ts";
 import { type CommandName, pulumiCommandHelp } from "./help-texts.ts";
 import { helpOf, withErrorPage } from "./help.ts";
 import { workingFolder } from "./project.ts";
-import { argsFromCommand, needsHistoryMessage, stackArgs, wantsHelp, withDefaultOptions } from "./pulumi-args.ts";
+import { argsFromCommand, needsHistoryMessage, optionArgs, wantsHelp, withDefaultOptions } from "./pulumi-args.ts";
 
 /** Replaces this process with pulumi. If that is not possible, runs pulumi as a child and returns its exit status. */
 export async function pulumiCommand(args: readonly string[]): Promise<number> {
@@ -21,6 +21,7 @@ export async function pulumiCommand(args: readonly string[]): Promise<number> {
     process.stdout.write(`\n${helpOf(helpTopic)}`);
     return code;
   }
+  // Not parsed: if `$MESSAGE` is empty, `-m $MESSAGE --approved=ID` must be refused, not run without the approval.
   if (args.some((arg) => arg.startsWith("--approved")))
     return withErrorPage("up", async () => {
       const { parseApprovedOption: readApprovedOption, upApproved } = await import("./approved.ts");
@@ -71,11 +72,9 @@ if (process.argv[1] === join(import.meta.dirname, "pulumi.ts"))
 /** Returns undefined if the stack cannot be read. Pulumi then reports the error itself. */
 async function tryHistoryMessage(args: readonly string[]): Promise<string | undefined> {
   const query = async (...more: readonly string[]): Promise<unknown> =>
-    JSON.parse(await queryPulumi([...more, ...stackArgs(args)]));
-  const file = /--config-file[ =](\S+)/.exec(args.join(" "))?.[1];
-  const config = file === undefined ? [] : ["--config-file", file];
+    JSON.parse(await queryPulumi([...more, ...optionArgs(args, "stack")]));
   try {
-    return await (await import("./history-message.ts")).historyMessage(query, config);
+    return await (await import("./history-message.ts")).historyMessage(query, optionArgs(args, "config-file"));
   } catch {
     return undefined;
   }

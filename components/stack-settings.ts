@@ -1,4 +1,5 @@
 /** Reads and validates the stack's configuration before any resource is created. */
+import { resolve } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { pulumiIndent, renderError } from "../providers/engine/pages/error-page.ts";
 import { readSettings, refuseUnknownKeys, unknownKeys } from "../providers/formats/check-settings.ts";
@@ -8,7 +9,7 @@ import { explanationText } from "../providers/formats/text/explained-error.ts";
 import type { ManualLocation } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
-import { readEngineArgs } from "../providers/remote/machine/engine-command.ts";
+import { findEngineProcess } from "../providers/remote/machine/engine-command.ts";
 import { ignoreProjectSecrets } from "../providers/remote/machine/git-ignore.ts";
 import {
   findProjectFolder,
@@ -37,7 +38,9 @@ export function stackSettings(given: ControlPlaneSettings): {
 } {
   const folder = findProjectFolder(process.cwd());
   const project = withRunError(() => readProject(folder));
-  const { verb, configFile = stackFileOf(project, pulumi.getStack()) } = readEngineArgs();
+  const { args, cwd = "." } = findEngineProcess() ?? {};
+  const verb = args?.verb;
+  const configFile = resolve(cwd, args?.value("config-file") || stackFileOf(project, pulumi.getStack()));
   refuseMistakes(
     verb,
     withRunError(() => [project.file, configFile].flatMap(misplacedSettingsIn)),

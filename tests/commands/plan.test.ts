@@ -38,7 +38,15 @@ test("--approved is removed from pulumi's arguments, and requires a preview", ()
     () => parseApprovedOption(split("up --approved")),
     /--approved needs a value\. Pass the ID of the plan/,
   );
-  assert.throws(() => parseApprovedOption(split("up -f --approved 7f3a")), /Remove --skip-preview/);
+  for (const skip of ["-f", "-yf", "-fy", "-yf=1", "--skip-preview=T", "-f=false -f"])
+    assert.throws(() => parseApprovedOption(split(`up ${skip} --approved 7f3a`)), /Remove --skip-preview/, skip);
+  for (const other of ["-f=false", "-f --skip-preview=0", "-m -f", "-ymf"])
+    assert.equal(parseApprovedOption(split(`up ${other} --approved 7f3a`)).approved, "7f3a", other);
+  assert.throws(
+    () => parseApprovedOption(split("up --approved 7f3a"), { PULUMI_OPTION_SKIP_PREVIEW: "true" }),
+    /Unset PULUMI_OPTION_SKIP_PREVIEW/,
+  );
+  assert.throws(() => parseApprovedOption(split("up -m --approved=7f3a")), /--approved needs a value/);
 });
 
 test("a preview that produces a different plan is refused, and the differences are shown", async (t) => {

@@ -1,11 +1,13 @@
 /** Sends messages to Pulumi's log, because Pulumi would show stdout twice. Without Pulumi, they go to stdout. */
-import { existsSync, readFileSync, readlinkSync } from "node:fs";
+import { PulumiArgs } from "../../formats/pulumi-args.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type EngineLogger, connectEngineLog } from "../../remote/library-internals.ts";
+import { findEngineProcess } from "../../remote/machine/engine-command.ts";
 import { engineAddress } from "../../remote/machine/engine.ts";
+import { readProject } from "../../remote/machine/project-files.ts";
 import { terminalColumns } from "../../remote/machine/terminal.ts";
 import { pulumiIndent } from "../pages/error-page.ts";
-import { isRefreshedPlan } from "./refresh-option.ts";
 
 /** The maximum length of one log message, in characters. Pulumi's limit is 4 MiB. */
 const maxMessageLength = 1_000_000;
@@ -18,7 +20,8 @@ export class EngineLog {
 
   constructor(address = engineAddress()) {
     this.#engineAddress = address;
-    this.command = engineCommand() ?? { showsDiff: false, isRefresh: false, isRefreshedPlan: false, isTty: false };
+    const engine = engineAddress() === undefined ? undefined : findEngineProcess();
+    this.command = engineCommand(engine?.args ?? new PulumiArgs([]), engine?.stdout ?? "");
   }
 
   get hasEngine(): boolean {
@@ -89,33 +92,19 @@ export interface EngineCommand {
   readonly isTty: boolean;
 }
 
-/** Reads the options of the parent `pulumi` process. Undefined if there is none, or if /proc cannot be read. */
-function engineCommand(): EngineCommand | undefined {
-  if (engineAddress() === undefined) return undefined;
-  try {
-    for (let pid = process.ppid; pid > 1; pid = parentPidOf(pid)) {
-      const [program = "", ...args] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
-      if (!/(?:^|\/)pulumi$/.test(program)) continue;
-      return {
-        showsDiff: args.some((arg) => /^(?:--diff(?:=true)?|--json(?:=true)?|-j|--event-log(?:=.*)?)$/.test(arg)),
-        isRefresh: args.includes("refresh"),
-        isRefreshedPlan: isRefreshedPlan(args, process.env, readProjectFile()),
-        isTty: !args.includes("--non-interactive") && /^\/dev\/(?:pts|tty)/.test(readlinkSync(`/proc/${pid}/fd/1`)),
-      };
-    }
-  } catch {
-    return undefined;
-  }
-  return undefined;
+/** @param folder the project's folder, in which Pulumi starts a provider */
+export const engineCommand = (args: PulumiArgs, stdout: string, folder = "."): EngineCommand => ({
+  showsDiff: args.isOn("diff") || args.isOn("json") || args.value("event-log") !== undefined,
+  isRefresh: args.verb === "refresh",
+  isRefreshedPlan: isRefreshedPlan(args, folder),
+  isTty: !args.isOn("non-interactive") && /^\/dev\/(?:pts|tty)/.test(stdout),
+});
+
+/** Copies Pulumi's rules, because providers are not told. If in doubt it returns false, which only slows the run. */
+function isRefreshedPlan(args: PulumiArgs, folder: string): boolean {
+  if (args.verb !== "up" && args.verb !== "preview") return false;
+  // These options forbid unexpected updates, even an update that only refreshes a resource's outputs.
+  if (args.isOn("expect-no-changes") || args.value("plan") || args.value("save-plan")) return false;
+  if (args.value("refresh")) return args.isOn("refresh");
+  return undefinedIfRefused(() => readProject(folder).alwaysRefreshes) ?? false;
 }
-
-/** Reads Pulumi's project file from the current folder, because Pulumi starts a provider in the project's folder. */
-const readProjectFile = (): string =>
-  ["Pulumi.json", "Pulumi.yaml", "Pulumi.yml"].filter(existsSync).map((path) => readFileSync(path, "utf8"))[0] ?? "";
-
-const parentPidOf = (pid: number): number =>
-  Number(
-    readFileSync(`/proc/${pid}/stat`, "utf8")
-      .replace(/^[^]*\) /, "")
-      .split(" ")[1],
-  );

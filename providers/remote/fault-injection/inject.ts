@@ -1,6 +1,7 @@
 /** Injects the faults listed in `OPENSHIFT_MASTERS_FAULT`. Each fault occurs once, and only in the test lab. */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { readFileSync, readdirSync } from "node:fs";
+import { readdirSync } from "node:fs";
+import { findEngineProcess } from "../machine/engine-command.ts";
 import {
   type Fault,
   type FaultKind,
@@ -112,18 +113,12 @@ function countThreads(pid: number): number {
 
 /** Kills the nearest ancestor process named `pulumi`. */
 function killEngine(): void {
-  for (let pid = process.ppid; pid > 1;) {
-    const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
-    const [, name, parentPid] = /^\d+ \((.*)\) \S (\d+)/.exec(stat) ?? [];
-    if (name === "pulumi") {
-      process.kill(pid, "SIGKILL");
-      // Wait for all of pulumi's threads to exit. Until then its port is open, so another step could still start.
-      for (let pollCount = 0; pollCount < 500 && countThreads(pid) > 1; pollCount += 1) sleepSync(10);
-      return;
-    }
-    pid = Number(parentPid);
-  }
-  throw new Error(
-    "fault: cannot inject kill-engine, because no parent process is named pulumi. Use this fault only in a run that pulumi starts.",
-  );
+  const pid = findEngineProcess()?.pid;
+  if (pid === undefined)
+    throw new Error(
+      "fault: cannot inject kill-engine, because no parent process is named pulumi. Use this fault only in a run that pulumi starts.",
+    );
+  process.kill(pid, "SIGKILL");
+  // Wait for all of pulumi's threads to exit. Until then its port is open, so another step could still start.
+  for (let pollCount = 0; pollCount < 500 && countThreads(pid) > 1; pollCount += 1) sleepSync(10);
 }

@@ -1,30 +1,19 @@
-/** Pulumi tells a program neither its command nor its `--config-file`, so they are read from its process. */
+/** Pulumi tells programs and providers neither its command nor its options, so they are read from its process. */
 import { readFileSync, readlinkSync } from "node:fs";
-import { basename, resolve } from "node:path";
-import { parseArgs } from "node:util";
+import { basename } from "node:path";
+import { PulumiArgs } from "../../formats/pulumi-args.ts";
+
+export type EngineProcess = Readonly<{ pid: number; args: PulumiArgs; cwd: string; stdout: string }>;
 
 /** Finds the pulumi process that started this one. Undefined if there is none, or if /proc cannot be read. */
-function findEngineProcess(pid = process.ppid): { pid: number; args: string[]; cwd: string } | undefined {
+export function findEngineProcess(pid = process.ppid): EngineProcess | undefined {
   try {
     const [program = "", ...args] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
-    if (basename(program) === "pulumi") return { pid, args, cwd: readlinkSync(`/proc/${pid}/cwd`) };
-    return findEngineProcess(Number(/^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]));
+    if (basename(program) !== "pulumi")
+      return findEngineProcess(Number(/^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]));
+    const [cwd, stdout] = [readlinkSync(`/proc/${pid}/cwd`), readlinkSync(`/proc/${pid}/fd/1`)];
+    return { pid, args: new PulumiArgs(args, process.env), cwd, stdout };
   } catch {
     return undefined;
   }
-}
-
-/** Returns pulumi's command, such as `up`, and the absolute path of its `--config-file`. */
-export function readEngineArgs(): { verb: string | undefined; configFile: string | undefined } {
-  const { args = [], cwd = "." } = findEngineProcess() ?? {};
-  const type = "string";
-  const options = {
-    "config-file": { type },
-    color: { type },
-    stack: { type, short: "s" },
-    cwd: { type, short: "C" },
-  } as const;
-  const { values, positionals } = parseArgs({ args, options, strict: false });
-  const file = values["config-file"];
-  return { verb: positionals[0], configFile: typeof file === "string" ? resolve(cwd, file) : undefined };
 }

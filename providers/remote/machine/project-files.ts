@@ -23,6 +23,7 @@ export interface PulumiProject {
   readonly name: string;
   readonly file: string | undefined;
   readonly backendUrl: string | undefined;
+  readonly alwaysRefreshes: boolean;
   /** The folder that contains the stack configuration files. */
   readonly stackFolder: string;
   /** The extension of those files, including the dot. It is the same as that of the project file. */
@@ -36,11 +37,12 @@ export interface PulumiProject {
 /** @throws Refusal if the project file cannot be read */
 export function readProject(folder: string): PulumiProject {
   const file = projectFileIn(folder);
-  const { name, stackConfigDir, config, backend } = file === undefined ? {} : readYamlMapping(file);
+  const { name, stackConfigDir, config, backend, options } = file === undefined ? {} : readYamlMapping(file);
   return {
     name: typeof name === "string" ? name : "openshift-masters",
     file,
     backendUrl: isYamlMapping(backend) && typeof backend["url"] === "string" ? backend["url"] : undefined,
+    alwaysRefreshes: isYamlMapping(options) && options["refresh"] === "always",
     stackFolder: resolve(folder, typeof stackConfigDir === "string" ? stackConfigDir : "."),
     ending: file === undefined ? ".yaml" : extname(file),
     exampleStack: isCheckout && folder === programRoot ? "prod" : undefined,

@@ -2,53 +2,34 @@
 import { Provider } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import { resourceDependencies } from "../providers/engine/lifecycle/declared-resources.ts";
-import { resourceLabel } from "../providers/engine/model/inputs.ts";
+import type { ResourceKind } from "../providers/engine/lifecycle/resource-definition.ts";
+import { type OutputsAfterReturn, resourceLabel } from "../providers/engine/model/inputs.ts";
 import { endpointsAtPort } from "../providers/formats/addresses.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
-import type { Settings } from "../providers/formats/settings.ts";
-import { type resourceChain, retirementChain } from "../providers/resources/chain.ts";
-import { loadBalancerPool } from "../providers/resources/load-balancer-pool/resource.ts";
-import { AnsibleInventory } from "./ansible-inventory.ts";
-import { CertificateAuthority } from "./certificate-authority.ts";
-import { ChainResource } from "./chain-resource.ts";
+import { retirementChain } from "../providers/resources/chain.ts";
+import { ChainResource, type ResourceClass } from "./chain-resource.ts";
 import { CommandPool } from "./command-pool.ts";
-import { Controllers } from "./controllers.ts";
-import { EtcdMembership } from "./etcd-membership.ts";
-import { EtcdSnapshot } from "./etcd-snapshot.ts";
-import { FlannelNetwork } from "./flannel-network.ts";
 import { type ControlPlaneSettings, SettingsProvider } from "./given-settings.ts";
-import { HostsFile } from "./hosts-file.ts";
-import { LoadBalancerPool } from "./load-balancer-pool.ts";
-import { MasterBackup } from "./master-backup.ts";
-import { MasterConfig } from "./master-config.ts";
-import { MasterReturn } from "./master-return.ts";
-import { NodeDrain } from "./node-drain.ts";
-import { NodeRemoval } from "./node-removal.ts";
-import { Preflight } from "./preflight.ts";
-import { RetirementReport } from "./retirement-report.ts";
-import { ServiceEndpoints } from "./service-endpoints.ts";
+import * as classes from "./resource-classes.ts";
 import { stackSettings } from "./stack-settings.ts";
-import { StaticPods } from "./static-pods.ts";
 
 export type { ControlPlaneSettings } from "./given-settings.ts";
 
-type ChainType = (typeof resourceChain)[number]["type"];
-type ChainClass<R> = new (settings: Settings, options: pulumi.CustomResourceOptions) => R;
 type Retired = Record<string, { at: string; steps: object[] }>;
 
 /** The masters of an OpenShift 3.11 cluster. Deleting a master's line from the configuration retires it. */
 export class ControlPlane extends pulumi.ComponentResource {
   /** The names of the masters after the last change. */
   readonly masters: pulumi.Output<string[]>;
-  readonly backups: MasterBackup["backups"];
-  readonly snapshot: EtcdSnapshot["snapshot"];
-  readonly certificateAuthorities: CertificateAuthority["certificateAuthorities"];
+  readonly backups: classes.MasterBackup["backups"];
+  readonly snapshot: classes.EtcdSnapshot["snapshot"];
+  readonly certificateAuthorities: classes.CertificateAuthority["certificateAuthorities"];
   /** Load balancer → backend → server → `address:port`. */
   readonly loadBalancers: pulumi.Output<Record<string, Record<string, Record<string, string>>>>;
-  readonly etcd: EtcdMembership["etcd"];
-  readonly endpoints: ServiceEndpoints["endpoints"];
-  readonly inventory: AnsibleInventory["inventory"];
-  readonly report: RetirementReport["report"];
+  readonly etcd: classes.EtcdMembership["etcd"];
+  readonly endpoints: classes.ServiceEndpoints["endpoints"];
+  readonly inventory: classes.AnsibleInventory["inventory"];
+  readonly report: classes.RetirementReport["report"];
   /** All steps that were run for each retired host. */
   readonly retired: pulumi.Output<Retired>;
 
@@ -83,66 +64,56 @@ export class ControlPlane extends pulumi.ComponentResource {
       byLabel.set(label, created);
       return created;
     };
-    const chain: ChainResource[] = [];
-    const addToChain = <R extends ChainResource>(
-      label: string,
-      make: (options: pulumi.CustomResourceOptions) => R,
-    ): R => {
-      const created = createInOrder(label, (options) => make({ ...options, ...provider }));
-      chain.push(created);
-      return created;
-    };
-    const resource = <R extends ChainResource>(label: ChainType, Class: ChainClass<R>): R =>
-      addToChain(label, (options) => new Class(settings, options));
+    const createPool = (balancer: string, entry: (typeof settings.loadBalancers)[string]) =>
+      createInOrder(resourceLabel(classes.LoadBalancerPool.kind, { loadBalancer: balancer }), (options) => {
+        if (entry.kind === "haproxy")
+          return new classes.LoadBalancerPool(settings, { ...options, ...provider }, balancer);
+        const servers = endpointsAtPort(addressesOf(settings.masters), entry.apiPort);
+        return new CommandPool(balancer, { ...entry, servers }, { ...options, ...commands });
+      });
+    const pools: Record<string, classes.LoadBalancerPool["pools"]> = {};
+    for (const kind of retirementChain.kinds(settings))
+      if (kind === classes.LoadBalancerPool.kind)
+        for (const [balancer, entry] of Object.entries(settings.loadBalancers))
+          pools[balancer] = createPool(balancer, entry).pools;
+      else createInOrder(kind.type, (options) => new (classForKind(kind))(settings, { ...options, ...provider }));
 
-    const preflight = resource("Preflight", Preflight);
-    const backup = resource("MasterBackup", MasterBackup);
-    const snapshot = resource("EtcdSnapshot", EtcdSnapshot);
-    const ca = resource("CertificateAuthority", CertificateAuthority);
-    resource("Controllers", Controllers);
-    const pools = Object.entries(settings.loadBalancers).map(([balancer, entry]) => {
-      const label = resourceLabel(loadBalancerPool, { loadBalancer: balancer });
-      if (entry.kind === "haproxy")
-        return [balancer, addToChain(label, (options) => new LoadBalancerPool(balancer, settings, options)).pools];
-      const servers = endpointsAtPort(addressesOf(settings.masters), entry.apiPort);
-      return [
-        balancer,
-        createInOrder(label, (options) => new CommandPool(balancer, { ...entry, servers }, { ...options, ...commands }))
-          .pools,
-      ];
-    });
-    resource("NodeDrain", NodeDrain);
-    resource("StaticPods", StaticPods);
-    const membership = resource("EtcdMembership", EtcdMembership);
-    resource("MasterConfig", MasterConfig);
-    resource("FlannelNetwork", FlannelNetwork);
-    const service = resource("ServiceEndpoints", ServiceEndpoints);
-    resource("NodeRemoval", NodeRemoval);
-    if (order.has("HostsFile")) resource("HostsFile", HostsFile);
-    const { afterwards } = resource("MasterReturn", MasterReturn);
-    const inventory = resource("AnsibleInventory", AnsibleInventory);
-    const report = resource("RetirementReport", RetirementReport);
-
-    this.masters = preflight.masters.apply((declared) => Object.keys(declared ?? {}).sort());
-    this.backups = backup.backups;
-    this.snapshot = snapshot.snapshot;
+    const resource = <Class extends ResourceClass<unknown>>({ kind }: Class) =>
+      byLabel.get(kind.type) as InstanceType<Class>;
+    // The state of an earlier release lacks this output.
+    const afterwards: pulumi.Output<Partial<OutputsAfterReturn> | undefined> = resource(
+      classes.MasterReturn,
+    ).afterwards;
+    this.masters = resource(classes.Preflight).masters.apply((declared) => Object.keys(declared ?? {}).sort());
+    this.backups = resource(classes.MasterBackup).backups;
+    this.snapshot = resource(classes.EtcdSnapshot).snapshot;
     this.certificateAuthorities = afterwards.apply((returned) =>
-      returned?.certificateAuthorities ? pulumi.output(returned.certificateAuthorities) : ca.certificateAuthorities,
+      returned?.certificateAuthorities
+        ? pulumi.output(returned.certificateAuthorities)
+        : resource(classes.CertificateAuthority).certificateAuthorities,
     );
-    const earlier = pulumi.all(Object.fromEntries(pools) as Record<string, LoadBalancerPool["pools"]>);
     this.loadBalancers = pulumi
-      .all([earlier, afterwards])
+      .all([pulumi.all(pools), afterwards])
       .apply(([before, returned]) => ({ ...before, ...returned?.pools }));
-    this.etcd = afterwards.apply((returned) => (returned?.etcd ? pulumi.output(returned.etcd) : membership.etcd));
-    this.endpoints = afterwards.apply((returned) =>
-      returned?.endpoints ? pulumi.output(returned.endpoints) : service.endpoints,
+    this.etcd = afterwards.apply((returned) =>
+      returned?.etcd ? pulumi.output(returned.etcd) : resource(classes.EtcdMembership).etcd,
     );
-    this.inventory = inventory.inventory;
-    this.report = report.report;
+    this.endpoints = afterwards.apply((returned) =>
+      returned?.endpoints ? pulumi.output(returned.endpoints) : resource(classes.ServiceEndpoints).endpoints,
+    );
+    this.inventory = resource(classes.AnsibleInventory).inventory;
+    this.report = resource(classes.RetirementReport).report;
     // Load balancers of the kind `command` are not included, because their effect cannot be read back.
+    const chain = [...byLabel.values()].filter((created) => created instanceof ChainResource);
     this.retired = pulumi.all(chain.map(({ record }) => record)).apply(mergeRetired);
     this.registerOutputs();
   }
+}
+
+function classForKind(kind: ResourceKind): ResourceClass<unknown> {
+  const found = Object.values(classes).find((Class) => Class.kind === kind);
+  if (found === undefined) throw new Error(`${kind.type} has no class in components/resource-classes.ts`);
+  return found;
 }
 
 /** Merges the steps of all resources for each retired host, in the chain's order. */

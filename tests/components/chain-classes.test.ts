@@ -1,37 +1,58 @@
-/** Each resource of the chain has a class in `components/` that declares the types of its provider's outputs. */
+/** The types of the outputs are derived from the definitions. Programs rely on them, so the compiler checks them here. */
 import assert from "node:assert/strict";
-import { readFileSync, readdirSync } from "node:fs";
-import { join } from "node:path";
-import { describe, it } from "node:test";
-import ts from "typescript";
-import type { ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
+import { it } from "node:test";
+import type * as pulumi from "@pulumi/pulumi";
+import type { ChainResource } from "../../components/chain-resource.ts";
+import * as classes from "../../components/resource-classes.ts";
+import type { BackupRecord } from "../../providers/backup/apply-archive.ts";
+import type { SnapshotRecord } from "../../providers/backup/snapshot-record.ts";
+import type { OutputsAfterReturn, PoolsOutput } from "../../providers/engine/model/inputs.ts";
+import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";
 import { resourceChain } from "../../providers/resources/chain.ts";
 
-const folder = join(import.meta.dirname, "../../components");
+interface ReleasedOutputs extends Omit<OutputsAfterReturn, "pools"> {
+  afterwards: Partial<OutputsAfterReturn>;
+  backups: Record<string, BackupRecord>;
+  configs: Record<string, BackupRecord>;
+  inventory: { masters: string[]; nodes: string[]; etcd: string[] };
+  left: Record<string, string>;
+  manifests: Record<string, string[]>;
+  masters: Record<string, string> | undefined;
+  pools: PoolsOutput;
+  report: Record<string, RetirementRecord>;
+  snapshot: SnapshotRecord;
+}
 
-/** Maps each class that extends `ChainResource` to the properties that it declares. */
-const classes = new Map(
-  readdirSync(folder).flatMap((file) => {
-    const { statements } = ts.createSourceFile(file, readFileSync(join(folder, file), "utf8"), ts.ScriptTarget.Latest);
-    return statements.flatMap((statement): [string, string[]][] => {
-      if (!ts.isClassDeclaration(statement)) return [];
-      const bases = (statement.heritageClauses ?? []).flatMap(({ types }) => types.map(({ expression }) => expression));
-      if (!bases.some((base) => ts.isIdentifier(base) && base.text === "ChainResource")) return [];
-      const properties = statement.members.flatMap((member) =>
-        ts.isPropertyDeclaration(member) && ts.isIdentifier(member.name) ? [member.name.text] : [],
-      );
-      return [[statement.name?.text ?? "", properties]];
-    });
-  }),
-);
+type AnyResource = InstanceType<(typeof classes)[keyof typeof classes]>;
+type OutputName<R = AnyResource> = R extends unknown ? Exclude<keyof R, keyof ChainResource> : never;
+type OutputType<Name extends string, R = AnyResource> =
+  R extends Record<Name, pulumi.OutputInstance<infer T>> ? T : never;
+type IsSameType<A, B> = [A, B] extends [B, A] ? true : false;
 
-it("there is exactly one class for each resource type", () =>
-  assert.deepEqual([...classes.keys()].toSorted(), resourceChain.map(({ type }) => type).toSorted()));
+const hasReleasedType: { [Name in OutputName]: IsSameType<OutputType<Name>, ReleasedOutputs[Name]> } = {
+  afterwards: true,
+  backups: true,
+  certificateAuthorities: true,
+  configs: true,
+  endpoints: true,
+  etcd: true,
+  inventory: true,
+  left: true,
+  manifests: true,
+  masters: true,
+  pools: true,
+  report: true,
+  snapshot: true,
+};
 
-describe("a class declares the outputs of its resource", () => {
-  for (const { type, list, outputs = [], ...kind } of resourceChain as readonly ResourceKind[])
-    it(type, () =>
-      // Preflight's class also exposes the list of masters.
-      assert.deepEqual(classes.get(type), "checkChange" in kind ? [...outputs, list] : outputs),
-    );
-});
+it("there is exactly one class for each resource type, with the type's name", () =>
+  assert.deepEqual(
+    Object.values(classes).map(({ name, kind }) => [name, kind.type]),
+    resourceChain.map(({ type }) => [type, type]).toSorted(),
+  ));
+
+it("the typed outputs are those that the definitions list, and Preflight's list of masters", () =>
+  assert.deepEqual(
+    [...Object.values(classes).flatMap(({ kind }) => kind.outputs ?? []), classes.Preflight.kind.list].toSorted(),
+    Object.keys(hasReleasedType),
+  ));

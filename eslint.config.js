@@ -126,11 +126,6 @@ export default defineConfig(
     },
   },
   {
-    // How the user started the program is constant for the life of a process.
-    files: ["providers/formats/text/own-command.ts"],
-    rules: { "no-restricted-globals": "off" },
-  },
-  {
     files: pureInRemote,
     rules: { "no-restricted-imports": ["error", { patterns: [...effects, neighbours] }] },
   },

@@ -2,13 +2,12 @@
 /** The entry point of `openshift-masters <command>`. It runs our own commands, and passes all others to pulumi. */
 import { isPrivateKeyText, keyFileAdvice } from "../providers/formats/inline-keys.ts";
 import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
-import { ownCliVariable } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
 import { main } from "../tools/progress.ts";
 import { type OwnCommandName, helpByName, isOwnCommand } from "./help-texts.ts";
 import { generalHelp, helpOf, withErrorPage } from "./help.ts";
-import { enterFolder } from "./project.ts";
+import { enterFolder, markOwnCli } from "./project.ts";
 import { takeOption, wantsHelp } from "./pulumi-args.ts";
 
 type SubcommandRun = (args: readonly string[]) => Promise<number>;
@@ -51,7 +50,7 @@ function printText(text: string): number {
 }
 
 async function runCommandLine(): Promise<number> {
-  process.env[ownCliVariable] = "1";
+  markOwnCli();
   const { value: folder, rest: allArgs } = takeOption(process.argv.slice(2), "cwd");
   if (folder !== undefined) enterFolder(folder);
   const commandLine = allArgs.join(" ");

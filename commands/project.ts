@@ -1,8 +1,14 @@
 /** Finds the project's folder: the checkout, or the folder in which an installed package is used. */
-import { isCheckout, programRoot } from "../providers/formats/text/own-command.ts";
+import { isCheckout, ownCliVariable, programRoot, setOwnCli } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 import { findProjectFolder } from "../providers/remote/machine/project-files.ts";
+
+/** Makes messages show pulumi's commands as typed through our command line, in this process and its children. */
+export function markOwnCli(): void {
+  process.env[ownCliVariable] = "1";
+  setOwnCli(true);
+}
 
 let hasCwdOption = false;
 

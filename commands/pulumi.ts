@@ -2,17 +2,16 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { join } from "node:path";
-import { ownCliVariable } from "../providers/formats/text/own-command.ts";
 import { pulumiProgram, queryPulumi } from "../tools/engine.ts";
 import { main } from "../tools/progress.ts";
 import { type CommandName, pulumiCommandHelp } from "./help-texts.ts";
 import { helpOf, withErrorPage } from "./help.ts";
-import { workingFolder } from "./project.ts";
+import { markOwnCli, workingFolder } from "./project.ts";
 import { argsFromCommand, needsHistoryMessage, optionArgs, wantsHelp, withDefaultOptions } from "./pulumi-args.ts";
 
 /** Replaces this process with pulumi. If that is not possible, runs pulumi as a child and returns its exit status. */
 export async function pulumiCommand(args: readonly string[]): Promise<number> {
-  process.env[ownCliVariable] = "1";
+  markOwnCli();
   const helpArgs = args[0] === "help" ? args.slice(1) : wantsHelp(args) ? args : [];
   const helpTopic = findHelpTopic(helpArgs);
   if (helpTopic !== undefined) {

@@ -87,6 +87,10 @@ suite("lint forbids side effects in files whose names do not allow them", () => 
     "providers/remote/lock/take-lock.ts",
   ])
     test(`${file} may read the clock`, async () => assert.deepEqual(await lintFindings(file, clock), []));
+  test("own-command.ts must not read the environment", async () => {
+    const found = await lintFindings("providers/formats/text/own-command.ts", "export const a = process.env;\n");
+    assert.match(found.join("\n"), /globals: .*process/);
+  });
   test("a pure file in remote/ must not import its neighbours", async () => {
     const text = `import { a } from "./take-lock.ts";\nexport const b: unknown = a;\n`;
     assert.match((await lintFindings("providers/remote/lock/owner.ts", text)).join("\n"), /imports: .*beside it/);

@@ -18,9 +18,16 @@ export const cliCommand = (verb: string, ...words: readonly string[]): string =>
 /** Our command line sets this variable, which pulumi and the providers inherit. */
 export const ownCliVariable = "OPENSHIFT_MASTERS_CLI";
 
+let isOwnCli = false;
+
+/** Called at startup, because how the user started the program is constant for the life of a process. */
+export function setOwnCli(value: boolean): void {
+  isOwnCli = value;
+}
+
 /** Returns one of pulumi's commands as this user types it: through our command line, or else as `pulumi up`. */
 export const pulumiCli = (...words: readonly string[]): string =>
-  process.env[ownCliVariable] === undefined ? ["pulumi", ...words].join(" ") : cliCommand("pulumi", ...words);
+  isOwnCli ? cliCommand("pulumi", ...words) : ["pulumi", ...words].join(" ");
 
 /** A page of the manual, relative to the root of the package, with an optional anchor. */
 export type ManualLocation = `${string}.md${"" | `#${string}`}`;

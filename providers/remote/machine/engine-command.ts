@@ -2,6 +2,10 @@
 import { readFileSync, readlinkSync } from "node:fs";
 import { basename } from "node:path";
 import { PulumiArgs } from "../../formats/pulumi-args.ts";
+import { ownCliVariable, setOwnCli } from "../../formats/text/own-command.ts";
+
+// The program and the providers both load this file, and each bundle has its own copy of the setting.
+setOwnCli(process.env[ownCliVariable] !== undefined);
 
 export type EngineProcess = Readonly<{ pid: number; args: PulumiArgs; cwd: string; stdout: string }>;
 

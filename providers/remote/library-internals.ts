@@ -1,7 +1,12 @@
-/** All uses of private parts of Pulumi, its gRPC server and ssh2. Check this file when one of them is updated. */
+/** All uses of private parts of Pulumi, its gRPC server and ssh2. Each warns if its part is missing. */
+import { createRequire } from "node:module";
 import type { Duplex } from "node:stream";
 import type { Resource } from "@pulumi/pulumi";
 import type { Client } from "ssh2";
+
+/** Does not throw, because a run is still safe without these parts. Pulumi shows a provider's stderr. */
+const warnUnsupported = (library: string, effect: string): void =>
+  console.error(`Warning: openshift-masters does not support this version of ${library}. ${effect}`);
 
 /** Logs a message for the resource `urn`, or else for the stack. An ephemeral message disappears after the run. */
 export type EngineLogger = (urn: string, text: string, isEphemeral: boolean) => Promise<void>;
@@ -10,6 +15,7 @@ export type EngineLogger = (urn: string, text: string, isEphemeral: boolean) => 
 export async function connectEngineLog(address: string): Promise<EngineLogger> {
   const { runtime, getProject, log, output } = await import("@pulumi/pulumi");
   runtime.resetOptions(getProject(), "", -1, address, "", false, "");
+  if (runtime.getEngine() === undefined) warnUnsupported("@pulumi/pulumi", "Messages may be shown twice.");
   return async (urn, text, isEphemeral) => {
     // The SDK reads only the URN of this fake resource. An invalid URN is left out, as it would crash the engine.
     const resource = { urn: output(urn.startsWith("urn:pulumi:") ? urn : "") } as unknown as Resource;
@@ -18,19 +24,30 @@ export async function connectEngineLog(address: string): Promise<EngineLogger> {
 }
 
 /** Calls `listener` when the engine sends Cancel. Pulumi's provider server ignores that request, so gRPC is patched. */
-export async function onCancelRequest(listener: () => void): Promise<void> {
-  const { Server } = await import("@grpc/grpc-js");
-  const server = Server.prototype as unknown as { _retrieveHandler?: (path: string) => unknown };
-  const originalMethod = server._retrieveHandler;
-  // Without this private gRPC method, a cancelled run still stops, but only after the current resource.
-  if (typeof originalMethod !== "function") return;
+export function onCancelRequest(listener: () => void, serverScript = process.argv[1] ?? ""): void {
+  const server = grpcServerPrototype(serverScript);
+  const originalMethod = server?._retrieveHandler;
+  if (server === undefined || typeof originalMethod !== "function") {
+    warnUnsupported("@grpc/grpc-js", "Ctrl-C stops a run only after all steps of the current resource.");
+    return;
+  }
   server._retrieveHandler = function (path) {
     if (path === "/pulumirpc.ResourceProvider/Cancel") listener();
     return originalMethod.call(this, path);
   };
 }
 
+/** Uses the copy of gRPC that the SDK's script loads, because a project may have several copies of both. */
+function grpcServerPrototype(serverScript: string): { _retrieveHandler?: (path: string) => unknown } | undefined {
+  try {
+    return (createRequire(serverScript)("@grpc/grpc-js") as { Server: { prototype: object } }).Server.prototype;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Destroys the TCP socket, or a hung host could delay our exit by 15 min. ssh2's `destroy` is a no-op after `end`. */
 export function destroySshSocket(client: Client): void {
-  (client as unknown as { _sock?: Duplex })._sock?.destroy();
+  if (!("_sock" in client)) warnUnsupported("ssh2", "A host that hangs may delay the end of the run.");
+  else (client._sock as Duplex | undefined)?.destroy();
 }

@@ -35,7 +35,7 @@ export async function bundleCli(): Promise<{ entry: string; compileCache: string
     keepNames: true,
     platform: "node",
     format: "esm",
-    external: ["@pulumi/*", "@grpc/*", "ssh2"],
+    external: ["@pulumi/*", "ssh2"],
     banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
     plugins: [sourcePaths],
     logLevel: "error",

@@ -20,7 +20,7 @@ export class Interruption {
   constructor(onCancel: () => void, onStop: () => void) {
     this.#onStop = onStop;
     if (engineAddress() === undefined) return;
-    void onCancelRequest(() => {
+    onCancelRequest(() => {
       if (this.#isCancelled) return;
       this.#isCancelled = true;
       onCancel();

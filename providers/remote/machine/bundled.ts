@@ -64,7 +64,7 @@ function buildBundle(entry: string, root: string): Uint8Array {
     platform: "node",
     format: "cjs",
     // The Pulumi SDK keeps state in its modules, and ssh2 has a native addon, so these cannot be bundled.
-    external: ["@pulumi/*", "@grpc/*", "ssh2"],
+    external: ["@pulumi/*", "ssh2"],
     define: { "import.meta.filename": JSON.stringify(join(root, "providers/formats/text/own-command.ts")) },
     logLevel: "silent",
     write: false,

@@ -8,7 +8,7 @@ const effectful = [
   "providers/**/{apply,collect}{,-*}.ts",
   "providers/{remote,backup/store,engine/lifecycle}/**",
   "providers/resources/*/resource.ts",
-  "providers/{resources/chain,actions/ssh-driver}.ts",
+  "providers/resources/chain.ts",
 ];
 /** The files that implement Pulumi's provider interface. */
 const engineSide = [
@@ -26,7 +26,7 @@ const pureInRemote = [
 const effects = [
   {
     regex:
-      "/(remote|store|lifecycle)/|/(apply|collect)(-[^/]*)?\\.ts$|/(resource|chain|ssh-driver|dynamic|runtime|engine-providers)\\.ts$",
+      "/(remote|store|lifecycle)/|/(apply|collect)(-[^/]*)?\\.ts$|/(resource|chain|dynamic|runtime|engine-providers)\\.ts$",
     message: "this file is pure: effects live in apply*.ts, collect*.ts, lifecycle/, store/ and remote/",
   },
   { group: ["@pulumi/*", "ssh2"], message: "this file is pure: it knows neither the engine nor SSH" },

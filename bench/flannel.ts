@@ -8,7 +8,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { sshDriver } from "../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { engineProvider } from "../providers/engine/lifecycle/provider.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { checkSettings } from "../providers/formats/check-settings.ts";

@@ -1,6 +1,6 @@
 /** The `backup` command takes a new backup set of the declared hosts. It needs neither pulumi nor its state. */
 import { parseArgs } from "node:util";
-import { sshDriver } from "../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { hostsInService } from "../providers/backup/in-service.ts";
 import { planBackups } from "../providers/backup/plan.ts";
 import { pruneStep } from "../providers/backup/retention.ts";

@@ -1,6 +1,6 @@
 /** The read-only `doctor` command checks that the masters are healthy and consistent, and could be retired now. */
 import { parseArgs } from "node:util";
-import { sshDriver } from "../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { lastDrillsIn } from "../providers/backup/drill/collect-last-drills.ts";
 import { lastCompleteBackups } from "../providers/backup/store/stored-sets.ts";
 import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";

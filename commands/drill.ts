@@ -1,6 +1,6 @@
 /** The `drill` command boots a backup set on this machine, in isolation, and reports the result on one page. */
 import { parseArgs } from "node:util";
-import { sshDriver } from "../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { type DrillOutcome, drillBackups } from "../providers/backup/drill/apply-drill.ts";
 import { type DrillReport, notTriedReport } from "../providers/backup/drill/report.ts";
 import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";

@@ -1,7 +1,7 @@
 /** The read-only `report` command checks the retired hosts again, and lists the follow-up actions that remain. */
 import { parseArgs } from "node:util";
 import { z } from "zod";
-import { sshDriver } from "../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { type StoredRetirements, collectFollowUp, needsNoCheck } from "../providers/checks/follow-up/collect.ts";
 import { retirementsByHost } from "../providers/checks/follow-up/former-hosts.ts";
 import { type FollowUpReport, followUpReport } from "../providers/checks/follow-up/report.ts";

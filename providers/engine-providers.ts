@@ -1,5 +1,5 @@
 /** The providers of all resource types, as the Pulumi engine loads them. */
-import { sshDriver } from "./actions/ssh-driver.ts";
+import { sshDriver } from "./actions/apply-over-ssh.ts";
 import { createProviders } from "./engine/lifecycle/provider.ts";
 import { resourceChain, retirementChain } from "./resources/chain.ts";
 

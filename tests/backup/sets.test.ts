@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
-import { sshDriver } from "../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
 import { drillBackups } from "../../providers/backup/drill/apply-drill.ts";
 import { saveDrillResult, lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
 import { openDrillFile, verifyDrillFile } from "../../providers/backup/drill/collect-set.ts";

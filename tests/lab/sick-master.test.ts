@@ -8,7 +8,7 @@ import { everyHost, qualifiedName } from "../../lab/cluster.ts";
 import { runInHost } from "../../lab/hosts.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { sshDriver } from "../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
 import { credentialsOf } from "../../providers/cluster/credentials/table.ts";
 import { hostPatterns } from "../../providers/cluster/host/patterns.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
 import { brotliDecompressSync } from "node:zlib";
-import { sshDriver } from "../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import { isAcceptedExit } from "../../providers/remote/host/host.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";

@@ -13,7 +13,7 @@ import { runInHost } from "../../lab/hosts.ts";
 import { removeLab, startLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { addSdn } from "../../lab/stand-ins.ts";
-import { sshDriver } from "../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
 import { manifestPath } from "../../providers/backup/store/local-archive.ts";
 import { archivesOfMaster } from "../../providers/backup/store/master-archives.ts";
 import type { Driver } from "../../providers/engine/lifecycle/session.ts";

@@ -84,6 +84,7 @@ suite("lint forbids side effects in files whose names do not allow them", () => 
   for (const file of [
     "providers/resources/node-drain/apply.ts",
     "providers/actions/collect-cluster.ts",
+    "providers/actions/apply-over-ssh.ts",
     "providers/remote/lock/take-lock.ts",
   ])
     test(`${file} may read the clock`, async () => assert.deepEqual(await lintFindings(file, clock), []));
@@ -107,7 +108,11 @@ suite("layers", () => {
     [drain, "../../../tools/progress.ts", /resources\/ must not import from \.\./],
     ["providers/resources/chain.ts", "./static-pods/resource.ts"],
     ["providers/checks/drain.ts", "../resources/node-drain/plan.ts", /checks\/ must not import from resources/],
-    ["providers/engine/lifecycle/session.ts", "../../actions/ssh-driver.ts", /engine\/ must not import from actions/],
+    [
+      "providers/engine/lifecycle/session.ts",
+      "../../actions/apply-over-ssh.ts",
+      /engine\/ must not import from actions/,
+    ],
     ["providers/engine/lifecycle/session.ts", "../../runtime.ts", /engine\/ must not import from runtime/],
     ["providers/formats/settings.ts", "../cluster/paths.ts", /formats\/ must not import from cluster/],
   ];

@@ -1,7 +1,7 @@
 /** Hosts that accept a login, but cannot be read. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { sshDriver } from "../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
 import { withFramedOutput } from "../../providers/cluster/host/framed-output.ts";
 import type { Probes } from "../../providers/engine/lifecycle/probes.ts";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { surveyMembers, surveyFromHost } from "../../../providers/actions/etcd/collect.ts";
-import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
 import {
   type MemberAddress,
   type MemberSurvey,

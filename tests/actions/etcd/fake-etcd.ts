@@ -2,7 +2,7 @@
  * A fake etcd 3.2 or 3.4 cluster that tracks its members, its leader and every command that changes something. Its
  * output has the real format, and goes through our own parsers. The lab tests use real etcd.
  */
-import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
 import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { applyStep } from "../../../providers/engine/lifecycle/apply-steps.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";

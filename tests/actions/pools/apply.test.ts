@@ -9,7 +9,7 @@ import { afterEach, describe, it, mock } from "node:test";
 import { takeOutOfPools } from "../../../providers/actions/pools/apply-out-of-service.ts";
 import { queryBalancer } from "../../../providers/actions/pools/collect.ts";
 import { planBalancer } from "../../../providers/actions/pools/plan.ts";
-import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
 import { applyStep } from "../../../providers/engine/lifecycle/apply-steps.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { identityOf } from "../../../providers/engine/model/identity.ts";

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
-import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
 import { ifKnown } from "../../../providers/formats/facts.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { site } from "../../../simulator/model/install.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { symlinkSync } from "node:fs";
 import { after, it } from "node:test";
-import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
 import type { CertificateList } from "../../../providers/cluster/host/certificates.ts";
 import type { Unknown } from "../../../providers/formats/facts.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";

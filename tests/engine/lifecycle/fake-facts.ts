@@ -1,5 +1,5 @@
 /** The real fact cache and collectors, on fake hosts. */
-import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
 import type { FactSource } from "../../../providers/engine/lifecycle/fact-access.ts";
 import { FactCache } from "../../../providers/engine/lifecycle/fact-cache.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";

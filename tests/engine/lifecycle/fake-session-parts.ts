@@ -1,5 +1,5 @@
 /** Parts for fake sessions, which write no audit record and no journal. */
-import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
 import { type SharedFacts, noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { RunRecord } from "../../../providers/remote/record/run-record.ts";
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, it, mock } from "node:test";
 import { planFlannel } from "../../../providers/actions/plan-flannel.ts";
-import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
 import type { ChangedFacts } from "../../../providers/engine/lifecycle/fact-cache.ts";
 import { Session } from "../../../providers/engine/lifecycle/session.ts";
 import {

@@ -15,7 +15,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, beforeEach, describe, it } from "node:test";
-import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
 import { readInventoryBackups } from "../../../providers/cluster/inventory/collect.ts";
 import {

@@ -1,7 +1,7 @@
 /** Tests the drains of several nodes on a fake cluster with a fake clock. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
-import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
 import { applyPlannedSteps } from "../../../providers/engine/lifecycle/apply-steps.ts";
 import { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";

@@ -23,8 +23,8 @@ export const needRules: NeedRules = {
   "backup and CAs kept": { facts: "members", code: "member-not-removed", check: checkGuarantees },
   "etcd ready for member": { facts: "members", code: "join-unsafe", check: checkJoin },
   "other API servers ready": { facts: "members", code: "api-not-ready", check: checkOtherApis },
-  "other server in pools": { facts: "balancers", code: "server-down", check: checkPools },
-  "other master in pools": { facts: "balancers", code: "server-down", check: checkPools },
+  "other server in pools": { facts: "host", code: "server-down", check: checkPools },
+  "other master in pools": { facts: "host", code: "server-down", check: checkPools },
 };
 
 async function checkRemoval(

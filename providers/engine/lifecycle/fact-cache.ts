@@ -80,7 +80,6 @@ const invalidatedOrigins = {
   "host and cluster": ["step's host", "cluster"],
   "host, cluster and balancers": ["step's host", "cluster", "balancer"],
   members: ["member"],
-  balancers: ["balancer"],
   everything: ["member", "balancer", "inventory", "cluster"],
 } satisfies Record<string, (FactOrigin["of"] | "step's host")[]>;
 

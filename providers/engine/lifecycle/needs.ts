@@ -63,7 +63,7 @@ export async function awaitNeeds(context: StepContext, step: Step): Promise<void
 
 async function firstUnmet(context: StepContext, needs: readonly Need[]) {
   const ruleOf = ({ is }: Need) => context.session.chain.needRules[is] as NeedRule<keyof Needs>;
-  for (const need of needs) context.session.forget(ruleOf(need).facts);
+  for (const need of needs) context.session.forget(ruleOf(need).facts, "balancer" in need ? need.balancer : need.host);
   for (const need of needs) {
     const verdict = await ruleOf(need).check(context, need);
     if (verdict.reasons.length > 0) return { ...verdict, code: ruleOf(need).code };

@@ -191,8 +191,8 @@ export class Session {
     });
   }
 
-  forget(changes?: ChangedFacts): void {
-    this.facts.forget(changes);
+  forget(changes?: ChangedFacts, host?: string): void {
+    this.facts.forget(changes, host);
   }
 
   async collectFacts(

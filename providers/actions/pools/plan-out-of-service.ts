@@ -74,7 +74,7 @@ export function describePoolRemoval(world: World, balancer: string, name: string
 /** Returns the haproxies in which a reinstalled master must be disabled, as its port opens before its API is ready. */
 export function balancersToDisableIn(name: string, world: World, change: Change): string[] {
   const isApiOff = ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) === false;
-  if (returningHosts(change)[name]?.anew !== true || !isApiOff) return [];
+  if (returningHosts(change)[name]?.isReinstalled !== true || !isApiOff) return [];
   const changeAfterReturn = afterReturn(change);
   return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
     const facts = requireBalancerFacts(world, change, balancer);

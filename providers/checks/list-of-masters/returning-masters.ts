@@ -32,9 +32,9 @@ import { checkAgainstPeers } from "./peer-differences.ts";
 
 /** Refuses a returning master that is unreachable or is a different machine. Any other error would follow from this. */
 export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
-  return Object.entries(returningHosts(change)).flatMap(([name, { address, left, machine, anew }]) => {
+  return Object.entries(returningHosts(change)).flatMap(([name, { address, left, machine, isReinstalled }]) => {
     const facts = world.hosts[name];
-    const context = anew
+    const context = isReinstalled
       ? `This run would restore ${name} onto a new machine.`
       : `${name} was retired ${formatRetirementDate(left)}. It is in the stack configuration again, so this run would restore it.`;
     if (!isReachable(facts)) {

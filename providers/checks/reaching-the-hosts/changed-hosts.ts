@@ -36,7 +36,7 @@ const identityKinds = Object.keys(identityChangeRisks) as readonly IdentityKind[
 export function checkChangedHosts(world: World, change: Change, lastUp: LastUpState): PreflightResult {
   const { identities, before } = lastUp;
   const currentIds = Object.entries(currentIdentities(world, change)).filter(
-    ([name]) => !isNewMaster(name, change, before) && returningHosts(change)[name]?.anew !== true,
+    ([name]) => !isNewMaster(name, change, before) && returningHosts(change)[name]?.isReinstalled !== true,
   );
   const refuseChangedIds = (idKind: IdentityKind) =>
     currentIds.flatMap(([name, currentId]) =>

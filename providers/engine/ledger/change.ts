@@ -41,7 +41,11 @@ const asHost = ({ address, roles }: Operation): ClusterHost => ({ address, roles
 const returningMaster = (operation: ReturnOperation): ReturningMaster => {
   const { left, wasOut, machine, marks, egress, source, lostMember } = operation;
   const stored = { left, wasOut, machine, marks, egress, lostMember };
-  return omitUndefined<ReturningMaster>({ ...asHost(operation), ...stored, anew: source === "archive" || undefined });
+  return omitUndefined<ReturningMaster>({
+    ...asHost(operation),
+    ...stored,
+    isReinstalled: source === "archive" || undefined,
+  });
 };
 
 function openOperationsOf({ operations = {} }: HostRecord): HostOperations {

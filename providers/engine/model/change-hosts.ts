@@ -82,7 +82,7 @@ export interface ReturningMaster extends ClusterHost {
   readonly marks?: LabelsAndTaints | undefined;
   readonly egress?: HostEgress | undefined;
   /** Set if the machine is freshly installed, so the master's files are restored from a backup. */
-  readonly anew?: true | undefined;
+  readonly isReinstalled?: true | undefined;
   readonly lostMember?: string | undefined;
 }
 

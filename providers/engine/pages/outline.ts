@@ -121,7 +121,8 @@ function nodeWarnings({ world, change }: Plan): string[] {
 
 function describeUndo({ world, change }: Plan, leavingNames: readonly string[]): string {
   const entries = (count: number): string => (count === 1 ? "the entry" : "the entries");
-  if (Object.values(returningHosts(change)).some(({ anew }) => anew)) return "to undo, retire it as a dead master";
+  if (Object.values(returningHosts(change)).some(({ isReinstalled }) => isReinstalled))
+    return "to undo, retire it as a dead master";
   if (hasOperation(change, "return"))
     return `to undo, delete ${entries(Object.keys(returningHosts(change)).length)} again`;
   if (hasOperation(change, "nodeRemoval")) return "to undo, you must add the nodes back manually";
@@ -192,8 +193,8 @@ function headline({ change, before }: Plan, leavingNames: readonly string[]): st
     ...nodesHeadline(change),
     ...etcdOnlyNames.map((name) => `Remove ${nameAndAddress(name)} from etcd, but keep it as a master`),
     ...rejoiningMasters(change).map((name) => `Rejoin ${nameAndAddress(name)} to etcd`),
-    ...Object.entries(returningHosts(change)).map(([name, { address, left, wasOut, anew }]) =>
-      anew
+    ...Object.entries(returningHosts(change)).map(([name, { address, left, wasOut, isReinstalled }]) =>
+      isReinstalled
         ? `Replace ${name} (${address}) with a new machine, from its backup`
         : `Restore ${name} (${address}), ${wasOut ? "" : "partly "}retired ${formatRetirementDate(left)}`,
     ),

@@ -19,11 +19,11 @@ import { runConcurrently } from "../../remote/machine/concurrently.ts";
 export async function collectReturnFacts(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   if (!hasOperation(change, "return")) return {};
   const isStillReturning = (name: string): boolean => !isNodeRestored(name, world, change);
-  const newMachines = mapValues(returningHosts(change), ({ address, anew }, name) => {
+  const newMachines = mapValues(returningHosts(change), ({ address, isReinstalled }, name) => {
     const facts = ifReachable<MasterFacts>(world.hosts[name]);
     if (facts === undefined) return undefined;
     const isPartlyRestored =
-      anew === true && isStillReturning(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods]);
+      isReinstalled === true && isStillReturning(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods]);
     return isFreshInstall(facts) || isPartlyRestored ? { host: session.host(name, address), facts } : undefined;
   });
   const retiredHosts = filterKeys(

@@ -208,7 +208,7 @@ function egressPatch(node: string, { egress, wasOut }: ReturningMaster, world: W
 
 function restoreNodeStep(node: string, master: ReturningMaster, world: World, change: Change): Step {
   requireClusterFacts(world);
-  const { left, marks, anew } = master;
+  const { left, marks, isReinstalled } = master;
   const sdn = sdnHostOf(node, world, change);
   const nodeName = nodeNameOf(node, change);
   const egress = egressPatch(nodeName, master, world);
@@ -227,7 +227,7 @@ function restoreNodeStep(node: string, master: ReturningMaster, world: World, ch
     last: finalPatchArgs,
     ...(egress && { egress: { egressIPs: [], egressCIDRs: [], ...egress } }),
     ...(sdn && { sdn }),
-    ...(anew && {
+    ...(isReinstalled && {
       isNewMachine: true,
       notes: [
         `This step also checks that ports ${optionalPorts.map(({ port }) => port).join(", ")} of the new machine are reachable, and that the machine can resolve ${clusterDnsName}. A failed check does not stop the run.`,

@@ -63,7 +63,7 @@ export function removeLostMemberSteps(masterName: string, world: World, change: 
 /** Plans a new machine's first start. That restarts docker, so it returns undefined if a static pod may be running. */
 export function planFirstStart(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
   const hasStaticPods = facts.pods.some((manifest) => staticPodManifests.includes(manifest));
-  if (returningHosts(change)[name]?.anew !== true || hasStaticPods) return undefined;
+  if (returningHosts(change)[name]?.isReinstalled !== true || hasStaticPods) return undefined;
   const [from = ""] = stayingMasters(change);
   const hasFlannel = facts.flanneld !== undefined && ifReachable(world.hosts[from])?.flanneld?.active === true;
   return {

@@ -102,19 +102,18 @@ export function refuseUnrecordedNodes(storedNodes: HostAddresses, settings: Sett
   );
   if (!settings.retireNodes || deletedNodes.length === 0) return [];
   const entries = deletedNodes.length === 1 ? "entry" : "entries";
-  return [
-    new Refusal("node-not-recorded", {
-      summary: `${truncatedList(deletedNodes, 5)} cannot be retired yet.`,
-      details:
-        "No run has recorded the node's machine id and Node object yet. Without that record, the wrong machine could be retired.",
-      fix: [
-        "Do these steps in order:",
-        `- Add the deleted ${entries} back to \`openshift-masters:nodes\`.`,
-        `- Run \`${pulumiCli("up")}\`. That run creates the record.`,
-        `- Delete the ${entries} again.`,
-      ],
-    }),
-  ];
+  const explanation = {
+    summary: `${truncatedList(deletedNodes, 5)} cannot be retired yet.`,
+    details:
+      "No run has recorded the node's machine id and Node object yet. Without that record, the wrong machine could be retired.",
+    fix: [
+      "Do these steps in order:",
+      `- Add the deleted ${entries} back to \`openshift-masters:nodes\`.`,
+      `- Run \`${pulumiCli("up")}\`. That run creates the record.`,
+      `- Delete the ${entries} again.`,
+    ],
+  };
+  return [new Refusal("node-not-recorded", explanation, { remedies: [{ do: "undo-edit", hosts: deletedNodes }] })];
 }
 
 /** Returns the `edit` step, if any, followed by a flanneld restart if flanneld would otherwise run with old settings. */

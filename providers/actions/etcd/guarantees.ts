@@ -102,7 +102,7 @@ export function refuseGoneButRunning(name: string, world: World, change: Change)
           "After you power the machine off, wait a minute and try again.",
         ],
       },
-      { about: name },
+      { about: name, remedies: ["repair", "power-off"] },
     ),
   ];
 }

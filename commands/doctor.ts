@@ -6,7 +6,7 @@ import { lastCompleteBackups } from "../providers/backup/store/stored-sets.ts";
 import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";
 import { collectProfiles } from "../providers/checks/master-comparison/collect.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
-import { cachedFactProbes, cachedSearchProbes } from "../providers/engine/lifecycle/shared-probes.ts";
+import { cachedFactProbes, cachedSearchProbes } from "./doctor-probes.ts";
 import { loadStepEstimator } from "../providers/engine/lifecycle/step-durations.ts";
 import { withObservedNames } from "../providers/engine/model/host-names.ts";
 import { leavingPatterns } from "../providers/engine/model/search-patterns.ts";
@@ -65,12 +65,12 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
     });
   const secondsOf = await loadStepEstimator(session.archive);
   const collect = async () => {
-    session.replaceProbes(cachedFactProbes(session.driver.probes, names));
+    session.replaceProbes(cachedFactProbes(session, names));
     const initial = await session.collectFacts(noChangeOf(settings));
     const searched = names.flatMap((name) =>
       leavingPatterns(initial.world, withObservedNames(initial.world, retirementOf(name, settings))),
     );
-    session.replaceProbes(cachedSearchProbes(session.driver.probes, searched));
+    session.replaceProbes(cachedSearchProbes(session, searched));
     const [retirements, profiles, certificates] = await Promise.all([
       Promise.all(
         names.map(async (name) => ({

@@ -90,7 +90,7 @@ export class FactCache {
   readonly #session: FactSource;
   readonly #collectors: FactCollectors;
   readonly #plans: ResourcePlans;
-  readonly #entries = new Map<string, { at: number; result: Promise<object>; source: FactOrigin }>();
+  readonly #entries = new Map<string, { at: number; result: Promise<unknown>; source: FactOrigin }>();
   readonly #nodeEntries = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
   readonly #goneHostEntries = new Map<string, { at: number; facts: Unreachable }>();
   /** The inventory files as last read, kept so that unchanged files are not parsed again. */
@@ -132,21 +132,10 @@ export class FactCache {
     extras: readonly ExtraFacts[] = [],
     knownIds?: KnownIdentities,
   ): Promise<Observation> {
-    const key = JSON.stringify([
-      stayingHosts(change),
-      leavingHosts(change),
-      rejoiningMasters(change),
-      returningHosts(change),
-      leavingNodes(change),
-      [...halfRetired],
-    ]);
+    const key = `${hostsCacheKey(change, {})} ${[...halfRetired].join()}`;
     const countAtStart = this.#invalidationCount;
     // If a parallel step finishes meanwhile, results derived from these facts are outdated and must not be cached.
-    const cacheIfFresh = <T extends object>(
-      name: string,
-      compute: () => Promise<T>,
-      source?: FactOrigin,
-    ): Promise<T> =>
+    const cacheIfFresh = <T>(name: string, compute: () => Promise<T>, source?: FactOrigin): Promise<T> =>
       countAtStart === this.#invalidationCount ? this.#cached(`${name} ${key}`, compute, source) : compute();
     const pendingFacts = this.#cached(key, () => this.#collectBaseFacts(change, halfRetired));
     const [observedFacts, nodes] = await Promise.all([pendingFacts, this.#nodesIfNeeded(change, extras, pendingFacts)]);
@@ -187,9 +176,14 @@ export class FactCache {
     return { world, change: withLeaving(known, hostsToRemove) };
   }
 
-  #cached<T extends object>(key: string, query: () => Promise<T>, source = mixedOrigin): Promise<T> {
+  /** Caches an answer until a step invalidates it. */
+  once<T extends object>(key: string, query: () => Promise<T>): Promise<T> {
+    return this.#cached(`once ${key}`, query, mixedOrigin, Infinity);
+  }
+
+  #cached<T>(key: string, query: () => Promise<T>, source = mixedOrigin, seconds = cacheSeconds): Promise<T> {
     const known = this.#entries.get(key);
-    if (known !== undefined && this.#now() - known.at < cacheSeconds * 1000) return known.result as Promise<T>;
+    if (known !== undefined && this.#now() - known.at < seconds * 1000) return known.result as Promise<T>;
     const result = query();
     const entry = { at: this.#now(), result, source };
     this.#entries.set(key, entry);
@@ -337,12 +331,6 @@ export class FactCache {
   }
 }
 
-const hostsCacheKey = (change: Change): string =>
-  JSON.stringify([
-    stayingHosts(change),
-    leavingHosts(change),
-    aliasesByHost(change),
-    rejoiningMasters(change),
-    returningHosts(change),
-    leavingNodes(change),
-  ]);
+const hostSelectors = [stayingHosts, leavingHosts, rejoiningMasters, returningHosts, leavingNodes];
+const hostsCacheKey = (change: Change, aliases = aliasesByHost(change)): string =>
+  JSON.stringify([aliases, ...hostSelectors.map((select) => select(change))]);

@@ -1,10 +1,11 @@
-/** Caches probes for `doctor`, so that it can check the retirement of every master without repeating any query. */
-import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
-import type { SearchTarget } from "../../cluster/leftovers/host-files.ts";
-import { filterKeys } from "../../formats/collections.ts";
-import { isReachable } from "../../formats/facts.ts";
-import { nodeNamesByHost } from "../model/identity.ts";
-import type { Probes } from "./probes.ts";
+/** `doctor` checks the retirement of every master. These probes ask once for all masters, and filter the answer. */
+import type { MemberSurvey } from "../providers/cluster/etcd/member-survey.ts";
+import type { SearchTarget } from "../providers/cluster/leftovers/host-files.ts";
+import type { Probes } from "../providers/engine/lifecycle/probes.ts";
+import type { Session } from "../providers/engine/lifecycle/session.ts";
+import { nodeNamesByHost } from "../providers/engine/model/identity.ts";
+import { filterKeys } from "../providers/formats/collections.ts";
+import { isReachable } from "../providers/formats/facts.ts";
 
 /** True if a query failed fully or partly, so that another master may return a better result. */
 function isIncomplete(result: object): boolean {
@@ -13,24 +14,21 @@ function isIncomplete(result: object): boolean {
   return "unreachable" in result;
 }
 
-function createQueryCache() {
-  const results = new Map<string, Promise<object>>();
-  const queryOnce = <T extends object>(key: string, query: () => Promise<T>): Promise<T> => {
-    if (!results.has(key)) results.set(key, query());
-    return results.get(key) as Promise<T>;
-  };
+function sharedQueries({ facts }: Session) {
+  const queryOnce = <T extends object>(key: string, query: () => Promise<T>) => facts.once(key, query);
   /** Caches the first master's response for all callers. If that is incomplete, queries the caller's master instead. */
   const fromCluster = async <T extends object>(key: string, master: string, query: () => Promise<T>): Promise<T> => {
     const queryThisMaster = () => queryOnce(`${key} through ${master}`, query);
     const firstResult = await queryOnce(key, queryThisMaster);
     return isIncomplete(firstResult) ? queryThisMaster() : firstResult;
   };
-  return { once: queryOnce, fromCluster };
+  return { queryOnce, fromCluster };
 }
 
 /** Returns cached probes. The cluster query always lists the pods of all `masters`, even if none is leaving. */
-export function cachedFactProbes(probes: Probes, masters: readonly string[]): Partial<Probes> {
-  const { once: queryOnce, fromCluster } = createQueryCache();
+export function cachedFactProbes(session: Session, masters: readonly string[]): Partial<Probes> {
+  const { queryOnce, fromCluster } = sharedQueries(session);
+  const { probes } = session.driver;
   return {
     cluster: async (host, nodes, known) => {
       // The Node names are part of the cache key, so that the query is repeated if a master's Node name is corrected.
@@ -50,8 +48,9 @@ export function cachedFactProbes(probes: Probes, masters: readonly string[]): Pa
 }
 
 /** Returns cached probes that search once for references to all `masters`, and filter the result for each caller. */
-export function cachedSearchProbes(probes: Probes, masters: readonly SearchTarget[]): Partial<Probes> {
-  const { once: queryOnce, fromCluster } = createQueryCache();
+export function cachedSearchProbes(session: Session, masters: readonly SearchTarget[]): Partial<Probes> {
+  const { queryOnce, fromCluster } = sharedQueries(session);
+  const { probes } = session.driver;
   const searchedKeys = new Set(masters.map((master) => JSON.stringify(master)));
   const isCovered = (targets: readonly SearchTarget[]): boolean =>
     targets.every((host) => searchedKeys.has(JSON.stringify(host)));

@@ -1,9 +1,9 @@
 /** Checks each kind of need that a step can declare. */
 import { quorumState } from "../cluster/etcd/quorum.ts";
-import type { Need, NeedRules, NeedVerdict } from "../engine/lifecycle/needs.ts";
-import type { StepContext } from "../engine/lifecycle/session.ts";
+import type { NeedRules, StepContext } from "../engine/lifecycle/session.ts";
 import { stayingAs } from "../engine/model/change-hosts.ts";
 import { memberOfHost, stayingEtcd } from "../engine/model/members.ts";
+import type { Need, NeedVerdict } from "../engine/model/need.ts";
 import { requireBalancerFacts } from "../engine/model/planner.ts";
 import { filterKeys } from "../formats/collections.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";

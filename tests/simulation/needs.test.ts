@@ -1,8 +1,8 @@
 /** Every need that a step declares is broken just before that step, while the cached facts still look healthy. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import type { Need } from "../../providers/engine/lifecycle/needs.ts";
 import { actionOf } from "../../providers/engine/lifecycle/session.ts";
+import type { Need } from "../../providers/engine/model/need.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { retirementChain } from "../../providers/resources/chain.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
@@ -32,20 +32,20 @@ const replace: Prepare = async () => {
 };
 
 /** Breaks something, and returns the function that repairs it. */
-type Fault = (cluster: Cluster, step: Step) => () => unknown;
-const sickMember: Fault = (cluster) => hostFailures["gets an unhealthy etcd"](cluster, cluster.machine(m1));
-const lostBackups: Fault = (cluster) => {
+type Breakage = (cluster: Cluster, step: Step) => () => unknown;
+const sickMember: Breakage = (cluster) => hostFailures["gets an unhealthy etcd"](cluster, cluster.machine(m1));
+const lostBackups: Breakage = (cluster) => {
   const { archives } = cluster;
   cluster.archives = [];
   return () => (cluster.archives = archives);
 };
-const stoppedApi: Fault = (cluster, { host }) => {
+const stoppedApi: Breakage = (cluster, { host }) => {
   const other = cluster.machine(host === m1 ? m2 : m1);
   cluster.setManifest(other, "apiserver.yaml", "disabled");
   return () => cluster.setManifest(other, "apiserver.yaml", "enabled");
 };
 const [withoutSocket, withSocket] = [site.balancer(0).name, site.balancer(1).name];
-const emptyPool: Fault = (cluster, { host }) => {
+const emptyPool: Breakage = (cluster, { host }) => {
   const last = cluster.machine(host === withSocket ? m3 : host);
   const haproxy = cluster.machine(withSocket).haproxy ?? assert.fail();
   haproxy.maintenance = cluster.machines.filter((other) => other !== last).map(({ address }) => address);
@@ -53,7 +53,7 @@ const emptyPool: Fault = (cluster, { host }) => {
   return () => ([haproxy.maintenance, last.otherPorts] = [[], []]);
 };
 
-const cases: readonly (readonly [Step["do"], Need["is"], Prepare, Fault, RegExp])[] = [
+const cases: readonly (readonly [Step["do"], Need["is"], Prepare, Breakage, RegExp])[] = [
   ["stop-leader", "quorum after removal", retire(m0), sickMember, /master-1.* is not healthy/],
   ["stop-leader", "backup and CAs kept", retire(m0), lostBackups, /has no verified backup/],
   ["stop-leader", "quorum while stopped", retireWithMemberDown, sickMember, /would cause a loss of quorum/],

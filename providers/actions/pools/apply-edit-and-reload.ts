@@ -14,9 +14,9 @@ import {
   configCheckCommand,
   isServerUp,
 } from "../../cluster/haproxy/server-state.ts";
-import type { Need } from "../../engine/lifecycle/needs.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { applyEdit, remoteHostOf, requireChangeAllowed, savedCopyPath } from "../../engine/lifecycle/step-context.ts";
+import type { Need } from "../../engine/model/need.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { ExplainedError, type Explanation, explanationText, messageOf } from "../../formats/text/explained-error.ts";

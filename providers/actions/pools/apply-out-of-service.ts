@@ -8,9 +8,9 @@ import {
   serverStateEdits,
   toggleableApiLines,
 } from "../../cluster/haproxy/server-state.ts";
-import type { Need } from "../../engine/lifecycle/needs.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
+import type { Need } from "../../engine/model/need.ts";
 import { identityAtBalancer } from "../../engine/model/pools.ts";
 import { balancerBatches } from "../../engine/model/schedule.ts";
 import type { Step } from "../../engine/model/step.ts";

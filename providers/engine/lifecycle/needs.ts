@@ -1,42 +1,11 @@
-/** What a step needs in order to be safe. The engine checks it on fresh facts just before the step, for any driver. */
-import type { PoolServer } from "../../cluster/haproxy/server-state.ts";
+/** Checks what a step needs on fresh facts just before the step, for any driver. */
 import { explanationText } from "../../formats/text/explained-error.ts";
-import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { requireEngineAlive } from "../../remote/machine/engine.ts";
+import type { Need, Needs } from "../model/need.ts";
 import type { Step } from "../model/step.ts";
-import type { ChangedFacts } from "./fact-cache.ts";
-import { type StepContext, actionOf } from "./session.ts";
+import { type NeedRule, type StepContext, actionOf } from "./session.ts";
 import { requireChangeAllowed } from "./step-context.ts";
-
-interface Needs {
-  "quorum after removal": { readonly host: string; readonly member: string };
-  /** A stopped member still counts for the quorum, so the others must reach it alone. */
-  "quorum while stopped": { readonly host: string; readonly member: string };
-  "backup and CAs kept": { readonly host: string };
-  "etcd ready for member": { readonly host: string };
-  "other API servers ready": { readonly host: string };
-  "other server in pools": { readonly balancer: string; readonly servers: readonly PoolServer[] };
-  "other master in pools": { readonly balancer: string; readonly host: string };
-}
-
-export type Need<Name extends keyof Needs = keyof Needs> = { [N in Name]: { readonly is: N } & Needs[N] }[Name];
-
-export interface NeedVerdict {
-  /** Why the need is not met. Empty if it is. */
-  readonly reasons: readonly Refusal[];
-  /** How long to wait for the reasons to clear. By default, the step is refused at once. */
-  readonly waitSeconds?: number;
-}
-
-interface NeedRule<Name extends keyof Needs> {
-  /** The facts to read again. */
-  readonly facts: ChangedFacts;
-  readonly code: RefusalCode;
-  readonly check: (context: StepContext, need: Need<Name>) => Promise<NeedVerdict>;
-}
-
-export type NeedRules = { readonly [Name in keyof Needs]: NeedRule<Name> };
 
 export const backoffSeconds = (attempt: number): number => Math.min(2 ** attempt, 16);
 

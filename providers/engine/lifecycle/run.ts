@@ -87,7 +87,7 @@ async function checkUntilStable(
   const deadline = clock.now() + maxWaitSeconds * 1000;
   for (let hasAnnounced = false; ; hasAnnounced = true) {
     const observed = await call.observe(await decide(), extras);
-    const result = runChecks(call, observed);
+    const result = checkOnce(call, observed);
     if (result.transient.length === 0 || result.refusals.length > 0 || clock.now() >= deadline)
       return { ...observed, result: { ...result, refusals: [...result.refusals, ...result.transient] } };
     if (!hasAnnounced)
@@ -99,7 +99,7 @@ async function checkUntilStable(
   }
 }
 
-function runChecks({ kind, session, oldHosts }: ResourceCall, { world, change }: Observation): PreflightResult {
+function checkOnce({ kind, session, oldHosts }: ResourceCall, { world, change }: Observation): PreflightResult {
   const { decision = noDecision } = session.sharedFacts;
   const { refusals, ignoredMasters, remarks } = decision;
   // If Preflight refused to decide which hosts leave, skip the checks, because they could examine the wrong host.

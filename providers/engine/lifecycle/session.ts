@@ -6,6 +6,7 @@ import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { HostAddresses, Unreachable } from "../../formats/facts.ts";
 import { type LogInSettings, type Settings, hostLoginSettings } from "../../formats/settings.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
+import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { loadFaults } from "../../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { Lock } from "../../remote/lock/take-lock.ts";
@@ -28,6 +29,7 @@ import {
   returningHosts,
   stayingAs,
 } from "../model/change-hosts.ts";
+import type { Need, NeedVerdict, Needs } from "../model/need.ts";
 import type { ResourcePlans } from "../model/resource-plans.ts";
 import { type SharedFacts, noSharedFacts } from "../model/shared-facts.ts";
 import type { Step, Steps } from "../model/step.ts";
@@ -36,7 +38,6 @@ import type { StackResourceKinds } from "./declared-resources.ts";
 import type { FactCollectors } from "./fact-access.ts";
 import { type ChangedFacts, FactCache } from "./fact-cache.ts";
 import { Interruption } from "./interruption.ts";
-import type { Need, NeedRules } from "./needs.ts";
 import type { Clock, Probes } from "./probes.ts";
 import { RunPages } from "./run-pages.ts";
 
@@ -90,6 +91,14 @@ export interface StepAction<Name extends keyof Steps> {
   readonly settleSeconds?: number;
 }
 
+export interface NeedRule<Name extends keyof Needs> {
+  /** The facts to read again. */
+  readonly facts: ChangedFacts;
+  readonly code: RefusalCode;
+  readonly check: (context: StepContext, need: Need<Name>) => Promise<NeedVerdict>;
+}
+
+export type NeedRules = { readonly [Name in keyof Needs]: NeedRule<Name> };
 export type StepActions = { readonly [Name in keyof Steps]: StepAction<Name> };
 
 export const actionOf = (step: Step, { actions }: Chain): StepAction<keyof Steps> =>

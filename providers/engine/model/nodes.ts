@@ -16,12 +16,12 @@ export type RetiredRoles = readonly Exclude<Role, "balancer">[];
 export const controlPlaneRoles: RetiredRoles = ["master", "etcd"];
 export const everyRole: RetiredRoles = ["master", "etcd", "node"];
 
-const retiredAs = ({ roles }: ClusterHost): RetiredRoles[number] =>
+const mainRoleOf = ({ roles }: ClusterHost): RetiredRoles[number] =>
   roles.includes("master") ? "master" : roles.includes("node") ? "node" : "etcd";
 
 /** Returns the change in which exactly the hosts that are retired in these roles count as leaving. */
 export function forRoles<T extends KnownHosts>(roles: RetiredRoles, change: T): T {
-  const select = (hosts: ClusterHosts) => filterKeys(hosts, (_name, host) => roles.includes(retiredAs(host)));
+  const select = (hosts: ClusterHosts) => filterKeys(hosts, (_name, host) => roles.includes(mainRoleOf(host)));
   const selected = { ...select(leavingHosts(change)), ...select(leavingNodes(change)) };
   const isSame = JSON.stringify(selected) === JSON.stringify(leavingHosts(change));
   return isSame ? change : withLeaving(change, selected);

@@ -9,12 +9,12 @@ import { memberNotRemoved, removeMember, setAsideData } from "../../actions/etcd
 import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
 import { faultTolerance } from "../../cluster/etcd/quorum.ts";
 import { etcdPod } from "../../cluster/paths.ts";
-import type { Need } from "../../engine/lifecycle/needs.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { membersDown } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { incomingMembers } from "../../engine/model/joining.ts";
 import { stayingEtcd, stayingMembers } from "../../engine/model/members.ts";
+import type { Need } from "../../engine/model/need.ts";
 import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import { afterReturn } from "../../engine/model/returns.ts";

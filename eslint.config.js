@@ -11,10 +11,7 @@ const effectful = [
   "providers/resources/chain.ts",
 ];
 /** The files that implement Pulumi's provider interface. */
-const engineSide = [
-  "providers/{dynamic,runtime,engine-providers}.ts",
-  "providers/engine/lifecycle/{lifecycle,provider}.ts",
-];
+const engineSide = ["providers/{dynamic,runtime,engine-providers}.ts", "providers/engine/lifecycle/provider.ts"];
 const pureInRemote = [
   "providers/remote/ssh/known-hosts.ts",
   "providers/remote/fault-injection/faults.ts",

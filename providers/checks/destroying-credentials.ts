@@ -5,13 +5,11 @@ import { apiPod, controllersPod, etcdPod, masterPaths } from "../cluster/paths.t
 import { isLeaving, leavesAs, staysAs } from "../engine/model/change-hosts.ts";
 import { successorOf } from "../engine/model/declared-hosts.ts";
 import { clusterTraceOf, isTraceUnknown } from "../engine/model/foreign-machines.ts";
-import type { Change, KnownIdentities, World } from "../engine/model/world.ts";
+import type { Change, KnownIdentities, Observation } from "../engine/model/world.ts";
 import { isReachable } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 
-export interface DestructionFacts {
-  readonly world: World;
-  readonly change: Change;
+export interface DestructionFacts extends Observation {
   readonly lastUpIdentities: KnownIdentities;
   /** The machine id of the computer that runs this program, or empty if it has none. */
   readonly localMachineId: string;

@@ -34,7 +34,7 @@ import { retirementReport } from "./retirement-report/resource.ts";
 import { serviceEndpoints } from "./service-endpoints/resource.ts";
 import { staticPods } from "./static-pods/resource.ts";
 
-export const resourceChain = [
+export const resourceChain: readonly ResourceKind[] = [
   preflight,
   masterBackup,
   etcdSnapshot,
@@ -52,9 +52,7 @@ export const resourceChain = [
   masterReturn,
   ansibleInventory,
   retirementReport,
-] as const satisfies readonly ResourceKind[];
-
-const resourceKinds: readonly ResourceKind[] = resourceChain;
+];
 
 const editAction: StepAction<"edit"> = {
   apply: (context, { host, edit }) => applyEdit(context, remoteHostOf(context, host), edit),
@@ -84,10 +82,10 @@ const collectors: FactCollectors = {
 };
 
 export const retirementChain = {
-  kinds: ({ etcHosts }) => resourceKinds.filter((kind) => kind !== hostsFile || etcHosts === "clean"),
-  actions: Object.assign({ edit: editAction }, ...resourceKinds.map((kind) => kind.actions)) as StepActions,
+  kinds: ({ etcHosts }) => resourceChain.filter((kind) => kind !== hostsFile || etcHosts === "clean"),
+  actions: Object.assign({ edit: editAction }, ...resourceChain.map((kind) => kind.actions)) as StepActions,
   collectors,
   needRules,
-  plans: resourceKinds,
+  plans: resourceChain,
   endBlockedDrains,
 } satisfies Chain;

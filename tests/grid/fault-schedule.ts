@@ -1,5 +1,4 @@
 /** Decides which fault each step gets in the next run. */
-import type { ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
 import {
   type FaultKind,
   type FaultPhase,
@@ -24,7 +23,7 @@ export const isKill = (kind: FaultKind): boolean => kind === "kill-engine" || ki
 /** Checks whether two steps may run concurrently. If so, a failed run may have been stopped by faults in both. */
 export function mayRunConcurrently(step: string, other: string): boolean {
   const stageOf = (name: string): string | undefined => {
-    const kind = (resourceChain as readonly ResourceKind[]).find(({ type }) => name.startsWith(`${type}:`));
+    const kind = resourceChain.find(({ type }) => name.startsWith(`${type}:`));
     return (
       kind?.beside ??
       (resourceChain.some((later) => "beside" in later && later.beside === kind?.type) ? kind?.type : name)

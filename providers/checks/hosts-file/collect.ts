@@ -1,9 +1,9 @@
 /** Collects the facts for deleting entries from /etc/hosts, and for putting them back. Nothing here throws. */
 import type { HostsCleanupFacts, RestorableHostsFile } from "../../cluster/host/hosts-file.ts";
 import type { FileMention, HostLeftovers } from "../../cluster/leftovers/host-files.ts";
-import { type FactSource, probeHosts } from "../../engine/lifecycle/fact-access.ts";
+import { type FactCollector, type FactSource, probeHosts } from "../../engine/lifecycle/fact-access.ts";
 import { returningHosts, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
-import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
+import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys, mapValues, splitIntoChunks } from "../../formats/collections.ts";
 import { type Unreachable, ifKnown, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath, parseHostsEntries } from "../../formats/hosts-file.ts";
@@ -18,12 +18,7 @@ import { entryOwnerFinder, namePatterns } from "./verdicts.ts";
 /** The search command includes the name of every retired host, and a command line is limited to 128 KiB. */
 const maxNamesPerSearch = 50;
 
-export async function collectHostsCleanup(
-  session: FactSource,
-  world: World,
-  change: Change,
-  collect: CollectFacts,
-): Promise<Partial<World>> {
+export const collectHostsCleanup: FactCollector = async (session, world, change, collect) => {
   const names = hostsDueForCleanup(world, change);
   if (names.length === 0) return {};
   const cleanupChange = withCleanupHostsLeaving(change);
@@ -39,7 +34,7 @@ export async function collectHostsCleanup(
   };
   const storage = Object.values(keepReasons).includes(undefined) ? await collectVolumes() : {};
   return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, cleanupChange, keepReasons) };
-}
+};
 
 /** Requires storage facts in `world`, and a `change` in which the retired hosts (the keys of `keepReasons`) leave. */
 export async function collectCleanupFacts(
@@ -90,11 +85,7 @@ const referencesInUse = ({ named, kubeconfigs = [] }: HostLeftovers): FileMentio
   });
 
 /** Reads the backups of /etc/hosts if a master returns. Nodes can be many, so they are skipped if cleanup is not used. */
-export async function collectRestorableFiles(
-  session: FactSource,
-  world: World,
-  change: Change,
-): Promise<Partial<World>> {
+export const collectRestorableFiles: FactCollector = async (session, world, change) => {
   const pattern = Object.keys(returningHosts(change))
     .map((name) => namePatterns(name, change).short)
     .join("|");
@@ -113,4 +104,4 @@ export async function collectRestorableFiles(
   if (change.settings.etcHosts !== "clean" && !Object.values(files).some((facts) => isReachable(facts))) return {};
   const nodes = filterKeys(hosts, (name) => !(name in controlPlaneHosts));
   return { hostsRestore: { ...files, ...(await probeHosts(session, world, nodes, probe)) } };
-}
+};

@@ -3,12 +3,12 @@ import { kubeletCertificatePaths } from "../../cluster/master/certificate-summar
 import { allConfiguredFiles, findConfiguredFiles } from "../../cluster/master/configured-files.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
-import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
+import type { FactCollector, FactSource } from "../../engine/lifecycle/fact-access.ts";
 import { returningMasters, stayingAs } from "../../engine/model/change-hosts.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { ownMasterConfig } from "../../engine/model/returns.ts";
-import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
-import { mapValuesAsync, filterKeys } from "../../formats/collections.ts";
+import type { World } from "../../engine/model/world.ts";
+import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";
 import { type HostAddresses, type Unknown, ifKnown, isReachable } from "../../formats/facts.ts";
 
 /** Returns the images of the static pods, and the `pod` and `node` images of the same release. */
@@ -45,14 +45,9 @@ export function collectProfiles(
   });
 }
 
-export async function collectReturnProfiles(
-  session: FactSource,
-  world: World,
-  change: Change,
-  collect: CollectFacts,
-): Promise<Partial<World>> {
+export const collectReturnProfiles: FactCollector = async (session, world, change, collect) => {
   const returningByName = filterKeys(returningMasters(change), (name) => !isNodeRestored(name, world, change));
   if (Object.keys(returningByName).length === 0) return {};
   const restored = { ...world, ...(await collect("returnFacts")) };
   return { profiles: await collectProfiles(session, restored, { ...stayingAs(change, "master"), ...returningByName }) };
-}
+};

@@ -13,13 +13,14 @@ export interface FactSource extends ProbeContext {
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>>;
 }
 
-/** For each kind of optional facts, the function that collects them. These functions never throw. */
-export type FactCollectors = Readonly<
-  Record<
-    ExtraFacts,
-    (session: FactSource, world: World, change: Change, collect: CollectFacts) => Promise<Partial<World>>
-  >
->;
+/** Collects one kind of optional facts. It never throws. */
+export type FactCollector = (
+  session: FactSource,
+  world: World,
+  change: Change,
+  collect: CollectFacts,
+) => Promise<Partial<World>>;
+export type FactCollectors = Readonly<Record<ExtraFacts, FactCollector>>;
 
 export const reachableMasters = (world: World, change: Change): [name: string, address: string][] =>
   Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));

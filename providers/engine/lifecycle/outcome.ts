@@ -20,14 +20,7 @@ const maxListedHosts = 20;
 /** The input keys that `check` adds to a resource, including those that earlier releases added. */
 export const keysAddedByCheck: readonly string[] = ["ledger", "due", "files", ...legacyKeys];
 
-const overwrittenKeys = new Set<string>([
-  ...keysAddedByCheck,
-  "notes",
-  "pending",
-  "unreachable",
-  "record",
-  "__provider",
-]);
+const overwrittenKeys = new Set([...keysAddedByCheck, "notes", "pending", "unreachable", "record", "__provider"]);
 
 /** Merges the new inputs into the previous outputs, and drops the inputs that are no longer declared. */
 export const mergedOutputs = (

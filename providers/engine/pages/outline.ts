@@ -24,7 +24,7 @@ import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
 import { formatRetirementDate } from "../model/returns.ts";
 import { balancerBatches, scheduleOf } from "../model/schedule.ts";
 import type { Step } from "../model/step.ts";
-import { type Change, type World, isAcknowledgedGone } from "../model/world.ts";
+import { type Change, type Observation, type World, isAcknowledgedGone } from "../model/world.ts";
 import { countNodes, describeStatusAfter } from "./cluster-status.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
@@ -46,9 +46,7 @@ export interface PlannedResource {
   readonly summarize?: (steps: readonly Step[], world: World, change: Change) => RowSummary;
 }
 
-export interface Plan {
-  readonly world: World;
-  readonly change: Change;
+export interface Plan extends Observation {
   /** The masters that were declared at the last `up`. Undefined in the first run. */
   readonly before: HostAddresses | undefined;
   readonly parts: readonly PlannedResource[];

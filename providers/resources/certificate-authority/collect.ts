@@ -1,9 +1,8 @@
 /** Reads the backup archives of the new CA holders, to find out which CAs they contain. */
 import { isBackedUpAfterHandOver } from "../../backup/in-service.ts";
-import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
+import type { FactCollector } from "../../engine/lifecycle/fact-access.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
-import type { Change, World } from "../../engine/model/world.ts";
-import { mapValuesAsync, filterKeys } from "../../formats/collections.ts";
+import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";
 import { newCaHoldersOf } from "./plan-backup.ts";
 
 /**
@@ -11,15 +10,11 @@ import { newCaHoldersOf } from "./plan-backup.ts";
  * the CA is skipped: the archive's manifest does not show a CA behind a symbolic link, so the new backup would look
  * incomplete and block the retirement.
  */
-export async function collectCaHolderArchives(
-  session: FactSource,
-  world: World,
-  change: Change,
-): Promise<Partial<World>> {
+export const collectCaHolderArchives: FactCollector = async (session, world, change) => {
   const caHolders = newCaHoldersOf(world, change).filter((host) => !isBackedUpAfterHandOver(session, host));
   const archives = await mapValuesAsync(
     filterKeys(stayingHosts(change), (name) => caHolders.includes(name)),
     (_host, name) => session.driver.probes.archivedCas(session.archive, name),
   );
   return { archives: { ...world.archives, ...archives } };
-}
+};

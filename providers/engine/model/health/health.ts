@@ -12,14 +12,12 @@ import { stayingMasters } from "../change-hosts.ts";
 import type { ComponentFault, HealthComponent, MasterFault } from "../check-result.ts";
 import { identityOf, nodeNameOf, stayingEtcdHosts } from "../identity.ts";
 import { hasMember } from "../members.ts";
-import type { Change, World } from "../world.ts";
+import type { Change, Observation, World } from "../world.ts";
 import { findPoolFaults } from "./pools.ts";
 
-interface CheckedMaster {
+interface CheckedMaster extends Observation {
   readonly master: string;
   readonly facts: MasterFacts;
-  readonly world: World;
-  readonly change: Change;
 }
 
 export const findMasterFaults = (world: World, change: Change): MasterFault[] =>

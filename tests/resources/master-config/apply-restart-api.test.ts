@@ -19,10 +19,10 @@ const plannedRestarts = planMasterConfig(world, change).filter((step) => step.do
 
 /** The process that listens on the API's port, and its response to the readiness check. */
 type ApiState = readonly [pid: string, answer: string];
-const oldApi: ApiState = ["100", "ok 200"];
-const noApi: ApiState = ["", " 000"];
-const startingApi: ApiState = ["200", "not yet 500"];
-const newApi: ApiState = ["200", "ok 200"];
+const oldApi: ApiState = ["100", "ok\n200"];
+const noApi: ApiState = ["", "\n000"];
+const startingApi: ApiState = ["200", "not yet\n500"];
+const newApi: ApiState = ["200", "ok\n200"];
 
 const manifest = "kind: Pod\nmetadata:\n  name: master-api\n";
 
@@ -83,7 +83,7 @@ class RestartedApi {
     if (what.startsWith("resolving the path")) return apiManifestPath;
     if (what === "reading the kubelet's back-offs") return this.backOffs;
     if (what === "reading the API server log") return this.log;
-    if (what === "checking whether the API server is ready") return `/healthz/ready ${answer}\n`;
+    if (what === "checking whether the API server is ready") return `healthz/ready\n${answer}\n`;
     if (what.startsWith("finding the process that listens")) {
       this.listenerAskedAt.push(this.seconds);
       return `${pid}\n`;
@@ -113,7 +113,7 @@ it("finishes when a new process is ready, and stops querying the listener once t
 });
 
 it("detects a new process that exits again", async () => {
-  const api = new RestartedApi(startingApi, noApi, ["300", "ok 200"]);
+  const api = new RestartedApi(startingApi, noApi, ["300", "ok\n200"]);
   assert.equal(await withFakeClock(() => api.restart()), undefined);
   assert.ok(api.listenerAskedAt.some((seconds) => seconds >= 20));
 });

@@ -1,6 +1,6 @@
 /** Finds archives that are listed in the stack's state, but are missing or altered on disk. */
 import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
-import type { StepRecord } from "../../engine/lifecycle/resource-definition.ts";
+import type { StepRecord } from "../../engine/model/step.ts";
 import type { LocalBackup } from "../../formats/archive-entries.ts";
 import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";
 import { describeLostBackups } from "./local-archive.ts";

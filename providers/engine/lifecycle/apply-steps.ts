@@ -9,14 +9,13 @@ import { withTiming } from "../../remote/machine/timings.ts";
 import type { StepPosition } from "../../remote/record/run-record.ts";
 import { outOfPoolMessages } from "../model/pools.ts";
 import { type ScheduleStage, scheduleOf } from "../model/schedule.ts";
-import type { Step } from "../model/step.ts";
+import type { Step, StepRecord } from "../model/step.ts";
 import type { Change } from "../model/world.ts";
 import { describeCurrentStatus } from "../pages/cluster-status.ts";
 import { pluralize } from "../pages/layout.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { Interrupted } from "./interruption.ts";
 import { awaitNeeds } from "./needs.ts";
-import type { StepRecord } from "./resource-definition.ts";
 import { type Session, type StepContext, actionOf } from "./session.ts";
 import { requireChangeAllowed } from "./step-context.ts";
 

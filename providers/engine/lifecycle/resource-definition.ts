@@ -6,18 +6,12 @@ import type { Ledger } from "../ledger/ledger.ts";
 import type { PreflightResult } from "../model/check-result.ts";
 import type { DeclaredPlans, ResourcePlans } from "../model/resource-plans.ts";
 import type { SharedFacts } from "../model/shared-facts.ts";
-import type { Step } from "../model/step.ts";
+import type { Step, StepRecord } from "../model/step.ts";
 import type { Change, ExtraFacts, World } from "../model/world.ts";
 import type { RowSummary } from "../pages/outline.ts";
 import type { ResourceDeclaration } from "./declared-resources.ts";
 import type { LocalProbes } from "./probes.ts";
 import type { Session, StepActions } from "./session.ts";
-
-/** A step and its result, such as the description of a backup. The result is stored in the resource's outputs. */
-export interface StepRecord {
-  readonly step: Step;
-  readonly record: object;
-}
 
 /** `I` is the inputs other than the list of masters. `O` is the outputs, any of which an older state may lack. */
 export interface ResourceDefinition<I = object, O = object> extends ResourceDeclaration<I>, DeclaredPlans {

@@ -14,7 +14,7 @@ import { type MasterFault, type PreflightResult, formatFault } from "../model/ch
 import { findMasterFaults } from "../model/health/health.ts";
 import { leavingNodeNames } from "../model/nodes.ts";
 import { afterReturn } from "../model/returns.ts";
-import type { Step } from "../model/step.ts";
+import type { Step, StepRecord } from "../model/step.ts";
 import type { Change, Observation, World } from "../model/world.ts";
 import { describeCurrentStatus } from "../pages/cluster-status.ts";
 import type { RetirementRecord } from "../pages/follow-up.ts";
@@ -31,7 +31,6 @@ import { renderPlan } from "../pages/plan-page.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { type ClusterVerification, renderRunSummary } from "../pages/summary-page.ts";
 import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";
-import type { StepRecord } from "./resource-definition.ts";
 import { loadStepEstimator } from "./step-durations.ts";
 
 interface ResourcePlan extends PlannedResource {

@@ -9,6 +9,7 @@ import { type Decision, noDecision } from "../ledger/decision.ts";
 import { type Ledger, fieldByHost, listOperations, mustNotStartServices } from "../ledger/ledger.ts";
 import { type PreflightResult, mergeCheckResults } from "../model/check-result.ts";
 import { type Outputs, withoutHosts } from "../model/inputs.ts";
+import type { StepRecord } from "../model/step.ts";
 import type { Observation } from "../model/world.ts";
 import { changedFileRefusals, requireApproval } from "./approval.ts";
 import { type PreparedCheck, RefusedCheck, followDecision, ledgerInput, planResource } from "./check.ts";
@@ -16,7 +17,7 @@ import { resourceDependencies } from "./declared-resources.ts";
 import { hasChanges } from "./diff.ts";
 import { readResource } from "./read.ts";
 import type { ResourceCall } from "./resource-call.ts";
-import type { ResourceKind, StepRecord } from "./resource-definition.ts";
+import type { ResourceKind } from "./resource-definition.ts";
 import { storedLedger } from "./resource-ledger.ts";
 import { ResourceUpdate } from "./update.ts";
 

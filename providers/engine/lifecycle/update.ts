@@ -5,7 +5,7 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { type Ledger, isReturn, listOperations } from "../ledger/ledger.ts";
 import type { Outputs } from "../model/inputs.ts";
 import { hasNoOperations } from "../model/planner.ts";
-import type { Step } from "../model/step.ts";
+import type { Step, StepRecord } from "../model/step.ts";
 import type { Change, Observation, World } from "../model/world.ts";
 import { renderFailure } from "../pages/error-page.ts";
 import { pluralize } from "../pages/layout.ts";
@@ -24,7 +24,6 @@ import {
   refusalOfUnshownEdit,
 } from "./outcome.ts";
 import type { ResourceCall, StoredWork } from "./resource-call.ts";
-import type { StepRecord } from "./resource-definition.ts";
 import { ledgerWithoutDecision, mustBeRetried, storedLedger } from "./resource-ledger.ts";
 
 interface UpdateHooks {

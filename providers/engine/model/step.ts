@@ -31,3 +31,9 @@ export interface StepBase {
 export type Step<Name extends keyof Steps = keyof Steps> = {
   [N in Name]: StepBase & { readonly do: N } & Steps[N];
 }[Name];
+
+/** A step and its result, such as the description of a backup. The result is stored in the resource's outputs. */
+export interface StepRecord {
+  readonly step: Step;
+  readonly record: object;
+}

@@ -19,8 +19,9 @@ import {
 import { masterPaths } from "../../cluster/paths.ts";
 import { removedHostsIn } from "../../engine/ledger/parse.ts";
 import type { LocalProbes, StoredSnapshot } from "../../engine/lifecycle/probes.ts";
-import type { BackupFileOwner, ResourceDefinition, StepRecord } from "../../engine/lifecycle/resource-definition.ts";
+import type { BackupFileOwner, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { controlPlaneRoles } from "../../engine/model/nodes.ts";
+import type { StepRecord } from "../../engine/model/step.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";

@@ -68,3 +68,10 @@ it("a member stays if host-gone was acknowledged early, and its master then only
   assert.match(error, /acknowledged as gone, but it is still running/);
   assert.equal(stack.cluster.voters.length, 4);
 });
+
+it("a refusal in the middle of a run does not claim that nothing was changed", async () => {
+  const stack = (await adoptedStack()).deleteLine(m0);
+  const happen = (): unknown => (stack.cluster.machine(m0).ssh = false);
+  const { refusal } = await stack.up({ incident: { at: "restart-master", happen } });
+  assert.match(oneLineOf(refusal), /^ The run stopped\. Some of its steps were done\. Error: Could not query master-0/);
+});

@@ -143,6 +143,7 @@ const hostListSchema = z.record(z.string(), z.string());
 function refusalPage({ session, news }: ResourceCall, reasons: readonly Refusal[]): string {
   const page = renderRefusals(reasons, {
     columns: session.pages.log.columns,
+    hasRunSteps: session.pages.hasSummary,
     acceptedRisks: session.settings.acknowledge,
     stack: /^urn:pulumi:([^:]+)::/.exec(String(news["urn"]))?.[1],
   });

@@ -77,6 +77,7 @@ export interface RefusalPageOptions {
   /** The risks that the configuration already acknowledges. */
   readonly acceptedRisks?: readonly string[];
   readonly stack?: string | undefined;
+  readonly hasRunSteps?: boolean;
 }
 
 /** Renders what is shown instead of the plan. The refusals must be in the order in which to fix them. */
@@ -91,7 +92,9 @@ export function renderRefusals(reasons: readonly Refusal[], options: RefusalPage
   });
   return joinBlocks([
     [
-      "The change was refused. Nothing was changed.",
+      options.hasRunSteps
+        ? "The run stopped. Some of its steps were done."
+        : "The change was refused. Nothing was changed.",
       ...(reasons.length === 1 ? [] : [`Fix these ${reasons.length} errors in this order.`]),
     ],
     ...errors,

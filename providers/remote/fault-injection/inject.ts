@@ -1,6 +1,6 @@
 /** Injects the faults listed in `OPENSHIFT_MASTERS_FAULT`. Each fault occurs once, and only in the test lab. */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { readdirSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { findEngineProcess } from "../machine/engine-command.ts";
 import {
   type Fault,
@@ -103,11 +103,11 @@ function sleepSync(milliseconds: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds);
 }
 
-function countThreads(pid: number): number {
+function hasExited(pid: number): boolean {
   try {
-    return readdirSync(`/proc/${pid}/task`).length;
+    return /^State:\s+Z[^]*^Threads:\s+1$/m.test(readFileSync(`/proc/${pid}/status`, "utf8"));
   } catch {
-    return 0;
+    return true;
   }
 }
 
@@ -119,6 +119,6 @@ function killEngine(): void {
       "fault: cannot inject kill-engine, because no parent process is named pulumi. Use this fault only in a run that pulumi starts.",
     );
   process.kill(pid, "SIGKILL");
-  // Wait for all of pulumi's threads to exit. Until then its port is open, so another step could still start.
-  for (let pollCount = 0; pollCount < 500 && countThreads(pid) > 1; pollCount += 1) sleepSync(10);
+  // Until pulumi's last thread has exited, its port is open, so another step could still start.
+  for (let pollCount = 0; pollCount < 500 && !hasExited(pid); pollCount += 1) sleepSync(10);
 }

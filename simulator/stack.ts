@@ -22,12 +22,13 @@ import {
 } from "./config.ts";
 import { changesCluster, describeStep } from "./describe.ts";
 import { simulatedDriver } from "./driver/driver.ts";
+import { reachableAt } from "./driver/probes.ts";
 import { type PassResult, type StackState, emptyState, refreshState, runPass } from "./engine.ts";
 import { type Incident, Interrupter, type Stop } from "./interruption.ts";
 import { Auditor, type Histories } from "./invariants/auditor.ts";
 import { isRestOfShownStep, isShownEtcdStop } from "./invariants/exceptions.ts";
 import { type Violation, describeViolation } from "./invariants/violation.ts";
-import { takeNightlyBackup } from "./model/archives.ts";
+import { saveHostFiles, takeNightlyBackup } from "./model/archives.ts";
 import type { Cluster } from "./model/cluster.ts";
 import { type ClusterShape, installCluster } from "./model/install.ts";
 
@@ -169,6 +170,14 @@ export class Stack {
   nightlyBackup(): this {
     const settings = this.#settings();
     if (!(settings instanceof Refusal)) takeNightlyBackup(this.cluster, settings.backup.archive, settings.backup.keep);
+    return this;
+  }
+
+  /** Simulates `backup --host`. It saves nothing if the machine is unreachable. */
+  saveHost(name: string): this {
+    const settings = this.#settings();
+    const machine = reachableAt(this.cluster, this.cluster.machine(name).address);
+    if (machine && !(settings instanceof Refusal)) saveHostFiles(this.cluster, machine, settings.backup.archive);
     return this;
   }
 

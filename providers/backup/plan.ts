@@ -2,11 +2,13 @@ import { masterArchiveContent, excludeVolumesOption } from "../cluster/archive/s
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import { mountsOf, pathsOutside } from "../cluster/master/pod-mounts.ts";
 import { masterPaths } from "../cluster/paths.ts";
-import { leavesAs, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
+import { addressInChange, leavesAs, leavingMasters, loginsOf, stayingMasters } from "../engine/model/change-hosts.ts";
 import { leavingMasterFacts } from "../engine/model/planner.ts";
 import type { Step } from "../engine/model/step.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { isReachable } from "../formats/facts.ts";
+import { cliCommand } from "../formats/text/own-command.ts";
+import { quote } from "../formats/text/quote.ts";
 import { lacksMasterFiles } from "./in-service.ts";
 
 declare module "../engine/model/step.ts" {
@@ -35,6 +37,13 @@ export const planBackups = (world: World, change: Change): Step<"backup">[] =>
     }),
     ...stayingMasters(change),
   ].map((host) => masterBackupStep(host, world, change));
+
+/** Returns the command that saves one host's files. It repeats the SSH settings of the host's deleted entry. */
+export function saveHostCommand(name: string, change: Change): string {
+  const login = JSON.stringify(loginsOf(change)[name] ?? {});
+  const host = `${quote(name)}=${quote(addressInChange(name, change) ?? name)}`;
+  return cliCommand("backup", "--host", host, ...(login === "{}" ? [] : ["--login", quote(login)]));
+}
 
 export const etcdConfigBackupStep = (host: string): Step<"backup"> => ({
   do: "backup",

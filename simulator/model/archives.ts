@@ -39,10 +39,21 @@ export function pruneArchives(cluster: Cluster, current: string, keep: number, o
   cluster.archives = cluster.archives.filter((archive) => !expired.includes(archive));
 }
 
+function newSetName(cluster: Cluster): string {
+  const time = new Date(cluster.tick() * 1000).toISOString().replaceAll(/[-:]/g, "");
+  return `${time.slice(0, 8)}-${time.slice(9, 15)}-${cluster.newId().slice(0, 6)}`;
+}
+
+/** Simulates `openshift-masters backup --host`, which needs only SSH, and prunes nothing. */
+export function saveHostFiles(cluster: Cluster, machine: Machine, folder: string): void {
+  const request = { host: machine.name, folder, set: newSetName(cluster) };
+  if (masterPaths.masterConfig in machine.files) takeBackup(cluster, machine, { ...request, kind: "master" });
+  if (masterPaths.etcdConf in machine.files) takeBackup(cluster, machine, { ...request, kind: "etcd-config" });
+}
+
 /** Simulates `openshift-masters backup` from cron, which takes one backup set of the hosts in service. */
 export function takeNightlyBackup(cluster: Cluster, folder: string, keep: number): void {
-  const time = new Date(cluster.tick() * 1000).toISOString().replaceAll(/[-:]/g, "");
-  const set = `${time.slice(0, 8)}-${time.slice(9, 15)}-${cluster.newId().slice(0, 6)}`;
+  const set = newSetName(cluster);
   const take = (kind: BackupKind, machines: readonly Machine[]): void => {
     for (const machine of machines) takeBackup(cluster, machine, { kind, host: machine.name, folder, set });
   };

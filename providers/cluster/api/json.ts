@@ -21,7 +21,7 @@ export function parseJsonAs<T>(text: string, schema: z.ZodType<T>): T | undefine
 
 /** Returns the error of a failed `oc get`, without the rows or JSON that it printed before it failed. */
 export function ocFailure(section: Section): Unknown {
-  const messages = printedBy(section).replace(/^(?:row&.*|end|[{}]|[ \t].*)$\n?/gm, "");
+  const messages = printedBy(section).replace(/^(?:row&.*|end|[{}]|[ \t].*)?$\n?/gm, "");
   return { unknown: summarizeOutput(messages) || ("exit" in section ? describeExitCode(section.exit) : "no response") };
 }
 

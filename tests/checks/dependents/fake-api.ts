@@ -79,16 +79,19 @@ export interface FakeApiOptions {
   readonly hasSdn?: boolean;
   /** A URL path for which the server returns an error. */
   readonly failing?: string;
+  /** The server never answers a request whose path starts with this text. */
+  readonly hanging?: string;
 }
 
 export async function withFakeApi<T>(
   objects: readonly ApiObject[],
-  { hasSdn = true, failing }: FakeApiOptions,
+  { hasSdn = true, failing, hanging }: FakeApiOptions,
   work: (url: string) => Promise<T>,
 ): Promise<T> {
   const responses = buildResponses(objects, hasSdn);
   const server = createServer((request, response) => {
     const [path = "", query = ""] = (request.url ?? "").split("?");
+    if (hanging !== undefined && path.startsWith(hanging)) return;
     const answer = path === failing ? undefined : selected(responses.get(path), query);
     const failure = path === failing ? { code: 403, message: "denied" } : { code: 404, reason: "NotFound" };
     response.writeHead(answer ? 200 : failure.code, { "content-type": "application/json" });

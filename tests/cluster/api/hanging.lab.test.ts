@@ -1,0 +1,40 @@
+/** Runs the cluster's probe with the lab's kubectl against a fake API of which a part never answers. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { parseClusterFacts } from "../../../providers/cluster/api/facts.ts";
+import { clusterProbe } from "../../../providers/cluster/api/probe.ts";
+import { type FakeApiOptions, kubectlScript, withFakeApi } from "../../checks/dependents/fake-api.ts";
+import { FakeShellHost } from "../../support/fake-host.ts";
+import { clusterObjects } from "./cluster-objects.ts";
+
+const cases: readonly (readonly [string, FakeApiOptions, RegExp])[] = [
+  [
+    "an aggregated API",
+    { hanging: "/apis/network.openshift.io/", failing: "/apis/batch/v1" },
+    /oc timed out after 20 s: no response from the aggregated API network\.openshift\.io\/v1\. .*`oc get apiservices`/,
+  ],
+  ["the whole API", { hanging: "/" }, /oc (?:timed out|gave up) after \d+ s: the API server does not respond$/],
+];
+
+describe("a hanging part costs one timeout, and is named", { concurrency: true }, () => {
+  for (const [name, options, reason] of cases)
+    it(name, async (t) => {
+      const host = new FakeShellHost(["mktemp"]);
+      t.after(() => host.remove());
+      const { stdout } = await withFakeApi(clusterObjects, options, (url) => {
+        host.fake("oc", `echo "$2 $3" >>"$HERE/calls"; ${kubectlScript(url)}`);
+        return host.run(clusterProbe(["m1", "n1"]));
+      });
+      const { unknown } = parseClusterFacts(stdout);
+      assert.equal(unknown.length, 4);
+      for (const error of unknown) assert.match(error, reason);
+      // These two queries run in parallel.
+      assert.deepEqual(
+        host
+          .read("calls")
+          .match(/^get .*/gm)
+          ?.sort(),
+        ["get configmaps,endpoints", "get nodes"],
+      );
+    });
+});

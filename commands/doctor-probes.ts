@@ -43,6 +43,8 @@ export function cachedFactProbes(session: Session, masters: readonly string[]): 
     egress: (host) => fromCluster("egress", host.name, () => probes.egress(host)),
     sdn: (host) => fromCluster("sdn", host.name, () => probes.sdn(host)),
     members: (host, members) => fromCluster("members", host.name, () => probes.members(host, members)),
+    fitness: (host, query) =>
+      queryOnce(`fitness ${host.name} ${JSON.stringify(query)}`, () => probes.fitness(host, query)),
     hostsFile: (host) => queryOnce(`hosts file ${host.name}`, () => probes.hostsFile(host)),
   };
 }

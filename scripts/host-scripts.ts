@@ -66,6 +66,7 @@ import {
   pendingRequestsProbe,
   secretCertificatesProbe,
 } from "../providers/cluster/host/certificates.ts";
+import { fitnessProbe } from "../providers/cluster/host/fitness.ts";
 import { hostsFileScript } from "../providers/cluster/host/hosts-file.ts";
 import { copyTextsProbe, newestCopiesProbe } from "../providers/cluster/host/kept-copies.ts";
 import { hostPatterns } from "../providers/cluster/host/patterns.ts";
@@ -205,6 +206,12 @@ export const hostScripts = (): Record<string, string> => ({
   etcdBinariesScript,
   statFilesScript: statFilesScript(""),
   masterProbe: masterProbe({ address: "192.0.2.1", backupDirectory: "/backup" }),
+  fitnessProbe: fitnessProbe({
+    paths: ["/etc/hosts"],
+    pods: true,
+    mounts: true,
+    files: [{ port: 8443, paths: ["/a"] }],
+  }),
   nodeProbe: nodeProbe(),
   packCaShell: packCaShell("/etc/etcd", ["ca"]),
   prepareArchiveScript: prepareArchiveScript(backupLocation("master", sampleHost, sampleRun), masterArchiveContent),

@@ -15,6 +15,7 @@ import { parseBalancerFacts } from "../cluster/haproxy/facts.ts";
 import { balancerProbe } from "../cluster/haproxy/probe.ts";
 import {
   probeCopyTexts,
+  probeFitness,
   probeHostCertificates,
   probeHostsFile,
   probeMachine,
@@ -67,6 +68,7 @@ const probes: Probes = {
   savedBalancerFiles: probeNewestCopies,
   savedCopies: probeCopyTexts,
   hostLeftovers: probeHostLeftovers,
+  fitness: probeFitness,
   machine: probeMachine,
   credentials: probeCredentials,
   hostsFile: probeHostsFile,

@@ -1,4 +1,4 @@
-/** Checks each kind of need that a step can declare. */
+/** Checks the needs that must hold just before a step. */
 import { quorumState } from "../cluster/etcd/quorum.ts";
 import type { NeedRules, StepContext } from "../engine/lifecycle/session.ts";
 import { stayingAs } from "../engine/model/change-hosts.ts";
@@ -13,6 +13,7 @@ import { etcdRetrySeconds, observeEtcd } from "./etcd/apply-view.ts";
 import { guaranteeRefusals } from "./etcd/guarantees.ts";
 import { etcdRefusals } from "./etcd/health.ts";
 import { memberJoinRefusals } from "./etcd/join-refusals.ts";
+import { checkPodStart } from "./fitness/collect.ts";
 import { haproxySettings, verifySeconds } from "./pools/collect.ts";
 import { lastServerRefusals, linesToTakeOut } from "./pools/plan-out-of-service.ts";
 import { apiRestartSeconds } from "./static-pods/collect-api.ts";
@@ -22,6 +23,7 @@ export const needRules: NeedRules = {
   "quorum while stopped": { facts: "members", code: "member-not-removed", check: checkStop },
   "backup and CAs kept": { facts: "members", code: "member-not-removed", check: checkGuarantees },
   "etcd ready for member": { facts: "members", code: "join-unsafe", check: checkJoin },
+  "pod can start": { facts: "host", code: "host-check-failed", check: checkPodStart },
   "other API servers ready": { facts: "members", code: "api-not-ready", check: checkOtherApis },
   "other server in pools": { facts: "host", code: "server-down", check: checkPools },
   "other master in pools": { facts: "host", code: "server-down", check: checkPools },

@@ -1,10 +1,14 @@
 /** Finds the remaining hosts that are broken, so that each causes one error instead of one error for every symptom. */
-import { type ObservedMember, decideRemovals } from "../cluster/etcd/quorum.ts";
-import { stayingAs, stayingHosts, staysAs } from "../engine/model/change-hosts.ts";
+import { saveHostCommand } from "../backup/plan.ts";
+import { removeMemberCommand } from "../cluster/commands.ts";
+import { type ObservedMember, decideRemovals, quorumState } from "../cluster/etcd/quorum.ts";
+import { leavesAs, stayingAs, stayingHosts, stayingMasters, staysAs } from "../engine/model/change-hosts.ts";
+import { balancerWarning } from "../engine/model/declared-hosts.ts";
 import { hasMember, observedMembers, stayingEtcd } from "../engine/model/members.ts";
 import { type Change, type World, memberDownRisk } from "../engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { hasSeparateEtcd } from "../formats/roles.ts";
+import { cliCommand, pulumiCli } from "../formats/text/own-command.ts";
 import { type Remedy, missingRisks, undefinedIfRefused } from "../formats/text/refusal.ts";
 
 export interface BrokenHosts {
@@ -35,7 +39,7 @@ export const assumeReportedHealthy = (
 ): ObservedMember[] =>
   members.map((member) => (isReported(member) ? { ...member, started: true, healthy: true } : member));
 
-type Advice = Readonly<{ text: string; remedies: readonly Remedy[]; risks?: readonly string[] }>;
+export type Advice = Readonly<{ text: string; remedies: readonly Remedy[]; risks?: readonly string[] }>;
 export const noAdvice: Advice = { text: "", remedies: [] };
 
 const memberCountRisks = ["below-three-masters", "even-members"];
@@ -87,3 +91,56 @@ export function memberDownAdvice(name: string, world: World, change: Change): Ad
     remedies: [{ do: staysAs(name, change, "master") ? "leave-etcd" : "delete-entry", hosts: [name] }],
   };
 }
+
+/** Returns the whole way to retire a leaving host that cannot do its steps. It never costs etcd its quorum. */
+export function powerOffAdvice(name: string, world: World, change: Change): Advice {
+  const view = stayingEtcd(world, change);
+  const members = (view && undefinedIfRefused(() => observedMembers(world, change, view.etcd))) ?? [];
+  const own = members.find((member) => member.name === name);
+  const others = members.filter((member) => member !== own);
+  const isNeeded = own !== undefined && quorumState(others).healthy < quorumState(members).quorum;
+  const hasFiles = leavesAs(name, change, "master", "etcd");
+  if ((hasFiles && members.length === 0) || (isNeeded && others.some(({ healthy }) => !healthy)))
+    return {
+      text: `Do not power ${name} off now, because etcd may need its member for a quorum. Repair the other members first.`,
+      remedies: others.filter(({ healthy }) => !healthy).map((member) => ({ do: "repair", hosts: [member.name] })),
+    };
+  const hosts = [name];
+  const command = removeMemberCommand(own?.id ?? "");
+  const steps: (readonly [isDue: boolean, text: string, Remedy])[] = [
+    [hasFiles, `Save what can be read, with its CAs: \`${saveHostCommand(name, change)}\``, { do: "save", hosts }],
+    [
+      isNeeded,
+      `etcd has only two members, and would lose its quorum. Take a snapshot with \`${cliCommand("backup")}\`, then run \`${command}\` on ${view?.host ?? ""}.`,
+      { do: "remove-member", hosts },
+    ],
+    [
+      true,
+      `Power ${name} off. Its pods stop without a drain. ${balancerWarning(name, change)}`,
+      { do: "power-off", hosts },
+    ],
+    [(own?.alarms.length ?? 0) > 0, `Run \`etcdctl alarm disarm\` on ${view?.host ?? ""}.`, { do: "disarm" }],
+    [
+      true,
+      `Add \`host-gone:${name}\` to \`openshift-masters:acknowledge\`, and run \`${pulumiCli("up")}\`.`,
+      { do: "acknowledge", risk: `host-gone:${name}` },
+    ],
+  ];
+  const dueSteps = steps.filter(([isDue]) => isDue);
+  return {
+    text: [
+      `Or retire ${name} without repairing it:`,
+      ...dueSteps.map(([, text], at) => `${at + 1}. ${text.trim()}`),
+    ].join("\n"),
+    remedies: dueSteps.reduceRight<Remedy[]>(([and], [, , remedy]) => [{ ...remedy, ...(and && { and }) }], []),
+  };
+}
+
+/** Empty for the last master, and for one that no `up` has recorded yet. */
+export const retireMasterAdvice = (name: string, change: Change, previousMasters: HostAddresses | undefined): Advice =>
+  stayingMasters(change).length > 1 && previousMasters?.[name] !== undefined
+    ? {
+        text: `Or retire ${name}, which needs no repair: delete its entry from \`openshift-masters:masters\`.`,
+        remedies: [{ do: "delete-entry", hosts: [name] }],
+      }
+    : noAdvice;

@@ -1,4 +1,4 @@
-/** Checks what would block a drain or be lost in it: bare pods, local data, PDBs, Jobs and a stopped kubelet. */
+/** Checks what would block a drain or be lost in it: bare pods, local data, PDBs and Jobs. */
 import { nodesToDrain, podsToMove } from "../actions/drain/applications.ts";
 import {
   describePdb,
@@ -11,15 +11,13 @@ import {
 } from "../actions/drain/dry-run.ts";
 import { describeNodeStatus, isCordonedOrOutOfPool, nodeServiceStatus } from "../actions/drain/node-status.ts";
 import type { PodFacts } from "../cluster/api/facts.ts";
-import { etcdPod } from "../cluster/paths.ts";
-import { leavesAs, leavingAs, leavingHostNames } from "../engine/model/change-hosts.ts";
+import { leavingAs } from "../engine/model/change-hosts.ts";
 import {
   type PreflightCheck,
   type PreflightResult,
   capitalizeReason,
   mergeCheckResults,
 } from "../engine/model/check-result.ts";
-import { balancerWarning } from "../engine/model/declared-hosts.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
 import { type Change, type World, cannotBeDrained, isAcknowledgedGone } from "../engine/model/world.ts";
 import { isReachable } from "../formats/facts.ts";
@@ -197,28 +195,3 @@ const describeCordonState = (name: string, world: World, change: Change): string
         `Until this is fixed, ${name} stays in its current state: ${describeNodeStatus(nodeServiceStatus(world, change, name))}.`,
       ]
     : [];
-
-/** Refuses a leaving host whose node service (kubelet) is stopped: its static pods and evicted pods would never stop. */
-export const checkNodeServices: PreflightCheck = (world, change) => ({
-  refusals: leavingHostNames(change).flatMap((name) => {
-    const facts = world.hosts[name];
-    if (!isReachable(facts) || facts.nodeService === undefined || facts.nodeService.active) return [];
-    const hasStaticPods =
-      leavesAs(name, change, "master") || (leavesAs(name, change, "etcd") && facts.pods.includes(etcdPod.manifest));
-    if (facts.listeners.length === 0 || !hasStaticPods) return [];
-    const command = `systemctl start ${facts.nodeService.unit}`;
-    return new Refusal(
-      "node-service-stopped",
-      {
-        summary: `The node service is not running on ${name}.`,
-        details: `Without ${facts.nodeService.unit} (the kubelet), the pods on this host cannot be stopped, so the host cannot be retired.`,
-        fix: [
-          `Run \`${command}\` on ${name}.`,
-          balancerWarning(name, change),
-          `If the service can no longer run, power the machine off and try again. You will then be asked to accept the risk \`host-gone:${name}\`.`,
-        ],
-      },
-      { about: name, remedies: [{ do: "run", host: name, command }, "power-off"] },
-    );
-  }),
-});

@@ -5,14 +5,21 @@ import { type PartlyKnown, ifReachable } from "../formats/facts.ts";
 import { escapeAsOneLine, truncatedList } from "../formats/text/quote.ts";
 
 export const checkUnknownFacts: PreflightCheck = (
-  { hosts, balancers, profiles, undeclared, inventory },
+  { hosts, balancers, profiles, undeclared, inventory, fitness = {} },
   { settings },
 ) => {
   const gitError = settings.inventory.commit ? ifReachable(inventory)?.gitError : undefined;
   const savedCopies = mapValues(undeclared?.kept ?? {}, (copies) =>
     "unknown" in copies ? { notChecked: [`the saved copies of its configuration (${copies.unknown})`] } : undefined,
   );
-  const gaps = [hosts, balancers, profiles, savedCopies, { "the inventory": inventory }]
+  const gaps = [
+    hosts,
+    balancers,
+    profiles,
+    mapValues(fitness, ({ facts }) => facts),
+    savedCopies,
+    { "the inventory": inventory },
+  ]
     .flatMap((group = {}) => Object.entries<object>(group))
     .flatMap(([name, facts]) => ((facts as PartlyKnown).notChecked ?? []).map((what) => ({ name, what })));
   return {

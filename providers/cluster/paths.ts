@@ -40,6 +40,9 @@ export const extraCaFolders = ["/etc/origin/logging", "/etc/origin/service-catal
 
 export const nodeServiceUnits = ["origin-node", "atomic-openshift-node"] as const;
 
+/** `systemctl enable` and `disable` write to this folder. */
+export const unitLinksFolder = "/etc/systemd/system";
+
 /** The systemd unit of etcd, on hosts where etcd is not a static pod. */
 export const etcdUnit = "etcd";
 

@@ -2,6 +2,7 @@
 import { collectCapacity, collectEgress, collectPdbs, collectSdn } from "../actions/collect-cluster.ts";
 import { needRules } from "../actions/collect-needs.ts";
 import { surveyMembers } from "../actions/etcd/collect.ts";
+import { collectFitness } from "../actions/fitness/collect.ts";
 import { collectStorage } from "../checks/dependents/collect.ts";
 import { collectHostsCleanup, collectRestorableFiles } from "../checks/hosts-file/collect.ts";
 import { collectLeftovers } from "../checks/leftovers/collect.ts";
@@ -12,6 +13,8 @@ import type { ResourceKind } from "../engine/lifecycle/resource-definition.ts";
 import type { Chain, StepAction, StepActions } from "../engine/lifecycle/session.ts";
 import { applyEdit, remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { hasOperation } from "../engine/model/change-hosts.ts";
+import { editNeed } from "../engine/model/need.ts";
+import type { World } from "../engine/model/world.ts";
 import { collectAnsibleCheck, collectGitStatus } from "./ansible-inventory/collect.ts";
 import { ansibleInventory } from "./ansible-inventory/resource.ts";
 import { collectCaHolderArchives } from "./certificate-authority/collect.ts";
@@ -56,6 +59,7 @@ export const resourceChain: readonly ResourceKind[] = [
 
 const editAction: StepAction<"edit"> = {
   apply: (context, { host, edit }) => applyEdit(context, remoteHostOf(context, host), edit),
+  needs: ({ host, edit }) => [editNeed(host, edit)],
   changes: "host",
 };
 
@@ -75,6 +79,7 @@ const collectors: FactCollectors = {
   undeclared: collectUndeclared,
   returnFacts: collectReturnFacts,
   profiles: collectReturnProfiles,
+  fitness: (...args): Promise<Partial<World>> => collectFitness(retirementChain, ...args),
   holderArchives: collectCaHolderArchives,
   // These two collectors return nothing. Requesting them tells the fact cache which nodes to query, and how often.
   nodes: () => Promise.resolve({}),

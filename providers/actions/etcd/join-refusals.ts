@@ -61,15 +61,6 @@ export function* hostJoinRefusals(host: string, world: World, change: Change): G
       summary: `${host} cannot join etcd, because it has no etcd pod manifest.`,
       details: `etcd.yaml is neither in ${masterPaths.pods} nor in ${masterPaths.disabled}, where this program keeps the manifests of stopped pods.`,
     });
-  if (facts.nodeService?.active === false) {
-    const command = `systemctl start ${facts.nodeService.unit}`;
-    const explanation = {
-      summary: `${host} cannot join etcd, because its node service is stopped.`,
-      details: "The node service is needed to start the etcd pod.",
-      fix: `Run \`${command}\` on ${host}.`,
-    };
-    yield new Refusal("node-service-stopped", explanation, { about: host, remedies: [{ do: "run", host, command }] });
-  }
   const clusterCas = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""])?.trust.etcd ?? [];
   if (clusterCas.length > 0 && !facts.trust.etcd.some((hash) => clusterCas.includes(hash)))
     yield needsScaleUp("join-wrong-ca", {

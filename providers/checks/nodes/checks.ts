@@ -1,6 +1,5 @@
 /** Checks whether nodes can be retired. The checks that also apply to masters are in `drain.ts` and `capacity.ts`. */
 import { isRouterPod } from "../../actions/drain/capacity.ts";
-import { isEvictable } from "../../actions/drain/dry-run.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { leavingHostNames } from "../../engine/model/change-hosts.ts";
@@ -25,7 +24,7 @@ import { noFactsReason } from "../list-of-masters/advice.ts";
 import { checkEmptiedPools, poolsLeftEmpty } from "../load-balancers.ts";
 import { refuseUnlessGone, refuseUnreadableHost } from "../reaching-the-hosts/unreachable.ts";
 
-/** Each leaving node must be reachable and able to stop its pods. An etcd member on the node is reported. */
+/** Each leaving node must be reachable. An etcd member on the node is reported. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {
   const cluster = ifReachable(world.cluster);
   if (cluster === undefined || cluster.unknown.length > 0) return {};
@@ -35,13 +34,9 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
     const facts = world.hosts[name];
     if (!isReachable(facts))
       return facts?.answered
-        ? { refusals: [refuseUnreadableHost(name, facts, change)] }
+        ? { refusals: [refuseUnreadableHost(name, facts, world, change)] }
         : checkUnreachableNode(name, facts?.unreachable ?? noFactsReason, world, change);
-    const hasPodsToEvict = (cluster.pods[name] ?? []).some(isEvictable);
-    return mergeCheckResults([
-      hasPodsToEvict && !node.ready ? refuseNotReadyNode(name, facts) : {},
-      checkEtcdOnNode(name, facts, change),
-    ]);
+    return checkEtcdOnNode(name, facts, change);
   });
   const needsCredentialsNote = change.settings.credentials === "destroy" && results.length > 0;
   const credentialsNote = `\`credentials: destroy\` does not apply to nodes. This program only destroys credentials that it has backed up, and it does not back up nodes. After the run, \`${cliCommand("report")}\` lists the commands to destroy a node's credentials manually.`;
@@ -84,21 +79,6 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
     ],
   };
   return { refusals: [refuseUnlessGone(name, explanation)] };
-}
-
-function refuseNotReadyNode(name: string, { nodeService }: MasterFacts): Partial<PreflightResult> {
-  const explanation = {
-    summary: `${name} cannot be drained, because its Node is not Ready.`,
-    details: "Pods that are evicted from a NotReady node do not stop.",
-    fix: [
-      nodeService?.active === false
-        ? `Run \`systemctl start ${nodeService.unit}\` on ${name}.`
-        : `Check the node service (kubelet) on ${name}.`,
-      `If the service can no longer run, power the machine off and try again. You will then be asked to accept the risk \`host-gone:${name}\`.`,
-    ],
-  };
-  const remedies = [{ do: "manual" }, "power-off"] as const;
-  return { transient: [new Refusal("node-service-stopped", explanation, { about: name, remedies })] };
 }
 
 function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Partial<PreflightResult> {

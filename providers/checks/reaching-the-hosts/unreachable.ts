@@ -1,5 +1,6 @@
 /** Remaining hosts must be reachable and healthy. A leaving host must be reachable, unless it is acknowledged as gone. */
 import { refuseGoneButRunning } from "../../actions/etcd/guarantees.ts";
+import { masterLogsCommand } from "../../cluster/commands.ts";
 import { etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { withLeaving } from "../../engine/model/change-edits.ts";
 import {
@@ -12,7 +13,6 @@ import {
   staysAs,
 } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
-import { balancerWarning } from "../../engine/model/declared-hosts.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isStillReferenced } from "../../engine/model/resource-plans.ts";
 import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
@@ -30,7 +30,14 @@ import { type Explanation, joinSentences } from "../../formats/text/explained-er
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { findBrokenHosts, memberDownAdvice, noAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
+import {
+  findBrokenHosts,
+  memberDownAdvice,
+  noAdvice,
+  powerOffAdvice,
+  retireInsteadAdvice,
+  retireMasterAdvice,
+} from "../broken-hosts.ts";
 import { describeReadiness, refuseUnhealthyMember } from "../etcd/members.ts";
 import { noFactsReason } from "../list-of-masters/advice.ts";
 
@@ -43,6 +50,7 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
     // A master with an unhealthy etcd member is already refused for that reason.
     if (!isReachable(facts) || facts.readiness.ready || findBrokenHosts(world, change).withEtcdDown.has(name))
       return [];
+    const retirement = retireMasterAdvice(name, change, before);
     return new Refusal(
       "api-not-ready",
       {
@@ -51,9 +59,12 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
           "The API server must be ready on every remaining master.",
           `The readiness check failed at ${describeReadiness(facts)}`,
         ],
-        fix: `Repair the API server on ${name} first.`,
+        fix: [
+          `Repair the API server on ${name} first. \`${masterLogsCommand("api")}\` on that host shows its log.`,
+          retirement.text,
+        ],
       },
-      { about: name },
+      { about: name, remedies: ["repair", ...retirement.remedies] },
     );
   }),
 });
@@ -144,7 +155,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before, plans) 
         ],
       };
       refusals.push(
-        hasAnswered(facts) ? refuseUnreadableHost(name, facts, change) : refuseUnlessGone(name, explanation),
+        hasAnswered(facts) ? refuseUnreadableHost(name, facts, world, change) : refuseUnlessGone(name, explanation),
       );
     } else if (name in (before ?? {}))
       notes.push(
@@ -166,8 +177,9 @@ export const refuseUnlessGone = (name: string, explanation: Explanation): Refusa
   new Refusal("leaving-unreachable", explanation, { about: name, risks: [`host-gone:${name}`], remedies: ["repair"] });
 
 /** A host that accepts a login is running, so `host-gone` does not apply until it is powered off. */
-export const refuseUnreadableHost = (name: string, facts: Unreachable, change: Change): Refusal =>
-  new Refusal(
+export function refuseUnreadableHost(name: string, facts: Unreachable, world: World, change: Change): Refusal {
+  const { text, remedies } = powerOffAdvice(name, world, change);
+  return new Refusal(
     "leaving-unreachable",
     {
       summary: `${name} ${describeUnreachable(facts)}.`,
@@ -175,14 +187,11 @@ export const refuseUnreadableHost = (name: string, facts: Unreachable, change: C
         "The host is being retired, and it is not known what must be saved or stopped on it.",
         facts.unreachable,
       ],
-      fix: [
-        `${adviceToReach(name, facts)} and try again.`,
-        `If you cannot, power the machine off and try again. \`host-gone:${name}\` is accepted only once it is off.`,
-        balancerWarning(name, change),
-      ],
+      fix: [`${adviceToReach(name, facts)} and try again.`, text],
     },
-    { about: name, remedies: ["repair", "power-off"] },
+    { about: name, remedies: ["repair", ...remedies] },
   );
+}
 
 /** Checks whether the host still has an etcd member or a Node. True if that is unknown. */
 export function isStillInCluster(name: string, world: World, change: Change): boolean {

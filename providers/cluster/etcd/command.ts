@@ -1,10 +1,15 @@
 /** Builds etcdctl command lines for a master, whether etcdctl is on the host or only in the etcd container. */
 import { quote } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { masterPaths } from "../paths.ts";
+import { listenerPidCommand } from "../host/hanging-parts.ts";
+import { etcdPod, masterPaths } from "../paths.ts";
 
-/** How etcdctl is run: on the host, in the etcd container through `master-exec`, or there through `oc exec`. */
-export type EtcdctlVia = "host" | "master-exec" | "oc-exec";
+/** How etcdctl is run: on the host, or in the etcd container through `master-exec`, `oc exec` or `nsenter`. */
+export const etcdctlMethods = ["host", "master-exec", "oc-exec", "nsenter"] as const;
+export type EtcdctlVia = (typeof etcdctlMethods)[number];
+
+/** Runs a program with the files of etcd's container, without asking the container runtime. */
+export const enterEtcdCommand = `nsenter -m -t "$(${listenerPidCommand(etcdPod.port)})"`;
 
 export interface EtcdctlTarget {
   /** Comma-separated URLs such as `https://ip:2379`. Undefined for a command that contacts no member. */
@@ -43,6 +48,8 @@ export function etcdctlCommand(
       return command;
     case "master-exec":
       return `/usr/local/bin/master-exec etcd etcd env ${command}`;
+    case "nsenter":
+      return `${enterEtcdCommand} env ${command}`;
     case "oc-exec":
       // oc would treat a name that begins with a dash as an option.
       if (!/^[a-z0-9][a-z0-9.-]*$/.test(pod))

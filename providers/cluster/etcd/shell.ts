@@ -1,7 +1,8 @@
 /** Shell code for an etcd host: it runs etcdctl wherever that is installed, and moves etcd's data aside. */
 import { bracketIpv6 } from "../../formats/addresses.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
-import { adminEnvironment, certificateOptions } from "./command.ts";
+import { askRuntimeShell } from "../host/hanging-parts.ts";
+import { adminEnvironment, certificateOptions, enterEtcdCommand } from "./command.ts";
 
 export const memberCertificateOptions = certificateOptions(3).join(" ");
 
@@ -9,25 +10,33 @@ export const clientUrl = (address: string): string => `https://${bracketIpv6(add
 
 /**
  * Defines the shell functions `e3` and `e2`, which run etcdctl (API v3 and v2) against the local member. Sets `$via` to
- * the first method available: `host`, `master-exec` or `oc-exec`. A call times out after `$etcd_timeout` or 15 seconds.
+ * the first method available: `host`, `master-exec` or `oc-exec`. The last two need the container runtime, so `nsenter`
+ * replaces them while that fails. A call times out after `$etcd_timeout` or 15 seconds.
  */
 export function etcdShell(address: string): string {
   const endpoint = quote(clientUrl(address));
   return `via=none; command -v etcdctl >/dev/null 2>&1 && via=host
 if [ $via = none ] && [ -x /usr/local/bin/master-exec ]; then via=master-exec; fi
 if [ $via = none ] && command -v oc >/dev/null 2>&1; then via=oc-exec; fi
+${askRuntimeShell}
+case $via in *-exec) ask_runtime 5 2>/dev/null || via=nsenter ;; esac
 in_etcd() { case $via in host) timeout "\${etcd_timeout:-15}" env "$@" ;;
   master-exec) timeout "\${etcd_timeout:-15}" /usr/local/bin/master-exec etcd etcd env "$@" ;;
+  nsenter) timeout "\${etcd_timeout:-15}" ${enterEtcdCommand} env "$@" ;;
   *) ${adminEnvironment} timeout "\${etcd_timeout:-15}" oc exec "master-etcd-$(hostname | tr A-Z a-z)" -n kube-system -c etcd -- env "$@" ;; esac; }
 e3() { in_etcd ETCDCTL_API=3 etcdctl ${memberCertificateOptions} --endpoints ${endpoint} --command-timeout 6s "$@"; }
 e2() { in_etcd ETCDCTL_API=2 etcdctl ${certificateOptions(2).join(" ")} --endpoints ${endpoint} "$@"; }`;
 }
 
-/** Queries the host's etcd for members, status, health and alarms. The script must include `etcdShell` first. */
-export const etcdQueries = `checked members e3 member list
-checked status e3 endpoint status -w json
-checked health e3 endpoint health
-checked alarms e3 alarm list`;
+/**
+ * Queries the host's etcd for members, status, alarms and health. The script must include `etcdShell` first. After a
+ * failure, `etcd_query` skips the other queries, each of which would wait for its own timeout.
+ */
+export const etcdQueries = `etcd_query() { if [ $_checked = 0 ]; then checked "$@"; else frame "$1" absent; fi; }
+checked members e3 member list
+etcd_query status e3 endpoint status -w json
+etcd_query alarms e3 alarm list
+etcd_query health e3 endpoint health`;
 
 /** Renames etcd's data folder, if it exists. Exits with 1 if etcd may be using it, or if the new name is taken. */
 export const renameEtcdDataScript = ({ from, to, manifest }: { from: string; to: string; manifest: string }): string =>

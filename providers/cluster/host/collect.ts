@@ -1,7 +1,14 @@
 /** Collects facts from any host: its machine id, certificates, /etc/hosts, and backup copies of edited files. */
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
-import { type RemoteHost, asUnreachable, queryHost, queryOrThrow, queryOrUnknown } from "../../remote/host/host.ts";
+import {
+  type RemoteHost,
+  type ScriptRunner,
+  asUnreachable,
+  queryHost,
+  queryOrThrow,
+  queryOrUnknown,
+} from "../../remote/host/host.ts";
 import { readLocalMachineId } from "../../remote/machine/local-host.ts";
 import { readJournalScript } from "../../remote/record/journal-script.ts";
 import { parseRecordEntry } from "../../remote/record/read.ts";
@@ -16,6 +23,7 @@ import {
   pendingRequestsProbe,
   secretCertificatesProbe,
 } from "./certificates.ts";
+import { type FitnessFacts, type FitnessQuery, fitnessProbe, parseFitnessFacts } from "./fitness.ts";
 import { maxFileBytes, withFramedOutput } from "./framed-output.ts";
 import { type HostsFileFacts, hostsFileScript, parseHostsFileFacts } from "./hosts-file.ts";
 import {
@@ -57,6 +65,11 @@ export const probeSecretCertificates = (host: RemoteHost): Promise<CertificateLi
 
 export const probePendingRequests = (host: RemoteHost): Promise<PendingRequests | Unknown> =>
   queryOrUnknown(host, pendingRequestsProbe(), listingOptions("certificate signing requests"), parsePendingRequests);
+
+export function probeFitness(host: ScriptRunner, query: FitnessQuery): Promise<FitnessFacts | Unknown> {
+  const options = { what: "checking that the host can do its steps", deadline: 60, limit: 2 * maxFileBytes };
+  return queryOrUnknown(host, fitnessProbe(query), options, (stdout) => parseFitnessFacts(stdout, query));
+}
 
 export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {
   const localMachineId = await readLocalMachineId();

@@ -21,6 +21,8 @@ export interface ServiceFacts {
   readonly unit: string;
   readonly active: boolean;
   readonly enabled: boolean;
+  /** Set while systemd starts or restarts the service, as in a crash loop. `active` is then true. */
+  readonly isStarting?: true;
   /** Whether the service was started before its configuration was last written. */
   readonly stale: boolean;
   /** The units that systemd restarts together with this one. Undefined if there are none, or if not queried. */
@@ -58,6 +60,7 @@ export function parseServiceFacts(sections: Sections, unit: string): ServiceFact
   return {
     unit,
     active: ["active", "activating", "reloading"].includes(properties.get("ActiveState") ?? ""),
+    ...(properties.get("ActiveState") === "activating" && { isStarting: true }),
     enabled: properties.get("UnitFileState")?.startsWith("enabled") ?? false,
     stale: unit === "flanneld" && sections.trimmed("stale:flanneld") === "stale",
     ...(requiredBy.length === 0 ? {} : { requiredBy: [...new Set(requiredBy)] }),

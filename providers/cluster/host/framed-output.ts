@@ -31,7 +31,8 @@ timed() { timeout "$@"; _exit=$?; [ $_exit != 124 ] || echo "$2 timed out after 
  * Wraps a script, which prints its sections with these functions. Each command runs in a subshell.
  * - `part NAME COMMAND…` fails if the command exits with an error or writes to stderr. The latter reveals a missing
  *   program or an unreadable file anywhere in a pipeline.
- * - `checked NAME COMMAND…` is for one program that may print warnings. Only its exit code counts.
+ * - `checked NAME COMMAND…` is for one program that may print warnings. Only its exit code counts, which
+ *   it leaves in `$_checked`.
  * - `file NAME PATH`, `value NAME TEXT`, and `frame NAME STATE` for only the header.
  *
  * The script as a whole is judged like a `part`, so an error outside any section fails all of them.
@@ -40,7 +41,7 @@ export const withFramedOutput = (body: string): string => `frame() { printf '\\n
 strictly() { { _said=$(shift; "$@" 2>&1 >&3 3>&-); _code=$?; } 3>&1
   [ "$_code$_said" = 0 ] || { frame "$1" failed; printf '%.2000s::%s' "$_said" $_code; }; }
 part() { frame "$1" 0; strictly "$@"; }
-checked() { frame "$1" checked; shift; ( "$@" ) 2>&1; printf '::%s' $?; }
+checked() { frame "$1" checked; shift; ( "$@" ) 2>&1; _checked=$?; printf '::%s' $_checked; }
 value() { frame "$1" 0; printf %s "$2"; }
 ${existsShell}
 ${errorHelpersShell}

@@ -35,10 +35,8 @@ const configFolder = masterPaths.masterFolder;
 
 const apiArgumentsKey = "kubernetesMasterConfig.apiServerArguments";
 
-/** Finds the certificate and secret files in master-config.yaml. Default names are used for missing settings. */
-export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
-  const settings = parseMasterSettings(masterConfig);
-  const filesAtKey = (keys: string | readonly string[], ...defaults: readonly string[]): string[] => {
+function fileFinder(settings: unknown) {
+  return (keys: string | readonly string[], ...defaults: readonly string[]): string[] => {
     const names = [keys]
       .flat()
       .flatMap((key) => valuesAt(settings, key.split(".")))
@@ -48,6 +46,49 @@ export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
     );
     return [...new Set(all)].slice(0, maxFilesPerSetting);
   };
+}
+
+const identityCertificateKeys = identityProviderKeys("ca clientCA certFile");
+const identitySecretKeys = identityProviderKeys(
+  "file keyFile bindPassword.file bindPassword.keyFile clientSecret.file clientSecret.keyFile",
+);
+
+const keysBelow = (section: string, keys: string): string[] => keys.split(" ").map((key) => `${section}.${key}`);
+
+/** The settings whose files the API server validates or loads when it starts. */
+const startupFileKeys = [
+  ...keysBelow("servingInfo", "certFile keyFile clientCA namedCertificates.certFile namedCertificates.keyFile"),
+  ...["etcdClientInfo", "kubeletClientInfo"].flatMap((section) => keysBelow(section, "ca certFile keyFile")),
+  ...[
+    "kubernetesMasterConfig.proxyClientInfo",
+    "aggregatorConfig.proxyClientInfo",
+    "controllerConfig.serviceServingCert.signer",
+  ].flatMap((section) => keysBelow(section, "certFile keyFile")),
+  ...keysBelow("serviceAccountConfig", "masterCA privateKeyFile publicKeyFiles"),
+  ...keysBelow("authConfig", "requestHeader.clientCA webhookTokenAuthenticators.configFile oauthMetadataFile"),
+  ...keysBelow("oauthConfig", "masterCA sessionConfig.sessionSecretsFile"),
+  ...keysBelow("oauthConfig.templates", "login providerSelection error"),
+  ...identityCertificateKeys,
+  ...identitySecretKeys,
+  "kubernetesMasterConfig.schedulerConfigFile",
+  `${apiArgumentsKey}.experimental-encryption-provider-config`,
+  "masterClients.openshiftLoopbackKubeConfig",
+  "imagePolicyConfig.additionalTrustedCA",
+];
+
+/** Lists the files without which the API server does not start. */
+export function filesNeededByApi(masterConfig: string): string[] {
+  const settings = parseMasterSettings(masterConfig);
+  const isAudited = valuesAt(settings, ["auditConfig", "enabled"]).includes(true);
+  return fileFinder(settings)([
+    ...startupFileKeys,
+    ...(isAudited ? keysBelow("auditConfig", "policyFile webHookKubeConfig") : []),
+  ]);
+}
+
+/** Finds the certificate and secret files in master-config.yaml. Default names are used for missing settings. */
+export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
+  const filesAtKey = fileFinder(parseMasterSettings(masterConfig));
   const serviceSignerKey = "controllerConfig.serviceServingCert.signer";
   const items: Record<FileItemName, Partial<CertsAndSecrets>> = {
     "front-proxy-ca": { certificates: filesAtKey("authConfig.requestHeader.clientCA", "front-proxy-ca.crt") },
@@ -70,12 +111,8 @@ export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
     "session-secrets": { secrets: filesAtKey("oauthConfig.sessionConfig.sessionSecretsFile") },
     "encryption-config": { secrets: filesAtKey(`${apiArgumentsKey}.experimental-encryption-provider-config`) },
     "identity-files": {
-      certificates: filesAtKey(identityProviderKeys("ca clientCA certFile")),
-      secrets: filesAtKey(
-        identityProviderKeys(
-          "file keyFile bindPassword.file bindPassword.keyFile clientSecret.file clientSecret.keyFile",
-        ),
-      ),
+      certificates: filesAtKey(identityCertificateKeys),
+      secrets: filesAtKey(identitySecretKeys),
     },
     "named-certificates": {
       certificates: filesAtKey("servingInfo.namedCertificates.certFile"),

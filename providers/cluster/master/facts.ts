@@ -16,7 +16,7 @@ import { clientUrls } from "../../formats/master-config.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import type { EtcdctlVia } from "../etcd/command.ts";
+import { type EtcdctlVia, etcdctlMethods } from "../etcd/command.ts";
 import {
   type IdentityFacts,
   type Readiness,
@@ -102,7 +102,7 @@ export interface MasterFacts extends PartlyKnown {
   /** The state of etcd's systemd unit. Undefined if the host has no such unit. */
   readonly etcdService?: ServiceFacts;
   readonly flanneld: ServiceFacts | undefined;
-  /** The free space in the backup folder, in bytes. Undefined if it could not be determined. */
+  /** The free space in the backup folder, in bytes; 0 if it is read-only, hangs or has no inodes. Undefined if unknown. */
   readonly freeForBackup: number | undefined;
   readonly backupBytes: number;
   /** The CAs on this host. */
@@ -172,7 +172,7 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
   };
   const [dfLine = "", ...duLines] = parts.optional("free", "the free space for its backup")?.split("\n") ?? [];
   // The free space is the number before the percentage. The line is not split, as a device name may have spaces.
-  const [, freeKiB] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(dfLine) ?? [];
+  const [, freeKiB = dfLine === "unusable" ? "0" : undefined] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(dfLine) ?? [];
   const configFiles = {
     etcdConf: file("etcd.conf"),
     masterConfig: file("master-config"),
@@ -181,7 +181,7 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     manifest: file("manifest"),
   };
   const { etcd, seen: etcdOutput } = parseEtcdFacts(parts);
-  const failedQuery = ["members", "alarms", "health", "status"].find((name) => parts.get(name).state !== "present");
+  const failedQuery = ["members", "status", "alarms", "health"].find((name) => parts.get(name).state !== "present");
   if (failedQuery !== undefined) parts.optional(failedQuery, "its etcd member, which counts as failed");
   const fullName = parts.optional("full-name", "its full host name")?.trim();
   const manifestText = (name: string): string =>
@@ -272,8 +272,8 @@ export type MemberFacts = Omit<EtcdFacts, "etcdctl" | "v2">;
 
 /** Parses the sections of `etcdQueries`. If etcd did not respond, `seen` has the reason. */
 export function parseEtcdFacts(parts: Sections): { etcd: MemberFacts | undefined; seen: string } {
-  const via = parts.trimmed("via");
-  if (via !== "host" && via !== "master-exec" && via !== "oc-exec")
+  const via = etcdctlMethods.find((method) => method === parts.trimmed("via"));
+  if (via === undefined)
     return {
       etcd: undefined,
       seen: "the host has no tool to query etcd with (etcdctl, master-exec or oc). Install etcdctl on the host",
@@ -289,7 +289,7 @@ export function parseEtcdFacts(parts: Sections): { etcd: MemberFacts | undefined
   if (list.state !== "present" || !printedBy(list).includes(", "))
     return { etcd: undefined, seen: summarizeSection(list) };
   try {
-    const failed = [alarms, health, status].find(({ state }) => state !== "present");
+    const failed = [status, alarms, health].find(({ state }) => state !== "present");
     const endpoints = parseHealth(printedBy(health));
     return {
       etcd: {

@@ -2,6 +2,7 @@
 import { quote } from "../../formats/text/quote.ts";
 import { etcdQueries, etcdShell } from "../etcd/shell.ts";
 import { maxFileBytes, withFramedOutput } from "../host/framed-output.ts";
+import { unlessHungShell } from "../host/hanging-parts.ts";
 import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
 import { etcdUnit, extraCaFolders, masterPaths, nodeServiceUnits, staticPodManifests } from "../paths.ts";
 import { caFactsShell } from "./ca-shell.ts";
@@ -38,6 +39,13 @@ since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3
     awk -v since="$since" -v modified="$(stat -Lc %.9Y $config)" '$1 >= since && ($2 "") == modified { print $3; exit }')
   [ -z "$copy" ] || head -c ${maxFileBytes + 1} -- "$copy"; }; }`;
 
+/** `free FOLDER` prints the folder's line of `df`, or `unusable`, and then the sizes of the files to back up. */
+const freeSpaceShell = `free() { unless_hung 'd=$1; while [ ! -d "$d" ]; do d=$(dirname "$d") || exit; done
+  [ -w "$d" ] || exit
+  case $(stat -fc %c:%d "$d") in [1-9]*:[0-9]) exit ;; esac
+  df -Pk "$d" | tail -n 1' "$1" | grep . || echo unusable
+  if_present timed 10 du -sk /etc/origin /etc/etcd /etc/sysconfig; }`;
+
 /** The maximum number of lines in the file `masterPaths.finished`, which lists finished retirements by id. */
 export const maxFinishedOperations = 1000;
 
@@ -68,7 +76,8 @@ value started "$listening"
 ${loadedConfigShell}
 part config-at-start loaded_config
 ${[...nodeServiceUnits, etcdUnit].map((unit) => `part service:${unit} systemctl show -p LoadState -p ActiveState -p UnitFileState ${unit}.service`).join("\n")}
-free() { d=$1; while [ ! -d "$d" ]; do d=$(dirname "$d") || return; done; df -Pk "$d" | tail -n 1; if_present du -sk /etc/origin /etc/etcd /etc/sysconfig; }
+${unlessHungShell}
+${freeSpaceShell}
 part free free ${quote(options.backupDirectory)}
 ${caFactsShell}
 part authority authority
@@ -81,12 +90,11 @@ ${readinessShell("ready")}
 part ready ready
 ${etcdShell(options.address)}
 value via $via
-checked etcdctl e3 version
 # etcd is queried if it listens, or if $listening is an error message
 listens() { case $listening in "2379 "* | *[a-z]*) ;; *) return 1 ;; esac; }
 if [ $via = none ] || ! listens; then frame members absent; else
 ${etcdQueries}
-checked v2 e2 ls /
+if [ $_checked = 0 ]; then checked etcdctl e3 version; checked v2 e2 ls /; else frame etcdctl absent; fi
 fi`);
 }
 

@@ -15,7 +15,7 @@ import { describeCurrentStatus } from "../pages/cluster-status.ts";
 import { pluralize } from "../pages/layout.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { Interrupted } from "./interruption.ts";
-import { awaitNeeds } from "./needs.ts";
+import { awaitNeeds, needsBeforeStep } from "./needs.ts";
 import { type Session, type StepContext, actionOf } from "./session.ts";
 import { requireChangeAllowed } from "./step-context.ts";
 
@@ -183,7 +183,7 @@ export function applyStep(context: StepContext, step: Step, stepPosition?: StepP
       await requireChangeAllowed(context);
       const runStep = async () => {
         const ownContext = { ...context, change: action.sees?.(context.change, step) ?? context.change };
-        if (action.needs) await awaitNeeds(ownContext, step);
+        if (needsBeforeStep(step, context.session.chain).length > 0) await awaitNeeds(ownContext, step);
         const result = await context.session.driver.apply(ownContext, step);
         return typeof result === "object" && result !== null ? result : undefined;
       };

@@ -2,23 +2,28 @@
 import { explanationText } from "../../formats/text/explained-error.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { requireEngineAlive } from "../../remote/machine/engine.ts";
-import type { Need, Needs } from "../model/need.ts";
+import type { Need, RecheckedNeed } from "../model/need.ts";
 import type { Step } from "../model/step.ts";
-import { type NeedRule, type StepContext, actionOf } from "./session.ts";
+import { type Chain, type NeedRule, type StepContext, actionOf } from "./session.ts";
 import { requireChangeAllowed } from "./step-context.ts";
 
 export const backoffSeconds = (attempt: number): number => Math.min(2 ** attempt, 16);
 
+export const needsBeforeStep = (step: Step, chain: Chain): Need<RecheckedNeed>[] =>
+  (actionOf(step, chain).needs?.(step) ?? []).filter((need): need is Need<RecheckedNeed> => need.is in chain.needRules);
+
 /** Waits until all needs are met together. A step calls this again before each retry. @throws Refusal if they are not */
 export async function awaitNeeds(context: StepContext, step: Step): Promise<void> {
   const { session } = context;
-  const { needs, whenRefused } = actionOf(step, session.chain);
+  const { whenRefused } = actionOf(step, session.chain);
   const { clock } = session.driver;
-  const startedAt = clock.now();
+  const unmetSince = new Map<string, number>();
   for (let attempt = 0; ; attempt += 1) {
-    const unmet = await firstUnmet(context, needs?.(step) ?? []);
+    const unmet = await firstUnmet(context, needsBeforeStep(step, session.chain));
     if (unmet === undefined) return requireChangeAllowed(context);
-    const { code, reasons, waitSeconds = 0 } = unmet;
+    const { key, code, reasons, waitSeconds = 0 } = unmet;
+    const startedAt = unmetSince.get(key) ?? clock.now();
+    unmetSince.set(key, startedAt);
     const secondsLeft = waitSeconds - (clock.now() - startedAt) / 1000;
     const outcome = whenRefused?.(step) ?? `The step on ${step.host} was not started`;
     if (secondsLeft <= 0) throw Refusal.ofAll(code, reasons, `${outcome}, because a safety check failed.`);
@@ -30,12 +35,12 @@ export async function awaitNeeds(context: StepContext, step: Step): Promise<void
   }
 }
 
-async function firstUnmet(context: StepContext, needs: readonly Need[]) {
-  const ruleOf = ({ is }: Need) => context.session.chain.needRules[is] as NeedRule<keyof Needs>;
+async function firstUnmet(context: StepContext, needs: readonly Need<RecheckedNeed>[]) {
+  const ruleOf = ({ is }: Need<RecheckedNeed>) => context.session.chain.needRules[is] as NeedRule<RecheckedNeed>;
   for (const need of needs) context.session.forget(ruleOf(need).facts, "balancer" in need ? need.balancer : need.host);
   for (const need of needs) {
     const verdict = await ruleOf(need).check(context, need);
-    if (verdict.reasons.length > 0) return { ...verdict, code: ruleOf(need).code };
+    if (verdict.reasons.length > 0) return { ...verdict, key: JSON.stringify(need), code: ruleOf(need).code };
   }
   return undefined;
 }

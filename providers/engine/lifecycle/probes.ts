@@ -13,6 +13,7 @@ import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { BalancerProbeOptions } from "../../cluster/haproxy/probe.ts";
 import type { CertificateList, PendingRequests } from "../../cluster/host/certificates.ts";
 import type { MachineProbeResult } from "../../cluster/host/collect.ts";
+import type { FitnessFacts, FitnessQuery } from "../../cluster/host/fitness.ts";
 import type { HostsFileFacts } from "../../cluster/host/hosts-file.ts";
 import type { FileCopy } from "../../cluster/host/kept-copies.ts";
 import type { AnsibleCheck, AnsibleVerdict } from "../../cluster/inventory/ansible-check.ts";
@@ -54,6 +55,7 @@ export interface HostProbes {
   savedCopies(host: RemoteHost, paths: readonly string[], pattern: string): Promise<CopyTexts | Unknown>;
   /** Finds the files on `host` that still refer to the hosts being retired. */
   hostLeftovers(host: RemoteHost, targets: readonly SearchTarget[]): Promise<HostLeftovers | Unreachable>;
+  fitness(host: ScriptRunner, query: FitnessQuery): Promise<FitnessFacts | Unknown>;
   machine(host: RemoteHost): Promise<MachineProbeResult>;
   credentials(host: RemoteHost, credentialTable: readonly Credential[]): Promise<CredentialFacts | Unreachable>;
   hostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable>;

@@ -29,7 +29,7 @@ import {
   returningHosts,
   stayingAs,
 } from "../model/change-hosts.ts";
-import type { Need, NeedVerdict, Needs } from "../model/need.ts";
+import type { Need, NeedVerdict, Needs, RecheckedNeed } from "../model/need.ts";
 import type { ResourcePlans } from "../model/resource-plans.ts";
 import { type SharedFacts, noSharedFacts } from "../model/shared-facts.ts";
 import type { Step, Steps } from "../model/step.ts";
@@ -77,7 +77,7 @@ export interface StepAction<Name extends keyof Steps> {
    * @throws Refusal if the step is not allowed; RemoteError or Error if it fails or cannot be verified
    */
   readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
-  /** What must hold just before the step, in the order in which it is checked. */
+  /** What the step needs of its host and of the cluster, in the order in which it is checked. */
   readonly needs?: (step: Step<Name>) => readonly Need[];
   /** Says what was not done because a need is not met, as a sentence without its full stop. */
   readonly whenRefused?: (step: Step<Name>) => string;
@@ -98,7 +98,7 @@ export interface NeedRule<Name extends keyof Needs> {
   readonly check: (context: StepContext, need: Need<Name>) => Promise<NeedVerdict>;
 }
 
-export type NeedRules = { readonly [Name in keyof Needs]: NeedRule<Name> };
+export type NeedRules = { readonly [Name in RecheckedNeed]: NeedRule<Name> };
 export type StepActions = { readonly [Name in keyof Steps]: StepAction<Name> };
 
 export const actionOf = (step: Step, { actions }: Chain): StepAction<keyof Steps> =>

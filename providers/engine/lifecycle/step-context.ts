@@ -12,10 +12,15 @@ import { requireEngineAlive } from "../../remote/machine/engine.ts";
 import { addressInChange } from "../model/change-hosts.ts";
 import { withDeclaredNames } from "../model/host-names.ts";
 import { nodeNameOf } from "../model/identity.ts";
+import type { Change } from "../model/world.ts";
+import type { ProbeContext } from "./probes.ts";
 import type { StepContext } from "./session.ts";
 
 /** Returns the connection to the named host, which must be in the change or hold the Ansible inventory. */
-export function remoteHostOf(context: StepContext, name: string): RemoteHost {
+export function remoteHostOf(
+  context: { readonly session: ProbeContext; readonly change: Change },
+  name: string,
+): RemoteHost {
   const { inventory } = context.change.settings;
   const address = addressInChange(name, context.change) ?? (inventory.host === name ? inventory.address : undefined);
   if (address === undefined)

@@ -8,6 +8,7 @@ import type { StorageFacts } from "../../cluster/api/storage.ts";
 import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
 import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
+import type { FitnessFacts } from "../../cluster/host/fitness.ts";
 import type { HostsCleanupFacts, RestorableHostsFile } from "../../cluster/host/hosts-file.ts";
 import type { FileCopy } from "../../cluster/host/kept-copies.ts";
 import type { AnsibleVerdict } from "../../cluster/inventory/ansible-check.ts";
@@ -21,6 +22,7 @@ import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
 import type { Settings } from "../../formats/settings.ts";
 import type { Identity } from "../ledger/ledger.ts";
 import type { KnownHosts } from "./change-hosts.ts";
+import type { HostNeed } from "./need.ts";
 import { isLeavingNode } from "./nodes.ts";
 import type { Step } from "./step.ts";
 
@@ -59,7 +61,16 @@ export interface World {
   readonly returnFacts?: ReturnFacts;
   /** For each master, the properties that are compared to find how a returning master differs from the others. */
   readonly profiles?: Readonly<Record<string, MasterProfile | Unknown>>;
+  /** For each host that the plan needs something of, whether the host can do it. */
+  readonly fitness?: Readonly<Record<string, HostFitness>>;
   readonly local: LocalFacts;
+}
+
+export interface HostFitness {
+  readonly needs: readonly HostNeed[];
+  /** The steps that have these needs. One may provide what a later one needs. */
+  readonly steps: readonly Step[];
+  readonly facts: FitnessFacts | Unknown;
 }
 
 export interface LocalFacts {
@@ -89,7 +100,8 @@ export type ExtraFacts =
   | "git"
   | "undeclared"
   | "returnFacts"
-  | "profiles";
+  | "profiles"
+  | "fitness";
 
 /** Lets one collector request the optional facts of another collector. The result may come from the cache. */
 export type CollectFacts = (extra: ExtraFacts) => Promise<Partial<World>>;

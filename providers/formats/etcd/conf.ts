@@ -1,10 +1,10 @@
 /** Reads `/etc/etcd/etcd.conf`, and edits the member list in ETCD_INITIAL_CLUSTER, which needs no etcd restart. */
 import { canonicalAddress } from "../addresses.ts";
 import { mapValues } from "../collections.ts";
-import { appendItem, dropItems, effectiveAssignment, splitItems, setValue } from "../shell-assignments.ts";
+import { appendItem, dropItems, effectiveAssignment, setValue, splitItems } from "../shell-assignments.ts";
 import { systemdAssignment } from "../systemd-assignments.ts";
 import { escapeControls } from "../text/quote.ts";
-import { Refusal } from "../text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../text/refusal.ts";
 
 const CLUSTER_KEY = "ETCD_INITIAL_CLUSTER";
 
@@ -98,10 +98,28 @@ export function parseOwnMember(conf: string): EtcdPeer {
   return { name: requiredValue("ETCD_NAME"), peerURLs: splitItems(requiredValue("ETCD_INITIAL_ADVERTISE_PEER_URLS")) };
 }
 
+const FORCE_KEY = "ETCD_FORCE_NEW_CLUSTER";
+
+/** True if etcd would drop all other members at its next start. A value that cannot be read counts as set. */
+export const forcesNewCluster = (conf: string, reader: ConfReader): boolean =>
+  conf.includes(FORCE_KEY) &&
+  !/^(?:0|f|false)?$/i.test(undefinedIfRefused(() => confReaders[reader](conf, FORCE_KEY)?.value ?? "") ?? "true");
+
+/** Lists the certificates and keys that etcd reads when it starts, as far as their paths are plain text. */
+export const filesNeededByEtcd = (conf: string, reader: ConfReader): string[] =>
+  ["ETCD_", "ETCD_PEER_"]
+    .flatMap((prefix) => ["CA", "TRUSTED_CA", "CERT", "KEY"].map((kind) => `${prefix}${kind}_FILE`))
+    .flatMap((key) => undefinedIfRefused(() => confReaders[reader](conf, key)?.value) ?? [])
+    .filter((path) => /^\/[^\0\n]{1,1024}$/.test(path));
+
 /** Edits a master's etcd.conf so that it joins the cluster of `otherMembers`. @throws Refusal for an unsafe edit */
 export const editConfForJoin = (conf: string, otherMembers: readonly EtcdPeer[]): string =>
   setValue(
-    setValue(conf, CLUSTER_KEY, [...otherMembers, parseOwnMember(conf)].flatMap(formatEntries).join(",")),
+    setValue(
+      forcesNewCluster(conf, "shell") ? setValue(conf, FORCE_KEY, "false") : conf,
+      CLUSTER_KEY,
+      [...otherMembers, parseOwnMember(conf)].flatMap(formatEntries).join(","),
+    ),
     "ETCD_INITIAL_CLUSTER_STATE",
     "existing",
   );

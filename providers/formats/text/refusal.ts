@@ -1,8 +1,17 @@
 import { ExplainedError, type Explanation, verbatim } from "./explained-error.ts";
 import type { RefusalCode } from "./refusal-codes.ts";
 
-/** `undo-edit` puts an entry back as it was before the change. `repair` makes a host answer commands over SSH. */
-type HostAction = "undo-edit" | "delete-entry" | "leave-etcd" | "keep-etcd" | "repair" | "repair-etcd" | "power-off";
+/** `undo-edit` puts an entry back as it was before the change. `repair` makes a host reachable and healthy. */
+type HostAction =
+  | "undo-edit"
+  | "delete-entry"
+  | "leave-etcd"
+  | "keep-etcd"
+  | "repair"
+  | "repair-etcd"
+  | "save"
+  | "remove-member"
+  | "power-off";
 
 /** One of the alternatives in a refusal's `fix`, up to the next run. `manual` is work that only the text describes. */
 export type Remedy = { readonly and?: Remedy } & Readonly<
@@ -10,7 +19,7 @@ export type Remedy = { readonly and?: Remedy } & Readonly<
   | { do: HostAction; hosts: readonly string[] }
   | { do: "declare"; host: string; list: "masters" | "nodes" | "etcd.hosts"; address?: string | undefined }
   | { do: "run"; host: string; command: string }
-  | { do: "clear-state" | "manual" }
+  | { do: "clear-state" | "restart-later" | "disarm" | "manual" }
 >;
 
 export interface RefusalOptions {

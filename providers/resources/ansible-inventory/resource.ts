@@ -2,6 +2,7 @@
 import { inventoryReturnNotes, planRemovalAndReturn } from "../../actions/inventory/plan-return.ts";
 import { planInventory } from "../../actions/inventory/plan.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import { editNeed, writeNeeds } from "../../engine/model/need.ts";
 import { everyRole } from "../../engine/model/nodes.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { inventoryGroups } from "../../formats/inventory/files.ts";
@@ -25,10 +26,18 @@ export const ansibleInventory = {
   },
   removals: () => [{ from: "the cluster", onlyIfListedIn: "group", plan: planInventory }],
   actions: {
-    "edit-inventory": { apply: replaceInventoryFile, changes: "host" },
+    "edit-inventory": {
+      apply: replaceInventoryFile,
+      needs: ({ host, edit }) => [editNeed(host, edit)],
+      changes: "host",
+    },
     "commit-inventory": { apply: commitInventory, changes: "host" },
-    "move-host-vars": { apply: moveHostVars, changes: "host" },
-    "restore-host-vars": { apply: restoreHostVars, changes: "host" },
+    "move-host-vars": { apply: moveHostVars, needs: ({ host, paths }) => writeNeeds(host, ...paths), changes: "host" },
+    "restore-host-vars": {
+      apply: restoreHostVars,
+      needs: ({ host, paths }) => writeNeeds(host, ...paths),
+      changes: "host",
+    },
   },
   notes: inventoryReturnNotes,
   renewsOutputs: "always",

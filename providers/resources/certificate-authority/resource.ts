@@ -5,9 +5,11 @@
  */
 import { caDriftNotes, currentCaHolder } from "../../actions/ca-holders.ts";
 import { withMastersInInventory } from "../../actions/inventory/plan-return.ts";
+import { masterPaths } from "../../cluster/paths.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { membersDown } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
+import { writeNeeds } from "../../engine/model/need.ts";
 import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -36,8 +38,13 @@ export const certificateAuthority = {
     return { what: "copy CAs", on: `copy the CA files to ${formatStepHosts(steps, change)}${backupText}` };
   },
   actions: {
-    "hand-over": { apply: handOverCa, changes: "host" },
-    "take-signer": { apply: copyAdditionalCa, changes: "host" },
+    "hand-over": {
+      apply: handOverCa,
+      needs: ({ host, authority }) =>
+        writeNeeds(host, authority === "etcd" ? masterPaths.etcdFolder : masterPaths.masterFolder),
+      changes: "host",
+    },
+    "take-signer": { apply: copyAdditionalCa, needs: ({ host, folder }) => writeNeeds(host, folder), changes: "host" },
   },
   renewsOutputs: "until a return",
   liveOutputs: (world, change, _inputs, before) => caOutputs(world, change, before.certificateAuthorities?.etcd),

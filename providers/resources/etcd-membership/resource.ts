@@ -8,13 +8,13 @@ import { stopEtcdService } from "../../actions/etcd/apply-stop.ts";
 import { memberNotRemoved, removeMember, setAsideData } from "../../actions/etcd/apply.ts";
 import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
 import { faultTolerance } from "../../cluster/etcd/quorum.ts";
-import { etcdPod } from "../../cluster/paths.ts";
+import { etcdPod, masterPaths, unitLinksFolder } from "../../cluster/paths.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { membersDown } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { incomingMembers } from "../../engine/model/joining.ts";
 import { stayingEtcd, stayingMembers } from "../../engine/model/members.ts";
-import type { Need } from "../../engine/model/need.ts";
+import { type Need, writeNeeds } from "../../engine/model/need.ts";
 import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
@@ -65,7 +65,11 @@ export const etcdMembership = {
     "move-leader": { apply: moveLeader, changes: "members" },
     "stop-leader": {
       apply: stopLeader,
-      needs: ({ host, member }) => [...removalNeeds(host, member), { is: "quorum while stopped", host, member }],
+      needs: ({ host, member }) => [
+        ...removalNeeds(host, member),
+        { is: "quorum while stopped", host, member },
+        { is: "pod can stop", host, manifest: etcdPod.manifest },
+      ],
       whenRefused: ({ host, member }) => `The etcd leader on ${host} (member ${member}) was not stopped`,
     },
     "remove-member": {
@@ -75,11 +79,24 @@ export const etcdMembership = {
       whyUnverified: findRemovalProblem,
       changes: "members",
     },
-    "stop-etcd-service": { apply: stopEtcdService, settleSeconds: 60, changes: "members" },
-    "set-aside-data": { apply: setAsideData, changes: "host" },
+    "stop-etcd-service": {
+      apply: stopEtcdService,
+      needs: ({ host }) => writeNeeds(host, unitLinksFolder),
+      settleSeconds: 60,
+      changes: "members",
+    },
+    "set-aside-data": {
+      apply: setAsideData,
+      needs: ({ host }) => writeNeeds(host, masterPaths.etcdHome),
+      changes: "host",
+    },
     "join-member": {
       apply: joinMember,
-      needs: ({ host }) => [{ is: "etcd ready for member", host }],
+      needs: ({ host }) => [
+        ...writeNeeds(host, masterPaths.pods, masterPaths.etcdHome),
+        { is: "pod can start", host, manifest: etcdPod.manifest },
+        { is: "etcd ready for member", host },
+      ],
       whenRefused: ({ host }) => `${host} was not added to etcd`,
       settleSeconds: 60,
     },

@@ -90,9 +90,7 @@ export const planSnapshot: Planner = (world, change) => {
 
 function describeWhereEtcdctlRuns(via: EtcdctlVia, pod: string): string {
   if (via === "host") return "runs directly on the host";
-  return via === "master-exec"
-    ? "runs in the etcd pod, through master-exec"
-    : `runs in the pod ${pod}, through oc exec`;
+  return via === "oc-exec" ? `runs in the pod ${pod}, through oc exec` : `runs in the etcd pod, through ${via}`;
 }
 
 function describePlannedTestRestore({ settings }: Change): string {

@@ -10,6 +10,7 @@ import { describeServersNotUp, planBalancer } from "../../actions/pools/plan.ts"
 import { backendOf } from "../../cluster/haproxy/server-state.ts";
 import type { FactKeeper, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import type { PoolsOutput } from "../../engine/model/inputs.ts";
+import { editNeed } from "../../engine/model/need.ts";
 import { everyRole, isLeavingNode } from "../../engine/model/nodes.ts";
 import type { World } from "../../engine/model/world.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
@@ -70,7 +71,12 @@ export const loadBalancerPool = {
       plan: planBalancer(name),
     })),
   actions: {
-    balance: { apply: editPools, needs: poolEditNeeds, whyUnverified: describeServersNotUp, changes: "host" },
+    balance: {
+      apply: editPools,
+      needs: (step) => [...step.edits.map((edit) => editNeed(step.host, edit)), ...poolEditNeeds(step)],
+      whyUnverified: describeServersNotUp,
+      changes: "host",
+    },
     "put-back": { apply: (context, { balancer, node }) => putBackInPools(context, balancer, node), changes: "host" },
   },
   storedFacts: (world, change, { loadBalancer }, { lines = {} }) => ({

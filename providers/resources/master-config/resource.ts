@@ -6,6 +6,7 @@
 import { findApiProblem, planMasterConfig } from "../../actions/plan-master-config.ts";
 import { takeOutNeeds } from "../../actions/pools/apply-out-of-service.ts";
 import { leasesHeldBy } from "../../cluster/api/leases.ts";
+import { apiPod } from "../../cluster/paths.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { leavingMasters } from "../../engine/model/change-hosts.ts";
 import { controlPlaneRoles } from "../../engine/model/nodes.ts";
@@ -45,7 +46,11 @@ export const masterConfig = {
       apply: restartMaster,
       // A returning master is already serving when this step runs, so it is counted among the remaining masters.
       sees: afterReturn,
-      needs: (step) => [{ is: "other API servers ready", host: step.host }, ...takeOutNeeds(step)],
+      needs: (step) => [
+        { is: "pod can start", host: step.host, manifest: apiPod.manifest },
+        { is: "other API servers ready", host: step.host },
+        ...takeOutNeeds(step),
+      ],
       whyUnverified: findApiProblem,
       settleSeconds: 90,
       changes: "host, cluster and balancers",

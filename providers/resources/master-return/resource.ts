@@ -5,9 +5,11 @@
  */
 import { memberNotRemoved, removeMember } from "../../actions/etcd/apply.ts";
 import { takeOutNeeds, takeOutOfPools } from "../../actions/pools/apply-out-of-service.ts";
+import { masterPaths, unitLinksFolder } from "../../cluster/paths.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { hasOperation } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
+import { writeNeeds } from "../../engine/model/need.ts";
 import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { hasNoOperations } from "../../engine/model/planner.ts";
 import { planRestoreStages } from "../../engine/model/resource-plans.ts";
@@ -28,8 +30,17 @@ export const masterReturn = {
   restores: { host: planReturningHosts },
   summarize: summarizeReturn,
   actions: {
-    "restore-credentials": { apply: restoreCredentials, changes: "host" },
-    "restore-master": { apply: restoreOnNewMachine, changes: "host", settleSeconds: 60 },
+    "restore-credentials": {
+      apply: restoreCredentials,
+      needs: ({ host, paths }) => writeNeeds(host, ...paths),
+      changes: "host",
+    },
+    "restore-master": {
+      apply: restoreOnNewMachine,
+      needs: ({ host, paths }) => writeNeeds(host, ...paths),
+      changes: "host",
+      settleSeconds: 60,
+    },
     "take-out": {
       apply: (context, { balancers, node }) => takeOutOfPools(context, balancers, node),
       sees: afterReturn,
@@ -42,8 +53,12 @@ export const masterReturn = {
       needs: ({ of, member }) => [{ is: "quorum after removal", host: of, member }],
       whenRefused: memberNotRemoved,
     },
-    "start-node-service": { apply: startNodeService },
-    "enable-manifest": { apply: enableManifest, settleSeconds: 90 },
+    "start-node-service": { apply: startNodeService, needs: ({ host }) => writeNeeds(host, unitLinksFolder) },
+    "enable-manifest": {
+      apply: enableManifest,
+      needs: ({ host, manifest }) => [...writeNeeds(host, masterPaths.pods), { is: "pod can start", host, manifest }],
+      settleSeconds: 90,
+    },
     "restore-node": { apply: restoreNode },
   },
   renewsOutputs: "always",

@@ -5,6 +5,7 @@
  */
 import { mustMove, namespacedName } from "../../actions/drain/dry-run.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import type { Need } from "../../engine/model/need.ts";
 import { everyRole, isLeavingNode } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -18,6 +19,9 @@ import { cordonNode } from "./apply-scheduling.ts";
 import { deleteFinishedPods, drainNode } from "./apply.ts";
 import { planDrain } from "./plan.ts";
 
+const evictionNeeds = ({ node, evicts }: Step<"drain" | "drain-node">): Need[] =>
+  evicts.length === 0 ? [] : [{ is: "pods can be evicted", host: node, pods: evicts }];
+
 export const nodeDrain = {
   type: "NodeDrain",
   name: "drain",
@@ -30,8 +34,8 @@ export const nodeDrain = {
   actions: {
     cordon: { apply: cordonNode, changes: "cluster" },
     "delete-finished": { apply: deleteFinishedPods, changes: "cluster" },
-    drain: { apply: drainNode, changes: "cluster" },
-    "drain-node": { apply: drainNode, changes: "cluster" },
+    drain: { apply: drainNode, needs: evictionNeeds, changes: "cluster" },
+    "drain-node": { apply: drainNode, needs: evictionNeeds, changes: "cluster" },
     scale: { apply: scaleWorkload, changes: "cluster" },
   },
 } satisfies ResourceDefinition;

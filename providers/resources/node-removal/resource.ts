@@ -1,5 +1,7 @@
 /** Stops and disables a leaving host's node service, and deletes its Node, but only after its etcd member is gone. */
+import { unitLinksFolder } from "../../cluster/paths.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import { writeNeeds } from "../../engine/model/need.ts";
 import { everyRole } from "../../engine/model/nodes.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import { deleteNode, stopNodeService } from "./apply.ts";
@@ -26,7 +28,11 @@ export const nodeRemoval = {
   },
   removals: () => [{ from: "the cluster", plan: planNodeRemoval }],
   actions: {
-    "stop-node-service": { apply: stopNodeService, changes: "host" },
+    "stop-node-service": {
+      apply: stopNodeService,
+      needs: ({ host }) => writeNeeds(host, unitLinksFolder),
+      changes: "host",
+    },
     "delete-node": { apply: deleteNode, changes: "cluster" },
   },
 } satisfies ResourceDefinition;

@@ -51,6 +51,7 @@ export const preflight = {
     "git",
     "returnFacts",
     "profiles",
+    "fitness",
   ],
   plan: () => [],
   decide: async (session, oldInputs, oldLedger) => {

@@ -8,7 +8,7 @@ import { checkCapacity } from "../../checks/capacity.ts";
 import { checkCaHandOver } from "../../checks/certificate-authorities.ts";
 import { checkCordonedMasters, checkDegradedMasters } from "../../checks/degraded-masters.ts";
 import { checkDependents, checkReturningEgress } from "../../checks/dependents/check.ts";
-import { checkDrains, checkNodeServices } from "../../checks/drain.ts";
+import { checkDrains } from "../../checks/drain.ts";
 import { checkEtcdRejoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";
 import { checkEtcdEndpoints, checkMembers, refuseNoRemainingEtcd } from "../../checks/etcd/members.ts";
 import { checkQuorum } from "../../checks/etcd/quorum.ts";
@@ -44,6 +44,7 @@ import {
   refuseWrongAddresses,
 } from "../../checks/reaching-the-hosts/wrong-addresses.ts";
 import { checkSharedBalancers } from "../../checks/shared-balancers.ts";
+import { checkSickHosts } from "../../checks/sick-hosts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
@@ -75,7 +76,7 @@ const checks: readonly (readonly [PreflightCheck, RetiredRoles])[] = [
   [checkCommandPorts, controlPlaneRoles],
   [checkLoneServers, controlPlaneRoles],
   [checkLeavingHosts, controlPlaneRoles],
-  [checkNodeServices, controlPlaneRoles],
+  [checkSickHosts, everyRole],
   [checkLeavingNodes, ["node"]],
   [checkPoolsOfNodes, everyRole],
   [checkUnmanagedRouters, ["node"]],

@@ -4,9 +4,11 @@
  * data or SSH keys. Its only other change is to record on the masters that the run has finished.
  */
 import { recordEnd } from "../../actions/apply-record-end.ts";
+import { masterPaths } from "../../cluster/paths.ts";
 import { planRecordFinished } from "../../engine/ledger/finished-operations.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { retiringHosts } from "../../engine/model/change-hosts.ts";
+import { writeNeeds } from "../../engine/model/need.ts";
 import { everyRole, leavingNodeNames } from "../../engine/model/nodes.ts";
 import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
@@ -52,7 +54,11 @@ export const retirementReport = {
   endsRun: true,
   actions: {
     "prove-cluster": { apply: verifyCluster, changes: "nothing" },
-    "destroy-credentials": { apply: destroyCredentials, changes: "host" },
+    "destroy-credentials": {
+      apply: destroyCredentials,
+      needs: ({ host }) => writeNeeds(host, masterPaths.masterFolder, masterPaths.etcdFolder),
+      changes: "host",
+    },
     report: { apply: reportRetirement, changes: "nothing" },
     "record-end": { apply: recordEnd, changes: "nothing" },
   },

@@ -24,6 +24,7 @@ export const staticPods = {
   actions: {
     "disable-manifest": {
       apply: stopStaticPod,
+      needs: ({ host, manifest }) => [{ is: "pod can stop", host, manifest }],
       whyUnverified: describeStuckLease,
       settleSeconds: 60,
       changes: ({ manifest }) => (manifest === apiPod.manifest ? "host and cluster" : "host"),

@@ -1,0 +1,60 @@
+/** Asks each host whether it can do what the planned steps need of it. */
+import { noFactsReason } from "../../checks/list-of-masters/advice.ts";
+import { declaredResources } from "../../engine/lifecycle/declared-resources.ts";
+import type { FactCollector } from "../../engine/lifecycle/fact-access.ts";
+import { type Chain, type StepContext, actionOf } from "../../engine/lifecycle/session.ts";
+import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import { changeToPlan } from "../../engine/model/declared-hosts.ts";
+import { type Need, type NeedVerdict, isHostNeed } from "../../engine/model/need.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { groupBy, mapValuesAsync } from "../../formats/collections.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { localRunner } from "../../remote/machine/local-host.ts";
+import { findHostProblems, fitnessQuery } from "./problems.ts";
+
+type PlanningChain = StackResourceKinds<ResourceKind> & Chain;
+
+/** The optional facts without which a plan would lack steps. */
+const factsForPlans = ["budgets", "room", "returnFacts", "hostsRestore"] as const;
+
+/** A plan that is refused has no steps here. Another check reports the reason. */
+const planAllResources = (chain: PlanningChain, world: World, change: Change): Step[] =>
+  declaredResources<ResourceKind>(chain, change.settings).flatMap(
+    ({ kind, inputs }) =>
+      undefinedIfRefused(() => kind.plan(world, changeToPlan(kind, change), inputs, chain.plans)) ?? [],
+  );
+
+export async function collectFitness(
+  chain: PlanningChain,
+  ...[session, baseWorld, change, collect]: Parameters<FactCollector>
+): Promise<Partial<World>> {
+  const world = Object.assign({ ...baseWorld }, ...(await Promise.all(factsForPlans.map(collect)))) as World;
+  const planned = planAllResources(chain, world, change)
+    // If such a step fails, its host is left for the next run, and this run still finishes.
+    .filter((step) => step.apart !== true)
+    .flatMap((step) => (actionOf(step, chain).needs?.(step) ?? []).filter(isHostNeed).map((need) => ({ step, need })))
+    .filter(({ need: { host } }) => !(host in world.hosts) || isReachable(world.hosts[host]));
+  const byHost = Object.fromEntries(groupBy(planned, ({ need }) => need.host));
+  const fitness = await mapValuesAsync(byHost, async (entries, name) => {
+    const work = { needs: entries.map(({ need }) => need), steps: [...new Set(entries.map(({ step }) => step))] };
+    const host = name === localRunner.name ? localRunner : remoteHostOf({ session, change }, name);
+    const query = fitnessQuery(work, ifReachable(world.hosts[name]));
+    return { ...work, facts: await session.driver.probes.fitness(host, query) };
+  });
+  return { fitness };
+}
+
+/** Repeats Preflight's check of one pod, because a pod that does not start leaves the cluster worse off. */
+export async function checkPodStart(context: StepContext, need: Need<"pod can start">): Promise<NeedVerdict> {
+  const { session } = context;
+  const host = remoteHostOf(context, need.host);
+  const found = (await session.hosts({ [host.name]: host.address }))[host.name];
+  const work = { needs: [need], steps: [] };
+  const facts = isReachable(found)
+    ? await session.driver.probes.fitness(host, fitnessQuery(work, found))
+    : { unknown: found?.unreachable ?? noFactsReason };
+  const problems = findHostProblems(host.name, { ...work, facts }, ifReachable(found));
+  return { reasons: problems.map(({ code, ...explanation }) => new Refusal(code, explanation)), waitSeconds: 60 };
+}

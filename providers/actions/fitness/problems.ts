@@ -1,0 +1,258 @@
+/** Compares what steps need of a host with what the host can do. */
+import type { PodFacts } from "../../cluster/api/facts.ts";
+import type { FitnessFacts, FitnessQuery } from "../../cluster/host/fitness.ts";
+import { describeExitCode } from "../../cluster/host/sections.ts";
+import { filesNeededByApi } from "../../cluster/master/configured-files.ts";
+import { type MasterFacts, etcdConfReader, hasEtcdService } from "../../cluster/master/facts.ts";
+import { apiPod, controllersPod, etcdPod, masterPaths, unitLinksFolder } from "../../cluster/paths.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { HostFitness } from "../../engine/model/world.ts";
+import { editsOfStep } from "../../engine/pages/steps.ts";
+import { groupBy, sumOf } from "../../formats/collections.ts";
+import { filesNeededByEtcd, forcesNewCluster } from "../../formats/etcd/conf.ts";
+import type { FileFacts } from "../../formats/facts.ts";
+import { escapeAsOneLine, sh, truncatedList } from "../../formats/text/quote.ts";
+import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
+import { namespacedName } from "../drain/dry-run.ts";
+
+type HostWork = Omit<HostFitness, "facts">;
+
+/** `fix` is the repair. The ways to continue without one depend on the host's part in the change. */
+export interface HostProblem {
+  readonly code: RefusalCode;
+  readonly summary: string;
+  readonly details: string;
+  readonly fix: string;
+  /** Set if the problem may clear within a minute. */
+  readonly isTransient?: true;
+}
+
+const staticPodNames: Readonly<Record<string, string>> = {
+  [apiPod.manifest]: "kube-system/master-api",
+  [controllersPod.manifest]: "kube-system/master-controllers",
+  [etcdPod.manifest]: "kube-system/master-etcd",
+};
+
+const portOfPod = (manifest: string, { apiPort }: MasterFacts): number =>
+  [controllersPod, etcdPod].find((pod) => pod.manifest === manifest)?.port ?? apiPort;
+
+const isService = (manifest: string, host: MasterFacts | undefined): boolean =>
+  manifest === etcdPod.manifest && host !== undefined && (hasEtcdService(host) || etcdConfReader(host) === "systemd");
+
+const changedPods = ({ needs }: HostWork, host: MasterFacts | undefined): string[] =>
+  needs.flatMap((need) => ("manifest" in need && !isService(need.manifest, host) ? need.manifest : []));
+
+const startsPod = ({ needs }: HostWork, { manifest }: { readonly manifest: string }): boolean =>
+  needs.some((need) => need.is === "pod can start" && need.manifest === manifest);
+
+const hasStep = ({ steps }: HostWork, ...kinds: Step["do"][]): boolean => steps.some((step) => kinds.includes(step.do));
+
+const plannedWrites = ({ needs }: HostWork, host: MasterFacts | undefined): { path: string; bytes?: number }[] =>
+  needs.flatMap((need) => {
+    if (need.is !== "pod can stop") return need.is === "writable path" ? [need] : [];
+    if (isService(need.manifest, host)) return [{ path: unitLinksFolder }];
+    return host?.pods.includes(need.manifest) ? [{ path: masterPaths.pods }] : [];
+  });
+
+/** Returns the file's content after the planned edits. */
+const plannedText = ({ steps }: HostWork, file: FileFacts | undefined): string =>
+  steps.flatMap(editsOfStep).findLast(({ before }) => before.path === file?.path)?.after ?? file?.text ?? "";
+
+function filesToStart(work: HostWork, host: MasterFacts | undefined): FitnessQuery["files"] {
+  // Files that come from an archive can be checked only once they are restored, just before the pod starts.
+  if (host === undefined || hasStep(work, "restore-master", "restore-credentials")) return [];
+  const { masterConfig, etcdConf } = host.files;
+  return [
+    { port: host.apiPort, paths: startsPod(work, apiPod) ? filesNeededByApi(masterConfig?.text ?? "") : [] },
+    {
+      port: etcdPod.port,
+      paths: startsPod(work, etcdPod) ? filesNeededByEtcd(etcdConf?.text ?? "", etcdConfReader(host)) : [],
+    },
+  ].filter(({ paths }) => paths.length > 0);
+}
+
+export function fitnessQuery(work: HostWork, host: MasterFacts | undefined): FitnessQuery {
+  const mounts = work.needs.some(({ is }) => is === "pods can be evicted");
+  return {
+    paths: [...new Set(plannedWrites(work, host).map(({ path }) => path))],
+    pods: mounts || changedPods(work, host).length > 0,
+    mounts,
+    files: filesToStart(work, host),
+  };
+}
+
+/** What the API knows about the host. */
+interface NodeView {
+  readonly isNotReady?: boolean;
+  readonly pods?: readonly PodFacts[];
+}
+
+export function findHostProblems(
+  name: string,
+  { facts, ...work }: HostFitness,
+  host: MasterFacts | undefined,
+  node: NodeView = {},
+): HostProblem[] {
+  if ("unknown" in facts)
+    return [
+      {
+        code: "host-check-failed",
+        summary: `Could not check whether ${name} can do its steps.`,
+        details: facts.unknown,
+        fix: `Fix this error on ${name}.`,
+      },
+    ];
+  const disks = [...diskProblems(name, plannedWrites(work, host), facts)];
+  if (host === undefined) return disks;
+  const checked = { name, work, facts, host, node };
+  const kubelet = needsKubelet(checked) ? kubeletProblem(checked) : undefined;
+  return [...disks, ...(kubelet ? [kubelet] : []), ...mountProblems(checked), ...configProblems(checked)];
+}
+
+interface CheckedHost {
+  readonly name: string;
+  readonly work: HostWork;
+  readonly facts: FitnessFacts;
+  readonly host: MasterFacts;
+  readonly node: NodeView;
+}
+
+const listPaths = (paths: readonly string[]): string => escapeAsOneLine(truncatedList([...new Set(paths)], 4));
+
+/** A file system needs space of its own even for a rename. */
+const [minFreeBytes, minFreeInodes] = [2 ** 18, 16];
+
+function* diskProblems(
+  name: string,
+  writes: ReturnType<typeof plannedWrites>,
+  { space }: FitnessFacts,
+): Generator<HostProblem> {
+  const neededBytes = minFreeBytes + sumOf(writes, ({ bytes = 0 }) => bytes);
+  const faultAt = (path: string) => {
+    const free = space[path];
+    if (typeof free !== "object") return free;
+    return free.bytes < neededBytes ? "space" : free.inodes < minFreeInodes ? "inodes" : undefined;
+  };
+  for (const [fault, paths] of groupBy(
+    writes.map(({ path }) => path),
+    faultAt,
+  )) {
+    const details = `The plan writes to ${listPaths(paths)}.`;
+    if (fault === "read-only")
+      yield {
+        code: "disk-read-only",
+        summary: `Files that must be changed on ${name} are read-only.`,
+        details,
+        fix: "Make these paths writable. If the file system became read-only by itself, `dmesg` shows the disk errors.",
+      };
+    else if (fault === "hung")
+      yield {
+        code: "mount-hung",
+        summary: `A file system on ${name} does not respond.`,
+        details,
+        fix: "Repair that mount.",
+      };
+    else if (fault !== undefined)
+      yield {
+        code: "disk-full",
+        summary: `A disk of ${name} has no free ${fault}.`,
+        details,
+        fix: `Delete files on that disk. \`df ${fault === "space" ? "-h" : "-i"}\` shows its usage.`,
+      };
+  }
+}
+
+/** A pod that is not running needs no kubelet to stay stopped. */
+const needsKubelet = ({ work, host }: CheckedHost): boolean =>
+  work.needs.some((need) => {
+    if (!("manifest" in need)) return need.is === "pods can be evicted";
+    const isRunning = host.listeners.some(({ port }) => port === portOfPod(need.manifest, host));
+    return !isService(need.manifest, host) && (need.is === "pod can start" || isRunning);
+  });
+
+/** Reports only the deepest cause: a failed runtime stops the kubelet, which makes the Node NotReady. */
+function kubeletProblem({ name, work, facts: { runtimeError }, host, node }: CheckedHost): HostProblem | undefined {
+  const { unit = "atomic-openshift-node", active = true, isStarting = false } = host.nodeService ?? {};
+  // The node service starts a stopped runtime with it.
+  const willStart = !active && hasStep(work, "start-node-service");
+  const details = "The plan stops or starts pods on this host, which needs a working kubelet and container runtime.";
+  if (runtimeError !== undefined && (active || runtimeError === describeExitCode(124)))
+    return {
+      code: "runtime-down",
+      summary: `The container runtime on ${name} does not respond.`,
+      details: `${details} Listing the containers failed: ${runtimeError}`,
+      fix: `Repair docker or CRI-O on ${name}. Restarting docker also restarts the pods on that host, including etcd.`,
+    };
+  if (willStart) return undefined;
+  const problem = {
+    code: "node-service-stopped",
+    details,
+    fix: `Repair the node service. \`journalctl -u ${unit}\` on ${name} shows why it fails.`,
+  } as const;
+  if (!active)
+    return {
+      ...problem,
+      summary: `The node service is not running on ${name}.`,
+      fix: `Run \`systemctl start ${unit}\` on ${name}.`,
+    };
+  if (isStarting)
+    return { ...problem, summary: `The node service on ${name} is crash-looping, or has not finished starting.` };
+  return node.isNotReady ? { ...problem, summary: `The Node of ${name} is NotReady.`, isTransient: true } : undefined;
+}
+
+/** The path of a pod's volume contains the pod's UID. */
+function* mountProblems({ name, work, facts, node: { pods = [] } }: CheckedHost): Generator<HostProblem> {
+  const evicted = new Set(work.needs.flatMap((need) => ("pods" in need ? need.pods : [])));
+  const stuck = facts.hungMounts.flatMap((path) =>
+    pods
+      .filter((pod) => evicted.has(namespacedName(pod)) && path.includes(`/pods/${pod.uid}/`))
+      .map((pod) => ({ pod, path })),
+  );
+  if (stuck.length > 0)
+    yield {
+      code: "mount-hung",
+      summary: `A pod's volume on ${name} does not respond.`,
+      details: `The drain would wait for ${listPaths(stuck.map(({ pod }) => namespacedName(pod)))} until the kubelet can unmount ${listPaths(stuck.map(({ path }) => path))}.`,
+      fix: "Repair the volume's server, or detach the mount with `umount -f -l`.",
+    };
+}
+
+export const forcedClusterProblem = (name: string): HostProblem => ({
+  code: "force-new-cluster",
+  summary: `ETCD_FORCE_NEW_CLUSTER is set on ${name}.`,
+  details:
+    "At its next start, etcd on this host would form a cluster of its own, and the other members would shut down.",
+  fix: `Delete that line from ${masterPaths.etcdConf}. etcd needs no restart.`,
+});
+
+export const willForceNewCluster = (host: MasterFacts, work: HostWork = { needs: [], steps: [] }): boolean =>
+  forcesNewCluster(plannedText(work, host.files.etcdConf), etcdConfReader(host));
+
+function* configProblems({
+  name,
+  work,
+  facts: { manifests, missingFiles },
+  host,
+}: CheckedHost): Generator<HostProblem> {
+  const copies = Object.keys(manifests).filter((file) =>
+    changedPods(work, host).some((own) => file !== own && manifests[file] === (manifests[own] ?? staticPodNames[own])),
+  );
+  if (copies.length > 0)
+    yield {
+      code: "manifest-duplicate",
+      summary: `${name} has a second manifest for a control plane pod: ${listPaths(copies)}.`,
+      details: `The kubelet loads every file in ${masterPaths.pods}, whatever its extension. It would run the pod from the copy.`,
+      fix: `On ${name}, run \`${escapeAsOneLine(sh`mv -b ${copies.map((file) => `${masterPaths.pods}/${file}`)} /root/`)}\`. If the copy differs from the manifest, the pod may restart.`,
+    };
+  const missing = Object.entries(missingFiles).map(
+    ([path, why]) => `${path} (${why === "missing" ? "does not exist" : "outside the folders that the pod mounts"})`,
+  );
+  if (missing.length > 0 && (startsPod(work, apiPod) || startsPod(work, etcdPod)))
+    yield {
+      code: "config-file-missing",
+      summary: `A control plane pod on ${name} would not start with its current configuration.`,
+      details: `master-config.yaml or etcd.conf refers to ${listPaths(missing)}.`,
+      fix: "Put each file into the folder of the configuration and refer to it there, or remove the setting.",
+    };
+  if (startsPod(work, etcdPod) && willForceNewCluster(host, work)) yield forcedClusterProblem(name);
+}

@@ -1,0 +1,101 @@
+/** Refuses a plan that a host cannot carry out, and says how to continue without repairing that host. */
+import {
+  type HostProblem,
+  findHostProblems,
+  forcedClusterProblem,
+  willForceNewCluster,
+} from "../actions/fitness/problems.ts";
+import { type MasterFacts, isManifestDisabled } from "../cluster/master/facts.ts";
+import { apiPod } from "../cluster/paths.ts";
+import { isLeaving, returningHosts, staysAs } from "../engine/model/change-hosts.ts";
+import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../engine/model/check-result.ts";
+import { stayingEtcdHosts } from "../engine/model/identity.ts";
+import type { HostNeed } from "../engine/model/need.ts";
+import { isApiOlderThanConfig } from "../engine/model/restart-reasons.ts";
+import type { Change, HostFitness, Observation, World } from "../engine/model/world.ts";
+import { type HostAddresses, ifKnown, ifReachable } from "../formats/facts.ts";
+import { escapeAsOneLine, truncatedList } from "../formats/text/quote.ts";
+import { Refusal } from "../formats/text/refusal.ts";
+import { type Advice, noAdvice, powerOffAdvice, retireMasterAdvice } from "./broken-hosts.ts";
+
+export const checkSickHosts: PreflightCheck = (world, change, before) =>
+  mergeCheckResults([
+    ...Object.entries(world.fitness ?? {}).map(([name, fitness]) =>
+      checkHost(name, fitness, { world, change }, before),
+    ),
+    { left: reportForcedClusters(world, change) },
+  ]);
+
+function checkHost(
+  name: string,
+  fitness: HostFitness,
+  observed: Observation,
+  before?: HostAddresses,
+): Partial<PreflightResult> {
+  const { world, change } = observed;
+  const [host, cluster] = [ifReachable(world.hosts[name]), ifReachable(world.cluster)];
+  // A half-retired or half-restored master can be NotReady only because its API server or pod network is stopped.
+  const isHalfway = name in returningHosts(change) || (host !== undefined && isManifestDisabled(host, apiPod.manifest));
+  const isNotReady = !isHalfway && cluster?.nodes.find((node) => node.name === name)?.ready === false;
+  const problemsWith = (needs: readonly HostNeed[]): HostProblem[] =>
+    findHostProblems(name, { ...fitness, needs }, host, { isNotReady, pods: cluster?.pods[name] ?? [] });
+  const problems = problemsWith(fitness.needs);
+  const isRestarted = fitness.steps.some((step) => step.do === "restart-master");
+  const notes = [...noteHungMounts(name, fitness), ...(isRestarted && host ? noteUnloadedEdit(name, host) : [])];
+  if (problems.length === 0) return { notes };
+
+  const canWait =
+    isRestarted &&
+    change.settings.restart === "now" &&
+    problemsWith(fitness.needs.filter((need) => need.is !== "pod can start" || need.manifest !== apiPod.manifest))
+      .length === 0;
+  const ways = [...(canWait ? [restartLaterAdvice] : []), adviceWithoutRepair(name, observed, before)];
+  const remedies = ["repair" as const, ...ways.flatMap((way) => way.remedies)];
+  // The other ways solve all of a host's problems, so they are printed once.
+  const refusals = problems.map(({ code, summary, details, fix }, at) => {
+    const others = at === problems.length - 1 ? ways.map(({ text }) => text) : [];
+    return new Refusal(code, { summary, details, fix: [fix, ...others] }, { about: name, remedies });
+  });
+  return problems.every(({ isTransient }) => isTransient) ? { transient: refusals } : { refusals };
+}
+
+const restartLaterAdvice: Advice = {
+  text: "Or set `openshift-masters:restart` to `later`, to make this change without restarting the API servers.",
+  remedies: [{ do: "restart-later" }],
+};
+
+function adviceWithoutRepair(name: string, { world, change }: Observation, before?: HostAddresses): Advice {
+  const deleteEntry = (text: string): Advice => ({ text, remedies: [{ do: "delete-entry", hosts: [name] }] });
+  if (name in returningHosts(change))
+    return deleteEntry(`Or leave ${name} out of the cluster: delete its entry from \`openshift-masters:masters\`.`);
+  if (staysAs(name, change, "master")) return retireMasterAdvice(name, change, before);
+  if (staysAs(name, change, "etcd"))
+    return deleteEntry(
+      `Or retire ${name}, which needs no repair: delete its entry from \`openshift-masters:etcd.hosts\`.`,
+    );
+  return isLeaving(name, change) ? powerOffAdvice(name, world, change) : noAdvice;
+}
+
+function noteHungMounts(name: string, { facts }: HostFitness): string[] {
+  const paths = ifKnown(facts)?.hungMounts ?? [];
+  return paths.length === 0
+    ? []
+    : [`A mount on ${name} does not respond, but no evicted pod uses it: ${escapeAsOneLine(truncatedList(paths, 2))}.`];
+}
+
+function noteUnloadedEdit(name: string, host: MasterFacts): string[] {
+  if (!isApiOlderThanConfig(host)) return [];
+  const time = new Date(host.configChanged * 1000).toISOString().slice(0, 16);
+  return [
+    `The restart of the API server on ${name} loads an earlier edit for the first time: master-config.yaml or master.env was changed on ${time}Z. Review that edit, unless this program made it.`,
+  ];
+}
+
+/** The setting does no harm while etcd keeps running, so only a step that starts etcd is refused. */
+const reportForcedClusters = (world: World, change: Change): string[] =>
+  Object.keys(stayingEtcdHosts(change)).flatMap((name) => {
+    const host = ifReachable(world.hosts[name]);
+    if (host === undefined || !willForceNewCluster(host, world.fitness?.[name])) return [];
+    const { summary, details, fix } = forcedClusterProblem(name);
+    return [`${summary} ${details} ${fix}`];
+  });

@@ -3,15 +3,18 @@ import { recordEndWithWriter, recordOnMasters } from "../../providers/actions/ap
 import type { AuditRecord, Driver, HostConnections } from "../../providers/engine/lifecycle/session.ts";
 import type { Step, Steps } from "../../providers/engine/model/step.ts";
 import type { Cluster } from "../model/cluster.ts";
+import { isDiskWritable } from "../model/machine.ts";
+import { guardSickDisks } from "../model/sickness.ts";
 import { etcdSteps } from "./etcd-steps.ts";
 import { fileSteps } from "./file-steps.ts";
 import { nodeSteps } from "./node-steps.ts";
 import { poolSteps } from "./pool-steps.ts";
-import { sshTimeoutMessage, reachableAt, simulatedProbes } from "./probes.ts";
+import { reachableAt, simulatedProbes, sshTimeoutMessage } from "./probes.ts";
 import { type SimulatedSteps, StepScope } from "./step-scope.ts";
 
 const appendFinished = (scope: StepScope) => async (host: string, lines: readonly string[]) => {
   const machine = await Promise.resolve(scope.connect(host));
+  if (!isDiskWritable(machine)) throw new Error(`${host}: cannot write to the disk`);
   machine.finished = [...(machine.finished ?? []), ...lines];
 };
 
@@ -97,9 +100,15 @@ export const simulatedDriver = (cluster: Cluster, observer: StepObserver): Drive
   probes: simulatedProbes(cluster),
   apply: async (context, step) => {
     const perform = steps[step.do] as (scope: StepScope, step: Step) => unknown;
+    const checkDisks = guardSickDisks(cluster);
+    const checkpoint = (): void => {
+      checkDisks();
+      observer.at("within", step);
+    };
     let result: unknown;
     try {
-      result = await perform(new StepScope(cluster, context, () => observer.at("within", step)), step);
+      result = await perform(new StepScope(cluster, context, checkpoint), step);
+      checkDisks();
       cluster.settle();
     } catch (error) {
       observer.at("error", step);

@@ -10,13 +10,20 @@ import type { Step } from "../../providers/engine/model/step.ts";
 import type { SdnHost } from "../../providers/resources/master-return/plan-host.ts";
 import { egressFactsOf, sdnFactsOf } from "../model/facts.ts";
 import { type Component, type Unit, isActive, isStarted } from "../model/machine.ts";
-import { evictPods } from "../model/workloads.ts";
+import { podWithHungVolume } from "../model/sickness.ts";
+import { canMove, evictPods, podsOn } from "../model/workloads.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
 
 function drain(scope: StepScope, step: Step<"drain" | "drain-node">): void {
   const node = scope.node(step);
   node.unschedulable = true;
-  const remaining = evictPods(scope.cluster, node.name).filter((pod) => !step.pinned.includes(controllerKey(pod)));
+  const hasHungMount = scope.cluster.machineAt(node.address)?.sickness === "mount-hung";
+  const stuck = podsOn(scope.cluster, node.name).filter(
+    (pod) => canMove(pod) && (!scope.cluster.isReady(node) || (hasHungMount && pod.name === podWithHungVolume)),
+  );
+  const remaining = (stuck.length > 0 ? stuck : evictPods(scope.cluster, node.name)).filter(
+    (pod) => !step.pinned.includes(controllerKey(pod)),
+  );
   if (remaining.length === 0) return;
   scope.cluster.tick(step.timeout);
   throw new Error(`The drain of ${step.node} is blocked. Remaining pods: ${remaining.map(namespacedName).join(", ")}`);
@@ -99,7 +106,9 @@ export const nodeSteps: SimulatedSteps<
   "restart-flannel": (scope, { host }) => scope.cluster.startService(scope.connect(host), "flanneld"),
   "disable-manifest": (scope, { host, manifest, lease }) => {
     const { cluster } = scope;
-    cluster.setManifest(scope.connect(host), manifest as Component, "disabled");
+    const machine = scope.connect(host);
+    cluster.setManifest(machine, manifest as Component, "disabled");
+    if (isStarted(machine, manifest as Component)) throw new Error(`${host}: the pod of ${manifest} does not stop`);
     if (lease && !isStarted(cluster.findMachine(cluster.leaseHolder), "controller.yaml"))
       throw new Error("no other master takes the controllers' leases");
   },

@@ -38,6 +38,7 @@ import {
 } from "../model/facts.ts";
 import { type Machine, isStarted, textOf } from "../model/machine.ts";
 import { fileFacts } from "../model/parsed.ts";
+import { fitnessFactsOf } from "../model/sickness.ts";
 import { nodeLabels, podsOn } from "../model/workloads.ts";
 
 export const sshTimeoutMessage = (name: string): string => `${name}: Timed out while waiting for handshake`;
@@ -121,6 +122,10 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
     ),
   hostLeftovers: (host, retiring) =>
     onHost(cluster, host, (machine) => ({ named: mentionsOn(machine, retiring), unread: [], cut: "" })),
+  fitness: (host, query) =>
+    "address" in host
+      ? orUnknown(onHost(cluster, host as Host, (machine) => fitnessFactsOf(machine, query)))
+      : Promise.resolve(fitnessFactsOf(undefined, query)),
   machine: (host) => onHost(cluster, host, ({ id }) => ({ machineId: id })),
   credentials: (host, table) => onHost(cluster, host, (machine) => credentialFactsOn(machine, table)),
   hostsFile: (host) =>
@@ -175,7 +180,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
 
 function surveyMember(cluster: Cluster, { id, url }: Pick<SurveyedMember, "id" | "url">): SurveyedMember {
   const machine = cluster.machineAt(new URL(url).hostname);
-  if (machine?.etcdData === undefined || !isStarted(machine, "etcd.yaml"))
+  if (machine?.etcdData === undefined || !isStarted(machine, "etcd.yaml") || machine.sickness === "partitioned")
     return { id, url, status: undefined, hash: undefined, seen: "context deadline exceeded" };
   const status = memberStatusOf(cluster, machine);
   const { endpoint, memberId, revision } = status;

@@ -42,6 +42,7 @@ export class StepScope {
   }
 
   node(step: { readonly host: string; readonly node: string }): Node {
+    if (this.cluster.alarms.length > 0) throw new Error("etcdserver: mvcc: database space exceeded");
     const node = this.findNode(step);
     if (node === undefined) throw new Error(`nodes "${step.node}" not found`);
     return node;

@@ -4,6 +4,7 @@ import { type StackConfig, hostEntriesOf, hostLists } from "../config.ts";
 import { reachableAt } from "../driver/probes.ts";
 import { setPower } from "../model/install.ts";
 import type { Machine } from "../model/machine.ts";
+import { cureMachine, disarmAlarms } from "../model/sickness.ts";
 import { shortName } from "../model/texts.ts";
 import type { Stack } from "../stack.ts";
 import type { Violation } from "./violation.ts";
@@ -14,11 +15,13 @@ export interface AdvisedAction {
 }
 
 /** Applies a remedy. What the model cannot do, such as a command or a repair of a deleted machine, has no effect. */
-function applyRemedy(stack: Stack, remedy: Remedy, accepted: StackConfig): void {
+export function applyRemedy(stack: Stack, remedy: Remedy, accepted: StackConfig): void {
   if ("hosts" in remedy) for (const host of remedy.hosts) hostActions[remedy.do](stack, host, accepted);
   else if (remedy.do === "declare") declareHost(stack, remedy);
   else if (remedy.do === "acknowledge") acknowledge(stack, remedy.risk);
   else if (remedy.do === "clear-state") stack.restoreState();
+  else if (remedy.do === "restart-later") stack.configure({ restart: "later" });
+  else if (remedy.do === "disarm") disarmAlarms(stack.cluster);
   if (remedy.and) applyRemedy(stack, remedy.and, accepted);
 }
 
@@ -29,7 +32,9 @@ const changeMachine =
   ({ powered, ...fields }: Partial<Machine>): HostEffect =>
   ({ cluster }, host) => {
     const machine = cluster.findMachine(host);
-    if (machine) setPower(cluster, Object.assign(machine, fields), powered ?? machine.powered);
+    if (machine === undefined) return;
+    setPower(cluster, Object.assign(machine, fields), powered ?? machine.powered);
+    if (powered !== false) cureMachine(cluster, machine);
   };
 
 const hostActions: Record<Extract<Remedy, { hosts: unknown }>["do"], HostEffect> = {
@@ -43,8 +48,10 @@ const hostActions: Record<Extract<Remedy, { hosts: unknown }>["do"], HostEffect>
   "delete-entry": (stack, host) => stack.deleteLine(host, "masters").deleteLine(host, "etcd"),
   "leave-etcd": ({ config }, host) => Object.assign(config.masters[host] ?? {}, { etcd: false }),
   "keep-etcd": ({ config }, host) => delete config.masters[host]?.etcd,
-  repair: changeMachine({ powered: true, ssh: true, commandError: undefined }),
+  repair: changeMachine({ powered: true, ssh: true, commandError: undefined, missingFiles: [] }),
   "repair-etcd": changeMachine({ etcdFault: undefined }),
+  save: (stack, host) => stack.saveHost(host),
+  "remove-member": ({ cluster }, host) => cluster.removeMember(cluster.memberOn(cluster.machine(host))?.id ?? ""),
   "power-off": changeMachine({ powered: false }),
 };
 
@@ -78,12 +85,21 @@ function remediesToTry({ config }: Stack, reasons: readonly Refusal[]): Remedy[]
 /** Serializes everything that a move can change, ignoring the order of the configuration's entries. */
 function fingerprint({ config, state, cluster }: Stack): string {
   const lines = hostLists.map((list) => Object.entries(hostEntriesOf(config, list)).sort());
-  const machines = cluster.machines.map(({ address, powered, etcdFault }) => [
+  const machines = cluster.machines.map(({ address, powered, etcdFault, sickness, missingFiles = [] }) => [
     reachableAt(cluster, address) !== undefined,
     powered,
     etcdFault,
+    sickness,
+    missingFiles,
   ]);
-  return JSON.stringify([lines, config.acknowledge.toSorted(), machines, state.settings === undefined]);
+  return JSON.stringify([
+    lines,
+    config.acknowledge.toSorted(),
+    config.restart,
+    machines,
+    cluster.alarms,
+    state.settings === undefined,
+  ]);
 }
 
 /** If the search needs more trials than this, its result is "undecided". */

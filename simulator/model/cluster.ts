@@ -19,6 +19,7 @@ import {
   type Unit,
   componentPorts,
   components,
+  hasWorkingKubelet,
   isActive,
   isStarted,
   noFiles,
@@ -60,6 +61,8 @@ export class Cluster {
   /** There is at most one machine for each address. */
   machines: Machine[] = [];
   members: ListedMember[] = [];
+  /** The ids of the members that have raised NOSPACE. An alarm outlives its member, and blocks all writes. */
+  alarms: string[] = [];
   /** The id of etcd's leader. */
   leader = "";
   /** The master that last renewed the controllers' leases. */
@@ -183,7 +186,9 @@ export class Cluster {
     const reachable = this.hasQuorum ? this.voters.flatMap(({ name, address }) => [name, address]) : [];
     return this.machines.filter(
       (machine) =>
-        isStarted(machine, "apiserver.yaml") && machine.apiEndpoints.some((host) => reachable.includes(host)),
+        isStarted(machine, "apiserver.yaml") &&
+        machine.sickness !== "partitioned" &&
+        machine.apiEndpoints.some((host) => reachable.includes(host)),
     );
   }
 
@@ -202,7 +207,7 @@ export class Cluster {
 
   isReady(node: Node): boolean {
     const machine = this.machineAt(node.address);
-    return node.ready ?? (machine?.id === node.machine && machine.name === node.name && isActive(machine, nodeUnit));
+    return node.ready ?? (machine?.id === node.machine && machine.name === node.name && hasWorkingKubelet(machine));
   }
 
   write(machine: Machine, path: string, text: string): void {
@@ -234,6 +239,7 @@ export class Cluster {
   }
 
   restart(machine: Machine, component: Component): void {
+    if (!hasWorkingKubelet(machine)) throw new Error(`${machine.name}: the pod of ${component} does not restart`);
     machine.running[component] = undefined;
     this.settle();
   }
@@ -279,9 +285,14 @@ export class Cluster {
   }
 
   #startOrStop(machine: Machine, component: Component): void {
-    const isPod = machine.manifests[component] === "enabled" && machine.powered;
+    const isApi = component === "apiserver.yaml";
+    const hasManifest = machine.manifests[component] === "enabled" || (isApi && machine.sickness === "stray-manifest");
+    // Without a kubelet, a pod neither starts nor stops.
+    const isPod = hasWorkingKubelet(machine)
+      ? hasManifest
+      : machine.powered && component in machine.manifests && isStarted(machine, component);
     const isService = component === "etcd.yaml" && isActive(machine, "etcd");
-    const isWanted = isService || (isPod && (isStarted(machine, component) || isActive(machine, nodeUnit)));
+    const isWanted = isService || (isPod && !(isApi && machine.sickness === "api-down"));
     const config = textOf(machine, masterPaths.masterConfig);
     const canRun = (): boolean =>
       component === "etcd.yaml" ? this.#canRunEtcd(machine) : config !== "" || isStarted(machine, component);

@@ -7,7 +7,7 @@ import { backendOf } from "../../providers/cluster/haproxy/server-state.ts";
 import type { IdentityFacts, Readiness, ServiceFacts } from "../../providers/cluster/host/facts.ts";
 import type { EtcdFacts, MasterFacts, NodeFacts } from "../../providers/cluster/master/facts.ts";
 import { pathsOutside } from "../../providers/cluster/master/pod-mounts.ts";
-import type { ProfileFacts, ComparisonQuery } from "../../providers/cluster/master/profile.ts";
+import type { ComparisonQuery, ProfileFacts } from "../../providers/cluster/master/profile.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { filterKeys, mapValues } from "../../providers/formats/collections.ts";
 import type { EndpointStatus } from "../../providers/formats/etcd/etcdctl-output.ts";
@@ -21,6 +21,7 @@ import {
   componentPorts,
   components,
   isActive,
+  isDiskWritable,
   isStarted,
   nodeUnit,
   textOf,
@@ -49,7 +50,14 @@ function serviceOn(machine: Machine, unit: Unit): ServiceFacts | undefined {
   if (service === undefined) return undefined;
   const modified = unit === "flanneld" ? (machine.files[masterPaths.flanneld]?.modified ?? 0) : 0;
   const stale = modified > (service.since ?? Infinity);
-  return { unit, active: isActive(machine, unit), enabled: service.enabled, stale };
+  const isCrashing = unit === nodeUnit && machine.sickness === "kubelet-crashing" && isActive(machine, unit);
+  return {
+    unit,
+    active: isActive(machine, unit),
+    enabled: service.enabled,
+    stale,
+    ...(isCrashing && { isStarting: true }),
+  };
 }
 
 export const nodeFactsOf = (cluster: Cluster, machine: Machine): NodeFacts => ({
@@ -58,11 +66,11 @@ export const nodeFactsOf = (cluster: Cluster, machine: Machine): NodeFacts => ({
   flanneld: serviceOn(machine, "flanneld"),
 });
 
-export const memberStatusOf = (cluster: Cluster, { address, etcdData }: Machine): EndpointStatus => ({
+export const memberStatusOf = (cluster: Cluster, { address, etcdData, sickness }: Machine): EndpointStatus => ({
   endpoint: `https://${address}:2379`,
   clusterId: etcdData?.cluster ?? etcdClusterId,
   memberId: etcdData?.member ?? "",
-  leaderId: cluster.hasQuorum ? cluster.leader : "0",
+  leaderId: cluster.hasQuorum && sickness !== "partitioned" ? cluster.leader : "0",
   revision: "9000",
   raftIndex: "80000",
   version: "3.2.32",
@@ -79,7 +87,7 @@ function etcdFactsOf(cluster: Cluster, machine: Machine): EtcdFacts {
     status: memberStatusOf(cluster, machine),
     healthy,
     detail: `https://${machine.address}:2379 is ${healthy ? "healthy" : "unhealthy: failed to commit proposal"}`,
-    alarms: [],
+    alarms: healthy ? cluster.alarms.map((memberId) => ({ memberId, alarm: "NOSPACE" })) : [],
     v2: cluster.usesFlannel,
   };
 }
@@ -115,9 +123,14 @@ export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
     nodeService: serviceOn(machine, nodeUnit),
     ...(etcdService && { etcdService }),
     flanneld: serviceOn(machine, "flanneld"),
-    freeForBackup: 30 * 2 ** 30,
+    freeForBackup: isDiskWritable(machine) ? 30 * 2 ** 30 : 0,
     backupBytes: 2 ** 20,
     ...machine.pki,
+    certificates: machine.pki.certificates.map((certificate) =>
+      machine.sickness === "etcd-cert-expired" && /etcd\/(?:server|peer)\./.test(certificate.path)
+        ? { ...certificate, ends: cluster.now - 86_400 }
+        : certificate,
+    ),
     openssl: true,
     readiness: readinessFacts(cluster.serves(machine)),
     apiPort: componentPorts["apiserver.yaml"],

@@ -1,4 +1,5 @@
 /** A simulated machine. It is plain data, so that a cluster can be copied and saved. */
+import type { Sickness } from "../../lab/sicknesses.ts";
 import type { MasterFacts } from "../../providers/cluster/master/facts.ts";
 import type { MissingPrerequisites } from "../../providers/cluster/master/prerequisites.ts";
 import type { FileContents } from "../../providers/cluster/master/profile.ts";
@@ -73,6 +74,10 @@ export interface Machine extends MachineFiles {
   /** The member and cluster to which the data in /var/lib/etcd belongs. */
   etcdData: { readonly member: string; readonly cluster: string; hash: string } | undefined;
   etcdFault?: "crashes" | "unhealthy" | undefined;
+  /** Set with `makeSick`. */
+  sickness?: Sickness | undefined;
+  /** Files that the configuration may refer to, but that do not exist. */
+  missingFiles?: readonly string[];
   /** If true, the machine's `sdn` pod does not start, as when its image cannot be pulled. */
   sdnFault?: boolean;
   /** The lines of the file in which a master records finished operations. */
@@ -99,6 +104,12 @@ export const copyFiles = ({ files, manifests, image, pki, keys }: MachineFiles):
 
 export const isActive = (machine: Machine, unit: Unit): boolean =>
   machine.powered && machine.services[unit]?.since !== undefined;
+
+export const hasWorkingKubelet = (machine: Machine): boolean =>
+  isActive(machine, nodeUnit) && machine.sickness !== "kubelet-crashing" && machine.sickness !== "runtime-hung";
+
+export const isDiskWritable = ({ sickness }: Machine): boolean =>
+  sickness !== "disk-full" && sickness !== "disk-read-only";
 
 export const isStarted = (machine: Machine | undefined, component: Component): boolean =>
   machine?.running[component] !== undefined;

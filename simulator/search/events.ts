@@ -1,12 +1,14 @@
 /** The random events that can happen between two runs, caused by people, playbooks or a cloud provider. */
+import { sicknesses } from "../../lab/sicknesses.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { type HostList, type StackConfig, hostEntriesOf, newMachineRisk, smallClusterRisks } from "../config.ts";
 import type { StackState } from "../engine.ts";
-import * as install from "../model/install.ts";
 import { type Machine, isActive, isEtcdEnabled, nodeUnit } from "../model/machine.ts";
+import { cureMachine, makeSick } from "../model/sickness.ts";
 import { type NamedHost, haproxyCfg, shortName } from "../model/texts.ts";
 import { asFirstRelease, asFormat2 } from "../released-state.ts";
 import type { Stack } from "../stack.ts";
+import * as install from "../model/install.ts";
 
 /** The stack that an event changes, and the helpers with which it makes random choices. */
 export interface EventContext {
@@ -167,6 +169,12 @@ const always =
     return "";
   };
 
+function pickSickness({ stack: { cluster }, pick }: EventContext, name: string): string {
+  const sickness = pick(sicknesses) ?? sicknesses[0];
+  makeSick(cluster, cluster.machine(name), sickness);
+  return sickness;
+}
+
 /** Each event, with the weight by which it is chosen. */
 export const storyEvents = {
   "nothing happens": [2, always(() => undefined)],
@@ -213,6 +221,21 @@ export const storyEvents = {
       install.setPower(stack.cluster, stack.cluster.machine(name), false);
       stack.deleteLine(name);
     }),
+  ],
+  "a master gets sick": [5, hostEvent(spareMasters, pickSickness)],
+  "a master gets sick, and its line is deleted": [
+    5,
+    hostEvent(spareMasters, (scene, name) => {
+      scene.stack.deleteLine(name);
+      return pickSickness(scene, name);
+    }),
+  ],
+  "a sick master is cured": [
+    1,
+    hostEvent(
+      machinesWhere(({ sickness, powered }) => powered && sickness !== undefined),
+      ({ stack: { cluster } }, name) => cureMachine(cluster, cluster.machine(name)),
+    ),
   ],
   "SSH stops or starts working": [
     2,

@@ -1,7 +1,14 @@
 /** The ways in which a host can fail during a run. Each returns the function that repairs the host. */
+import type { Sickness } from "../../lab/sicknesses.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { setPower } from "../model/install.ts";
 import { type Machine, isStarted } from "../model/machine.ts";
+import { cureMachine, makeSick } from "../model/sickness.ts";
+
+const getsSick = (sickness: Sickness) => (cluster: Cluster, machine: Machine) => {
+  makeSick(cluster, machine, sickness);
+  return () => cureMachine(cluster, machine);
+};
 
 export const hostFailures = {
   "loses power": (cluster, machine) => {
@@ -12,10 +19,9 @@ export const hostFailures = {
     machine.ssh = false;
     return () => (machine.ssh = true);
   },
-  "fails every command": (_cluster, machine) => {
-    machine.commandError = "Your password has expired.";
-    return () => (machine.commandError = undefined);
-  },
+  "fails every command": getsSick("commands-fail"),
+  "gets a hung runtime": getsSick("runtime-hung"),
+  "gets a read-only disk": getsSick("disk-read-only"),
   "gets an unhealthy etcd": (_cluster, machine) => {
     if (isStarted(machine, "etcd.yaml")) machine.etcdFault = "unhealthy";
     return () => (machine.etcdFault = undefined);

@@ -1,7 +1,7 @@
 /** Every need that a step declares is broken just before that step, while the cached facts still look healthy. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { actionOf } from "../../providers/engine/lifecycle/session.ts";
+import { needsBeforeStep } from "../../providers/engine/lifecycle/needs.ts";
 import type { Need } from "../../providers/engine/model/need.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { retirementChain } from "../../providers/resources/chain.ts";
@@ -34,6 +34,8 @@ const replace: Prepare = async () => {
 /** Breaks something, and returns the function that repairs it. */
 type Breakage = (cluster: Cluster, step: Step) => () => unknown;
 const sickMember: Breakage = (cluster) => hostFailures["gets an unhealthy etcd"](cluster, cluster.machine(m1));
+const hungRuntime: Breakage = (cluster, { host }) =>
+  hostFailures["gets a hung runtime"](cluster, cluster.machine(host));
 const lostBackups: Breakage = (cluster) => {
   const { archives } = cluster;
   cluster.archives = [];
@@ -63,6 +65,9 @@ const cases: readonly (readonly [Step["do"], Need["is"], Prepare, Breakage, RegE
   ["join-member", "etcd ready for member", rejoin, sickMember, /cannot join etcd while the member master-1/],
   ["restart-master", "other API servers ready", retire(m3), stoppedApi, /The API server on \S+ is not ready/],
   ["restart-master", "other master in pools", retire(m3), emptyPool, /no server other than \S+ is UP/],
+  ["restart-master", "pod can start", retire(m3), hungRuntime, /container runtime on \S+ does not respond/],
+  ["join-member", "pod can start", rejoin, hungRuntime, /container runtime on \S+ does not respond/],
+  ["enable-manifest", "pod can start", replace, hungRuntime, /container runtime on \S+ does not respond/],
   ["take-out", "other master in pools", replace, emptyPool, /no server other than master2 is UP/],
   ["balance", "other server in pools", retire(m3), emptyPool, /no server other than master3 is UP/],
 ];
@@ -84,9 +89,7 @@ for (const [kind, need, prepare, fault, reason] of cases) {
     assert.match(oneLineOf(error), new RegExp(`because a safety check failed\\. - .*${reason.source}`));
     assert.deepEqual(hostsAndMembers(), before);
     const step = steps.find(at) ?? assert.fail();
-    const declared = actionOf(step, retirementChain)
-      .needs?.(step)
-      .map(({ is }) => is);
+    const declared = needsBeforeStep(step, retirementChain).map(({ is }) => is);
     assert.deepEqual(new Set(declared), new Set(cases.flatMap(([other, tested]) => (other === kind ? tested : []))));
     repair();
     cluster.settle();
@@ -112,7 +115,33 @@ for (const [kind, need, prepare, fault, reason] of cases) {
   });
 }
 
-it("every kind of step that declares needs has cases", () => {
-  const kinds = Object.entries(retirementChain.actions).flatMap(([kind, { needs }]) => (needs ? kind : []));
-  assert.deepEqual(new Set(kinds), new Set(cases.map(([kind]) => kind)));
+it("each need has its own time to clear", async (t) => {
+  const stack = await retire(m3)();
+  const { cluster } = stack;
+  let pauses = 0;
+  const happen = (step: Step): void => {
+    let repair = stoppedApi(cluster, step);
+    const tick = cluster.tick.bind(cluster);
+    t.mock.method(cluster, "tick", (seconds = 1) => {
+      if (seconds > 30 && (pauses += 1) >= 3) repair();
+      if (seconds > 30 && pauses === 3) repair = emptyPool(cluster, step);
+      return tick(seconds);
+    });
+  };
+  const { error } = await stack.up({
+    skipPreview: true,
+    incident: { at: (step) => step.do === "restart-master", happen },
+  });
+  assert.deepEqual([error, pauses], ["", 4]);
+});
+
+it("every need that is checked before a step has a case", () => {
+  assert.deepEqual(new Set(Object.keys(retirementChain.needRules)), new Set(cases.map(([, need]) => need)));
+});
+
+it("a step declares needs, unless it only reads, uses an API, or copes with a sick host by itself", () => {
+  const kinds = Object.entries(retirementChain.actions).flatMap(([kind, { needs }]) => (needs ? [] : kind));
+  const expected = `await-endpoints backup commit-inventory cordon delete-finished delete-node drill move-leader prove-cluster
+    prune put-back record-cleanup record-end report restart-flannel restore-node scale snapshot`;
+  assert.deepEqual(kinds.toSorted(), expected.split(/\s+/));
 });

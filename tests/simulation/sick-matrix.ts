@@ -1,0 +1,85 @@
+/** The expected result of each sickness in each operation. */
+import type { Sickness } from "../../lab/sicknesses.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
+import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
+import { type Machine, nodeUnit } from "../../simulator/model/machine.ts";
+import { makeSick } from "../../simulator/model/sickness.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { masterName } from "./support.ts";
+
+/** For the host that the operation is about, and for a remaining master: the refusal, or none if the run finishes. */
+type Cell = readonly [subject: RefusalCode | "", remaining: RefusalCode | ""];
+type Row = readonly [
+  retire: Cell,
+  node: Cell,
+  memberOut: Cell,
+  rejoin: Cell,
+  restore: Cell,
+  replace: Cell,
+  adopt: Cell,
+];
+
+const none: Cell = ["", ""];
+const everywhere = (cell: Cell): Row => [cell, cell, cell, cell, cell, cell, cell];
+
+/** The remaining API servers restart only after a retirement, a member's removal or an adoption. */
+const podsRow = (code: RefusalCode): Row => [
+  [code, code],
+  [code, ""],
+  [code, code],
+  [code, ""],
+  [code, ""],
+  [code, ""],
+  [code, code],
+];
+
+/** A node's retirement and a replacement edit no file on a remaining master. */
+const diskRow = (code: RefusalCode): Row => [
+  [code, code],
+  [code, ""],
+  [code, code],
+  [code, code],
+  [code, code],
+  [code, ""],
+  [code, code],
+];
+
+/** A failed member can be removed, but cannot be adopted. */
+const memberRow = everywhere(["", "member-unhealthy"]).with(6, ["member-unhealthy", "member-unhealthy"]);
+
+export const sickMatrix: Record<Sickness, readonly Cell[]> = {
+  "commands-fail": (["leaving", "leaving", "host", "host", "restore", "host", "host"] as const).map((who) => [
+    `${who}-unreachable`,
+    "host-unreachable",
+  ]),
+  "kubelet-stopped": podsRow("node-service-stopped").with(4, none).with(5, none),
+  "kubelet-crashing": podsRow("node-service-stopped"),
+  "runtime-hung": podsRow("runtime-down"),
+  "disk-full": diskRow("disk-full"),
+  "disk-read-only": diskRow("disk-read-only"),
+  "etcd-damaged": memberRow,
+  "etcd-nospace": everywhere(["member-alarm", "member-alarm"]),
+  "api-down": everywhere(["api-not-ready", "api-not-ready"]).with(0, ["", "api-not-ready"]),
+  "etcd-cert-expired": memberRow
+    .with(3, ["etcd-certificate-expiry", "member-unhealthy"])
+    .with(4, ["etcd-certificate-expiry", "member-unhealthy"]),
+  "mount-hung": everywhere(none),
+  "stray-manifest": podsRow("manifest-duplicate").with(3, none),
+  partitioned: memberRow.with(2, ["api-not-ready", "member-unhealthy"]).with(3, ["api-not-ready", "member-unhealthy"]),
+};
+
+/** A part that does not run, or that the host does not have, cannot be sick. */
+export function canBeSick({ running, services, files }: Machine, sickness: Sickness): boolean {
+  if (sickness === "kubelet-crashing") return services[nodeUnit]?.since !== undefined;
+  if (sickness === "etcd-damaged" || sickness === "etcd-nospace") return running["etcd.yaml"] !== undefined;
+  if (sickness === "api-down" || sickness === "partitioned") return running["apiserver.yaml"] !== undefined;
+  return (sickness !== "etcd-cert-expired" && sickness !== "stray-manifest") || masterPaths.etcdConf in files;
+}
+
+/** Previews the retirement of master-3 of four, and returns the sorted codes of its refusals. */
+export async function simulatedRefusals(sickness: Sickness, place: "leaving" | "remaining"): Promise<string[]> {
+  const stack = await adoptedStack();
+  makeSick(stack.cluster, stack.cluster.machine(masterName(place === "leaving" ? 3 : 1)), sickness);
+  const { reasons } = await stack.deleteLine(masterName(3)).preflight();
+  return [...new Set(reasons.map(({ code }) => code))].sort();
+}

@@ -21,20 +21,34 @@ import { planSnapshot } from "../providers/resources/etcd-snapshot/plan.ts";
 import { etcdSnapshot } from "../providers/resources/etcd-snapshot/resource.ts";
 import { masterBackup } from "../providers/resources/master-backup/resource.ts";
 import { showProgress, withProgress } from "../tools/progress.ts";
-import { stackOptions, stackOptionsOf, withUsage } from "./command-line.ts";
+import { type HostToSave, parseHostToSave, saveHost } from "./backup-host.ts";
+import { stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 
-export const backupCommandOptions = (args: readonly string[]): StackOptions =>
-  withUsage("backup", () => stackOptionsOf(parseArgs({ args: [...args], options: stackOptions }).values));
+export const backupCommandOptions = (args: readonly string[]): StackOptions & { host: HostToSave | undefined } =>
+  withUsage("backup", () => {
+    const { values } = parseArgs({
+      args: [...args],
+      options: { ...stackOptions, host: textOption, login: textOption },
+    });
+    return { ...stackOptionsOf(values), host: parseHostToSave(values) };
+  });
 
 export async function backupCommand(args: readonly string[]): Promise<number> {
   const options = backupCommandOptions(args);
   const settings = await openStack(options);
+  if (options.host !== undefined) {
+    const { host, quiet } = options;
+    const save = () => saveHost(settings, host);
+    const report = await (quiet ? save() : withProgress(`saving the files of ${host.name}`, save));
+    if (!quiet) console.log(report);
+    return 0;
+  }
   const session = new Session(retirementChain, settings, sshDriver, { only: "backup" });
   const unread = acceptUnknownFacts(session);
   try {
     const { set } = session;
-    const { done, troubles } = await (options.quiet
+    const { done, troubles, isOnHosts } = await (options.quiet
       ? takeBackupSet(session, () => undefined)
       : withProgress(`creating backup set ${set}`, () => takeBackupSet(session, showProgress)));
     if (troubles.length > 0)
@@ -48,7 +62,7 @@ export async function backupCommand(args: readonly string[]): Promise<number> {
       });
     if (!options.quiet)
       console.log(
-        `Created and verified backup set ${set}. It is stored on the hosts and in ${session.archive}.\nThe set contains ${describeBackups(done)}.`,
+        `Created and verified backup set ${set}. It is stored ${isOnHosts ? "on the hosts and " : ""}in ${session.archive}.\nThe set contains ${describeBackups(done)}.`,
       );
     return 0;
   } finally {
@@ -72,7 +86,7 @@ export function acceptUnknownFacts(session: Pick<Session, "replaceProbes">): Rea
 async function takeBackupSet(
   session: Session,
   log: (text: string) => void,
-): Promise<{ done: Step[]; troubles: string[] }> {
+): Promise<{ done: Step[]; troubles: string[]; isOnHosts: boolean }> {
   await session.encryption();
   const first = await collectDeclaredHosts(session);
   if (stayingMasters(first.change).length === 0)
@@ -104,7 +118,8 @@ async function takeBackupSet(
     runSteps(etcdSnapshot.type, () => planSnapshot(world, change)),
   ]);
   failures.push(await runSteps("retention", () => [pruneStep(session.settings.backup)]));
-  return { done: [...progress.doneSteps], troubles: [...new Set([...missed, ...failures.flat()])] };
+  const isOnHosts = progress.records.every(({ record }) => !("noHostCopy" in record));
+  return { done: [...progress.doneSteps], isOnHosts, troubles: [...new Set([...missed, ...failures.flat()])] };
 }
 
 async function collectDeclaredHosts(session: Session): Promise<{ world: World; change: Change; missed: string[] }> {

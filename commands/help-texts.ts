@@ -253,10 +253,15 @@ const ownCommandHelp = {
     description: [
       "Creates and verifies a new backup set, on the hosts and on this machine. Old sets are deleted according to `backup.keep`. The cluster is not changed.",
     ],
-    usage: "[--stack <name> | --config-file <file>]\n    [--cwd <folder>] [--quiet]",
-    options: stackHelp("Print only errors."),
+    usage: `[--host <name>=<address> [--login <json>]]\n    ${stackUsage}`,
+    options: {
+      "--host <name>=<address>":
+        "Save only the readable files of this master or etcd host, with its CAs, on this machine. The host need not be in the configuration. No old backup is deleted.",
+      "--login <json>": `The SSH settings of that host's deleted entry, such as '{"user":"admin","port":2222}'.`,
+      ...stackHelp("Print only errors."),
+    },
     exitStatus: {
-      0: "All configured masters and etcd were backed up.",
+      0: "All configured masters and etcd were backed up, or all files of the host given with --host.",
       1: "A step failed, or a host was not backed up. Everything that could be backed up is in the new set.",
     },
     example: "--stack prod --quiet",

@@ -13,7 +13,7 @@ import {
 import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
 import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
 import { pluralize } from "../providers/engine/pages/layout.ts";
-import { backupLocation } from "../providers/formats/backup-names.ts";
+import { backupLocation, isIncompleteArchive } from "../providers/formats/backup-names.ts";
 import { type Settings, hostLoginSettings } from "../providers/formats/settings.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
@@ -97,6 +97,8 @@ async function restoreOnHost(
   const backup = await withProgress(`reading ${options.from}`, () =>
     readBackup(options.from, { ...decryption, sha256: options.sha256 }),
   );
+  if (isIncompleteArchive(options.from))
+    console.error("Warning: This archive is incomplete. Its manifest lists the missing files under `unreadable`.");
   const choice = chooseEntries(backup.entries, options);
   const run = newRunId();
   const { machineId, seen } = await probeFiles(host, choice.chosen);

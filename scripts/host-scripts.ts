@@ -17,6 +17,7 @@ import { verificationProbe } from "../providers/cluster/api/verification.ts";
 import {
   masterArchiveContent,
   prepareArchiveScript,
+  savedHostProbe,
   streamArchiveScript,
 } from "../providers/cluster/archive/script.ts";
 import {
@@ -263,6 +264,13 @@ export const hostScripts = (): Record<string, string> => ({
     via: "host",
     endpoint,
     run: sampleRun.run,
+  }),
+  savedHostProbe: savedHostProbe(),
+  prepareReadableFiles: prepareArchiveScript(backupLocation("master", sampleHost, sampleRun), masterArchiveContent, {
+    skipsUnreadable: true,
+  }),
+  streamWithoutHostCopy: streamArchiveScript(backupLocation("master", sampleHost, sampleRun), "tar", {
+    noHostCopy: "the disk is full",
   }),
   streamArchiveScript: streamArchiveScript(backupLocation("master", sampleHost, sampleRun), "tar.gz"),
   backOffsScript: backOffsScript(1),

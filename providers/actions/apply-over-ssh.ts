@@ -6,7 +6,7 @@ import { findDrillProblem } from "../backup/drill/apply-drill.ts";
 import { collectNewMachine } from "../backup/new-machine/collect.ts";
 import { findCaArchives } from "../backup/store/archived-ca.ts";
 import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
-import { intactOrNewerSnapshot, verifiedArchiveKinds } from "../backup/store/stored-sets.ts";
+import { hasSnapshotBetween, intactOrNewerSnapshot, verifiedArchiveKinds } from "../backup/store/stored-sets.ts";
 import { probeCapacity, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
 import { parseClusterFacts } from "../cluster/api/facts.ts";
 import { clusterProbe } from "../cluster/api/probe.ts";
@@ -99,6 +99,7 @@ const probes: Probes = {
   local: probeThisMachine,
   archivedCas: findCaArchives,
   verifiedBackups: verifiedArchiveKinds,
+  hasSnapshotBetween,
   wasLastRunInterrupted,
   archiveState,
   intactOrLaterBackup: intactOrLaterArchive,

@@ -1,6 +1,7 @@
 /**
  * Backs up a master's files or an etcd member's configuration. One tar pass writes both the host's copy and the local
  * copy. Both are verified, and every file's hash is listed. On the host, only the backup folder is changed.
+ * If the host cannot store its copy, the local copy is the only one.
  */
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
@@ -9,6 +10,7 @@ import { z } from "zod";
 import {
   type ArchiveContent,
   type ArchiveCounts,
+  type ArchiveMode,
   type PreparedArchive,
   etcdConfigContent,
   masterArchiveContent,
@@ -17,28 +19,42 @@ import {
   prepareArchiveScript,
   streamArchiveScript,
 } from "../cluster/archive/script.ts";
+import { memoryDirectory, unsafeFolderStatus } from "../cluster/archive/shell.ts";
 import { probeDestroyableFiles } from "../cluster/credentials/collect.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import { pathsOutside } from "../cluster/master/pod-mounts.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
+import { retiringHosts } from "../engine/model/change-hosts.ts";
 import type { Step } from "../engine/model/step.ts";
 import { type LocalBackup, caSerialFiles } from "../formats/archive-entries.ts";
-import { type BackupKind, type BackupLocation, backupLocation } from "../formats/backup-names.ts";
+import { type BackupKind, type BackupLocation, backupLocation, incompleteFileName } from "../formats/backup-names.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import type { EncryptionKeys } from "../remote/machine/encryption.ts";
 import { noteBackupAfterHandOver } from "./in-service.ts";
+import { saveHostCommand, singleCopyNote } from "./plan.ts";
 import { laterSetName } from "./sets.ts";
 import { RawJson } from "./store/local-archive.ts";
 import { type ReceivedFile, formatMB, receiveFile } from "./store/receive.ts";
 import { findReplacement, storedFileSchema } from "./store/stored-sets.ts";
 import { readEntries } from "./store/tar-entries.ts";
-import { checkCounts, discardOnFailure, finalizeOnHost, parseHostOutput, storedCopyOf } from "./store/verify-copy.ts";
+import {
+  checkCounts,
+  discardOnFailure,
+  finalizeOnHost,
+  parseHostOutput,
+  storedCopyOf,
+  verifyStreamed,
+} from "./store/verify-copy.ts";
 
-/** A backup whose local copy and host copy were both verified. */
+/** A verified backup. */
 export interface BackupRecord extends LocalBackup {
+  /** The path of the host's copy. It is empty if there is none, and `noHostCopy` then says why. */
   path: string;
+  noHostCopy?: string;
+  /** The files and folders that the archive lacks, because they could not be read. */
+  unreadable?: readonly string[];
   /** The number of archive entries that are not folders. */
   files: number;
   /** The time of the backup, in ISO 8601 (UTC). */
@@ -60,9 +76,11 @@ export interface BackupOptions {
 }
 
 const prepareTimeoutSeconds = 300;
+/** A failing disk may retry each damaged file for a long time. */
+const scanTimeoutSeconds = 1800;
 
 /** `leftOut` lists the paths that were deliberately not backed up. The list is written to the archive's manifest. */
-export interface ArchiveOptions extends BackupOptions {
+export interface ArchiveOptions extends BackupOptions, ArchiveMode {
   kind: Extract<BackupKind, "master" | "etcd-config">;
   content: ArchiveContent;
   leftOut?: readonly string[];
@@ -73,17 +91,32 @@ export interface ArchiveOptions extends BackupOptions {
  * @throws RemoteError if a stage fails; Refusal for an invalid name or too little local disk space
  */
 export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Promise<BackupRecord> {
+  let { noHostCopy } = options;
+  if (noHostCopy === undefined)
+    try {
+      return await streamArchive(host, options);
+    } catch (error) {
+      // A full disk can make any command fail, so the second attempt shows whether the backup folder was the cause.
+      if (!(error instanceof RemoteError) || error.outcome !== "failed") throw error;
+      if (error.exit === null || error.exit === unsafeFolderStatus) throw error;
+      noHostCopy = error.lastLines.at(-1)?.replace(/\.$/, "") ?? `could not write to ${options.directory}`;
+    }
+  return streamArchive(host, { ...options, noHostCopy, directory: memoryDirectory });
+}
+
+async function streamArchive(host: RemoteHost, options: ArchiveOptions): Promise<BackupRecord> {
   const started = Date.now();
   const initialPlace = backupLocation(options.kind, host.name, options);
   options.log(`${host.name}: counting the files in ${options.content.paths.join(", ")}`);
   const what = `preparing the backup ${initialPlace.path}`;
-  const { stdout } = await host.run(prepareArchiveScript(initialPlace, options.content), {
+  const { stdout } = await host.run(prepareArchiveScript(initialPlace, options.content, options), {
     what,
-    deadline: prepareTimeoutSeconds,
+    deadline: options.skipsUnreadable ? scanTimeoutSeconds : prepareTimeoutSeconds,
     limit: 2 ** 24,
   });
   const prepared = parseHostOutput(host, what, () => parsePreparedArchive(stdout));
-  const place = backupLocation(options.kind, host.name, options, prepared.ending);
+  const location = backupLocation(options.kind, host.name, options, prepared.ending);
+  const place = prepared.unreadable.length === 0 ? location : { ...location, file: incompleteFileName(location.file) };
   return discardOnFailure(host, place, async () => {
     options.log(
       `${host.name}: archiving and downloading ${prepared.count} files and folders (at most ${formatMB(prepared.announced)})`,
@@ -98,7 +131,9 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
         for (const note of hostCounts.notes) options.log(`${host.name}: ${note}`);
         const tarListing = await listing.done;
         checkCounts(host, place, tarListing, hostCounts);
-        sha256 = await finalizeOnHost(host, download, place);
+        sha256 = await (options.noHostCopy === undefined
+          ? finalizeOnHost(host, download, place)
+          : verifyStreamed(host, download));
         return buildManifest(host, options, place, prepared, hostCounts, tarListing, { ...download, sha256 }, started);
       },
     ).catch(async (error: unknown) => {
@@ -109,7 +144,7 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
     options.log(
       `${host.name}: verified ${received.archive} (${entries} files and folders, ${formatMB(received.bytes)})`,
     );
-    return backupRecord(place, { ...received, sha256 }, files, new Date(started).toISOString());
+    return { ...backupRecord(place, { ...received, sha256 }, files, started), ...gapsOf(options, prepared) };
   });
 }
 
@@ -120,7 +155,7 @@ const fileTransferOf = (
   prepared: PreparedArchive,
   tap: PassThrough,
 ) => ({
-  script: streamArchiveScript(place, prepared.ending),
+  script: streamArchiveScript(place, prepared.ending, options),
   what: `creating the backup ${place.path}`,
   announced: prepared.announced,
   into: join(options.archive, host.name, place.file),
@@ -177,10 +212,15 @@ function listWhileStreaming(isCompressed: boolean) {
 
 type HashedCopy = Omit<ReceivedFile, "sha256"> & { readonly sha256: string };
 
-const backupRecord = (place: BackupLocation, received: HashedCopy, files: number, takenAt: string): BackupRecord => ({
+const backupRecord = (place: BackupLocation, received: HashedCopy, files: number, started: number): BackupRecord => ({
   ...storedCopyOf(place, received, received.sha256),
   files,
-  takenAt,
+  takenAt: new Date(started).toISOString(),
+});
+
+const gapsOf = ({ noHostCopy }: ArchiveMode, { unreadable }: PreparedArchive): Partial<BackupRecord> => ({
+  ...(noHostCopy !== undefined && { path: "", noHostCopy }),
+  ...(unreadable.length > 0 && { unreadable }),
 });
 
 function buildManifest(
@@ -199,7 +239,8 @@ function buildManifest(
     host: host.name,
     machineId: prepared.machineId,
     run: options.run,
-    ...backupRecord(place, received, hostCounts.files, new Date(started).toISOString()),
+    ...backupRecord(place, received, hostCounts.files, started),
+    ...gapsOf(options, prepared),
     seconds: (Date.now() - started) / 1000,
     encrypted: options.encryption === undefined ? undefined : { recipient: options.encryption.recipient },
     restore: manualRestoreCommands(place, received),
@@ -252,10 +293,19 @@ export async function contentOfBackup(context: StepContext, step: Step<"backup">
   return { ...masterArchiveContent, paths: [...paths, ...extraFiles.map(({ path }) => path)] };
 }
 
+/** Reports a backup that the host could not store, in the run's summary or as a warning of the `backup` command. */
+export function reportSingleCopy({ session }: StepContext, { host }: Step, record: BackupRecord): BackupRecord {
+  if (record.noHostCopy === undefined) return record;
+  const note = singleCopyNote(host, record.noHostCopy);
+  if (session.pages.log.hasEngine) session.pages.addFinding(note);
+  else session.pages.log.warn(note);
+  return record;
+}
+
 /** Runs a `backup` step. Each archive is created once per run, even if a backup drill also requests it. */
 export async function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
   const { session } = context;
-  const { what: kind, leftOut = [] } = step;
+  const { what: kind, leftOut = [], noHostCopy, skipsUnreadable } = step;
   const createArchive = async (name: Partial<Pick<BackupOptions, "date" | "run">> = {}): Promise<BackupRecord> =>
     takeArchive(remoteHostOf(context, step.host), {
       ...(await backupOptions(context)),
@@ -263,7 +313,17 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
       kind,
       content: await contentOfBackup(context, step),
       leftOut,
-    });
+      noHostCopy,
+      skipsUnreadable,
+    })
+      .catch((error: unknown) => {
+        if (error instanceof RemoteError && error.exit !== null && retiringHosts(context.change).includes(step.host))
+          session.pages.addFinding(
+            `If the disk of ${step.host} is failing, save its readable files with \`${saveHostCommand(step.host, context.change)}\`. Then power it off, and acknowledge \`host-gone:${step.host}\`.`,
+          );
+        throw error;
+      })
+      .then((record) => reportSingleCopy(context, step, record));
   if (!step.afterHandOver) return session.once(`backup ${kind} ${step.host}`, () => createArchive());
   const set = backupSetNameOf(context, step);
   const record = await createArchive({ date: set.slice(0, 8), run: set.slice(9) });
@@ -271,7 +331,7 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
   return record;
 }
 
-const laterArchiveSchema = storedFileSchema.extend({ files: z.number() });
+const laterArchiveSchema = storedFileSchema.extend({ files: z.number(), noHostCopy: z.string().exactOptional() });
 
 export const intactOrLaterArchive = async (record: LocalBackup, kind: ArchiveOptions["kind"]): Promise<LocalBackup> =>
   (await findReplacement(record, kind, laterArchiveSchema)) ?? record;

@@ -1,12 +1,26 @@
-import { masterArchiveContent, excludeVolumesOption } from "../cluster/archive/script.ts";
+import { type ArchiveMode, masterArchiveContent, excludeVolumesOption } from "../cluster/archive/script.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
+import type { MasterFacts } from "../cluster/master/facts.ts";
 import { mountsOf, pathsOutside } from "../cluster/master/pod-mounts.ts";
 import { masterPaths } from "../cluster/paths.ts";
-import { addressInChange, leavesAs, leavingMasters, loginsOf, stayingMasters } from "../engine/model/change-hosts.ts";
+import {
+  type KnownHosts,
+  addressInChange,
+  leavesAs,
+  leavingAs,
+  leavingMasters,
+  loginsOf,
+  rejoiningMasters,
+  returningHosts,
+  stayingMasters,
+} from "../engine/model/change-hosts.ts";
+import { hasMember } from "../engine/model/members.ts";
 import { leavingMasterFacts } from "../engine/model/planner.ts";
+import { lostMemberOf } from "../engine/model/returns.ts";
 import type { Step } from "../engine/model/step.ts";
 import type { Change, World } from "../engine/model/world.ts";
-import { isReachable } from "../formats/facts.ts";
+import { ifReachable, isReachable } from "../formats/facts.ts";
+import { withRole } from "../formats/roles.ts";
 import { cliCommand } from "../formats/text/own-command.ts";
 import { quote } from "../formats/text/quote.ts";
 import { lacksMasterFiles } from "./in-service.ts";
@@ -14,7 +28,7 @@ import { lacksMasterFiles } from "./in-service.ts";
 declare module "../engine/model/step.ts" {
   interface Steps {
     /** Consecutive `backup` steps in a plan run concurrently. */
-    backup: {
+    backup: ArchiveMode & {
       readonly what: "master" | "etcd-config";
       /** Absolute paths that the host's static pods mount, in addition to the standard list of paths to back up. */
       readonly mounted?: readonly string[];
@@ -39,18 +53,50 @@ export const planBackups = (world: World, change: Change): Step<"backup">[] =>
   ].map((host) => masterBackupStep(host, world, change));
 
 /** Returns the command that saves one host's files. It repeats the SSH settings of the host's deleted entry. */
-export function saveHostCommand(name: string, change: Change): string {
+export function saveHostCommand(name: string, change: KnownHosts): string {
   const login = JSON.stringify(loginsOf(change)[name] ?? {});
   const host = `${quote(name)}=${quote(addressInChange(name, change) ?? name)}`;
   return cliCommand("backup", "--host", host, ...(login === "{}" ? [] : ["--login", quote(login)]));
 }
 
-export const etcdConfigBackupStep = (host: string): Step<"backup"> => ({
-  do: "backup",
-  what: "etcd-config",
-  host,
-  title: `back up ${masterPaths.etcdFolder} to a separate archive`,
-});
+/** Checks whether the change still has to remove or add an etcd member. */
+export const changesMembers = (world: World, change: Change): boolean =>
+  Object.keys(leavingAs(change, "etcd")).some((name) => hasMember(name, world, change) === true) ||
+  [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))].some(
+    (name) => hasMember(name, world, change) === false || lostMemberOf(name, world, change) !== undefined,
+  );
+
+/** A backup needs twice its size to be free, so that it never fills the disk. */
+export const bytesForSnapshot = ({ backupBytes, etcd }: MasterFacts): number =>
+  2 * (backupBytes + (etcd?.status?.dbSize ?? 0));
+
+export const canStoreSnapshot = (facts: MasterFacts): boolean =>
+  (facts.freeForBackup ?? Infinity) >= bytesForSnapshot(facts);
+
+function archiveModeOf(host: string, world: World, { settings }: Change): ArchiveMode {
+  const { freeForBackup = Infinity, backupBytes = 0 } = ifReachable(world.hosts[host]) ?? {};
+  return freeForBackup > 2 * backupBytes ? {} : { noHostCopy: `${settings.backup.directory} is full or read-only` };
+}
+
+export const singleCopyNote = (host: string, reason: string): string =>
+  `The backup of ${host} has no second copy on that host: ${reason}.`;
+
+export const singleCopyNotes = (steps: readonly Step[]): string[] =>
+  steps.flatMap((step) =>
+    step.do === "backup" && step.noHostCopy !== undefined ? singleCopyNote(step.host, step.noHostCopy) : [],
+  );
+
+export function etcdConfigBackupStep(host: string, world: World, change: Change): Step<"backup"> {
+  const mode = archiveModeOf(host, world, change);
+  const note = mode.noHostCopy === undefined ? "" : "; there is no second copy on the host";
+  return {
+    do: "backup",
+    what: "etcd-config",
+    host,
+    ...mode,
+    title: `back up ${masterPaths.etcdFolder} to a separate archive${note}`,
+  };
+}
 
 export function masterBackupStep(host: string, world: World, change: Change): Step<"backup"> {
   const facts = world.hosts[host];
@@ -62,14 +108,20 @@ export function masterBackupStep(host: string, world: World, change: Change): St
   const mountedPaths = pathsOutside(masterArchiveContent.paths, mountsToSave);
   const extraFiles = pathsOutside([...masterArchiveContent.paths, ...mountedPaths], files);
   const encryptionNote = encrypt === undefined ? "" : ` (encrypted with the public key in ${encrypt})`;
+  const mode = archiveModeOf(host, world, change);
+  const localCopy = `${archive}/${host}/ on this machine${encryptionNote}`;
   return {
     do: "backup",
     what: "master",
     host,
+    ...mode,
     mounted: mountedPaths,
     leftOut,
     ...(destroysCredentials && { withCredentials: true }),
-    title: `back up the master's files to ${directory}/${host}/ on the host and to ${archive}/${host}/ on this machine${encryptionNote}, then verify both copies`,
+    title:
+      mode.noHostCopy === undefined
+        ? `back up the master's files to ${directory}/${host}/ on the host and to ${localCopy}, then verify both copies`
+        : `back up the master's files to ${localCopy}, then verify the archive; there is no second copy on the host`,
     commands: [
       `tar -cf - ${excludeVolumesOption} -C / ${[...masterArchiveContent.paths, ...mountedPaths].map((path) => path.slice(1)).join(" ")}   # missing paths are skipped`,
       ...(destroysCredentials

@@ -97,3 +97,8 @@ function requireMatch(fieldName: keyof typeof pathFields, value: string): void {
 
 /** Extracts the date and run id (`20261124-213301-a1b2c3`) from a backup's file name. Other names give "". */
 export const parseBackupSetId = (name: string): string => /-(\d{8}-\d{6}-[0-9a-f]{6})\.[^/]*$/.exec(name)?.[1] ?? "";
+
+/** Marks an archive that lacks unreadable files. It then belongs to no set, so it is neither counted nor pruned. */
+export const incompleteFileName = (file: string): string => file.replace(/\.tar(?:\.gz)?$/, "-incomplete$&");
+
+export const isIncompleteArchive = (path: string): boolean => /-incomplete\.tar[^/]*$/.test(path);

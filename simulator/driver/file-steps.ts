@@ -1,5 +1,5 @@
 /** Simulates the steps that back up, restore and edit files, and the final report. */
-import { type BackupRecord, backupSetNameOf } from "../../providers/backup/apply-archive.ts";
+import { type BackupRecord, backupSetNameOf, reportSingleCopy } from "../../providers/backup/apply-archive.ts";
 import { credentialsOf } from "../../providers/cluster/credentials/table.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { remoteHostOf } from "../../providers/engine/lifecycle/step-context.ts";
@@ -51,7 +51,11 @@ export const fileSteps: SimulatedSteps<
   | "prove-cluster"
   | "report"
 > = {
-  backup: (scope, step) => backUpHost(scope, step.host, step.what, backupSetNameOf(scope.context, step)),
+  backup: (scope, step) =>
+    reportSingleCopy(scope.context, step, {
+      ...backUpHost(scope, step.host, step.what, backupSetNameOf(scope.context, step)),
+      ...(step.noHostCopy !== undefined && { path: "", noHostCopy: step.noHostCopy }),
+    }),
   snapshot: (scope, { host, revision }) => {
     if (!scope.cluster.voters.includes(scope.connect(host))) throw new Error(`etcd on ${host} does not respond`);
     return { ...backUpHost(scope, host, "etcd-snapshot"), member: host, revision, v2: null };

@@ -293,6 +293,10 @@ export function localProbes(cluster: Cluster): LocalProbes {
           .filter(({ host, machineId }) => host === name && machineId === (id ?? machineId))
           .map(({ kind }) => kind),
       ),
+    hasSnapshotBetween: (_folder, _hosts, from) =>
+      Promise.resolve(
+        cluster.archives.some(({ kind, takenAt }) => kind === "etcd-snapshot" && Date.parse(takenAt) >= from),
+      ),
     wasLastRunInterrupted: () => Promise.resolve(Object.values(cluster.journal).at(-1)?.hasFailed === true),
     archiveState: (file) => Promise.resolve(exists(file) ? "there" : "gone"),
     intactOrLaterBackup: (record, kind) =>

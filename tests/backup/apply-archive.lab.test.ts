@@ -25,6 +25,7 @@ import { type ArchiveOptions, takeArchive } from "../../providers/backup/apply-a
 import { archiveState, manifestPath } from "../../providers/backup/store/local-archive.ts";
 import { openTar } from "../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../providers/backup/store/tar-entries.ts";
+import { memoryDirectory } from "../../providers/cluster/archive/shell.ts";
 import type { ArchiveEntry } from "../../providers/formats/archive-entries.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
@@ -286,11 +287,6 @@ describe("an archive that cannot be trusted does not get its final name", () => 
       { run: (s) => s.replace("chmod 600 --", 'printf x >>"$part"; chmod 600 --') },
       /the local copy .* differs from the file on the host/,
     ],
-    [
-      "disk-space",
-      { run: (s) => s.replace('echo "$k"', "echo 1") },
-      /: 1 KiB is free, but the backup needs \d+ KiB \(twice its size\)/,
-    ],
     ["wrong-host", { run: (s) => s.replaceAll(tree.slice(1), "no/such/tree") }, /none of the paths to back up exists/],
   ];
   for (const [run, how, message] of failures)
@@ -413,26 +409,32 @@ describe("full disks", () => {
   const oc = (run: string, over: Partial<ArchiveOptions>) =>
     order(run, { content: { paths: [noise], notedIfMissing: [], packages: false }, ...over });
 
-  test("the host's free space is checked first, and the error gives the sizes", { skip }, async () => {
-    const directory = join(root, "small-there");
-    small(directory, 9);
-    try {
-      await assert.rejects(
-        takeArchive(host, oc("full-there", { directory })),
-        /KiB is free, but the backup needs \d+ KiB \(twice its size\)/,
-      );
-      // Another process fills the disk after the check.
+  const sicknesses: [run: string, mountOptions: string, reason: RegExp][] = [
+    ["small", "size=9m", /KiB is free, but the backup needs \d+ KiB \(twice its size\)/],
+    ["fills-up", "size=2m", /could not write .*\.part\. Check whether the disk is full/],
+    ["read-only", "ro", /could not create the backup folder/],
+    ["no-inodes", "nr_inodes=2", /could not write to/],
+  ];
+  for (const [run, mountOptions, reason] of sicknesses)
+    test(`${run}: a host that cannot store its copy sends the only copy to this machine`, { skip }, async (t) => {
+      const directory = join(root, run);
+      mkdirSync(directory);
+      execFileSync("mount", ["-t", "tmpfs", "-o", mountOptions, "none", directory]);
+      t.after(() => unmount(directory));
       const hurried = tamperedHost({ run: (s) => s.replace('echo "$k"', "echo 999999999") });
-      execFileSync("sh", ["-c", `head -c 7000000 /dev/zero >${directory}/other`]);
-      await assert.rejects(
-        takeArchive(hurried, oc("fills-there", { directory })),
-        /could not write .*\.part\. Check whether the disk is full/,
+      const record = await takeArchive(run === "fills-up" ? hurried : host, oc(run, { directory }));
+      assert.match(record.noHostCopy ?? "", reason);
+      assert.deepEqual([record.path, manifest(record.archive)["path"], await archiveState(record)], ["", "", "there"]);
+      assert.deepEqual(
+        [directory, memoryDirectory].flatMap((folder) => namesIn(join(folder, name), run)),
+        [],
       );
-      assert.deepEqual(readdirSync(join(directory, name)), []);
-      assert.deepEqual(namesIn(join(here, name), "-there"), []);
-    } finally {
-      unmount(directory);
-    }
+    });
+
+  test("an only copy is discarded if the host hashed other bytes", { skip }, async () => {
+    const altered = tamperedHost({ stream: (s) => s.replace("exec 5>&-", "echo >&5; exec 5>&-") });
+    await assert.rejects(takeArchive(altered, order("single", { noHostCopy: "full" })), /does not have the SHA-256/);
+    assert.deepEqual(filesOfRun("single"), []);
   });
 
   test(

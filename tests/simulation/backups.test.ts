@@ -2,12 +2,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Step } from "../../providers/engine/model/step.ts";
+import { newMachineRisk } from "../../simulator/config.ts";
 import { changesCluster } from "../../simulator/describe.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import type { Archive } from "../../simulator/model/cluster.ts";
-import { reinstall, serialPaths, site } from "../../simulator/model/install.ts";
+import { reinstall, serialPaths, setPower, site } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Run, Stack } from "../../simulator/stack.ts";
+import type { Run, Stack, UpOptions } from "../../simulator/stack.ts";
 import { assertNoUpdate, etcdName, kindsInOrder, masterName, oneLineOf, quickUp } from "./support.ts";
 
 const [m0, m1, m3] = [masterName(0), masterName(1), masterName(3)];
@@ -136,4 +137,75 @@ it("takes a dead first master's CAs from its archive, although another machine a
   const { steps } = await stack.deleteLine(first.name).acknowledge(`host-gone:${first.name}`).mustUp();
   assert.ok(steps.every((step) => step.do !== "hand-over" || "archive" in step.from));
   assert.deepEqual(stack.cluster.machine(site.master(1).name).pki.authority, authority);
+});
+
+it("takes the current serial numbers from a host that was saved after its entry was deleted", async () => {
+  const stack = await adoptedStack();
+  const machine = stack.cluster.machine(m0);
+  machine.pki = { ...machine.pki, authority: machine.pki.authority.map((ca) => ({ ...ca, serial: "7FFF" })) };
+  setPower(stack.deleteLine(m0).saveHost(m0).cluster, machine, false);
+  await stack.acknowledge(`host-gone:${m0}`).mustUp();
+  assert.deepEqual(
+    stack.cluster.machine(m1).pki.authority.map(({ serial }) => serial),
+    ["7FFF", "7FFF"],
+  );
+});
+
+const snapshotHosts = ({ steps }: Run): string[] => steps.flatMap((step) => (step.do === "snapshot" ? step.host : []));
+
+describe("a full backup folder", () => {
+  const fullOn = (...names: string[]): UpOptions => ({
+    probes: (simulated) => ({
+      master: async (host, folder) => ({
+        ...(await simulated.master(host, folder)),
+        ...(names.includes(host.name) && { freeForBackup: 0 }),
+      }),
+    }),
+  });
+
+  it("on every remaining member refuses a retirement until one has space, but not an idle up", async () => {
+    const stack = await adoptedStack();
+    const everywhere = fullOn(m0, m1, masterName(2), m3);
+    await stack.mustUp(everywhere);
+    assert.deepEqual(
+      (await stack.deleteLine(m3).up(everywhere)).reasons.map(({ code }) => code),
+      ["disk-space"],
+    );
+    const run = await stack.mustUp(fullOn(m0, m1, m3));
+    assert.deepEqual(snapshotHosts(run), [masterName(2)]);
+    for (const page of [run.plan, run.summary]) assert.match(oneLineOf(page), /master-3\S* has no second copy/);
+  });
+});
+
+describe("a resumed run", () => {
+  const changes: [Step["do"], (stack: Stack) => Stack | Promise<Stack>][] = [
+    ["remove-member", (stack) => stack.deleteLine(m3)],
+    ["join-member", (stack) => quickUp(stack.deleteLine(m3)).then(() => stack.putLine(m3))],
+    ["remove-lost-member", (stack) => stack.acknowledge(newMachineRisk(reinstall(stack.cluster, site.master(3))))],
+  ];
+  for (const [step, request] of changes)
+    it(`takes a new snapshot before ${step}`, async () => {
+      const stack = await request(await adoptedStack());
+      await quickUp(stack, failAt(step));
+      const run = await stack.waitDays(0.05).mustUp();
+      assert.deepEqual(
+        run.steps.map((each) => each.do).filter((kind) => kind === "snapshot" || kind === step),
+        ["snapshot", step],
+      );
+      await assertNoUpdate(stack);
+    });
+
+  it("relies on a recent nightly snapshot, but its plan allows for the hour to pass", async () => {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(m3), failAt("drain"));
+    const run = await stack.waitDays(120).nightlyBackup().mustUp();
+    assert.match(oneLineOf(run.plan), /back up etcd.*over an hour old/);
+    assert.deepEqual(snapshotHosts(run), []);
+  });
+
+  it("takes no snapshot once the member is removed", async () => {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(m3), killAt("remove-member", "after"));
+    assert.deepEqual(snapshotHosts(await stack.waitDays(120).mustUp()), []);
+  });
 });

@@ -1,8 +1,9 @@
 /** Finds a host's local archives that contain a CA, verified and sorted newest first. */
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { z } from "zod";
 import { type ArchivedCa, findArchivedCas } from "../../cluster/archive/archived-ca.ts";
 import { extraCaFolders } from "../../cluster/paths.ts";
+import { isIncompleteArchive } from "../../formats/backup-names.ts";
 import { manifestEntrySchema } from "../restore/apply.ts";
 import { newestFirst } from "../sets.ts";
 import { isUnaltered, readManifest, tarArchivesIn } from "./local-archive.ts";
@@ -15,6 +16,7 @@ const manifestSchema = z.object({
   takenAt: z.iso.datetime(),
   entries: z.array(manifestEntrySchema.omit({ mode: true, uid: true, gid: true })),
   serials: z.record(z.string(), z.string()).default({}),
+  unreadable: z.array(z.string()).default([]),
   encrypted: z.object({}).optional(),
   stored: z.object({ sha256, bytes: z.number() }).optional(),
 });
@@ -34,17 +36,24 @@ export async function findCaArchives(folder: string, host: string): Promise<Arch
     if (casToFind.size === 0) break;
     if (!(await isUnaltered(candidate))) continue;
     intactArchives.push(candidate);
+    // An older archive may have the CAs that this one lacks.
+    if (isIncompleteArchive(candidate.archive)) continue;
     for (const { path } of candidate.places) casToFind.delete(path);
   }
   return intactArchives;
 }
 
+/** What a CA needs beside its serial file in order to sign. */
+const signingFiles = ["ca.crt", "ca.key", "openssl.cnf", "index.txt", "certs"];
+
 /** Finds the CAs in an archive's manifest. Returns undefined if there are none, or if the archive is another host's. */
-async function readCaArchive(archive: string, host: string): Promise<ArchivedCa | undefined> {
+export async function readCaArchive(archive: string, host: string): Promise<ArchivedCa | undefined> {
   const { data } = manifestSchema.safeParse(await readManifest(archive));
   if (data?.host !== host) return undefined;
   if (data.encrypted !== undefined && data.stored === undefined) return undefined;
-  const caCopies = findArchivedCas(data.entries, data.serials);
+  const caCopies = findArchivedCas(data.entries, data.serials).filter(
+    ({ path }) => !signingFiles.some((name) => data.unreadable.includes(`${dirname(path)}/${name}`)),
+  );
   if (caCopies.length === 0) return undefined;
   return {
     archive,
@@ -53,6 +62,10 @@ async function readCaArchive(archive: string, host: string): Promise<ArchivedCa 
     takenAt: data.takenAt,
     ...(data.stored === undefined ? {} : { stored: data.stored }),
     places: caCopies,
-    signers: extraCaFolders.filter((folder) => data.entries.some(({ path }) => path === folder.slice(1))),
+    signers: extraCaFolders.filter(
+      (folder) =>
+        data.entries.some(({ path }) => path === folder.slice(1)) &&
+        !data.unreadable.some((path) => path.startsWith(`${folder}/`)),
+    ),
   };
 }

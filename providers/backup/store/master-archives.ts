@@ -7,7 +7,7 @@ import { z } from "zod";
 import { maxFileBytes } from "../../cluster/host/framed-output.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
-import { parseBackupSetId } from "../../formats/backup-names.ts";
+import { isIncompleteArchive, parseBackupSetId } from "../../formats/backup-names.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
@@ -31,12 +31,12 @@ export interface ListedArchive {
   readonly listed: readonly string[];
 }
 
-/** Lists the archives that contain master-config.yaml in one host's local backup folder, newest first. */
+/** Lists the complete archives that contain master-config.yaml in one host's local backup folder, newest first. */
 export async function archivesOfMaster(folder: string): Promise<ListedArchive[]> {
   const listings = await Promise.all(
     (await tarArchivesIn(folder)).map(async (archive) => {
       const { data } = manifestSchema.safeParse(await readManifest(archive));
-      if (data === undefined) return [];
+      if (data === undefined || isIncompleteArchive(archive)) return [];
       const files = data.entries.filter(({ type }) => type === "file" || type === "link");
       const { machineId, takenAt } = data;
       return { archive, machineId, takenAt, listed: [...new Set(files.map(({ path }) => `/${path}`))] };

@@ -51,6 +51,19 @@ export async function checkBackups(files: readonly ListedBackup[]): Promise<Chec
   return checkedBackups;
 }
 
+export async function hasSnapshotBetween(
+  archive: string,
+  hosts: readonly string[],
+  from: number,
+  to: number,
+): Promise<boolean> {
+  const snapshots = (await storedBackups(archive)).filter(
+    ({ kind, host, set }) =>
+      kind === "etcd-snapshot" && hosts.includes(host) && backupSetTime(set) >= from && backupSetTime(set) <= to,
+  );
+  return (await checkBackups(snapshots)).some(({ verified }) => verified);
+}
+
 const archiveSchema = storedFileSchema.extend({ machineId: z.string() });
 
 /** Returns the kinds of archive of which this host has one that matches its manifest, and that came from this machine. */

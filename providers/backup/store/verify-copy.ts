@@ -1,5 +1,5 @@
 /** Compares the local copy of a backup with the host's copy, and gives the host's copy its final name. */
-import { type ArchiveCounts, parseSizeAndHash } from "../../cluster/archive/script.ts";
+import { type ArchiveCounts, groupLinesByKey, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { discardBackupScript, finalizeBackupScript, verifyBackupScript } from "../../cluster/archive/shell.ts";
 import type { LocalBackup } from "../../formats/archive-entries.ts";
 import type { BackupLocation } from "../../formats/backup-names.ts";
@@ -28,6 +28,19 @@ export async function finalizeOnHost(host: RemoteHost, download: ReceivedFile, p
     });
   await host.run(finalizeBackupScript(place), { what: `renaming the finished backup to ${place.path}`, deadline: 60 });
   return local;
+}
+
+/** Returns the SHA-256 of an archive that the host did not store. @throws RemoteError if the host sent other bytes */
+export async function verifyStreamed(host: RemoteHost, download: ReceivedFile): Promise<string> {
+  const local = await download.sha256();
+  if (groupLinesByKey(download.stderr).get("sha256")?.[0] === local) return local;
+  throw new RemoteError({
+    host: host.name,
+    what: `verifying ${download.archive}`,
+    outcome: "failed",
+    seen: "the local copy does not have the SHA-256 hash that the host reported",
+    remedy: `Run the same command again. If the error repeats, check the network connection to ${host.name}.`,
+  });
 }
 
 /** Returns the paths, size and hash of a finished backup, as stored in the Pulumi state and the manifest. */

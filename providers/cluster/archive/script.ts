@@ -2,9 +2,9 @@
 import type { BackupExtension, BackupLocation } from "../../formats/backup-names.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { existsShell } from "../host/framed-output.ts";
-import { masterPaths, nodeServiceUnits, volumeFolderName } from "../paths.ts";
-import { beginBackupShell, resumeBackupShell, tarAttributesShell } from "./shell.ts";
+import { existsShell, withFramedOutput } from "../host/framed-output.ts";
+import { masterPaths, nodeServiceUnits, staticPodManifests, volumeFolderName } from "../paths.ts";
+import { beginBackupShell, resumeBackupShell, sha256Shell, tarAttributesShell } from "./shell.ts";
 
 /** What to put into an archive. Entries get relative paths such as `etc/origin/…`, as in Red Hat's procedure. */
 export interface ArchiveContent {
@@ -70,17 +70,46 @@ const findSkipVolumesArgs = sh`-name ${volumeFolderName} -prune -o`;
 /** Archives up to this size in MiB are always compressed. Larger ones are compressed only if gzip halves a sample. */
 const alwaysCompressUpToMiB = 64;
 
+/** Reads only what decides which of a host's files to save. It needs neither systemd, nor the runtime, nor etcd. */
+export const savedHostProbe = (): string =>
+  withFramedOutput(`part hostname uname -n
+part master if_present ls -d ${masterPaths.masterConfig} ${masterPaths.caSerial}
+part etcd if_present ls -d ${masterPaths.etcdFolder}
+${staticPodManifests.map((name) => `file manifest ${masterPaths.pods}/${name}`).join("\n")}`);
+
+export interface ArchiveMode {
+  /** If set, the archive is only sent to this machine. The text says why, such as `/backup is full or read-only`. */
+  readonly noHostCopy?: string | undefined;
+  /** Whether to leave out the files that cannot be read, instead of failing. */
+  readonly skipsUnreadable?: boolean | undefined;
+}
+
+/** Lists what cannot be read, so that tar can exclude it. tar itself would store a damaged file, filled with zeros. */
+const findUnreadableShell = String.raw`scan() { for file; do
+  case $file in */${volumeFolderName}) continue ;; esac
+  if [ -L "$file" ]; then readlink -- "$file" >/dev/null
+  elif [ -d "$file" ]; then ls -A -- "$file" >/dev/null && (scan "$file"/* "$file"/.[!.]* "$file"/..?*)
+  elif [ -f "$file" ]; then timeout 60 cat -- "$file" >/dev/null
+  else exists "$file"; [ $? != 2 ]; fi || printf '%s\n' "$file"
+done; }
+scan "$@" 2>/dev/null >>"$work/unreadable" || die "could not write to $work"`;
+
 /** The first step of a backup: lists the files and packages in a temporary folder, which `streamArchiveScript` uses. */
-export function prepareArchiveScript(location: BackupLocation, content: ArchiveContent): string {
+export function prepareArchiveScript(
+  location: BackupLocation,
+  content: ArchiveContent,
+  mode: ArchiveMode = {},
+): string {
   const toRelativePaths = (paths: readonly string[]) => paths.map((path) => path.replace(/^\/+|\/+$/g, ""));
   return [
     beginBackupShell(location),
     existsShell,
-    sh`cd / && : >"$work/absent.txt" || die "could not write to $work"
+    mode.skipsUnreadable ? 'skip() { echo "$path" >>"$work/unreadable"; }' : "skip() { false; }",
+    sh`cd / && : >"$work/absent.txt" && : >"$work/unreadable" || die "could not write to $work"
 for path in ${toRelativePaths([...content.paths, ...content.notedIfMissing])}; do
   [ -L "$path" ] || exists "$path"; found=$?
-  [ $found != 2 ] || die "could not check whether /$path exists"
-  [ $found = 0 ] || echo "/$path" >>"$work/absent.txt" || die "could not write to $work"
+  [ $found != 2 ] || skip || die "could not check whether /$path exists"
+  [ $found != 1 ] || echo "/$path" >>"$work/absent.txt" || die "could not write to $work"
 done
 set --
 for path in ${toRelativePaths(content.paths)}; do`,
@@ -96,10 +125,11 @@ for path; do
   for other; do case $path/ in "$other"/*) [ "$other" != "$path" ] && [ -L "$other" ] || within=yes ;; esac; done
   [ -n "$within" ] || set -- "$@" "$path"
 done
-printf '%s\n' "$@" >"$work/paths"
+printf '%s\n' "$@" >"$work/paths" || die "could not write to $work"
+${mode.skipsUnreadable ? findUnreadableShell : ""}
 announced=$(find "$@" ${findSkipVolumesArgs} -printf '%y %s %b\n' 2>/dev/null | awk '{ n++; b += 1536; if ($1 == "f") { s = $2; if ($3 * 512 < s) s = $3 * 512; b += s + 512 } } END { printf "%d %.0f", n, b + 131072 }')
 count=$(echo "$announced" | cut -d ' ' -f 1); need=$(echo "$announced" | cut -d ' ' -f 2)
-room "$folder" "$((need / 1024))"
+${mode.noHostCopy === undefined ? 'room "$folder" "$((need / 1024))"' : ""}
 ending=tar.gz`,
     sh`if [ "$need" -gt ${alwaysCompressUpToMiB * 2 ** 20} ]; then`,
     String.raw`  find "$@" ${findSkipVolumesArgs} -type f -printf '%s %p\n' 2>/dev/null | sort -nr | head -n 40 | cut -d ' ' -f 2- | while IFS= read -r file; do head -c 65536 -- "$file" 2>/dev/null; done >"$work/sample"
@@ -107,20 +137,21 @@ ending=tar.gz`,
   rm -f -- "$work/sample"
 fi`,
     content.packages ? packageListShell : "packages=0; own=absent.txt",
-    String.raw`printf '%s\n' $own >"$work/own"
+    String.raw`printf '%s\n' $own >"$work/own" || die "could not write to $work"
 printf 'announced %s\ncount %s\nending %s\npackages %s\n' "$need" "$count" "$ending" "$packages"
 printf 'machine %s\n' "$(cat /etc/machine-id 2>/dev/null)"
 for tool in tar gzip openssl; do printf 'tool %s: %s\n' $tool "$($tool $([ $tool = openssl ] && echo version || echo --version) 2>/dev/null | head -n 1)"; done
 printf 'tool kernel: %s\n' "$(uname -r)"
 sed -n 's/^PRETTY_NAME=/tool system: /p' /etc/os-release 2>/dev/null
 sed 's/^/absent /' "$work/absent.txt"
+sort -u "$work/unreadable" | sed 's|^|unreadable /|'
 sed 's/^/path /' "$work/paths"
 landed=yes`,
   ].join("\n");
 }
 
 /** Lists the packages with rpm. Falls back to dpkg if rpm is missing, or is installed but lists no packages. */
-const packageListShell = String.raw`rpm -qa >"$work/packages" 2>/dev/null || : >"$work/packages"
+const packageListShell = String.raw`timeout 60 rpm -qa >"$work/packages" 2>/dev/null || : >"$work/packages"
 [ -s "$work/packages" ] || dpkg-query -W >"$work/packages" 2>/dev/null || echo "could not list the packages with rpm or dpkg" >"$work/packages"
 sort "$work/packages" >"$work/packages.txt" && packages=$(wc -l <"$work/packages.txt") || die "could not write to packages.txt"
 own="packages.txt absent.txt"`;
@@ -133,23 +164,38 @@ const teeShell = String.raw`copy() {
   else tee -- "$part"; fi
 }`;
 
-/** Runs tar, and writes the archive to both a file on the host and stdout. The entry counts go to stderr. */
-export function streamArchiveScript(location: BackupLocation, extension: BackupExtension): string {
+/** Makes $part a pipe to `sum`, so that the host hashes the archive without storing it. */
+const hashOnlyShell = `${sha256Shell}
+mkfifo -- "$part" || die "could not write to $part"
+sum >"$work/hash" 2>&1 <"$part" &
+exec 5>"$part"`;
+
+/** Runs tar, and writes the archive to both $part and stdout. The entry counts go to stderr. */
+export function streamArchiveScript(
+  location: BackupLocation,
+  extension: BackupExtension,
+  mode: ArchiveMode = {},
+): string {
+  const keepsCopy = mode.noHostCopy === undefined;
   return [
     resumeBackupShell(location),
     tarAttributesShell,
     teeShell,
-    String.raw`cd / && : >"$part" && chmod 600 -- "$part" || die "could not write to $part"
+    keepsCopy ? ': >"$part" && chmod 600 -- "$part" || die "could not write to $part"' : hashOnlyShell,
+    String.raw`cd / || exit 1
 pass() {
-  tar $kept --numeric-owner --sparse ${excludeVolumesOption} -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
+  tar $kept --numeric-owner --sparse ${excludeVolumesOption} --anchored --no-wildcards -X "$work/unreadable" -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
   echo $? >"$work/code"
 }`,
     `pass | ${extension === "tar.gz" ? "gzip -1 | " : ""}copy || die "could not write $part. Check whether the disk is full."`,
     String.raw`code=$(cat "$work/code")
 [ "$code" -le 1 ] || { tail -n 6 "$work/said" >&2; die "tar failed with exit status $code"; }
+# tar reports a read error in the middle of a file as if the file had shrunk
+sed -n 's/^tar: \(.*\): File shrank by .*/\1/p' "$work/said" | while IFS= read -r file; do
+  [ ! -e "$file" ] || cat -- "$file" >/dev/null || die "could not read /$file"; done || exit 1
 printf '\nentries %s\nfiles %s\n' "$(wc -l <"$work/list")" "$(grep -vc '/$' "$work/list")" >&2
-head -n 40 "$work/said" | cut -c 1-300 | sed 's/^/note /' >&2
-landed=yes`,
+head -n 40 "$work/said" | cut -c 1-300 | sed 's/^/note /' >&2`,
+    keepsCopy ? "landed=yes" : `exec 5>&-; wait; sed 's/^/sha256 /' "$work/hash" >&2`,
   ].join("\n");
 }
 
@@ -164,6 +210,8 @@ export interface PreparedArchive {
   /** Tool versions, such as `tar: tar (GNU tar) 1.34`. */
   readonly tools: readonly string[];
   readonly absent: readonly string[];
+  /** The files and folders that are left out because they could not be read. */
+  readonly unreadable: readonly string[];
   /** The absolute paths that are archived. */
   readonly paths: readonly string[];
 }
@@ -178,6 +226,7 @@ export function parsePreparedArchive(stdout: string): PreparedArchive {
     machineId: fields.get("machine")?.[0] ?? "",
     tools: fields.get("tool") ?? [],
     absent: fields.get("absent") ?? [],
+    unreadable: fields.get("unreadable") ?? [],
     paths: (fields.get("path") ?? []).map((path) => `/${path}`),
   };
 }

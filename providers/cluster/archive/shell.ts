@@ -16,6 +16,12 @@ const preambleShell = sh`set -u; umask 077
 die() { printf '%s\\n' "$*" >&2; exit 1; }
 landed=`;
 
+/** The exit status if the backup folder may be under another user's control. */
+export const unsafeFolderStatus = 77;
+
+/** Holds the temporary lists of a backup that writes nothing to the host's disks. /run is in memory. */
+export const memoryDirectory = "/run/openshift-masters";
+
 /**
  * Creates the private backup folder, and removes temporary files on exit. After SIGKILL, the next run removes them.
  * @param tempPaths additional paths to remove at the start and on exit
@@ -27,7 +33,7 @@ export function beginBackupShell(place: BackupLocation, tempPaths: readonly stri
 clean() { rm -rf -- ${tempPaths}; [ -n "$landed" ] || rm -rf -- "$work" "$part"; }
 stamp=${place.stamp}`,
     String.raw`mkdir -p -- "$folder" || die "could not create the backup folder $folder"
-[ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is a symbolic link, is not a folder, or belongs to another user. Find out who created it, and move it away."
+[ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || { echo "$folder is a symbolic link, is not a folder, or belongs to another user. Find out who created it, and move it away." >&2; exit ${unsafeFolderStatus}; }
 ${cleanupOnExit("clean")}
 sweep() { for old; do case $old in *-"$stamp".*) ;; *) rm -rf -- "$old" || return ;; esac; done; }
 chmod 700 -- "$folder" && sweep ${unfinishedFileGlobs.join(" ")} && clean && mkdir -- "$work" || die "could not write to $folder"
@@ -46,7 +52,7 @@ ${cleanupOnExit("clean")}`,
   ].join("\n");
 
 /** `sum` prints the SHA-256 of stdin. It prefers openssl, which is several times as fast on modern machines. */
-const sha256Shell = `sum() { if command -v openssl >/dev/null 2>&1; then openssl dgst -sha256 -r | cut -c 1-64; else sha256sum | cut -c 1-64; fi; }`;
+export const sha256Shell = `sum() { if command -v openssl >/dev/null 2>&1; then openssl dgst -sha256 -r | cut -c 1-64; else sha256sum | cut -c 1-64; fi; }`;
 
 /** Sets $kept to the tar options for extended attributes, ACLs and SELinux, if supported. RHEL 7 has all three. */
 export const tarAttributesShell = String.raw`kept=

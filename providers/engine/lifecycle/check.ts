@@ -35,7 +35,27 @@ export async function followDecision(call: ResourceCall): Promise<PreparedCheck>
   const { world, change } = await call.observe(ledger);
   const refusals = kind.findRefusals?.(change, olds, session.sharedFacts) ?? [];
   if (refusals.length > 0) throw new RefusedCheck(refusals);
-  return { world, change, ledger, call: call.withInputs(ledgerInput(withRecordedNames(ledger, change))) };
+  const prepared = call.withInputs(ledgerInput(withRecordedNames(ledger, change)));
+  const isRepeated = await repeatsBackup(prepared, { world, change });
+  return { world, change, ledger, call: isRepeated ? prepared.withInputs({ due: ["back up again"] }) : prepared };
+}
+
+const maxSnapshotAgeMs = 3_600_000;
+
+/**
+ * Decides whether a resumed run takes new backups. A preview shows them even if the last snapshot is recent, because any
+ * time may pass before the `up`. The plan and its id therefore do not depend on the clock.
+ */
+async function repeatsBackup(call: ResourceCall, { world, change }: Observation): Promise<boolean> {
+  const { kind, session } = call;
+  if (!kind.isNeededAgain?.(world, changeToPlan(kind, change)) || call.hasNewInputs) return false;
+  session.pages.addNote("Finished backups are repeated only if the last verified snapshot is over an hour old.");
+  if (session.pages.isPreview) return true;
+  const { probes, clock } = session.driver;
+  // Both backup resources need the same answer, although one may take its snapshot before the other is checked.
+  return !(await session.once("recent snapshot", () =>
+    probes.hasSnapshotBetween(session.archive, Object.keys(change.hosts), clock.now() - maxSnapshotAgeMs, clock.now()),
+  ));
 }
 
 /** Plans the resource's steps, and adds the inputs that `diff` and `update` need. */
@@ -49,6 +69,7 @@ export function planResource({ call: given, world, change }: PreparedCheck): Res
   const steps = isDue || pages.log.hasEngine ? call.plan({ world, change }) : [];
   pages.addPlan(kind, label, steps, isDue);
   if (!isDue || steps.length === 0) return call;
+  for (const note of kind.planNotes?.(steps) ?? []) pages.addNote(note);
   pages.addDetail(label, `to do, in this order:\n${renderSteps(steps)}`);
   // Steps can be needed although the inputs are unchanged: after drift, or if a later resource undid this
   // resource's work. For example, a blocked drain puts the node back into haproxy's configuration.

@@ -115,6 +115,8 @@ export interface LocalProbes {
   archivedCas(folder: string, host: string): Promise<ArchivedCa[]>;
   /** Returns the kinds of which the host has an intact backup. With `machineId`, another machine's do not count. */
   verifiedBackups(folder: string, host: string, machineId: string | undefined): Promise<BackupKind[]>;
+  /** Checks for an intact etcd snapshot from one of these hosts. The times are in milliseconds since the epoch. */
+  hasSnapshotBetween(folder: string, hosts: readonly string[], from: number, to: number): Promise<boolean>;
   /** Reads the log of earlier runs in `folder`, to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
   archiveState(file: LocalBackup): Promise<ArchiveState>;

@@ -57,6 +57,10 @@ export interface RunDecider<I = object> {
 
 /** Implemented by the two backup resources, whose outputs refer to local files. */
 export interface BackupFileOwner<O = object> {
+  /** Whether the rest of a resumed change needs a recent backup. */
+  isNeededAgain(world: World, change: Change): boolean;
+  /** Returns the notes to show with the plan, if these steps are due. */
+  planNotes(steps: readonly Step[]): string[];
   /** Returns one message for each backup file that is missing or altered. */
   lost(outputs: Partial<O>, probes: LocalProbes): Promise<string[]>;
   /** Returns the outputs with each lost backup file replaced by a newer backup, if there is one. */

@@ -27,7 +27,7 @@ export const planCaHolderBackups = (world: World, change: Change, handOvers: rea
     .filter((host) => handOvers.some((step) => step.host === host) || isArchiveOutdated(host, world, change))
     .map((host) => {
       const isMaster = staysAs(host, change, "master");
-      const step = isMaster ? masterBackupStep(host, world, change) : etcdConfigBackupStep(host);
+      const step = isMaster ? masterBackupStep(host, world, change) : etcdConfigBackupStep(host, world, change);
       return { ...step, afterHandOver: true, title: `now that this host has the CA, ${step.title}` };
     });
 

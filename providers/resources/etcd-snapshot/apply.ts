@@ -235,17 +235,31 @@ function requireNoLag(host: RemoteHost, options: SnapshotOptions, revision: stri
     );
 }
 
+const diskErrorPattern =
+  /not enough disk space|could not (?:create|write|move|flush)|no space left|read-only file system|quota exceeded/i;
+
 export async function applySnapshot(context: StepContext, step: Step<"snapshot">): Promise<SnapshotRecord> {
   const { endpoint, via, pod, revision, v2 } = step;
-  return takeSnapshot(remoteHostOf(context, step.host), {
-    ...(await backupOptions(context)),
-    endpoint,
-    via,
-    ...(pod === undefined ? {} : { pod }),
-    rehearsal: testRestoreTarget(context),
-    liveRevision: revision,
-    v2,
-  });
+  try {
+    return await takeSnapshot(remoteHostOf(context, step.host), {
+      ...(await backupOptions(context)),
+      endpoint,
+      via,
+      ...(pod === undefined ? {} : { pod }),
+      rehearsal: testRestoreTarget(context),
+      liveRevision: revision,
+      v2,
+    });
+  } catch (error) {
+    const [next, ...fallbacks] = step.fallbacks ?? [];
+    const output = error instanceof RemoteError && error.host === step.host ? error.lastLines : [];
+    const cause = output.find((line) => diskErrorPattern.test(line));
+    if (next === undefined || cause === undefined) throw error;
+    context.session.pages.log.warn(
+      `${step.host} cannot store the etcd snapshot, so ${next.host} takes it. Cause: ${cause}`,
+    );
+    return applySnapshot(context, { ...step, ...next, fallbacks });
+  }
 }
 
 function testRestoreTarget({ session, change }: StepContext): TestRestoreOptions["on"] {

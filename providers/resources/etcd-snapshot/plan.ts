@@ -1,7 +1,7 @@
 /** Plans the etcd snapshot, the backups of /etc/etcd, and a test that starts etcd and an API server from them. */
 import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { lacksEtcdFiles, lacksMasterFiles } from "../../backup/in-service.ts";
-import { etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
+import { canStoreSnapshot, etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
 import { drillProgramNames, programCacheFolder } from "../../cluster/drill/programs.ts";
 import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
 import { etcdManifest, masterPaths } from "../../cluster/paths.ts";
@@ -17,17 +17,23 @@ import { leavingMasterFacts, requireMasterFacts } from "../../engine/model/plann
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
-import { FactsUnavailable } from "../../formats/text/refusal.ts";
+import { FactsUnavailable, undefinedIfRefused } from "../../formats/text/refusal.ts";
+
+export interface SnapshotMember {
+  readonly host: string;
+  readonly endpoint: string;
+  readonly via: EtcdctlVia;
+  /** The name of the etcd pod. Only set if `via` is `oc-exec`. */
+  readonly pod?: string;
+}
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
-    snapshot: {
+    snapshot: SnapshotMember & {
       readonly v2: boolean;
       readonly revision: string;
-      readonly endpoint: string;
-      readonly via: EtcdctlVia;
-      /** The name of the etcd pod. Only set if `via` is `oc-exec`. */
-      readonly pod?: string;
+      /** The members to try next, if the host's disk turns out to be full or read-only. */
+      readonly fallbacks?: readonly SnapshotMember[];
     };
     drill: {
       readonly master: string;
@@ -37,13 +43,18 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-/** Takes the snapshot from the healthy remaining member with the highest revision. Backs up each member's /etc/etcd. */
+/** Takes the snapshot from the newest healthy remaining member that has disk space. Backs up each member's /etc/etcd. */
 export const planSnapshot: Planner = (world, change) => {
   const candidates = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
-    const { etcd } = requireMasterFacts(world, host);
-    return etcd?.healthy === true && etcd.status !== undefined ? [{ host, etcd, status: etcd.status }] : [];
+    const facts = requireMasterFacts(world, host);
+    const { etcd } = facts;
+    return etcd?.healthy === true && etcd.status !== undefined
+      ? [{ host, etcd, status: etcd.status, hasSpace: canStoreSnapshot(facts) }]
+      : [];
   });
-  const [newestMember] = candidates.toSorted((a, b) => Number(BigInt(b.status.revision) - BigInt(a.status.revision)));
+  const [newestMember, ...otherMembers] = candidates.toSorted(
+    (a, b) => Number(b.hasSpace) - Number(a.hasSpace) || Number(BigInt(b.status.revision) - BigInt(a.status.revision)),
+  );
   if (newestMember === undefined)
     throw new FactsUnavailable({
       summary: "Cannot take an etcd snapshot, because no remaining host has a healthy etcd member.",
@@ -58,22 +69,27 @@ export const planSnapshot: Planner = (world, change) => {
     if (facts === undefined || (leavesAs(host, change, "master") && lacksMasterFiles(facts))) return false;
     return !lacksEtcdFiles(facts) || !hasSeparateEtcd(stayingHosts(change));
   });
-  const configBackups = [...leavingEtcdHosts, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
-  const { via } = newestMember.etcd;
-  const pod = etcdPodName(requireMasterFacts(world, newestMember.host).identity.hostname);
+  const configBackups = [...leavingEtcdHosts, ...Object.keys(stayingAs(change, "etcd"))].map((host) =>
+    etcdConfigBackupStep(host, world, change),
+  );
+  const source = snapshotMember(newestMember.host, newestMember.etcd.via, world, change);
+  const fallbacks = otherMembers.flatMap(
+    ({ host, etcd }) => undefinedIfRefused(() => snapshotMember(host, etcd.via, world, change)) ?? [],
+  );
   const description = `take an etcd snapshot at revision ${newestMember.status.revision} or later${needsV2Backup ? ", back up the v2 store" : ""}, and verify the local copy`;
   const usesConfiguredAddress = !isInManifest && staysAs(newestMember.host, change, "master");
   return [
     ...configBackups,
     {
       do: "snapshot",
-      host: newestMember.host,
+      ...source,
       beside: true,
       v2: needsV2Backup,
       revision: newestMember.status.revision,
-      endpoint,
-      via,
-      ...(via === "oc-exec" ? { pod } : {}),
+      fallbacks,
+      ...(fallbacks.length > 0 && {
+        notes: ["If this host cannot store the snapshot, another remaining member takes it."],
+      }),
       title: `${description}; ${describePlannedTestRestore(change)}`,
       commands: [
         ...(usesConfiguredAddress
@@ -81,14 +97,19 @@ export const planSnapshot: Planner = (world, change) => {
               `# ${etcdManifest} lists no endpoint, so the snapshot is taken from the host's address in the stack configuration`,
             ]
           : []),
-        `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/…   # ${describeWhereEtcdctlRuns(via, pod)}`,
+        `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/…   # ${describeWhereEtcdctlRuns(source)}`,
       ],
     },
     ...planBackupDrill(world, change),
   ];
 };
 
-function describeWhereEtcdctlRuns(via: EtcdctlVia, pod: string): string {
+function snapshotMember(host: string, via: EtcdctlVia, world: World, change: Change): SnapshotMember {
+  const pod = etcdPodName(requireMasterFacts(world, host).identity.hostname);
+  return { host, endpoint: snapshotEndpoint(host, world, change).endpoint, via, ...(via === "oc-exec" && { pod }) };
+}
+
+function describeWhereEtcdctlRuns({ via, pod = "" }: SnapshotMember): string {
   if (via === "host") return "runs directly on the host";
   return via === "oc-exec" ? `runs in the pod ${pod}, through oc exec` : `runs in the etcd pod, through ${via}`;
 }

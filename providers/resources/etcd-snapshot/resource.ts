@@ -6,6 +6,7 @@
  */
 import { applyPrune } from "../../backup/apply-prune.ts";
 import { inactiveLeavingHosts } from "../../backup/in-service.ts";
+import { changesMembers, singleCopyNotes } from "../../backup/plan.ts";
 import { pruneStep } from "../../backup/retention.ts";
 import { describeLostBackups } from "../../backup/store/local-archive.ts";
 import {
@@ -65,6 +66,8 @@ export const etcdSnapshot = {
     };
   },
   always: true,
+  isNeededAgain: changesMembers,
+  planNotes: singleCopyNotes,
   actions: {
     snapshot: { apply: applySnapshot, changes: "nothing" },
     drill: { apply: applyBackupDrill, changes: "nothing" },

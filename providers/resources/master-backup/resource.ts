@@ -5,7 +5,7 @@
  */
 import { backUp } from "../../backup/apply-archive.ts";
 import { inactiveLeavingHosts } from "../../backup/in-service.ts";
-import { planBackups } from "../../backup/plan.ts";
+import { changesMembers, planBackups, singleCopyNotes } from "../../backup/plan.ts";
 import { pruneStep } from "../../backup/retention.ts";
 import {
   type ArchiveRecords,
@@ -52,9 +52,11 @@ export const masterBackup = {
   ],
   summarize: (steps, _world, change) => ({
     what: "back up",
-    on: `${pluralize(steps.filter((step) => step.do === "backup").length, "master")}, saved on each host and in ${change.settings.backup.archive}`,
+    on: `${pluralize(steps.filter((step) => step.do === "backup").length, "master")}, saved ${singleCopyNotes(steps).length === 0 ? "on each host and " : ""}in ${change.settings.backup.archive}`,
   }),
   always: true,
+  isNeededAgain: changesMembers,
+  planNotes: singleCopyNotes,
   actions: {
     backup: {
       apply: backUp,

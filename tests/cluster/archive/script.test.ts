@@ -84,6 +84,7 @@ describe("the output of the backup scripts", () => {
       machineId: "5f0d",
       tools: ["tar: tar (GNU tar) 1.26"],
       absent: ["/etc/cni", "/etc/etcd/ca"],
+      unreadable: [],
       paths: ["/etc/origin"],
     });
     assert.deepEqual(parseArchiveCounts(counted), {

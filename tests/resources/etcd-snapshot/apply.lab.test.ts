@@ -1,6 +1,6 @@
 /** Tests snapshots of a real etcd. The host's scripts run on this machine, with etcd's folder and endpoint replaced. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import {
   chmodSync,
   existsSync,
@@ -16,9 +16,11 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { after, before, describe, test } from "node:test";
 import { manifestPath } from "../../../providers/backup/store/local-archive.ts";
+import { hasSnapshotBetween } from "../../../providers/backup/store/stored-sets.ts";
+import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
-import { type SnapshotOptions, takeSnapshot } from "../../../providers/resources/etcd-snapshot/apply.ts";
+import { type SnapshotOptions, applySnapshot, takeSnapshot } from "../../../providers/resources/etcd-snapshot/apply.ts";
 import { type Etcd, hasEtcdPrograms, startEtcd } from "./etcd.ts";
 
 const skip = hasEtcdPrograms ? false : "there is no etcd here (apt-get install etcd-server etcd-client)";
@@ -112,6 +114,56 @@ describe("a snapshot", { skip }, () => {
     assert.equal(manifest["memberId"], id);
     assert.match(String(manifest["clusterId"]), /^[0-9a-f]{1,16}$/);
     assert.ok(String(manifest["clusterId"]) !== id && String(manifest["version"]) === rehearsal.etcd);
+  });
+
+  test("is taken on the next member if the first has a full disk, and is recent only while it is intact", async (t) => {
+    const [full, directory] = ["master-0.example.com", join(folder, "backup")];
+    mkdirSync(join(directory, full), { recursive: true });
+    execFileSync("mount", ["-t", "tmpfs", "-o", "size=16k", "none", join(directory, full)]);
+    t.after(() => execFileSync("umount", [join(directory, full)]));
+    const warnings: string[] = [];
+    const session = {
+      ...order("120000-abcdef"),
+      encryption: () => undefined,
+      host: (name: string): RemoteHost => ({
+        ...host,
+        name,
+        run: (script, options) =>
+          host.run(script, options).catch((error: unknown) => {
+            throw Object.assign(error as Error, { host: name });
+          }),
+      }),
+      pages: { log: { warn: (text: string) => warnings.push(text) } },
+    };
+    const entry = { keeps: { address: host.address, roles: ["etcd"] } };
+    const change = {
+      hosts: { [full]: entry, [host.name]: entry },
+      settings: { nodes: {}, loadBalancers: {}, backup: { directory, rehearsal: false } },
+    };
+    const context = { session, change, log: () => undefined } as unknown as StepContext;
+    const member = { host: host.name, endpoint: session.endpoint, via: session.via };
+    const record = await applySnapshot(context, {
+      ...member,
+      do: "snapshot",
+      host: full,
+      title: "",
+      revision: "1",
+      v2: false,
+      fallbacks: [member],
+    });
+    assert.equal(record.member, host.name);
+    assert.match(warnings.join(), /master-0\S+ cannot store the etcd snapshot.*not enough disk space/);
+
+    const noon = Date.UTC(2026, 10, 23, 12);
+    const isFound = (from: number, name = host.name) => hasSnapshotBetween(archive, [name], from, from + 10);
+    assert.deepEqual(await Promise.all([isFound(noon), isFound(noon + 1), isFound(noon - 11), isFound(noon, full)]), [
+      true,
+      false,
+      false,
+      false,
+    ]);
+    writeFileSync(record.archive, "damaged");
+    assert.equal(await isFound(noon), false);
   });
 
   test("without a test restore says so in the record, the manifest and the output", async () => {

@@ -17,7 +17,7 @@ describe("retiring one of four masters", () => {
     const steps = planSnapshot(world, change);
     assert.deepEqual(briefSteps(steps), [...[3, 0, 1, 2].map((n) => `backup ${master(n)}`), `snapshot ${master(2)}`]);
     assert.ok(steps.slice(0, 4).every((step) => step.do === "backup" && step.what === "etcd-config"));
-    const { title, commands, ...step } = steps.at(-1) ?? assert.fail();
+    const { title, commands, notes, ...step } = steps.at(-1) ?? assert.fail();
     assert.deepEqual(step, {
       do: "snapshot",
       host: master(2),
@@ -26,7 +26,13 @@ describe("retiring one of four masters", () => {
       revision: "9007199254741002",
       endpoint: "https://192.168.55.13:2379",
       via: "host",
+      fallbacks: [1, 0].map((n) => ({
+        host: master(n),
+        endpoint: `https://192.168.55.${n === 0 ? 8 : 12}:2379`,
+        via: "host",
+      })),
     });
+    assert.match(notes?.join() ?? "", /another remaining member takes it/);
     assert.match(title, /revision 9007199254741002 or later, back up the v2 store/);
     assert.match(commands?.join("") ?? "", /^etcdctl --endpoints https:\/\/192\.168\.55\.13:2379 snapshot save/);
   });

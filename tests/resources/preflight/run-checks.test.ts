@@ -316,14 +316,12 @@ describe("each single problem causes one refusal when one of four masters is ret
       /^\/h: Cannot safely remove master-3\.example\.com from the inventory\. .*: node-9 would get a different value for x\. Edit the inventory manually\.$/,
     ],
     [
-      "too little disk space",
-      withMaster(world, master(1), { freeForBackup: 50 * 2 ** 20, backupBytes: 3 * 2 ** 20 }),
-      /^There is not enough disk space for the backup on master-1\.example\.com\. \/backup has 50 MiB free, but the backup needs 54 MiB\. Free up disk space/,
-    ],
-    [
-      "too little disk space on the leaving host",
-      withMaster(world, master(3), { freeForBackup: 1 }),
-      /^There is not enough disk space for the backup on master-3\.example\.com\. \/backup has 1 MiB free/,
+      "too little disk space on every remaining member",
+      [0, 1, 2].reduce(
+        (state, n) => withMaster(state, master(n), { freeForBackup: 50 * 2 ** 20, backupBytes: 3 * 2 ** 20 }),
+        world,
+      ),
+      /^No remaining etcd member has enough disk space for the snapshot\.[^]*master-1\.example\.com: \/backup has 50 MiB free, but the backup needs 54 MiB/,
     ],
     [
       "an etcd manifest that points to another host",
@@ -463,10 +461,8 @@ describe("each single problem causes one refusal when one of four masters is ret
 
   it("does not refuse if `df` did not report the free disk space", () =>
     assert.deepEqual(refusals(withMaster(world, master(1), { freeForBackup: undefined }), change), []));
-  it("refuses a full disk", () =>
-    assertRefusals(refusals(withMaster(world, master(1), { freeForBackup: 0 }), change), [
-      /^There is not enough disk space for the backup on master-1\.example\.com\. \/backup has 0 MiB free/,
-    ]));
+  it("does not refuse one full backup folder", () =>
+    assert.deepEqual(refusals(withMaster(world, master(1), { freeForBackup: 0 }), change), []));
   it("refuses a remaining master that is DOWN, and reports its server name from the file", () => {
     const named = withHaproxyConfig(world, lb0, (text) =>
       replaceOrThrow(text, "192.168.55.12:8443", "master-1.example.com:8443"),
@@ -575,13 +571,13 @@ describe("all reasons are reported together", () => {
     state = withCluster(withEtcd(state, { alarms: [{ memberId: memberIdOf(0), alarm: "NOSPACE" }] }), {
       unknown: ["nodes: x"],
     });
-    state = withMaster(state, master(1), { unreadable: ["flanneld is not a readable file"] });
+    state = withMaster(state, master(1), { unreadable: ["flanneld is not a readable file"], freeForBackup: 1 });
     state = withMaster(state, master(2), { authority: holdsInvalidCas });
     state = withMaster({ ...state, inventory: { unreachable: "ENOENT" } }, master(0), { authority: [] });
     const found = refusals(state, change, mastersOf(3));
     assertRefusals(found, [
       /API server on master-0\S+ is not ready/,
-      /master-0.*Free up disk space/,
+      /enough disk space for the snapshot/,
       /lb-0\S+ is unreachable/,
       /not running on the load balancer lb-1/,
       /has an active alarm/,

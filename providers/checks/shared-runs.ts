@@ -135,7 +135,14 @@ function asRunOperation(entry: ListedOperation, input: DecisionInput): RunOperat
   const isNew = !hasStarted && !input.isFirstRun && operation.listsOnly !== true;
   const facts = input.world.hosts[name];
   const isLost = role === "master" && (!isReachable(facts) || isFreshInstall(facts));
-  return { ...entry, kind, isNew: isNew && !isLost && kind !== "replacement" && kind !== "completion" };
+  // Undoing the removal of an unhealthy member would only lead to the advice to remove it.
+  const isSick =
+    operation.direction === "out" &&
+    role !== "node" &&
+    isReachable(facts) &&
+    facts.etcd?.healthy !== true &&
+    hasMember(name, input.world, input.change) === true;
+  return { ...entry, kind, isNew: isNew && !isLost && !isSick && kind !== "replacement" && kind !== "completion" };
 }
 
 function kindOf({ name, role, operation }: ListedOperation, { world, change }: DecisionInput): OperationKind {

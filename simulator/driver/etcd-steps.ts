@@ -33,6 +33,7 @@ export const etcdSteps: SimulatedSteps<
   | "remove-member"
   | "remove-lost-member"
   | "set-aside-data"
+  | "start-member"
   | "join-member"
 > = {
   "move-leader": ({ cluster }, { to }) => (cluster.leader = to),
@@ -48,6 +49,12 @@ export const etcdSteps: SimulatedSteps<
         details: `${host} is still an etcd member, or its etcd is still enabled.`,
       });
     machine.etcdData = undefined;
+  },
+  "start-member": (scope, { host, isService }) => {
+    const machine = scope.connect(host);
+    if (isService) scope.cluster.startService(machine, "etcd");
+    else scope.cluster.setManifest(machine, "etcd.yaml", "enabled");
+    requireLeader(scope.cluster, machine);
   },
   "join-member": (scope, { host, joining, through }) => {
     const { cluster, context } = scope;

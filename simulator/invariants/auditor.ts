@@ -177,6 +177,7 @@ export class Auditor {
       step: step.do,
       isNeeded: watched.needs(kind),
       hasMember: watched.parts.has("member"),
+      wasTurnedOff: watched.history.turnedOff.includes(part),
       isAsBeforeStep: watched.partsBeforeStep.has(part) !== watched.parts.has(part),
       isRetired: watched.isRetired,
       isUndeclaredAndGone:

@@ -10,6 +10,8 @@ interface Effect {
   /** Whether the configuration requires this part. For example, `etcd: false` means that no member is required. */
   readonly isNeeded: boolean;
   readonly hasMember: boolean;
+  /** Whether a run, and not a person, had turned this part off. */
+  readonly wasTurnedOff: boolean;
   /** Whether the host now has this part, or lacks it, as it did before the step. */
   readonly isAsBeforeStep: boolean;
   /** Whether a retirement has removed its etcd member or its line in [masters], and no return has finished since. */
@@ -63,6 +65,11 @@ export const allowedGains: Exceptions = {
     kind,
     isChangeOpen,
   }) => kind === "traffic" && isChangeOpen,
+  "a member that a run stopped but did not remove is started to restore the quorum": ({
+    step,
+    hasMember,
+    wasTurnedOff,
+  }) => step === "start-member" && hasMember && wasTurnedOff,
   "evicted pods start on other nodes": ({ kind }) => kind === "pods",
   "lines that were there all along lead to a host once it has its files or its router": ({ kind, step }) =>
     listingKinds.includes(kind) && !["balance", "put-back", "edit-inventory"].includes(step),

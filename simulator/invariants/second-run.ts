@@ -25,10 +25,14 @@ export async function checkNothingLeft(stack: Stack): Promise<Violation[]> {
   return [{ invariant: 5, kind, detail: (actions.length > 0 ? actions : steps.map(describeStep)).join(", ") }];
 }
 
+/** Checks whether the run completed a recovery, which ends with an error although nothing has failed. */
+export const hasRecovered = ({ error }: Run): boolean => error.startsWith("Preflight: Done: ");
+
 /** Checks invariant 6 after an `up` that failed without an injected fault. Such errors advise a retry, so it must help. */
 export async function checkRetryHelps(stack: Stack, failed: Run): Promise<Violation[]> {
   const retry = await stack.copy().up({ skipPreview: true });
   const resourceOf = ({ error }: Run): string => error.split(/[ :]/, 1)[0] ?? "";
   if (retry.error === "" || resourceOf(retry) !== resourceOf(failed)) return [];
+  if (hasRecovered(retry) && retry.error !== failed.error) return [];
   return [{ invariant: 6, kind: `${resourceOf(failed)} fails in every run`, detail: firstLine(retry.error) }];
 }

@@ -17,6 +17,7 @@ import { isReachable } from "../../formats/facts.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { etcdDownRefusal } from "./stopped-members.ts";
 
 /** A certificate causes a refusal if it expires within `minCertDays`, and a note if within `warnCertDays`. */
 const minCertDays = 7;
@@ -55,19 +56,13 @@ export const checkEtcdHealth = (world: World, change: Change): Partial<Preflight
   };
 };
 
-export const etcdDownRefusal = (): Refusal =>
-  new Refusal("etcd-down", {
-    summary: "Could not read the etcd member list from any remaining host.",
-    fix: "Check that etcd is running and healthy on the remaining etcd hosts.",
-  });
-
 /**
  * Returns every reason not to remove a leaving host's etcd member now. `world` must include the members' revisions and
  * data hashes (`survey`). `plannedOrder` lists the leaving hosts in the order of the plan that is being applied.
  */
 export function etcdRefusals(world: World, change: Change, plannedOrder?: readonly string[]): Refusal[] {
   const view = stayingEtcd(world, change);
-  if (view === undefined) return [etcdDownRefusal()];
+  if (view === undefined) return [etcdDownRefusal(world, change)];
   const lookupRefusals = catchRefusals(() => observedMembers(world, change, view.etcd));
   if (lookupRefusals.length > 0) return lookupRefusals;
   const members = observedMembers(world, change, view.etcd);

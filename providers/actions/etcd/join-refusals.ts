@@ -8,7 +8,8 @@ import { ifReachable } from "../../formats/facts.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { etcdDownRefusal, refuseExpiringCerts } from "./health.ts";
+import { refuseExpiringCerts } from "./health.ts";
+import { etcdDownRefusal } from "./stopped-members.ts";
 
 const secondMemberRisk = "second-member";
 const stayOutAdvice = (host: string): string =>
@@ -23,7 +24,7 @@ function describeMemberFault({ started, healthy }: ObservedMember): string {
 export function memberJoinRefusals(host: string, world: World, change: Change): Refusal[] {
   const view = stayingEtcd(world, change);
   const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
-  if (members === undefined) return [etcdDownRefusal()];
+  if (members === undefined) return [etcdDownRefusal(world, change)];
   const remedies = ["repair-etcd", { do: "leave-etcd", hosts: [host] }] as const;
   const healthRefusals = members
     .filter(({ started, healthy, alarms }) => !started || !healthy || alarms.length > 0)

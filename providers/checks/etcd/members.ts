@@ -1,5 +1,6 @@
 /** Checks that the etcd members match the declared hosts, and that the remaining members are healthy. */
 import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
+import { etcdDownRefusal } from "../../actions/etcd/stopped-members.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { leavingHostNames, stayingAs, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
@@ -217,9 +218,9 @@ function refuseEtcdDown(world: World, change: Change): Refusal[] {
       ...errors.slice(0, 7).map((error) => `- ${error}`),
       ...(errors.length > 7 ? [`- and ${errors.length - 7} more`] : []),
     ],
-    fix: `Repair etcd first. If that is not possible, restore it from a backup. See ${manualPathInProject("docs/how-to/restore-a-cluster.md")}.`,
   };
-  return errors.length === 0 ? [] : [new Refusal("etcd-down", explanation)];
+  const lastResort = `Repair etcd first. If that is not possible, restore it from a backup. See ${manualPathInProject("docs/how-to/restore-a-cluster.md")}.`;
+  return errors.length === 0 ? [] : [etcdDownRefusal(world, change, explanation, lastResort)];
 }
 
 function noMemberAdvice(name: string, { hosts }: World, change: Change): ["delete-entry" | "leave-etcd", string] {

@@ -94,6 +94,9 @@ export function decideRetirements(input: DecisionInput, queriedChange: Change): 
         return earlierRetirement && { ...earlierRetirement, state: input.hasUnreachableHosts ? "waiting" : "done" };
       if (verdict === "over") return earlierRetirement && { ...earlierRetirement, state: "superseded" };
       const retirement = newRetirement(name, address, { ...input, change });
+      // A recovery stores nothing, so only the Node shows that it has reversed the earlier retirement.
+      const returned = clusterTraceOf(name, world, change).node?.returned;
+      if (returned === (earlierRetirement?.left ?? "0")) return retirement;
       return { ...retirement, ...earlierRetirement, state: "open" };
     },
   );

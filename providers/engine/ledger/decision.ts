@@ -1,8 +1,8 @@
 /** The types for Preflight's decision about which hosts a run retires, brings back or adopts. */
 import type { Refusal } from "../../formats/text/refusal.ts";
 import type { PreflightResult } from "../model/check-result.ts";
-import type { ResourcePlans } from "../model/resource-plans.ts";
-import type { Change, RemainingReference, World } from "../model/world.ts";
+import type { DeclaredPlans, ResourcePlans } from "../model/resource-plans.ts";
+import type { Change, ExtraFacts, Planner, RemainingReference, World } from "../model/world.ts";
 import { type Ledger, type Operation, type OperationRole, emptyLedger } from "./ledger.ts";
 
 export interface DecisionFacts {
@@ -13,7 +13,25 @@ export interface DecisionFacts {
   readonly wasInterrupted: boolean;
 }
 
+/** Steps that undo part of an interrupted run, and must come before any other work. They get a run of their own. */
+export interface Recovery {
+  /** The plan shows `title` and `reason`, and the run ends with `result`. Both show `next`. */
+  readonly title: string;
+  readonly reason: string;
+  readonly result: string;
+  readonly next: readonly string[];
+  /** Has only the hosts that take part. No other host is queried or locked. */
+  readonly change: Change;
+  readonly extraFacts?: readonly ExtraFacts[];
+  /** Replaces Preflight's checks. */
+  readonly check?: (world: World, change: Change) => Partial<PreflightResult>;
+  readonly plan: Planner;
+  readonly summarize: DeclaredPlans["summarize"];
+}
+
 export interface Decision {
+  /** If set, the run does only this, and stores nothing. */
+  readonly recovery?: Recovery;
   /** The stored state, updated with the operations of this run. */
   readonly ledger: Ledger;
   readonly oldLedger: Ledger;

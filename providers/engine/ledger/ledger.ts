@@ -62,6 +62,8 @@ const operationFields = {
   followUp: z.literal(true).optional(),
   /** Set if the operation only updates the host lists on other hosts, and runs nothing on the host itself. */
   listsOnly: z.literal(true).optional(),
+  /** Set if somebody else had stopped the host's etcd member before the operation began. */
+  wasEtcdOff: z.literal(true).optional(),
 };
 
 const removalSchema = z.object({

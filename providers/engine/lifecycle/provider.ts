@@ -91,6 +91,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
     },
     diff: async (_id, olds: Outputs, news: Inputs) => {
       const call = callWith(olds, news);
+      if (call.session.sharedFacts.decision?.recovery) return { changes: call.work.due.length > 0 };
       // `diff` must not refuse an unreadable state as `check` does, or the refresh before `destroy` would fail.
       return { changes: (await hasOutdatedOutputs(call)) || (undefinedIfRefused(() => hasChanges(call)) ?? true) };
     },

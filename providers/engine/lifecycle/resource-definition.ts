@@ -1,14 +1,13 @@
 /** The interfaces that a resource implements so that the engine can run it. */
 import type { HostAddresses } from "../../formats/facts.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
-import type { Decision } from "../ledger/decision.ts";
+import type { Decision, Recovery } from "../ledger/decision.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { PreflightResult } from "../model/check-result.ts";
 import type { DeclaredPlans, ResourcePlans } from "../model/resource-plans.ts";
 import type { SharedFacts } from "../model/shared-facts.ts";
 import type { Step, StepRecord } from "../model/step.ts";
 import type { Change, ExtraFacts, World } from "../model/world.ts";
-import type { RowSummary } from "../pages/outline.ts";
 import type { ResourceDeclaration } from "./declared-resources.ts";
 import type { LocalProbes } from "./probes.ts";
 import type { Session, StepActions } from "./session.ts";
@@ -28,7 +27,6 @@ export interface ResourceDefinition<I = object, O = object> extends ResourceDecl
   readonly always?: boolean;
   /** Set for the last resource. It reports every operation, and the run ends in its calls (see `run.ts`). */
   readonly endsRun?: true;
-  readonly summarize?: (steps: readonly Step[], world: World, change: Change) => RowSummary;
   /** The code that applies the kinds of steps that this resource defines. Its plan may use other kinds too. */
   readonly actions?: Partial<StepActions>;
   /** Computes outputs from the facts. An omitted output keeps its last value. */
@@ -44,6 +42,7 @@ export interface ResourceDefinition<I = object, O = object> extends ResourceDecl
 /** Implemented by Preflight, which decides for all resources which hosts a run retires, brings back or adopts. */
 export interface RunDecider<I = object> {
   decide(session: Session, olds: Partial<I>, stored: Ledger): Promise<Decision>;
+  findRecovery(world: World, change: Change, decision: Decision, plans: ResourcePlans): Recovery | undefined;
   checkChange(
     world: World,
     change: Change,

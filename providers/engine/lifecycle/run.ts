@@ -16,6 +16,7 @@ import { type PreparedCheck, RefusedCheck, followDecision, ledgerInput, planReso
 import { resourceDependencies } from "./declared-resources.ts";
 import { hasChanges } from "./diff.ts";
 import { readResource } from "./read.ts";
+import { RecoveryCall } from "./recovery.ts";
 import type { ResourceCall } from "./resource-call.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 import { storedLedger } from "./resource-ledger.ts";
@@ -28,20 +29,26 @@ interface Lifecycle {
   read(call: ResourceCall): Promise<Outputs>;
 }
 
+function asRecovery(call: ResourceCall): RecoveryCall | undefined {
+  const { recovery } = call.session.sharedFacts.decision ?? {};
+  return recovery && new RecoveryCall(call, recovery);
+}
+
 const beginning: Lifecycle = {
-  check: async (call) => planResource(await decideAndCheck(call)),
-  update: (call) => new ResourceUpdate(call).run({ observe: (ledger) => checkAgain(call, ledger) }),
+  check: decideAndCheck,
+  update: (call) =>
+    asRecovery(call)?.update() ?? new ResourceUpdate(call).run({ observe: (ledger) => checkAgain(call, ledger) }),
   read: (call) => readResource(call, []),
 };
 
 const middle: Lifecycle = {
-  check: async (call) => planResource(await followDecision(call)),
+  check: async (call) => asRecovery(call) ?? planResource(await followDecision(call)),
   update: (call) => new ResourceUpdate(call).run(),
   read: readResource,
 };
 
 const end: Lifecycle = {
-  check: async (call) => finishChecks(await followDecision(call)),
+  check: async (call) => asRecovery(call) ?? finishChecks(await followDecision(call)),
   update: (call) => new ResourceUpdate(call).run({ afterSteps: (ledger, records) => summarize(call, ledger, records) }),
   read: (call) => readResource(call).finally(() => call.session.pages.showDrift()),
 };
@@ -53,18 +60,24 @@ export const lifecycleOf = (kind: ResourceKind): Lifecycle =>
 const maxWaitSeconds = 60;
 
 /** Decides which hosts leave or return, checks that change, and shares the decision with the later resources. */
-async function decideAndCheck(call: ResourceCall): Promise<PreparedCheck> {
+async function decideAndCheck(call: ResourceCall): Promise<ResourceCall> {
   const { kind, session, olds } = call;
-  const { world, change, result } = await checkUntilStable(call, async () =>
-    share(call, (await kind.decide?.(session, olds, storedLedger(kind, olds))) ?? noDecision),
-  );
+  const { world, change, result } = await checkUntilStable(call, async () => {
+    const decided = (await kind.decide?.(session, olds, storedLedger(kind, olds))) ?? noDecision;
+    share(call, decided);
+    if (kind.findRecovery === undefined) return decided.ledger;
+    const observed = await call.observe(decided.ledger, []);
+    const recovery = kind.findRecovery(observed.world, observed.change, decided, session.chain.plans);
+    return share(call, { ...decided, ...(recovery && { recovery }) });
+  });
   session.pages.addPreflightResult(call.label, result);
   const refusals = [...result.refusals, ...(session.pages.isPreview ? [] : changedFileRefusals(world, change))];
   if (refusals.length > 0) throw new RefusedCheck(refusals);
   const { decision = noDecision } = session.sharedFacts;
+  if (decision.recovery) return new RecoveryCall(call, decision.recovery).check({ world, change });
   const ledger = withRecordedNames(kind.recordObserved?.(world, change, decision) ?? decision.ledger, change);
   share(call, { ...decision, ledger });
-  return { world, change, ledger, call: call.withInputs(ledgerInput(ledger)) };
+  return planResource({ world, change, ledger, call: call.withInputs(ledgerInput(ledger)) });
 }
 
 function share({ session }: ResourceCall, decision: Decision): Ledger {
@@ -87,7 +100,8 @@ async function checkUntilStable(
   const { clock } = call.session.driver;
   const deadline = clock.now() + maxWaitSeconds * 1000;
   for (let hasAnnounced = false; ; hasAnnounced = true) {
-    const observed = await call.observe(await decide(), extras);
+    const ledger = await decide();
+    const observed = await (asRecovery(call) ?? call).observe(ledger, extras);
     const result = checkOnce(call, observed);
     if (result.transient.length === 0 || result.refusals.length > 0 || clock.now() >= deadline)
       return { ...observed, result: { ...result, refusals: [...result.refusals, ...result.transient] } };
@@ -102,7 +116,8 @@ async function checkUntilStable(
 
 function checkOnce({ kind, session, oldHosts }: ResourceCall, { world, change }: Observation): PreflightResult {
   const { decision = noDecision } = session.sharedFacts;
-  const { refusals, ignoredMasters, remarks } = decision;
+  const { refusals, ignoredMasters, remarks, recovery } = decision;
+  if (recovery) return mergeCheckResults([recovery.check?.(world, change) ?? {}]);
   // If Preflight refused to decide which hosts leave, skip the checks, because they could examine the wrong host.
   if (refusals.length > 0) return { refusals, transient: [], notes: [] };
   const before = oldHosts && withoutHosts(oldHosts, ignoredMasters);

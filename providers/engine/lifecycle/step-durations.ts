@@ -21,6 +21,7 @@ const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
   "disable-manifest": 3,
   "stop-leader": 10,
   "remove-member": 6,
+  "start-member": 20,
   "join-member": 20,
   "restore-credentials": 3,
   "restore-master": 8,

@@ -83,3 +83,9 @@ export const onlyLeavingAs = <T extends KnownHosts>(change: T, role: Role): T =>
     change,
     filterKeys(leavingHosts(change), (name) => leavesAs(name, change, role)),
   );
+
+/** Returns a change without any operation, in which only these hosts remain. */
+export function withOnlyStaying<T extends KnownHosts>(change: T, hosts: ClusterHosts): T {
+  const known = mapValues(change.hosts, ({ names, logIn }) => ({ ...(names && { names }), ...(logIn && { logIn }) }));
+  return withStaying({ ...change, hosts: known }, hosts);
+}

@@ -6,7 +6,7 @@ import { hasOperation } from "./change-hosts.ts";
 import { changeToPlan } from "./declared-hosts.ts";
 import type { OutputsAfterReturn } from "./inputs.ts";
 import type { RetiredRoles } from "./nodes.ts";
-import type { Step } from "./step.ts";
+import type { RowSummary, Step } from "./step.ts";
 import type { Change, Planner, RemainingReference, World } from "./world.ts";
 
 /** A restore cannot follow the order of the resources: the master must work before clients are sent to it. */
@@ -22,6 +22,7 @@ interface RemovalPlan {
 
 export interface DeclaredPlans {
   readonly type: string;
+  readonly summarize?: (steps: readonly Step[], world: World, change: Change) => RowSummary;
   /** The resource works on the hosts that are retired in these roles. Its plans see no other host as leaving. */
   readonly roles: RetiredRoles;
   /** Returns the planners that remove leaving hosts. Preflight counts a host as retired once they plan no steps. */

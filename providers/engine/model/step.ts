@@ -37,3 +37,9 @@ export interface StepRecord {
   readonly step: Step;
   readonly record: object;
 }
+
+/** A resource's row in the plan summary: a short action (`what`), and the hosts or objects that it acts on (`on`). */
+export interface RowSummary {
+  readonly what: string;
+  readonly on: string;
+}

@@ -23,16 +23,10 @@ import { nodeNameOf } from "../model/identity.ts";
 import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
 import { formatRetirementDate } from "../model/returns.ts";
 import { balancerBatches, scheduleOf } from "../model/schedule.ts";
-import type { Step } from "../model/step.ts";
+import type { RowSummary, Step } from "../model/step.ts";
 import { type Change, type Observation, type World, isAcknowledgedGone } from "../model/world.ts";
 import { countNodes, describeStatusAfter } from "./cluster-status.ts";
 import { pluralize, shortNames } from "./layout.ts";
-
-/** A resource's row in the plan summary: a short action (`what`), and the hosts or objects that it acts on (`on`). */
-export interface RowSummary {
-  readonly what: string;
-  readonly on: string;
-}
 
 export interface PlannedResource {
   /** The resource's type. Resources of the same type share a row in the plan summary. */
@@ -58,6 +52,8 @@ export interface Plan extends Observation {
   /** The faults of the remaining masters, each with its fix. */
   readonly degraded?: readonly string[];
   readonly secondsOf: (step: Step) => number;
+  /** Replaces the texts that are otherwise derived from the change. */
+  readonly heading?: Pick<Outline, "title" | "standing" | "goingBack">;
 }
 
 /** One row of the plan summary, with the work of all resources of one type. */
@@ -101,6 +97,7 @@ export function outlineOf(plan: Plan): Outline {
       leavingNames.length === 0 && !hasOperation(change, "rejoin", "return", "nodeRemoval")
         ? []
         : change.settings.acknowledge,
+    ...plan.heading,
   };
 }
 

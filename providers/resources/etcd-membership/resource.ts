@@ -4,6 +4,7 @@
  * can also add a removed master to etcd again. It never deletes data.
  */
 import { moveLeader, stopLeader } from "../../actions/etcd/apply-leadership.ts";
+import { quorumSeconds, startMember } from "../../actions/etcd/apply-start.ts";
 import { stopEtcdService } from "../../actions/etcd/apply-stop.ts";
 import { memberNotRemoved, removeMember, setAsideData } from "../../actions/etcd/apply.ts";
 import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
@@ -17,6 +18,7 @@ import { stayingEtcd, stayingMembers } from "../../engine/model/members.ts";
 import { type Need, writeNeeds } from "../../engine/model/need.ts";
 import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
+import { faultOnMaster } from "../../engine/model/read-back.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
@@ -89,6 +91,18 @@ export const etcdMembership = {
       apply: setAsideData,
       needs: ({ host }) => writeNeeds(host, masterPaths.etcdHome),
       changes: "host",
+    },
+    "start-member": {
+      apply: startMember,
+      needs: ({ host, isService }) => [
+        ...writeNeeds(host, isService ? unitLinksFolder : masterPaths.pods, masterPaths.etcdHome),
+        { is: "pod can start", host, manifest: etcdPod.manifest },
+      ],
+      whyUnverified: ({ host }, world) =>
+        faultOnMaster(world, host, ({ etcd, etcdOutput }) =>
+          etcd?.healthy ? undefined : (etcd?.detail ?? etcdOutput),
+        ),
+      settleSeconds: quorumSeconds,
     },
     "join-member": {
       apply: joinMember,

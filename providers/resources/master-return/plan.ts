@@ -2,10 +2,10 @@
 import { summarizeFlannel } from "../../actions/plan-flannel.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import { returningHosts } from "../../engine/model/change-hosts.ts";
-import type { Step } from "../../engine/model/step.ts";
+import type { RowSummary, Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
-import { type RowSummary, formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
+import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { planReturningHost } from "./plan-host.ts";
 
 const summaryLabelOrder = ["prepare host", "etcd", "start pods", "node"];

@@ -2,8 +2,10 @@
 import { withSavedEgress } from "../../actions/remembered-egress.ts";
 import { resumedRetirements, withRecordedDependents } from "../../checks/dependents/check.ts";
 import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
+import { findQuorumRecovery, withManualStops } from "../../checks/etcd/lost-quorum.ts";
 import { identitiesToKeep } from "../../checks/host-identities.ts";
 import { refuseInvalidReturn } from "../../checks/list-of-masters/changed-list.ts";
+import { findEarlyReversal } from "../../checks/list-of-masters/early-reversals.ts";
 import { refuseFreshMachines } from "../../checks/list-of-masters/new-machines.ts";
 import { refuseWrongReturnHost } from "../../checks/list-of-masters/returning-masters.ts";
 import { declaredHostsIn, fieldByHost, withField } from "../../engine/ledger/ledger.ts";
@@ -60,6 +62,8 @@ export const preflight = {
     const context = { run: session.set, isFirstRun, acknowledged, plans: session.chain.plans };
     return decide(oldLedger, await collectDecisionFacts(session, oldLedger, isFirstRun), context);
   },
+  findRecovery: (world, change, decision, plans) =>
+    findQuorumRecovery(world, change, decision.oldLedger) ?? findEarlyReversal(world, change, decision, plans),
   checkChange: (world, change, before, { ledger, oldLedger, acknowledged, migrationRefusals }, plans) => {
     const redeclareRefusals = refuseInvalidReturn(world, change, before, oldLedger);
     const earlyRefusals =
@@ -81,7 +85,8 @@ export const preflight = {
       before,
       acknowledgedRisks,
     });
-    const updatedLedger = withSavedEgress(withField(ledger, "identity", identities), world, change);
+    const withStops = withManualStops(withField(ledger, "identity", identities), oldLedger, world, change);
+    const updatedLedger = withSavedEgress(withStops, world, change);
     return withRecordedDependents(updatedLedger, world, forRoles(everyRole, change), resumedRetirements(oldLedger));
   },
   notes: formerMemberNotes,

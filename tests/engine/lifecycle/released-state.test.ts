@@ -52,6 +52,7 @@ function settingsAt(stored: readonly Resource[]): Settings {
   });
 }
 const silent = {
+  sharedFacts: {},
   pages: { log: { command: {} }, markPending: () => undefined, addNote: () => undefined },
 } as unknown as Session;
 

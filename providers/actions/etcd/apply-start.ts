@@ -1,0 +1,25 @@
+/** Starts an etcd member that an earlier run stopped. */
+import { masterLogsCommand } from "../../cluster/commands.ts";
+import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
+import { moveManifestBack } from "../static-pods/apply.ts";
+import { queryMember } from "./apply-view.ts";
+import { startEtcdServiceCommand } from "./stopped-members.ts";
+
+/** Without a quorum, the other members fail their liveness probes. This covers the kubelet's longest back-off. */
+export const quorumSeconds = 420;
+
+export async function startMember(context: StepContext, { host, isService }: Step<"start-member">): Promise<void> {
+  const options = { what: `starting ${etcdUnit}`, deadline: quorumSeconds };
+  if (isService) await remoteHostOf(context, host).run(`${startEtcdServiceCommand} 2>&1`, options);
+  else await moveManifestBack(context, host, etcdPod.manifest);
+  const logs = isService ? `journalctl -u ${etcdUnit}` : masterLogsCommand("etcd");
+  const fix = `Run \`${logs}\` on ${host}, and check etcd on the other hosts. Then run \`${pulumiCli("up")}\` again.`;
+  await pollUntilDone(context, { what: `the etcd member on ${host} is healthy`, fix }, quorumSeconds, async () => {
+    const { etcd, seen } = await queryMember(context, host);
+    return etcd?.healthy === true ? { done: true } : { seen: etcd?.detail ?? seen };
+  });
+}

@@ -1,0 +1,99 @@
+/** A leaving leader is stopped before its member is removed. If another member fails then, etcd can lose its quorum. */
+import { enableManifestCommand, unitCommand } from "../../cluster/commands.ts";
+import { type MasterFacts, etcdConfReader, hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
+import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
+import { allEtcdHosts, identityOf } from "../../engine/model/identity.ts";
+import { matchingMembers } from "../../engine/model/members.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { isAddressOf } from "../../formats/addresses.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { hostAndPort, parseInitialCluster } from "../../formats/etcd/conf.ts";
+import { ifReachable } from "../../formats/facts.ts";
+import { type Explanation, verbatim } from "../../formats/text/explained-error.ts";
+import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    /** Starts a stopped member with its own data. Unlike `join-member`, it needs no quorum and never adds a member. */
+    "start-member": { readonly isService: boolean };
+  }
+}
+
+export const startEtcdServiceCommand = unitCommand("enable --now", etcdUnit);
+
+const startEtcdCommand = (facts: MasterFacts): string =>
+  hasEtcdManifest(facts) ? enableManifestCommand(etcdPod.manifest) : startEtcdServiceCommand;
+
+export const startMemberStep = (host: string, facts: MasterFacts): Step => ({
+  do: "start-member",
+  host,
+  isService: !hasEtcdManifest(facts),
+  title: "start the etcd member that an earlier run stopped, and wait until it is healthy",
+  commands: [startEtcdCommand(facts)],
+});
+
+export const reachableEtcdHosts = (world: World, change: Change): Record<string, MasterFacts> =>
+  mapValues(allEtcdHosts(change), (_address, name) => ifReachable(world.hosts[name]));
+
+/** A member without a quorum still returns its list, but only until its liveness probe restarts it. */
+export const memberLists = (world: World, change: Change) =>
+  Object.values(reachableEtcdHosts(world, change)).flatMap(({ etcd }) => (etcd ? [etcd.members] : []));
+
+/** Finds the hosts whose etcd is disabled and has its data, and whose member does not appear to be removed. */
+export function stoppedMembers(world: World, change: Change): Record<string, MasterFacts> {
+  const [hosts, lists] = [reachableEtcdHosts(world, change), memberLists(world, change)];
+  return filterKeys(hosts, (name, facts) => {
+    if (runsEtcd(facts) || !facts.etcdData || !(hasEtcdManifest(facts) || facts.etcdService)) return false;
+    return lists.length > 0
+      ? lists.every((list) => matchingMembers(name, change, list).some(({ started }) => started))
+      : initialPeerUrls(world, change).some((url) => isUrlOf(name, url, change));
+  });
+}
+
+const isUrlOf = (name: string, url: string, change: Change): boolean =>
+  isAddressOf(identityOf(name, change), hostAndPort(url)?.host ?? "");
+
+/** Returns the peers in the running members' etcd.conf. A member is deleted there right after its removal. */
+const initialPeerUrls = (world: World, change: Change): string[] =>
+  Object.values(reachableEtcdHosts(world, change))
+    .filter(runsEtcd)
+    .flatMap(
+      (facts) =>
+        undefinedIfRefused(() => parseInitialCluster(facts.files.etcdConf?.text ?? "", etcdConfReader(facts))) ?? [],
+    )
+    .map(({ url }) => url);
+
+/** `doctor` has no state, so it does not query a host whose entry was deleted. Only the other members name it. */
+function undeclaredPeers(world: World, change: Change): string[] {
+  const [list] = memberLists(world, change);
+  const urls = list?.flatMap(({ peerURLs }) => peerURLs.slice(0, 1)) ?? initialPeerUrls(world, change);
+  const declared = Object.keys(allEtcdHosts(change));
+  return [...new Set(urls.filter((url) => !declared.some((name) => isUrlOf(name, url, change))))];
+}
+
+/** Refuses because etcd is down. @param lastResort the fix if no stopped member could bring the quorum back */
+export function etcdDownRefusal(
+  world: World,
+  change: Change,
+  problem: Pick<Explanation, "summary" | "details"> = {
+    summary: "Could not read the etcd member list from any remaining host.",
+  },
+  lastResort = "Check that etcd is running and healthy on the remaining etcd hosts.",
+): Refusal {
+  const commands = Object.entries(mapValues(stoppedMembers(world, change), startEtcdCommand));
+  const peers = escapeControls(truncatedList(undeclaredPeers(world, change), 3));
+  if (commands.length === 0 && peers === "") return new Refusal("etcd-down", { ...problem, fix: lastResort });
+  const fix = [
+    commands.length > 0
+      ? `etcd is disabled on ${commands.map(([host]) => host).join(", ")}. Starting it may bring the quorum back without any loss of data.`
+      : `The members also list ${peers}, which is not in the stack configuration. Check whether etcd is stopped there.`,
+    `If an unfinished retirement stopped that member, \`${pulumiCli("up")}\` plans to start it again, provided that this is known to help.`,
+    ...commands.flatMap(([host, command]) => [`To start the member yourself, run this on ${host}:`, verbatim(command)]),
+    `See "etcd lost its quorum" in ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md")}.`,
+  ];
+  const remedies = commands.map(([host, command]) => ({ do: "run", host, command }) as const);
+  return new Refusal("etcd-down", { ...problem, fix }, { remedies: [...remedies, { do: "manual" }] });
+}

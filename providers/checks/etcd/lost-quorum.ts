@@ -1,0 +1,96 @@
+/** Decides whether a run starts the member that an earlier run stopped, because etcd has since lost its quorum. */
+import {
+  reachableEtcdHosts,
+  memberLists,
+  startMemberStep,
+  stoppedMembers,
+} from "../../actions/etcd/stopped-members.ts";
+import { faultTolerance, quorum } from "../../cluster/etcd/quorum.ts";
+import { runsEtcd } from "../../cluster/master/facts.ts";
+import type { Recovery } from "../../engine/ledger/decision.ts";
+import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
+import {
+  type Ledger,
+  type Operation,
+  isReturn,
+  isUnfinished,
+  mustNotStartServices,
+  updateOperations,
+} from "../../engine/ledger/ledger.ts";
+import { withOnlyStaying } from "../../engine/model/change-edits.ts";
+import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { allEtcdHosts, describeMachineChange } from "../../engine/model/identity.ts";
+import { matchingMembers } from "../../engine/model/members.ts";
+import { requireMasterFacts } from "../../engine/model/planner.ts";
+import { afterReturn } from "../../engine/model/returns.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { filterKeys } from "../../formats/collections.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
+import { asEtcdMembers } from "../../formats/roles.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
+
+/** True for an unfinished removal that began while the member ran, and for the unfinished reversal of one. */
+function mayHaveStoppedMember(operation: Operation | undefined): boolean {
+  if (!operation || !isUnfinished(operation) || mustNotStartServices(operation)) return false;
+  if (operation.wasEtcdOff === true || operation.listsOnly === true) return false;
+  return operation.direction === "out" || (isReturn(operation) ? !operation.wasOut : operation.source === "disk");
+}
+
+function wasStoppedByRun(name: string, oldLedger: Ledger, world: World, change: Change): boolean {
+  const { operations = {}, identity = {} } = closeFinishedOperations(oldLedger, world, change).hosts[name] ?? {};
+  const members = memberLists(world, change).flatMap((list) => matchingMembers(name, change, list));
+  return (
+    [operations.master, operations.etcd].some(mayHaveStoppedMember) &&
+    members.every(({ id }) => id === (identity.member ?? id)) &&
+    describeMachineChange(ifReachable(world.hosts[name])?.identity.machineId ?? "", identity.machine) === undefined
+  );
+}
+
+/** Records which members somebody else has stopped, perhaps for a good reason. No recovery starts those. */
+export function withManualStops(ledger: Ledger, oldLedger: Ledger, world: World, change: Change): Ledger {
+  const stopped = stoppedMembers(world, change);
+  return updateOperations(ledger, ({ name, operation }) => {
+    if (operation.state !== "open") return undefined;
+    return { wasEtcdOff: (name in stopped && !wasStoppedByRun(name, oldLedger, world, change)) || undefined };
+  });
+}
+
+/** Checks that etcd has no leader, and that one more member would give it a quorum. */
+function isOneMemberShort(world: World, change: Change): boolean {
+  const hosts = Object.values(reachableEtcdHosts(world, change));
+  if (hosts.some(({ etcd }) => etcd?.healthy === true || (etcd?.status?.leaderId ?? "0") !== "0")) return false;
+  const [running, [list]] = [hosts.filter(runsEtcd).length, memberLists(world, change)];
+  if (list !== undefined) return running + 1 >= quorum(list.length);
+  // Without a list, the member is known to be in etcd only if the others would have a quorum after its removal.
+  const others = Object.keys(allEtcdHosts(change)).length - 1;
+  return faultTolerance(others) > 0 && running >= quorum(others);
+}
+
+export function findQuorumRecovery(world: World, change: Change, oldLedger: Ledger): Recovery | undefined {
+  if (!isOneMemberShort(world, change)) return undefined;
+  const name = Object.keys(stoppedMembers(world, change)).find((host) =>
+    wasStoppedByRun(host, oldLedger, world, change),
+  );
+  const hosts = { ...asEtcdMembers(allEtcdHosts(change)), ...stayingHosts(afterReturn(change)) };
+  const reachable = withOnlyStaying(
+    change,
+    filterKeys(hosts, (host) => isReachable(world.hosts[host])),
+  );
+  // The lock needs a master.
+  if (name === undefined || stayingMasters(reachable).length === 0) return undefined;
+  return {
+    title: `Start the etcd member of ${name} again`,
+    reason: "etcd has no quorum, because another member failed while this one was stopped",
+    result: `etcd has its quorum again, with the member of ${name}.`,
+    next: [
+      `Repair the host whose member failed, or delete its entry to retire it. To keep ${name} instead of that host, make sure that the entry of ${name} is as it was before.`,
+      `Then run \`${pulumiCli("up")}\` again.`,
+    ],
+    change: reachable,
+    plan: (current) => {
+      const facts = requireMasterFacts(current, name);
+      return name in stoppedMembers(current, change) ? [startMemberStep(name, facts)] : [];
+    },
+    summarize: () => ({ what: "etcd", on: `start the member of ${name}; wait until it is healthy` }),
+  };
+}

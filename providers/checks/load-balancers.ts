@@ -8,6 +8,7 @@ import {
   isStatsRowOf,
   sectionsServedOnlyBy,
 } from "../cluster/haproxy/server-state.ts";
+import { forgottenBalancerRisk } from "../engine/ledger/shared-balancers.ts";
 import { hasOperation, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
 import {
   type PreflightCheck,
@@ -21,7 +22,7 @@ import { identityAtBalancer } from "../engine/model/pools.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import type { HostIdentity } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
-import { adviceToReach, describeUnreachable, ifReachable, isReachable } from "../formats/facts.ts";
+import { type Unreachable, adviceToReach, describeUnreachable, ifReachable, isReachable } from "../formats/facts.ts";
 import { type Bind, bindsReachingHosts, describeBind, isBoundAt } from "../formats/haproxy/binds.ts";
 import { type ServerFileEntry, apiLines } from "../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../formats/haproxy/refusals.ts";
@@ -29,22 +30,41 @@ import type { Explanation } from "../formats/text/explained-error.ts";
 import { manualPathInProject } from "../formats/text/own-command.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
-import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
+import { type Remedy, Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
 import { findBrokenHosts } from "./broken-hosts.ts";
 
 export const checkLoadBalancers: PreflightCheck = (world, change) => {
   const { withApiDown } = findBrokenHosts(world, change);
   const results = Object.entries(world.balancers).map(([name, facts]) => {
     if (isReachable(facts)) return checkLoadBalancer(name, facts, change, withApiDown);
-    const explanation = {
-      summary: `The load balancer ${name} ${describeUnreachable(facts)}.`,
-      details: capitalizeReason(facts.unreachable),
-      fix: `${adviceToReach(name, facts)}, or correct its entry in \`openshift-masters:loadBalancers\`.`,
-    };
-    return { refusals: [new Refusal("balancer-unreachable", explanation, { about: name, remedies: ["repair"] })] };
+    return { refusals: [refuseUnreachableBalancer(name, facts, world, change)] };
   });
   return mergeCheckResults([...results, { notes: commandPoolNotes(change) }]);
 };
+
+/** A change can go on without a load balancer only if its clients, which include the kubelets, have another one. */
+function refuseUnreachableBalancer(name: string, facts: Unreachable, world: World, { settings }: Change): Refusal {
+  const others = Object.entries(settings.loadBalancers).flatMap(([other, { kind }]) =>
+    kind === "command" || ifReachable(world.balancers[other])?.active === true ? other : [],
+  );
+  const risk = forgottenBalancerRisk(name);
+  const explanation = {
+    summary: `The load balancer ${name} ${describeUnreachable(facts)}.`,
+    details: capitalizeReason(facts.unreachable),
+    fix: [
+      `${adviceToReach(name, facts)}, or correct its entry in \`openshift-masters:loadBalancers\`.`,
+      "To continue without it instead:",
+      others.length > 0
+        ? `- Make sure that its clients, including the nodes, reach the API through ${others.join(" or ")}.`
+        : "- No other load balancer works, and the nodes need one to reach the API. Set up a new one, point the cluster's API name or virtual IP to it, and add its entry.",
+      `- Delete the entry of ${name} from \`openshift-masters:loadBalancers\`, and acknowledge \`${risk}\`.`,
+      `- Keep clients away from ${name} until its pools are updated. See "A load balancer is dead" in ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md")}.`,
+    ],
+  };
+  const forget: Remedy = { do: "delete-balancer", hosts: [name], and: { do: "acknowledge", risk } };
+  const remedies = ["repair", others.length > 0 ? forget : { do: "manual" as const }] as const;
+  return new Refusal("balancer-unreachable", explanation, { about: name, remedies });
+}
 
 /** Checks `apiPort` of each load balancer of kind `command`. A wrong port would take all masters out of service. */
 export const checkCommandPorts: PreflightCheck = ({ hosts }, change) => {

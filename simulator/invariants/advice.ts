@@ -46,6 +46,7 @@ const hostActions: Record<Extract<Remedy, { hosts: unknown }>["do"], HostEffect>
     }
   },
   "delete-entry": (stack, host) => stack.deleteLine(host, "masters").deleteLine(host, "etcd"),
+  "delete-balancer": (stack, host) => stack.deleteLine(host, "loadBalancers"),
   "leave-etcd": ({ config }, host) => Object.assign(config.masters[host] ?? {}, { etcd: false }),
   "keep-etcd": ({ config }, host) => delete config.masters[host]?.etcd,
   repair: changeMachine({ powered: true, ssh: true, commandError: undefined, missingFiles: [] }),

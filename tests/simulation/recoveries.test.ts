@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
+import { followAdvice } from "../../simulator/invariants/advice.ts";
 import { hasRecovered } from "../../simulator/invariants/second-run.ts";
 import { type ClusterShape, setPower, site } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
@@ -233,5 +234,51 @@ describe("reversing a retirement while another master is broken", () => {
     const { steps } = await quickUp(stack.deleteLine(fourth), killAt("remove-member"));
     assert.ok(steps.some((step) => step.do === "backup" && step.host === fourth));
     await finish(stack.putLine(fourth), fourth);
+  });
+});
+
+describe("a dead load balancer", () => {
+  const [dead, other] = ["lb-0.example.com", "lb-1.example.com"];
+  const forget = (stack: Stack): Stack => stack.deleteLine(dead).acknowledge(`balancer-forgotten:${dead}`);
+
+  /** The machine is deleted, so the advice to repair it has no effect. */
+  async function loseAndFollowAdvice(stack: Stack): Promise<Stack> {
+    const { machines } = stack.cluster;
+    machines.splice(machines.indexOf(stack.cluster.machine(dead)), 1);
+    const outcome = await followAdvice(stack, stack.config, (await stack.preflight()).reasons);
+    assert.ok("moves" in outcome);
+    for (const move of outcome.moves) move.apply(stack);
+    assert.deepEqual(Object.keys(stack.config.loadBalancers), [other]);
+    return stack;
+  }
+
+  it("is given up as advised, at any step of a retirement", async () => {
+    await afterEachKill((await adopt()).deleteLine(fourth), async (stack) => finish(await loseAndFollowAdvice(stack), leader));
+  });
+
+  it("is given up as advised, in a reversal while a master is dead too", async () => {
+    const stack = retireDead(await interrupted(killAt("drain")), third).putLine(leader);
+    await finish(await loseAndFollowAdvice(stack), leader);
+  });
+
+  it("stops the run in which it dies, and its outdated pool is reported when it returns", async () => {
+    const stack = (await adopt()).deleteLine(fourth);
+    const { error } = await stack.up({ incident: { at: "balance", happen: () => powerOff(stack, dead) } });
+    assert.match(error, /lb-0/);
+    await finish(forget(stack), leader);
+    setPower(stack.cluster, stack.cluster.machine(dead), true);
+    const { notes } = await quickUp(stack.putLine(dead).acknowledge());
+    assert.match(notes.join(), /master-3.* was retired, but appears again in the haproxy backend on lb-0/);
+  });
+
+  it("must be replaced if it was the only one", async () => {
+    const stack = await adopt();
+    await quickUp(stack.deleteLine(other).acknowledge(`balancer-forgotten:${other}`));
+    await quickUp(stack.deleteLine(fourth), killAt("restart-master", "within"));
+    const { reasons, refusal } = await powerOff(stack, dead).preflight();
+    assert.match(refusal, /No other load balancer works.* Set up a new one/);
+    assert.deepEqual(reasons[0]?.remedies.map((remedy) => remedy.do), ["repair", "manual"]);
+    await finish(forget(stack).putLine(other), leader);
+    assert.doesNotMatch(stack.cluster.machine(other).haproxy?.loaded ?? "", /master3/);
   });
 });

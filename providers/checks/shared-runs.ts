@@ -183,12 +183,23 @@ function refuseConflict(operations: readonly RunOperation[], input: DecisionInpu
     if (arrivals.length === 0 || otherOperations.length === 0) continue;
     const firstOperations = arrivals.filter((item) => !otherOperations.includes(item));
     const { fix, remedy } = conflictAdvice(arrivals, otherOperations, input);
+    // Another refusal may have advised the removal, for a fault that is not known here. Undoing it would be a loop.
+    const mayBeUrgent =
+      otherOperations.every(({ isNew, kind }) => isNew && (kind === "retirement" || kind === "member removal")) &&
+      arrivals.every(({ kind }) => kind !== "reversal");
+    const otherOrder = mayBeUrgent ? [conflictAdvice(arrivals, [], input)] : [];
     const explanation = {
       summary: "The stack configuration contains changes that need separate runs.",
       details: `A single run cannot combine ${describeOperations(firstOperations)} with ${describeOperations(otherOperations)}.`,
-      fix,
+      fix: [
+        fix,
+        ...otherOrder.flatMap((advice) => [
+          `If a fault means that ${describeOperations(otherOperations)} cannot wait, do this instead:`,
+          advice.fix,
+        ]),
+      ].flat(),
     };
-    return [new Refusal(code, explanation, { remedies: [remedy] })];
+    return [new Refusal(code, explanation, { remedies: [remedy, ...otherOrder.map((advice) => advice.remedy)] })];
   }
   return [];
 }
@@ -199,7 +210,9 @@ function conflictAdvice(
   input: DecisionInput,
 ): { fix: Paragraphs; remedy: Remedy } {
   const up = `\`${pulumiCli("up")}\``;
-  const postponableGroup = [otherOperations, arrivals].find((operations) => operations.every(({ isNew }) => isNew));
+  const postponableGroup = [otherOperations, arrivals].find(
+    (operations) => operations.length > 0 && operations.every(({ isNew }) => isNew),
+  );
   if (postponableGroup !== undefined) {
     const fix = `Make one change at a time. Undo your change for ${namesOf(postponableGroup)} in the stack configuration and run ${up}. Then make that change again in a second run.`;
     return { fix, remedy: { do: "undo-edit", hosts: hostsOf(postponableGroup) } };

@@ -7,6 +7,7 @@ import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
 import { followAdvice } from "../../simulator/invariants/advice.ts";
 import { hasRecovered } from "../../simulator/invariants/second-run.ts";
 import { type ClusterShape, setPower, site } from "../../simulator/model/install.ts";
+import { cureMachine, makeSick } from "../../simulator/model/sickness.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Run, Stack, UpOptions } from "../../simulator/stack.ts";
 import { sampleOf } from "../support/samples.ts";
@@ -140,6 +141,18 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
     assert.doesNotMatch(refusal, backupAdvice);
   });
 
+  it("refuses each recovery in the preview until the host can start its pods", async () => {
+    const stack = retireDead(await withoutQuorum(), third).putLine(leader);
+    for (const advice of [/etcd has no quorum until/, /Or leave master-0/]) {
+      makeSick(stack.cluster, stack.cluster.machine(leader), "runtime-hung");
+      const { reasons, refusal } = await stack.preflight();
+      assert.equal(reasons[0]?.code, "runtime-down");
+      assert.match(refusal, advice);
+      cureMachine(stack.cluster, stack.cluster.machine(leader));
+      await recover(stack);
+    }
+  });
+
   it("never starts a removed member", async () => {
     const stack = powerOff(await interrupted(killAt("remove-member", "after"), { masters: 3 }), third);
     assert.match(await refusalOfUp(stack), backupAdvice);
@@ -215,6 +228,11 @@ describe("reversing a retirement while another master is broken", () => {
   it("advises postponing the restore, and not the sick master's retirement, once the member is removed", async () => {
     const stack = await adopt();
     await quickUp(stack.deleteLine(fourth));
+    const either = await stack.copy().putLine(fourth).deleteLine(second).preflight();
+    assert.deepEqual(
+      either.reasons[0]?.remedies,
+      [second, fourth].map((host) => ({ do: "undo-edit", hosts: [host] })),
+    );
     const { reasons } = await retireSick(stack.putLine(fourth), second).preflight();
     assert.deepEqual(reasons[0]?.remedies, [{ do: "undo-edit", hosts: [fourth] }]);
     await quickUp(stack.deleteLine(fourth));
@@ -253,7 +271,9 @@ describe("a dead load balancer", () => {
   }
 
   it("is given up as advised, at any step of a retirement", async () => {
-    await afterEachKill((await adopt()).deleteLine(fourth), async (stack) => finish(await loseAndFollowAdvice(stack), leader));
+    await afterEachKill((await adopt()).deleteLine(fourth), async (stack) =>
+      finish(await loseAndFollowAdvice(stack), leader),
+    );
   });
 
   it("is given up as advised, in a reversal while a master is dead too", async () => {
@@ -277,7 +297,10 @@ describe("a dead load balancer", () => {
     await quickUp(stack.deleteLine(fourth), killAt("restart-master", "within"));
     const { reasons, refusal } = await powerOff(stack, dead).preflight();
     assert.match(refusal, /No other load balancer works.* Set up a new one/);
-    assert.deepEqual(reasons[0]?.remedies.map((remedy) => remedy.do), ["repair", "manual"]);
+    assert.deepEqual(
+      reasons[0]?.remedies.map((remedy) => remedy.do),
+      ["repair", "manual"],
+    );
     await finish(forget(stack).putLine(other), leader);
     assert.doesNotMatch(stack.cluster.machine(other).haproxy?.loaded ?? "", /master3/);
   });

@@ -1,13 +1,13 @@
 /** Asks each host whether it can do what the planned steps need of it. */
 import { noFactsReason } from "../../checks/list-of-masters/advice.ts";
 import { declaredResources } from "../../engine/lifecycle/declared-resources.ts";
-import type { FactCollector } from "../../engine/lifecycle/fact-access.ts";
+import type { FactCollector, FactSource } from "../../engine/lifecycle/fact-access.ts";
 import { type Chain, type StepContext, actionOf } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { changeToPlan } from "../../engine/model/declared-hosts.ts";
 import { type Need, type NeedVerdict, isHostNeed } from "../../engine/model/need.ts";
 import type { Step } from "../../engine/model/step.ts";
-import type { Change, World } from "../../engine/model/world.ts";
+import type { Change, Observation, World } from "../../engine/model/world.ts";
 import { groupBy, mapValuesAsync } from "../../formats/collections.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -31,7 +31,16 @@ export async function collectFitness(
   ...[session, baseWorld, change, collect]: Parameters<FactCollector>
 ): Promise<Partial<World>> {
   const world = Object.assign({ ...baseWorld }, ...(await Promise.all(factsForPlans.map(collect)))) as World;
-  const planned = planAllResources(chain, world, change)
+  return collectFitnessForSteps(chain, session, { world, change }, planAllResources(chain, world, change));
+}
+
+export async function collectFitnessForSteps(
+  chain: Chain,
+  session: FactSource,
+  { world, change }: Observation,
+  steps: readonly Step[],
+): Promise<Partial<World>> {
+  const planned = steps
     // If such a step fails, its host is left for the next run, and this run still finishes.
     .filter((step) => step.apart !== true)
     .flatMap((step) => (actionOf(step, chain).needs?.(step) ?? []).filter(isHostNeed).map((need) => ({ step, need })))

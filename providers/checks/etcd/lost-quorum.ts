@@ -5,6 +5,7 @@ import {
   startMemberStep,
   stoppedMembers,
 } from "../../actions/etcd/stopped-members.ts";
+import { findHostProblems } from "../../actions/fitness/problems.ts";
 import { faultTolerance, quorum } from "../../cluster/etcd/quorum.ts";
 import { runsEtcd } from "../../cluster/master/facts.ts";
 import type { Recovery } from "../../engine/ledger/decision.ts";
@@ -28,6 +29,7 @@ import { filterKeys } from "../../formats/collections.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { asEtcdMembers } from "../../formats/roles.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 
 /** True for an unfinished removal that began while the member ran, and for the unfinished reversal of one. */
 function mayHaveStoppedMember(operation: Operation | undefined): boolean {
@@ -66,6 +68,20 @@ function isOneMemberShort(world: World, change: Change): boolean {
   return faultTolerance(others) > 0 && running >= quorum(others);
 }
 
+/** Without a quorum, no host can be retired instead of repaired. */
+function refuseFailingStart(name: string, { fitness, hosts }: World): Refusal[] {
+  const problems = fitness?.[name] ? findHostProblems(name, fitness[name], ifReachable(hosts[name])) : [];
+  const reason = `etcd has no quorum until the stopped member on ${name} starts, or you repair a failed member.`;
+  return problems.map(
+    ({ code, summary, details, fix }) =>
+      new Refusal(
+        code,
+        { summary, details, fix: [fix, reason] },
+        { about: name, remedies: ["repair", { do: "manual" }] },
+      ),
+  );
+}
+
 export function findQuorumRecovery(world: World, change: Change, oldLedger: Ledger): Recovery | undefined {
   if (!isOneMemberShort(world, change)) return undefined;
   const name = Object.keys(stoppedMembers(world, change)).find((host) =>
@@ -83,10 +99,11 @@ export function findQuorumRecovery(world: World, change: Change, oldLedger: Ledg
     reason: "etcd has no quorum, because another member failed while this one was stopped",
     result: `etcd has its quorum again, with the member of ${name}.`,
     next: [
-      `Repair the host whose member failed, or delete its entry to retire it. To keep ${name} instead of that host, make sure that the entry of ${name} is as it was before.`,
+      `Repair the host whose member failed, or delete its entry to retire it. You can still keep ${name}, with its original entry.`,
       `Then run \`${pulumiCli("up")}\` again.`,
     ],
     change: reachable,
+    check: (current) => ({ refusals: refuseFailingStart(name, current) }),
     plan: (current) => {
       const facts = requireMasterFacts(current, name);
       return name in stoppedMembers(current, change) ? [startMemberStep(name, facts)] : [];

@@ -19,6 +19,7 @@ import { findBrokenHosts } from "../broken-hosts.ts";
 import { checkLoadBalancers } from "../load-balancers.ts";
 import { checkChangedHosts } from "../reaching-the-hosts/changed-hosts.ts";
 import { refuseMixedUpAddresses } from "../reaching-the-hosts/wrong-addresses.ts";
+import { checkSickHosts } from "../sick-hosts.ts";
 import { checkReturns, refuseWrongReturnHost } from "./returning-masters.ts";
 
 /** The files that list all masters are left to the next run, which knows what becomes of the other hosts. */
@@ -80,7 +81,9 @@ export function findEarlyReversal(
     check: (...facts) => {
       const refusals = [...refuseWrongReturnHost(...facts), ...refuseMixedUpAddresses(...facts)];
       if (refusals.length > 0) return { refusals };
-      const results = [checkReturns, checkLoadBalancers].map((check) => check(...facts, lastUp.before, plans));
+      const results = [checkReturns, checkLoadBalancers, checkSickHosts].map((check) =>
+        check(...facts, lastUp.before, plans),
+      );
       return mergeCheckResults([checkChangedHosts(...facts, lastUp), ...results]);
     },
     // Restoring the Node marks the reversal as done, so that step comes last.

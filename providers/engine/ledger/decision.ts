@@ -23,8 +23,8 @@ export interface Recovery {
   /** Has only the hosts that take part. No other host is queried or locked. */
   readonly change: Change;
   readonly extraFacts?: readonly ExtraFacts[];
-  /** Replaces Preflight's checks. */
-  readonly check?: (world: World, change: Change) => Partial<PreflightResult>;
+  /** Replaces Preflight's checks. `world.fitness` covers the steps of `plan`. */
+  readonly check: (world: World, change: Change) => Partial<PreflightResult>;
   readonly plan: Planner;
   readonly summarize: DeclaredPlans["summarize"];
 }

@@ -7,7 +7,7 @@ import type { PreflightResult } from "../model/check-result.ts";
 import type { DeclaredPlans, ResourcePlans } from "../model/resource-plans.ts";
 import type { SharedFacts } from "../model/shared-facts.ts";
 import type { Step, StepRecord } from "../model/step.ts";
-import type { Change, ExtraFacts, World } from "../model/world.ts";
+import type { Change, ExtraFacts, Observation, World } from "../model/world.ts";
 import type { ResourceDeclaration } from "./declared-resources.ts";
 import type { LocalProbes } from "./probes.ts";
 import type { Session, StepActions } from "./session.ts";
@@ -43,6 +43,7 @@ export interface ResourceDefinition<I = object, O = object> extends ResourceDecl
 export interface RunDecider<I = object> {
   decide(session: Session, olds: Partial<I>, stored: Ledger): Promise<Decision>;
   findRecovery(world: World, change: Change, decision: Decision, plans: ResourcePlans): Recovery | undefined;
+  checkRecovery(session: Session, recovery: Recovery, observed: Observation): Promise<PreflightResult>;
   checkChange(
     world: World,
     change: Change,

@@ -102,7 +102,9 @@ async function checkUntilStable(
   for (let hasAnnounced = false; ; hasAnnounced = true) {
     const ledger = await decide();
     const observed = await (asRecovery(call) ?? call).observe(ledger, extras);
-    const result = checkOnce(call, observed);
+    const { recovery } = call.session.sharedFacts.decision ?? {};
+    const result =
+      (recovery && (await call.kind.checkRecovery?.(call.session, recovery, observed))) ?? checkOnce(call, observed);
     if (result.transient.length === 0 || result.refusals.length > 0 || clock.now() >= deadline)
       return { ...observed, result: { ...result, refusals: [...result.refusals, ...result.transient] } };
     if (!hasAnnounced)
@@ -116,8 +118,7 @@ async function checkUntilStable(
 
 function checkOnce({ kind, session, oldHosts }: ResourceCall, { world, change }: Observation): PreflightResult {
   const { decision = noDecision } = session.sharedFacts;
-  const { refusals, ignoredMasters, remarks, recovery } = decision;
-  if (recovery) return mergeCheckResults([recovery.check?.(world, change) ?? {}]);
+  const { refusals, ignoredMasters, remarks } = decision;
   // If Preflight refused to decide which hosts leave, skip the checks, because they could examine the wrong host.
   if (refusals.length > 0) return { refusals, transient: [], notes: [] };
   const before = oldHosts && withoutHosts(oldHosts, ignoredMasters);

@@ -4,7 +4,8 @@ import type { RefusalCode } from "./refusal-codes.ts";
 /** `undo-edit` puts an entry back as it was before the change. `repair` makes a host reachable and healthy. */
 type HostAction =
   | "undo-edit"
-  | "delete-entry" | "delete-balancer"
+  | "delete-entry"
+  | "delete-balancer"
   | "leave-etcd"
   | "keep-etcd"
   | "repair"

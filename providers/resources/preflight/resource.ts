@@ -1,4 +1,5 @@
 /** Runs first, checks the planned change, and reports all reasons to refuse it at once. It never modifies a host. */
+import { collectFitnessForSteps } from "../../actions/fitness/collect.ts";
 import { withSavedEgress } from "../../actions/remembered-egress.ts";
 import { resumedRetirements, withRecordedDependents } from "../../checks/dependents/check.ts";
 import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
@@ -10,11 +11,13 @@ import { refuseFreshMachines } from "../../checks/list-of-masters/new-machines.t
 import { refuseWrongReturnHost } from "../../checks/list-of-masters/returning-masters.ts";
 import { declaredHostsIn, fieldByHost, withField } from "../../engine/ledger/ledger.ts";
 import type { ResourceDefinition, RunDecider } from "../../engine/lifecycle/resource-definition.ts";
+import { mergeCheckResults } from "../../engine/model/check-result.ts";
 import { everyRole, forRoles } from "../../engine/model/nodes.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { collectDecisionFacts } from "./collect.ts";
 import { decide } from "./decide.ts";
 import { runPreflightChecks } from "./run-checks.ts";
@@ -64,6 +67,11 @@ export const preflight = {
   },
   findRecovery: (world, change, decision, plans) =>
     findQuorumRecovery(world, change, decision.oldLedger) ?? findEarlyReversal(world, change, decision, plans),
+  checkRecovery: async (session, { plan, check }, { world, change }) => {
+    const steps = undefinedIfRefused(() => plan(world, change)) ?? [];
+    const fitness = await collectFitnessForSteps(session.chain, session, { world, change }, steps);
+    return mergeCheckResults([check({ ...world, ...fitness }, change)]);
+  },
   checkChange: (world, change, before, { ledger, oldLedger, acknowledged, migrationRefusals }, plans) => {
     const redeclareRefusals = refuseInvalidReturn(world, change, before, oldLedger);
     const earlyRefusals =

@@ -18,6 +18,8 @@ import { startSshd } from "../remote/sshd.ts";
 
 const name = "master-0.example.com";
 const etcdFiles = { "etcd/etcd.conf": "", "etcd/ca/ca.crt": "crt", "etcd/ca/ca.key": "key", "etcd/ca/serial": "0A\n" };
+/** Every access to this pod volume hangs, because it is a FUSE mount that nothing serves. */
+const volume = "mounted/openshift.local.volumes/nfs";
 const masterFiles = {
   ...etcdFiles,
   "origin/master/master-config.yaml": "",
@@ -26,6 +28,7 @@ const masterFiles = {
   "origin/master/ca.serial.txt": "1F\n",
   "origin/node/pods/disabled/apiserver.yaml": "spec: { volumes: [hostPath: { path: /etc/mounted }] }",
   "mounted/file": "x",
+  [`${volume}/file`]: "",
 };
 
 /** @param damage debugfs commands for the disk. They can write the 8 MB file `large`. */
@@ -41,6 +44,10 @@ async function sickHost(t: TestContext, files: Record<string, string>, damage: r
   for (const command of damage) execFileSync("debugfs", ["-w", "-R", command, "disk"], inRoot);
   const mounts = `mount -t tmpfs -o mode=755 none /run; mkdir /run/lock /run/sshd
 mount -o loop,ro ${root}/disk ${root}/etc; mount -t overlay -o lowerdir=${root}/etc:/etc none /etc
+if [ -d /etc/${volume} ]; then
+  exec 7<>/dev/fuse; mount -i -c -t fuse -o fd=7,rootmode=40000,user_id=0,group_id=0 none /etc/${volume}
+  tail --pid=$$ -f /dev/null 2>/dev/null &
+fi
 for folder in /tmp /var/tmp; do mount -o bind,ro $folder $folder; done; mount -o remount,bind,ro /`;
   const sshd = await startSshd([], undefined, mounts);
   t.after(() => sshd.stop().finally(() => rmSync(root, { recursive: true })));

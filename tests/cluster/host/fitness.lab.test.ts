@@ -1,0 +1,103 @@
+/** Runs the real probes against small file systems, in a mount and network namespace of their own. */
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { describe, it } from "node:test";
+import { promisify } from "node:util";
+import {
+  type FitnessFacts,
+  type FitnessQuery,
+  fitnessProbe,
+  parseFitnessFacts,
+} from "../../../providers/cluster/host/fitness.ts";
+import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
+import { masterProbe } from "../../../providers/cluster/master/probe.ts";
+import { masterPaths, volumeFolderName } from "../../../providers/cluster/paths.ts";
+
+/** `hang` mounts a FUSE file system whose server never answers. `pod` listens on a port, and has its own /mnt/private. */
+const prelude = String.raw`set -e; mount -t tmpfs none /mnt; cd /mnt; mkdir bin private; cp -a /etc etc; mount --bind etc /etc
+rm -rf /etc/origin; mkdir -p ${masterPaths.pods} ${masterPaths.masterFolder}; PATH=/mnt/bin:$PATH
+disk() { mkdir "$1"; mount -t tmpfs -o "$2" none "$1"; }
+hang() { mkdir -p "$1"; exec {fd}<>/dev/fuse; mount -i -t fuse -o fd=$fd,rootmode=40000,user_id=0,group_id=0 none "$1"; }
+fake() { printf '#!/bin/sh\n%s\n' "$2" >"$1"; chmod +x "$1"; }
+pod() { mkfifo up; export -f fake
+  unshare -m bash -c "mount -t tmpfs none private; $2; exec $NODE -e 'net.createServer().listen($1, () => console.log())'" >up &
+  read -r <up; }`;
+
+async function runOnHost(setup: string, script: string): Promise<string> {
+  const args = ["-mnpf", "--mount-proc", "bash", "-c", `${prelude}\n${setup}\nsh -c "$0" | cat`, script];
+  const env = { ...process.env, NODE: process.execPath, LC_ALL: "C" };
+  return (await promisify(execFile)("unshare", args, { env })).stdout;
+}
+
+async function fitnessAfter(setup: string, asked: Partial<FitnessQuery>): Promise<FitnessFacts> {
+  const query = { paths: [], pods: false, mounts: false, files: [], ...asked };
+  return parseFitnessFacts(await runOnHost(setup, fitnessProbe(query)), query);
+}
+
+const disks = `disk ro ro; disk full size=4k,nr_inodes=50; echo >full/a; disk few size=1m,nr_inodes=1; hang nfs; ln -s ro/a link`;
+
+describe("the probes on a sick host", { concurrency: true }, () => {
+  it("tell full, read-only and hanging disks apart, and wait for a hanging one only once", async () => {
+    const paths = ["ro/new/it's", "link", "full/a", "few", "nfs/a", "nfs/b"].map((path) => `/mnt/${path}`);
+    const { space } = await fitnessAfter(disks, { paths });
+    assert.deepEqual(
+      paths.map((path) => space[path]),
+      ["read-only", "read-only", { bytes: 0, inodes: 48 }, { bytes: 2 ** 20, inodes: 0 }, "hung", undefined],
+    );
+  });
+
+  for (const folder of ["ro", "full", "few", "nfs"])
+    it(`find no space for a backup on the disk "${folder}"`, async () => {
+      const script = masterProbe({ address: "127.0.0.1", backupDirectory: `/mnt/${folder}/backup` });
+      assert.equal(parseMasterFacts(await runOnHost(disks, script), () => undefined).freeForBackup, 0);
+    });
+
+  it("name every pod volume that hangs", async () => {
+    const paths = ["a", "b"].map((uid) => `/mnt/${volumeFolderName}/pods/${uid}/volumes/data`);
+    const { hungMounts } = await fitnessAfter(paths.map((path) => `hang ${path}`).join("\n"), { mounts: true });
+    assert.deepEqual(hungMounts.toSorted(), paths);
+  });
+
+  it("ask the runtime that the kubelet uses", async () => {
+    const clients = "fake bin/docker 'exec sleep 600'; fake bin/crictl 'echo no socket >&2; exit 1'";
+    const crio = `echo '- /var/run/crio/crio.sock' >${masterPaths.nodeFolder}/node-config.yaml`;
+    assert.equal((await fitnessAfter(clients, { pods: true })).runtimeError, "timed out");
+    assert.equal((await fitnessAfter(`${clients}; ${crio}`, { pods: true })).runtimeError, "no socket");
+  });
+
+  it("read the manifests that the kubelet reads, however they were saved", async () => {
+    const setup = String.raw`cd ${masterPaths.pods}; mkdir disabled
+printf 'metadata:\n  name: master-api\n  namespace: kube-system\n' | tee apiserver.yaml .swp disabled/a >'a copy~'
+{ printf '\357\273\277'; sed 's/$/\r/' apiserver.yaml; } >windows
+echo '{"metadata": {"name": "other"}}' >other.json; echo '{ notes' >README; : >empty`;
+    const api = "kube-system/master-api";
+    assert.deepEqual((await fitnessAfter(setup, { pods: true })).manifests, {
+      "a copy~": api,
+      "apiserver.yaml": api,
+      "other.json": "default/other",
+      windows: api,
+    });
+  });
+
+  it("look for configured files where the pod looks", async () => {
+    const [lost, onHost, inImage] = [
+      `${masterPaths.masterFolder}/lost`,
+      "/mnt/private/host",
+      "/mnt/private/image",
+    ] as const;
+    const files = [{ port: 8443, paths: [lost, onHost, inImage, "/etc/passwd"] }];
+    const running = await fitnessAfter(`touch ${onHost}; pod 8443 'touch ${inImage}'`, { files });
+    assert.deepEqual(running.missingFiles, { [lost]: "missing", [onHost]: "unmounted" });
+    assert.deepEqual((await fitnessAfter("", { files })).missingFiles, { [lost]: "missing" });
+  });
+
+  it("reach the pod's etcdctl while the runtime hangs, and stop at etcd's first failure", async () => {
+    const setup = `fake bin/docker 'exec sleep 600'; fake bin/oc 'exec sleep 600'; PATH=/mnt/private:$PATH
+[ ! -e /usr/bin/etcdctl ] || mount --bind /dev/null /usr/bin/etcdctl
+pod 2379 "fake private/etcdctl 'echo asked >>/mnt/log; echo context deadline exceeded; exit 1'"`;
+    const probe = masterProbe({ address: "127.0.0.1", backupDirectory: "/mnt" });
+    const output = await runOnHost(setup, `${probe}\ncat /mnt/log`);
+    assert.equal(parseMasterFacts(output, () => undefined).etcdOutput, "context deadline exceeded");
+    assert.deepEqual(output.match(/^asked$/gm), ["asked"]);
+  });
+});

@@ -1,0 +1,172 @@
+/** The faults and ways out that the matrix of sicknesses does not cover. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { type Sickness, sicknesses } from "../../lab/sicknesses.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
+import { smallClusterRisks } from "../../simulator/config.ts";
+import { killAt } from "../../simulator/interruption.ts";
+import { applyRemedy } from "../../simulator/invariants/advice.ts";
+import { site } from "../../simulator/model/install.ts";
+import { textOf } from "../../simulator/model/machine.ts";
+import { makeSick, podWithHungVolume } from "../../simulator/model/sickness.ts";
+import { appPod } from "../../simulator/model/workloads.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { Stack } from "../../simulator/stack.ts";
+import { afterEachKill, assertNoUpdate, masterName, oneLineOf, powerOff, quickUp, refusalOfUp } from "./support.ts";
+
+const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
+
+function sick(stack: Stack, name: string, sickness: Sickness): Stack {
+  makeSick(stack.cluster, stack.cluster.machine(name), sickness);
+  return stack;
+}
+
+function append(stack: Stack, name: string, path: string, lines: string): Stack {
+  stack.cluster.edit(stack.cluster.machine(name), path, (text) => text + lines);
+  return stack;
+}
+
+/** The last remedy is the one that needs no repair. */
+async function leaveWithoutRepair(stack: Stack): Promise<void> {
+  const { reasons } = await stack.preflight();
+  applyRemedy(stack, reasons[0]?.remedies.at(-1) ?? assert.fail(), stack.config);
+  await quickUp(stack);
+}
+
+for (const sickness of sicknesses.filter((each) => /^(?:kubelet|runtime|disk|mount|stray)/.test(each)))
+  it(`with ${sickness}, an up that has nothing to do works, and so does one that takes backups`, async () => {
+    const stack = sick(await adoptedStack(), m0, sickness);
+    await assertNoUpdate(stack);
+    const { steps } = await quickUp(stack.configure({ backup: { ...stack.config.backup, stamp: "again" } }));
+    assert.ok(steps.some((step) => step.do === "backup" && step.host === m0));
+  });
+
+describe("a leaving host that cannot do its steps", () => {
+  it("is refused with the whole way out", async () => {
+    const stack = sick(await adoptedStack(), m0, "disk-read-only").deleteLine(m0);
+    assert.match(
+      await refusalOfUp(stack),
+      /writes to \/etc\/origin\/node\/pods.* 1\. Save what can be read.*--host master-0\S+=192\.168\.55\.8.* 2\. Power master-0\S+ off.* 3\. Add `host-gone:master-0/,
+    );
+  });
+
+  it("leaves, whenever during its retirement it gets sick", async () => {
+    await afterEachKill((await adoptedStack()).deleteLine(m0), async (stack) => {
+      if (!(await sick(stack, m0, "disk-read-only").up({ skipPreview: true })).succeeded)
+        await leaveWithoutRepair(stack);
+      assert.deepEqual([stack.cluster.members.length, stack.cluster.findNode(m0)], [3, undefined]);
+    });
+  });
+
+  it("is refused for a hanging volume only if its pod is to be evicted", async () => {
+    const stack = sick(await adoptedStack(), m3, "mount-hung").deleteLine(m3);
+    stack.cluster.pods.push(appPod("shop", m3));
+    assert.match(oneLineOf((await stack.copy().mustUp()).plan), /A mount on master-3\S* does not respond/);
+    stack.cluster.pods.push(appPod("files", m3, { name: podWithHungVolume }));
+    assert.match(await refusalOfUp(stack), /The drain would wait for demo\/nfs-client/);
+    await leaveWithoutRepair(stack);
+  });
+
+  it("is refused if only its Node shows the fault", async () => {
+    const stack = (await adoptedStack()).deleteLine(m3);
+    stack.cluster.node(m3).ready = false;
+    assert.match(await refusalOfUp(stack), /The Node of master-3\S+ is NotReady/);
+    await leaveWithoutRepair(stack);
+  });
+
+  it("is not to be powered off while etcd needs its member", async () => {
+    const stack = sick(sick(await adoptedStack(), m1, "etcd-damaged"), m3, "runtime-hung").deleteLine(m3);
+    const refusal = await refusalOfUp(stack.acknowledge(`member-down:${m1}`));
+    assert.match(refusal, /Do not power master-3\S+ off now/);
+    assert.doesNotMatch(refusal, /host-gone/);
+  });
+
+  it("loses its member first if etcd has only two", async () => {
+    const stack = await adoptedStack({ masters: 3 }, { acknowledge: [...smallClusterRisks] });
+    await quickUp(stack.deleteLine(m2));
+    assert.match(
+      await refusalOfUp(sick(stack, m0, "runtime-hung").deleteLine(m0)),
+      /etcdctl member remove .* Power master-0/,
+    );
+    await leaveWithoutRepair(stack);
+    assert.deepEqual(
+      stack.cluster.voters.map(({ name }) => name),
+      [m1],
+    );
+  });
+});
+
+it("a full disk on the last load balancer refuses the change before the first is edited", async () => {
+  const stack = sick(await adoptedStack(), site.balancer(1).name, "disk-full").deleteLine(m3);
+  assert.match(await refusalOfUp(stack), /A disk of lb-1\S+ has no free space.*haproxy\.cfg/);
+  await leaveWithoutRepair(stack);
+});
+
+it("doctor names a copy of a manifest, and how to move it", async () => {
+  const { masters } = await sick(await adoptedStack(), m1, "stray-manifest").doctor();
+  assert.deepEqual(
+    masters.map(({ answer }) => answer),
+    ["no", "no", "no", "no"],
+  );
+  assert.match(masters[1]?.against.join() ?? "", /mv -b \/etc\/origin\/node\/pods\/apiserver\.yaml\.bak/);
+});
+
+describe("an edit that no API server has loaded", () => {
+  const withAudit = async (policyFile: string, enabled = true): Promise<Stack> =>
+    append(
+      await adoptedStack(),
+      m1,
+      masterPaths.masterConfig,
+      `auditConfig:\n  enabled: ${String(enabled)}\n  policyFile: ${policyFile}\n`,
+    ).deleteLine(m3);
+
+  it("is named in the plan", async () => {
+    const { plan } = await (await withAudit("/etc/audit-rules/api.yaml", false)).mustUp();
+    assert.deepEqual(oneLineOf(plan).match(/master-\d(?=\S* loads an earlier edit)/g), ["master-1"]);
+  });
+
+  it("is refused if the pod does not mount its file, unless the restart is postponed", async () => {
+    const stack = await withAudit("/etc/audit-rules/api.yaml");
+    assert.match(await refusalOfUp(stack), /api\.yaml \(outside the folders that the pod mounts\).*`later`/);
+    await quickUp(stack.configure({ restart: "later" }));
+    assert.match(await refusalOfUp(stack.configure({ restart: "now" })), /api\.yaml/);
+  });
+
+  it("is refused while its file is missing", async () => {
+    const stack = await withAudit("audit.yaml");
+    stack.cluster.machine(m1).missingFiles = ["/etc/origin/master/audit.yaml"];
+    assert.match(await refusalOfUp(stack), /\/etc\/origin\/master\/audit\.yaml \(does not exist\)/);
+    stack.cluster.machine(m1).missingFiles = [];
+    await quickUp(stack);
+  });
+});
+
+describe("ETCD_FORCE_NEW_CLUSTER", () => {
+  const force = (stack: Stack, name: string, value = "true"): Stack =>
+    append(stack, name, masterPaths.etcdConf, `ETCD_FORCE_NEW_CLUSTER=${value}\n`);
+
+  it("is reported on a running member, by the plan and by doctor", async () => {
+    const stack = force(force(await adoptedStack(), m1, '"True"'), m2, "false");
+    assert.match(JSON.stringify(await stack.doctor()), /ETCD_FORCE_NEW_CLUSTER is set on master-1/);
+    const { plan } = await stack.deleteLine(m3).mustUp();
+    assert.deepEqual(oneLineOf(plan).match(/(?<=ETCD_FORCE_NEW_CLUSTER is set on )master-\d/g), ["master-1"]);
+  });
+
+  it("is turned off by a rejoin", async () => {
+    const stack = await adoptedStack();
+    await quickUp(stack.putLine(m3, { etcd: false }));
+    await quickUp(force(stack, m3).putLine(m3));
+    assert.deepEqual(textOf(stack.cluster.machine(m3), masterPaths.etcdConf).match(/FORCE.*/g), [
+      "FORCE_NEW_CLUSTER=false",
+    ]);
+  });
+
+  it("refuses to start a member that a retirement stopped", async () => {
+    const stack = force(await adoptedStack(), m0);
+    await quickUp(stack.deleteLine(m0), killAt("remove-member"));
+    assert.match(await refusalOfUp(powerOff(stack.copy(), m2)), /ETCD_FORCE_NEW_CLUSTER is set on master-0/);
+    assert.match(await refusalOfUp(stack.putLine(m0)), /ETCD_FORCE_NEW_CLUSTER is set on master-0/);
+    stack.cluster.edit(stack.cluster.machine(m0), masterPaths.etcdConf, (text) => text.replace(/.*FORCE.*\n/, ""));
+    await quickUp(stack);
+  });
+});

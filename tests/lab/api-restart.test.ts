@@ -67,11 +67,18 @@ test("once DNS is changed, the master is retired, and the restart of the API ser
   );
 });
 
+test("a restart is refused while a file of the configuration is missing", async () => {
+  await runScriptOn("master-1", `mv ${etcdClientKey} ${etcdClientKey}.away`);
+  const { code, output } = await stack.set("restart", "now").upInBrief();
+  assert.notEqual(code, 0);
+  assert.match(output.replaceAll(/\s+/g, " "), /master\.etcd-client\.key \(does not exist\)/);
+});
+
 test("the reason why an API does not come back stays on screen, and the run continues once it is repaired", async () => {
   startTimes = await restarts();
-  await runScriptOn("master-1", `mv ${etcdClientKey} ${etcdClientKey}.away`);
+  await runScriptOn("master-1", `echo damaged >${etcdClientKey}`);
   let mended: Promise<PulumiRun> | undefined;
-  ran = await stack.set("restart", "now").watchedUp((output) => {
+  ran = await stack.watchedUp((output) => {
     if (output.includes("Its log ends with: "))
       mended ??= runScriptOn("master-1", `mv ${etcdClientKey}.away ${etcdClientKey}`);
   });
@@ -82,7 +89,7 @@ test("the reason why an API does not come back stays on screen, and the run cont
       ran.output,
     ) ?? [];
   assert.ok(Number(after) < 45, `after ${after ?? ""} s`);
-  assert.match(words, /master\.etcd-client\.key: no such file/);
+  assert.match(words, /PEM data in key/);
 });
 
 test("… the master whose controllers lead restarted last, and only its controllers exited", async () => {

@@ -102,6 +102,14 @@ it("a full disk on the last load balancer refuses the change before the first is
   await leaveWithoutRepair(stack);
 });
 
+for (const [sickness, cause] of [
+  ["etcd-damaged", /crash-looping.*master-logs etcd etcd/],
+  ["etcd-cert-expired", /These certificates have expired: \/etc\/etcd/],
+  ["partitioned", /sees no leader.*port 2380/],
+] as const)
+  it(`the refusal for an unhealthy member tells ${sickness} from other causes`, async () =>
+    assert.match(await refusalOfUp(sick(await adoptedStack(), m1, sickness)), cause));
+
 it("doctor names a copy of a manifest, and how to move it", async () => {
   const { masters } = await sick(await adoptedStack(), m1, "stray-manifest").doctor();
   assert.deepEqual(

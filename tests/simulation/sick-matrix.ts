@@ -20,6 +20,7 @@ type Row = readonly [
 ];
 
 const none: Cell = ["", ""];
+const alarmInRemoval: Cell = ["member-alarm", "member-alarm"];
 const everywhere = (cell: Cell): Row => [cell, cell, cell, cell, cell, cell, cell];
 
 /** The remaining API servers restart only after a retirement, a member's removal or an adoption. */
@@ -30,7 +31,7 @@ const podsRow = (code: RefusalCode): Row => [
   [code, ""],
   [code, ""],
   [code, ""],
-  [code, code],
+  ["", code],
 ];
 
 /** A node's retirement and a replacement edit no file on a remaining master. */
@@ -58,11 +59,11 @@ export const sickMatrix: Record<Sickness, readonly Cell[]> = {
   "disk-full": diskRow("disk-full"),
   "disk-read-only": diskRow("disk-read-only"),
   "etcd-damaged": memberRow,
-  "etcd-nospace": everywhere(["member-alarm", "member-alarm"]),
+  "etcd-nospace": everywhere(["etcd-alarm", "etcd-alarm"]).with(0, alarmInRemoval).with(2, alarmInRemoval),
   "api-down": everywhere(["api-not-ready", "api-not-ready"]).with(0, ["", "api-not-ready"]),
   "etcd-cert-expired": memberRow
     .with(3, ["etcd-certificate-expiry", "member-unhealthy"])
-    .with(4, ["etcd-certificate-expiry", "member-unhealthy"]),
+    .with(4, ["restore-outdated", "member-unhealthy"]),
   "mount-hung": everywhere(none),
   "stray-manifest": podsRow("manifest-duplicate").with(3, none),
   partitioned: memberRow.with(2, ["api-not-ready", "member-unhealthy"]).with(3, ["api-not-ready", "member-unhealthy"]),

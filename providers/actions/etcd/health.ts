@@ -84,6 +84,7 @@ const certificateNote = ({ text, days }: CertificateExpiry): string =>
 
 const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal => {
   const about = `${host} ${path}`;
+  const remedies = [{ do: "repair", hosts: [host] }, { do: "manual" }] as const;
   return path.startsWith(`${masterPaths.etcdFolder}/`)
     ? new Refusal(
         "etcd-certificate-expiry",
@@ -92,7 +93,7 @@ const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal =>
           details: `With an expired certificate, etcd on ${host} stops working.`,
           fix: "Renew the etcd certificates first, with the openshift-ansible playbook playbooks/openshift-etcd/redeploy-certificates.yml.",
         },
-        { about },
+        { about, remedies },
       )
     : new Refusal(
         "api-certificate-expiry",
@@ -101,7 +102,7 @@ const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal =>
           details: `With an expired certificate, the API server on ${host} would not start again after a restart.`,
           fix: "Renew the master certificates first, with the openshift-ansible playbook playbooks/openshift-master/redeploy-certificates.yml.",
         },
-        { about },
+        { about, remedies },
       );
 };
 
@@ -139,6 +140,7 @@ function findExpiringCerts(
   );
   return [
     ...certificates.flatMap(({ path, ends }) => {
+      if (!hasMember && path.startsWith(`${masterPaths.etcdFolder}/`)) return [];
       if (ends === undefined || ends - identity.time >= warnCertDays * secondsPerDay) return [];
       const secondsLeft = ends - identity.time;
       const date = new Date(ends * 1000).toISOString().slice(0, 16);

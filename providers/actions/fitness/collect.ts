@@ -1,7 +1,7 @@
 /** Asks each host whether it can do what the planned steps need of it. */
-import { noFactsReason } from "../../checks/list-of-masters/advice.ts";
-import { declaredResources } from "../../engine/lifecycle/declared-resources.ts";
+import { type StackResourceKinds, declaredResources } from "../../engine/lifecycle/declared-resources.ts";
 import type { FactCollector, FactSource } from "../../engine/lifecycle/fact-access.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
 import { type Chain, type StepContext, actionOf } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { changeToPlan } from "../../engine/model/declared-hosts.ts";
@@ -63,7 +63,7 @@ export async function checkPodStart(context: StepContext, need: Need<"pod can st
   const work = { needs: [need], steps: [] };
   const facts = isReachable(found)
     ? await session.driver.probes.fitness(host, fitnessQuery(work, found))
-    : { unknown: found?.unreachable ?? noFactsReason };
+    : { unknown: found?.unreachable ?? "no response" };
   const problems = findHostProblems(host.name, { ...work, facts }, ifReachable(found));
   return { reasons: problems.map(({ code, ...explanation }) => new Refusal(code, explanation)), waitSeconds: 60 };
 }

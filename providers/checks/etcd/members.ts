@@ -1,8 +1,10 @@
 /** Checks that the etcd members match the declared hosts, and that the remaining members are healthy. */
 import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { etcdDownRefusal } from "../../actions/etcd/stopped-members.ts";
-import type { MasterFacts } from "../../cluster/master/facts.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { masterLogsCommand } from "../../cluster/commands.ts";
+import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
+import { type MasterFacts, hasEtcdService, runsEtcd } from "../../cluster/master/facts.ts";
+import { etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { leavingHostNames, stayingAs, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, catchRefusals } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
@@ -18,7 +20,7 @@ import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { linesOfParagraphs, verbatim } from "../../formats/text/explained-error.ts";
 import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import { type Remedy, Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { Refusal, type Remedy, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { memberDownAdvice, noAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
 import { refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/half-retired.ts";
@@ -87,6 +89,7 @@ export function* refuseUnhealthyMember(
         summary: etcd === undefined ? `Could not query etcd on ${name}.` : `The etcd member on ${name} is not healthy.`,
         details: [
           `The health check failed: ${etcd === undefined ? etcdOutput : etcd.detail}`,
+          ...likelyCauses(name, facts),
           ...apiNotes,
           requirementText,
         ],
@@ -108,6 +111,21 @@ export function* refuseUnhealthyMember(
       },
       { about: name },
     );
+}
+
+/** etcdctl reports most faults as the same timeout. These apply while the other members have a quorum. */
+function likelyCauses(name: string, facts: MasterFacts): string[] {
+  const expired = facts.certificates.filter(
+    ({ path, ends = Infinity }) => etcdCertificatePaths.includes(path) && ends <= facts.identity.time,
+  );
+  if (expired.length > 0) return [`These certificates have expired: ${expired.map(({ path }) => path).join(", ")}.`];
+  if (facts.etcd?.status?.leaderId === "0")
+    return [
+      `The member sees no leader, although the others have one. ${name} may be cut off from their port ${etcdPod.peerPort}.`,
+    ];
+  if (!runsEtcd(facts) || facts.listeners.some(({ port }) => port === etcdPod.port)) return [];
+  const logs = hasEtcdService(facts) ? `journalctl -u ${etcdUnit}` : masterLogsCommand("etcd");
+  return [`etcd is enabled but does not run. It may be crash-looping, for example on damaged data: see \`${logs}\`.`];
 }
 
 function listAlternatives(advice: readonly string[]): string[] {

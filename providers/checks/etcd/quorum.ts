@@ -8,19 +8,26 @@ import {
   requireAcknowledged,
 } from "../../cluster/etcd/quorum.ts";
 import { etcdPod } from "../../cluster/paths.ts";
-import { isLeaving, leavingMasters, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
+import {
+  isLeaving,
+  leavingMasters,
+  retiringHosts,
+  stayingHosts,
+  stayingMasters,
+  staysAs,
+} from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
 import { memberRemovalInput, observedMembers, stayingEtcd } from "../../engine/model/members.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
-import type { Change, World } from "../../engine/model/world.ts";
+import type { Change, Observation, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { assumeReportedHealthy } from "../broken-hosts.ts";
+import { assumeReportedHealthy, noAdvice, powerOffAdvice } from "../broken-hosts.ts";
 import { refusedMemberIds, unreachableMemberIds } from "../list-of-masters/undeclared-masters.ts";
 
 export const checkQuorum: PreflightCheck = (world, change, before) => {
@@ -35,10 +42,12 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
     };
     return new Refusal("etcd-alarm", explanation, { about: `${memberId} ${alarm}` });
   });
+  const withAdvice = (refusal: Refusal): Refusal =>
+    withAlarmAdvice(withUndoAdvice(refusal), allMembers, { world, change });
   const hostGoneRefusals = refuseCountIfGone(allMembers, unreachableMemberIds(world, change, before), change);
   if (noHostLeaves(change)) {
     const notes = [describeTolerance(quorumState(allMembers))];
-    return { refusals: [...alarmRefusals, ...hostGoneRefusals].map(withUndoAdvice), notes, routine: notes };
+    return { refusals: [...alarmRefusals, ...hostGoneRefusals].map(withAdvice), notes, routine: notes };
   }
   const refusedIds = refusedMemberIds(world, change, before);
   // Other checks report problems with remaining hosts and undeclared members.
@@ -71,7 +80,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
       ...decision.reasons,
       ...left,
       ...hostGoneRefusals,
-    ].map(withUndoAdvice),
+    ].map(withAdvice),
     routine: routineNotes,
     notes: [
       ...routineNotes,
@@ -81,6 +90,30 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
     ],
   };
 };
+
+/** A member raises its alarm again until it is repaired or powered off. Removing it does not clear the alarm. */
+function withAlarmAdvice(
+  refusal: Refusal,
+  members: readonly ObservedMember[],
+  { world, change }: Observation,
+): Refusal {
+  const { code, explanation, about } = refusal;
+  if (code !== "etcd-alarm" && code !== "member-alarm") return refusal;
+  const member = members.find(({ id }) => id === about.split(" ")[0]);
+  if (member === undefined || !isReachable(world.hosts[member.name]))
+    return new Refusal(code, explanation, { about, remedies: [{ do: "disarm" }] });
+  const { name, alarms } = member;
+  const { text, remedies } = retiringHosts(change).includes(name) ? powerOffAdvice(name, world, change) : noAdvice;
+  const cause = alarms.includes("NOSPACE")
+    ? `The database on ${name} has reached its quota, so etcd accepts no writes. \`etcdctl defrag\` frees unused space; the other members may need it too.`
+    : `The member runs on ${name}.`;
+  const fix = [...linesOfParagraphs(explanation.fix), cause, text];
+  return new Refusal(
+    code,
+    { ...explanation, fix },
+    { about, remedies: [{ do: "repair", hosts: [name] }, ...remedies] },
+  );
+}
 
 /** Too few masters often means that the wrong entry was deleted, so that refusal first advises putting it back. */
 function withUndoAdvice(refusal: Refusal): Refusal {

@@ -60,7 +60,11 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
   };
 };
 
-function* refuseIncompleteMaster(name: string, { cluster, balancers }: World, change: Change): Generator<Refusal> {
+function* refuseIncompleteMaster(
+  name: string,
+  { cluster, balancers, hosts }: World,
+  change: Change,
+): Generator<Refusal> {
   const address = stayingHosts(change)[name]?.address ?? "";
   if (isReachable(cluster) && cluster.unknown.length === 0) {
     if (!cluster.nodes.some((node) => node.name === name))
@@ -74,7 +78,8 @@ function* refuseIncompleteMaster(name: string, { cluster, balancers }: World, ch
         },
         { about: name, remedies: [{ do: "manual" }] },
       );
-    if (!cluster.endpoints.addresses.includes(address))
+    // Another check reports an API server that is not ready, which is the cause.
+    if (!cluster.endpoints.addresses.includes(address) && ifReachable(hosts[name])?.readiness.ready !== false)
       yield new Refusal(
         "endpoint-missing",
         {

@@ -30,11 +30,11 @@ const workSchema = z.object({
   left: textsByKey,
   /** Drift that no update repairs. */
   notes: labels,
-  /** The time and the completed steps of each host's retirement. */
+  /** The time and the completed steps of each host's retirement. An entry of another form is kept as `unreadable`. */
   record: z
     .record(
       z.string(),
-      retirement.catch(() => ({ at: "", steps: [] })),
+      retirement.or(z.unknown().transform((unreadable) => ({ at: "", steps: [] as unknown[], unreadable }))),
     )
     .catch({}),
 });

@@ -171,7 +171,13 @@ describe("parseMasterFacts", () => {
     ];
     for (const [text, active, enabled] of cases)
       it(text.replaceAll("\n", " "), () =>
-        assert.deepEqual(service(text), { unit: "flanneld", active, enabled, stale: false }),
+        assert.deepEqual(service(text), {
+          unit: "flanneld",
+          active,
+          enabled,
+          stale: false,
+          ...(text.includes("=activating") && { isStarting: true }),
+        }),
       );
     it("reports no service only if systemd says that the unit is missing", () => {
       assert.equal(service("LoadState=not-found\nActiveState=inactive\nUnitFileState=\n"), undefined);

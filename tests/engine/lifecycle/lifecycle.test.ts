@@ -725,6 +725,12 @@ describe("update", () => {
     assert.deepEqual(before.record, earlier);
   });
 
+  it("does not lose a record that it cannot read", async () => {
+    const before = { ...olds, record: { "master-9": { steps: "edited" } } };
+    const outs = await update(fakeProvider(new FakeSession(m0)), before, { masters: three });
+    assert.deepEqual((outs["record"] as Record<string, Inputs>)["master-9"]?.["unreadable"], { steps: "edited" });
+  });
+
   it("stores the old host list, the pending steps and the finished steps after a failure", async () => {
     const hosts = new FakeSession(m0, m1, m2);
     hosts.broken = m1;

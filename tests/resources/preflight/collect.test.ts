@@ -16,6 +16,7 @@ import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { nodeDrain } from "../../../providers/resources/node-drain/resource.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
+import { fitnessFactsOf } from "../../../simulator/model/sickness.ts";
 import { decisionToRetire, retirementsIn } from "../../engine/ledger/ledgers.ts";
 import { plainProvider } from "../../engine/lifecycle/plain-provider.ts";
 import { manualReference, refusedHeading } from "../../support/preflight.ts";
@@ -102,6 +103,7 @@ class FakeCluster {
   constructor() {
     const settings = checkSettings({ ...settingsWith(three), nodes: {}, inventory: { path: inventoryPath } });
     this.session = new Session(retirementChain, settings, sshDriver);
+    this.session.replaceProbes({ fitness: (_host, query) => Promise.resolve(fitnessFactsOf(undefined, query)) });
     this.session.host = (name, address) =>
       ({ name, address, ask: (script: string) => this.#answer(name, address, script) }) as unknown as RemoteHost;
   }

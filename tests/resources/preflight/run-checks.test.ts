@@ -217,7 +217,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "an API that is not ready",
       withMaster(world, master(1), { readiness: { ready: false, asked: "/readyz", seen: "HTTP 500" } }),
-      /^The API server on master-1\.example\.com is not ready\. .* failed at \/readyz: HTTP 500\. Repair the API server on master-1\.example\.com first\.$/,
+      /^The API server on master-1\.example\.com is not ready\. .* failed at \/readyz: HTTP 500\. Repair the API server on master-1\.example\.com first\. .* Or retire master-1/,
     ],
     [
       "a file that is too large",

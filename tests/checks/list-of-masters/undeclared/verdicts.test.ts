@@ -7,6 +7,7 @@ import {
   mastersToQuery,
 } from "../../../../providers/checks/list-of-masters/undeclared/verdicts.ts";
 import type { FileCopy } from "../../../../providers/cluster/host/kept-copies.ts";
+import { apiPod, etcdPod } from "../../../../providers/cluster/paths.ts";
 import { withLeaving } from "../../../../providers/engine/model/change-edits.ts";
 import { leavingHosts, stayingAs } from "../../../../providers/engine/model/change-hosts.ts";
 import type { Change, Planner, UndeclaredFacts, World } from "../../../../providers/engine/model/world.ts";
@@ -108,7 +109,10 @@ function runUp(world: World, change: Change): { world: World; change: Change; re
   const found = halfRetiredHosts(world, change);
   const requested = withLeaving(change, asMasters(found));
   const state = Object.keys(found).length === 0 ? world : leaving(world);
-  const { refusals, transient } = judge(state, requested, undefined);
+  const needs = [apiPod, etcdPod].map(({ manifest }) => ({ is: "pod can stop", host: m3, manifest }) as const);
+  const facts = { space: {}, manifests: {}, hungMounts: [], missingFiles: {} };
+  const fitness = m3 in found ? { [m3]: { needs, steps: [], facts } } : {};
+  const { refusals, transient } = judge({ ...state, fitness }, requested, undefined);
   if (refusals.length + transient.length > 0)
     return { world, change: requested, refusals: [...refusals, ...transient] };
   return {

@@ -319,7 +319,7 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
       .catch((error: unknown) => {
         if (error instanceof RemoteError && error.exit !== null && retiringHosts(context.change).includes(step.host))
           session.pages.addFinding(
-            `If the disk of ${step.host} is failing, save its readable files with \`${saveHostCommand(step.host, context.change)}\`. Then power it off, and acknowledge \`host-gone:${step.host}\`.`,
+            `If the disk of ${step.host} is failing, save its readable files with \`${saveHostCommand(step.host, context.change)}\`. If etcd has a quorum without it, then power it off and acknowledge \`host-gone:${step.host}\`.`,
           );
         throw error;
       })

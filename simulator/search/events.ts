@@ -111,6 +111,7 @@ function scaleUpOneMaster(scene: EventContext): string | undefined {
   const isSteady = isEtcdHealthy(stack) && cluster.servingMasters.length === cluster.members.length;
   if (!isSteady || cluster.members.length > 4 || cluster.servingMasters.some((master) => !isEtcdEnabled(master)))
     return undefined;
+  if (cluster.machines.some(({ sickness, powered }) => powered && sickness !== undefined)) return undefined;
   const retired = cluster.machines.filter(
     (machine) => masterPaths.masterEnv in machine.files && isRetired(machine, stack),
   );

@@ -1,5 +1,6 @@
 /** A seeded search for scenarios ("stories") that violate an invariant. The same seed always gives the same story. */
 import fc from "fast-check";
+import { messageOf } from "../../providers/formats/text/explained-error.ts";
 import { resourceChain } from "../../providers/resources/chain.ts";
 import type { Stop } from "../interruption.ts";
 import { type Violation, classOf } from "../invariants/violation.ts";
@@ -93,7 +94,7 @@ export async function searchStories(
   while (result.stories < maxStories && performance.now() < end) {
     const seed = firstSeed + result.stories;
     const { violation, runs, unfollowed } = await playStory(storyOfSeed(seed)).catch((cause: unknown) => {
-      throw new Error(`the story of seed ${seed} throws`, { cause });
+      throw new Error(`the story of seed ${seed} throws: ${messageOf(cause)}`, { cause });
     });
     result.stories += 1;
     result.runs += runs;

@@ -211,6 +211,7 @@ export const hostScripts = (): Record<string, string> => ({
     paths: ["/etc/hosts"],
     pods: true,
     mounts: true,
+    peers: ["https://192.0.2.1:2380"],
     files: [{ port: 8443, paths: ["/a"] }],
   }),
   nodeProbe: nodeProbe(),

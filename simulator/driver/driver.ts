@@ -107,8 +107,10 @@ export const simulatedDriver = (cluster: Cluster, observer: StepObserver): Drive
     };
     let result: unknown;
     try {
-      result = await perform(new StepScope(cluster, context, checkpoint), step);
+      result = perform(new StepScope(cluster, context, checkpoint), step);
+      // The disks are checked before a concurrent step can see the write.
       checkDisks();
+      result = await result;
       cluster.settle();
     } catch (error) {
       observer.at("error", step);

@@ -4,6 +4,7 @@ import { ExplainedError } from "../../providers/formats/text/explained-error.ts"
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { type Machine, isEtcdEnabled } from "../model/machine.ts";
+import { cureMachine } from "../model/sickness.ts";
 import { type SimulatedSteps, StepScope } from "./step-scope.ts";
 
 function requireLeader(cluster: Cluster, through: Machine): void {
@@ -49,6 +50,7 @@ export const etcdSteps: SimulatedSteps<
         details: `${host} is still an etcd member, or its etcd is still enabled.`,
       });
     machine.etcdData = undefined;
+    if (machine.sickness === "etcd-damaged") cureMachine(scope.cluster, machine);
   },
   "start-member": (scope, { host, isService }) => {
     const machine = scope.connect(host);

@@ -1,5 +1,7 @@
 /** Checks the invariants that need a second `up`. It runs on a copy, since an extra `up` could hide a later bug. */
 import { describeStep } from "../describe.ts";
+import { isDiskWritable } from "../model/machine.ts";
+import { cureMachine } from "../model/sickness.ts";
 import type { Run, Stack } from "../stack.ts";
 import type { Violation } from "./violation.ts";
 
@@ -20,7 +22,8 @@ export async function checkNothingLeft(stack: Stack): Promise<Violation[]> {
     return [
       { invariant: 5, kind: `a second up is refused with ${reasons[0]?.code ?? ""}`, detail: firstLine(refusal) },
     ];
-  if (steps.length === 0) return [];
+  // Every run tries again to edit /etc/hosts and flannel's file on a host where that failed.
+  if (steps.every(({ apart, host }) => apart && !isDiskWritable(stack.cluster.machine(host)))) return [];
   const kind = `a second up has ${actions.length > 0 ? "changes to make" : "backups or reports to make"}`;
   return [{ invariant: 5, kind, detail: (actions.length > 0 ? actions : steps.map(describeStep)).join(", ") }];
 }
@@ -30,7 +33,12 @@ export const hasRecovered = ({ error }: Run): boolean => error.startsWith("Prefl
 
 /** Checks invariant 6 after an `up` that failed without an injected fault. Such errors advise a retry, so it must help. */
 export async function checkRetryHelps(stack: Stack, failed: Run): Promise<Violation[]> {
-  const retry = await stack.copy().up({ skipPreview: true });
+  const trial = stack.copy();
+  // Nobody can know that a stopped API server will crash. The error says to repair it first.
+  const last = failed.steps.at(-1);
+  const started = last?.do === "enable-manifest" ? trial.cluster.machine(last.host) : undefined;
+  if (started?.sickness === "api-down") cureMachine(trial.cluster, started);
+  const retry = await trial.up({ skipPreview: true });
   const resourceOf = ({ error }: Run): string => error.split(/[ :]/, 1)[0] ?? "";
   if (retry.error === "" || resourceOf(retry) !== resourceOf(failed)) return [];
   if (hasRecovered(retry) && retry.error !== failed.error) return [];

@@ -16,6 +16,14 @@ const etcdFaults: Partial<Record<Sickness, Machine["etcdFault"]>> = {
 /** With `mount-hung`, a pod of this name never stops. If the Node has none, the mount was left behind by an old pod. */
 export const podWithHungVolume = "nfs-client";
 
+/** A part that does not run, or that the host does not have, cannot be sick. */
+export function canBeSick({ running, services, files }: Machine, sickness: Sickness): boolean {
+  if (sickness === "kubelet-crashing") return services[nodeUnit]?.since !== undefined;
+  if (sickness === "etcd-damaged" || sickness === "etcd-nospace") return running["etcd.yaml"] !== undefined;
+  if (sickness === "api-down") return running["apiserver.yaml"] !== undefined;
+  return (sickness !== "etcd-cert-expired" && sickness !== "stray-manifest") || masterPaths.etcdConf in files;
+}
+
 export function makeSick(cluster: Cluster, machine: Machine, sickness: Sickness): void {
   cureMachine(cluster, machine);
   machine.sickness = sickness;
@@ -48,7 +56,7 @@ export function disarmAlarms(cluster: Cluster): void {
 /** @param machine undefined for the machine that runs pulumi */
 export function fitnessFactsOf(
   machine: Machine | undefined,
-  { paths, pods, mounts, files }: FitnessQuery,
+  { paths, pods, mounts, files, peers }: FitnessQuery,
 ): FitnessFacts {
   const { sickness, missingFiles = [] } = machine ?? {};
   const free: FreeSpace =
@@ -60,6 +68,7 @@ export function fitnessFactsOf(
     space: Object.fromEntries(paths.map((path) => [path, free])),
     ...(pods && sickness === "runtime-hung" && { runtimeError: "timed out" }),
     manifests: pods && sickness === "stray-manifest" ? { "apiserver.yaml.bak": "kube-system/master-api" } : {},
+    ...(peers.length > 0 && sickness === "partitioned" && { isCutOff: true }),
     hungMounts: mounts && sickness === "mount-hung" ? [hungMount] : [],
     missingFiles: Object.fromEntries<"missing" | "unmounted">([
       ...unmounted.map((path) => [path, "unmounted"] as const),

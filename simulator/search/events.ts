@@ -4,7 +4,7 @@ import { masterPaths } from "../../providers/cluster/paths.ts";
 import { type HostList, type StackConfig, hostEntriesOf, newMachineRisk, smallClusterRisks } from "../config.ts";
 import type { StackState } from "../engine.ts";
 import { type Machine, isActive, isEtcdEnabled, nodeUnit } from "../model/machine.ts";
-import { cureMachine, makeSick } from "../model/sickness.ts";
+import { canBeSick, cureMachine, makeSick } from "../model/sickness.ts";
 import { type NamedHost, haproxyCfg, shortName } from "../model/texts.ts";
 import { asFirstRelease, asFormat2 } from "../released-state.ts";
 import type { Stack } from "../stack.ts";
@@ -171,7 +171,7 @@ const always =
   };
 
 function pickSickness({ stack: { cluster }, pick }: EventContext, name: string): string {
-  const sickness = pick(sicknesses) ?? sicknesses[0];
+  const sickness = pick(sicknesses.filter((each) => canBeSick(cluster.machine(name), each))) ?? sicknesses[0];
   makeSick(cluster, cluster.machine(name), sickness);
   return sickness;
 }

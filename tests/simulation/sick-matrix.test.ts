@@ -4,13 +4,13 @@ import { describe, it } from "node:test";
 import { sicknesses } from "../../lab/sicknesses.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { applyRemedy, followAdvice } from "../../simulator/invariants/advice.ts";
-import { makeSick } from "../../simulator/model/sickness.ts";
+import { canBeSick, makeSick } from "../../simulator/model/sickness.ts";
 import { appPod } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { Stack } from "../../simulator/stack.ts";
 import { sampleOf } from "../support/samples.ts";
 import { requestedOperations } from "./requests.ts";
-import { canBeSick, sickMatrix } from "./sick-matrix.ts";
+import { sickMatrix } from "./sick-matrix.ts";
 import { masterName, nodeName, quickUp } from "./support.ts";
 
 /** `n` selects the operation's host: the first master or the fourth. */

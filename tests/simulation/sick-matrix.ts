@@ -1,8 +1,6 @@
 /** The expected result of each sickness in each operation. */
 import type { Sickness } from "../../lab/sicknesses.ts";
-import { masterPaths } from "../../providers/cluster/paths.ts";
 import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
-import { type Machine, nodeUnit } from "../../simulator/model/machine.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { masterName } from "./support.ts";
@@ -21,6 +19,7 @@ type Row = readonly [
 
 const none: Cell = ["", ""];
 const alarmInRemoval: Cell = ["member-alarm", "member-alarm"];
+const cutOff: Cell = ["host-cut-off", "member-unhealthy"];
 const everywhere = (cell: Cell): Row => [cell, cell, cell, cell, cell, cell, cell];
 
 /** The remaining API servers restart only after a retirement, a member's removal or an adoption. */
@@ -66,16 +65,8 @@ export const sickMatrix: Record<Sickness, readonly Cell[]> = {
     .with(4, ["restore-outdated", "member-unhealthy"]),
   "mount-hung": everywhere(none),
   "stray-manifest": podsRow("manifest-duplicate").with(3, none),
-  partitioned: memberRow.with(2, ["api-not-ready", "member-unhealthy"]).with(3, ["api-not-ready", "member-unhealthy"]),
+  partitioned: memberRow.with(2, ["api-not-ready", "member-unhealthy"]).with(3, cutOff).with(4, cutOff).with(5, cutOff),
 };
-
-/** A part that does not run, or that the host does not have, cannot be sick. */
-export function canBeSick({ running, services, files }: Machine, sickness: Sickness): boolean {
-  if (sickness === "kubelet-crashing") return services[nodeUnit]?.since !== undefined;
-  if (sickness === "etcd-damaged" || sickness === "etcd-nospace") return running["etcd.yaml"] !== undefined;
-  if (sickness === "api-down" || sickness === "partitioned") return running["apiserver.yaml"] !== undefined;
-  return (sickness !== "etcd-cert-expired" && sickness !== "stray-manifest") || masterPaths.etcdConf in files;
-}
 
 /** Previews the retirement of master-3 of four, and returns the sorted codes of its refusals. */
 export async function simulatedRefusals(sickness: Sickness, place: "leaving" | "remaining"): Promise<string[]> {

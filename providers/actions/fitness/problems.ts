@@ -9,10 +9,11 @@ import type { Step } from "../../engine/model/step.ts";
 import type { HostFitness } from "../../engine/model/world.ts";
 import { editsOfStep } from "../../engine/pages/steps.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
-import { filesNeededByEtcd, forcesNewCluster } from "../../formats/etcd/conf.ts";
+import { filesNeededByEtcd, forcesNewCluster, parseInitialCluster } from "../../formats/etcd/conf.ts";
 import type { FileFacts } from "../../formats/facts.ts";
 import { escapeAsOneLine, sh, truncatedList } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { namespacedName } from "../drain/dry-run.ts";
 
 type HostWork = Omit<HostFitness, "facts">;
@@ -71,12 +72,21 @@ function filesToStart(work: HostWork, host: MasterFacts | undefined): FitnessQue
   ].filter(({ paths }) => paths.length > 0);
 }
 
+/** A new member counts for the quorum at once, even if it never reaches the others. */
+function peersToJoin(work: HostWork, host: MasterFacts | undefined): string[] {
+  const own = work.steps.find((step) => step.do === "join-member")?.joining.name;
+  const members =
+    own === undefined ? [] : undefinedIfRefused(() => parseInitialCluster(plannedText(work, host?.files.etcdConf)));
+  return (members ?? []).flatMap(({ name, url }) => (name !== own && /^https?:/.test(url) ? url : [])).slice(0, 7);
+}
+
 export function fitnessQuery(work: HostWork, host: MasterFacts | undefined): FitnessQuery {
   const mounts = work.needs.some(({ is }) => is === "pods can be evicted");
   return {
     paths: [...new Set(plannedWrites(work, host).map(({ path }) => path))],
     pods: mounts || changedPods(work, host).length > 0,
     mounts,
+    peers: peersToJoin(work, host),
     files: filesToStart(work, host),
   };
 }
@@ -106,7 +116,13 @@ export function findHostProblems(
   if (host === undefined) return disks;
   const checked = { name, work, facts, host, node };
   const kubelet = needsKubelet(checked) ? kubeletProblem(checked) : undefined;
-  return [...disks, ...(kubelet ? [kubelet] : []), ...mountProblems(checked), ...configProblems(checked)];
+  return [
+    ...disks,
+    ...(kubelet ? [kubelet] : []),
+    ...mountProblems(checked),
+    ...configProblems(checked),
+    ...networkProblems(checked),
+  ];
 }
 
 interface CheckedHost {
@@ -214,6 +230,16 @@ function* mountProblems({ name, work, facts, node: { pods = [] } }: CheckedHost)
       summary: `A pod's volume on ${name} does not respond.`,
       details: `The drain would wait for ${listPaths(stuck.map(({ pod }) => namespacedName(pod)))} until the kubelet can unmount ${listPaths(stuck.map(({ path }) => path))}.`,
       fix: "Repair the volume's server, or detach the mount with `umount -f -l`.",
+    };
+}
+
+function* networkProblems({ name, work, facts, host }: CheckedHost): Generator<HostProblem> {
+  if (facts.isCutOff)
+    yield {
+      code: "host-cut-off",
+      summary: `${name} is to join etcd, but cannot reach any member.`,
+      details: `It could not connect to ${listPaths(peersToJoin(work, host))}.`,
+      fix: "Repair the network or the firewalls between these hosts.",
     };
 }
 

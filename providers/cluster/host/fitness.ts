@@ -15,6 +15,8 @@ export interface FitnessQuery {
   readonly pods: boolean;
   /** Whether to check the mounts of pod volumes. */
   readonly mounts: boolean;
+  /** The peer URLs of the etcd members that this host is to join. */
+  readonly peers: readonly string[];
   /** The files that a static pod reads when it starts, and the port on which the pod listens. */
   readonly files: readonly { readonly port: number; readonly paths: readonly string[] }[];
 }
@@ -28,6 +30,8 @@ export interface FitnessFacts extends PartlyKnown {
   readonly runtimeError?: string;
   /** The `namespace/name` of the pod that each file in the static pod folder defines. */
   readonly manifests: Readonly<Record<string, string>>;
+  /** Set if the host can connect to none of the peers. */
+  readonly isCutOff?: true;
   readonly hungMounts: readonly string[];
   /** `unmounted` means that the file is on the host, but the pod cannot see it. */
   readonly missingFiles: Readonly<Record<string, "missing" | "unmounted">>;
@@ -63,7 +67,13 @@ const missingShell = String.raw`missing() { pid=$1; shift
   else timed 10 sh -c "$list" sh "$@" | grep -E '^(${masterPaths.masterFolder}|${masterPaths.etcdFolder})/'; fi |
   while IFS= read -r path; do if exists "$path"; then printf 'unmounted %s\n' "$path"; else printf 'missing %s\n' "$path"; fi; done; }`;
 
-export const fitnessProbe = ({ paths, pods, mounts, files }: FitnessQuery): string =>
+/** `reach URL…` prints curl's exit codes. A peer that rejects the request for its missing certificate was reached. */
+const reachShell = `reach() { for url; do { curl -gsk --noproxy '*' --max-time 5 -o /dev/null --url "$url"; echo $?; } & done; wait; }`;
+
+/** curl could not resolve the name, could not connect, or timed out. */
+const notReachedCodes = /^(?:(?:6|7|28)\n)+$/;
+
+export const fitnessProbe = ({ paths, pods, mounts, files, peers }: FitnessQuery): string =>
   withFramedOutput(
     [
       unlessHungShell,
@@ -71,6 +81,7 @@ export const fitnessProbe = ({ paths, pods, mounts, files }: FitnessQuery): stri
       sh`part space space ${paths}`,
       ...(pods ? [askRuntimeShell, "checked runtime ask_runtime 10", manifestsShell] : []),
       ...(mounts ? [mountsShell] : []),
+      ...(peers.length > 0 ? [reachShell, sh`part peers reach ${peers}`] : []),
       missingShell,
       ...files.map((pod) => `part files:${pod.port} missing "$(${listenerPidCommand(pod.port)})" ${sh`${pod.paths}`}`),
     ].join("\n"),
@@ -111,11 +122,12 @@ function parseManifests(parts: Sections): FitnessFacts["manifests"] {
 }
 
 /** @throws QueryFailed if the answer is incomplete */
-export function parseFitnessFacts(stdout: string, { paths, pods, mounts, files }: FitnessQuery): FitnessFacts {
+export function parseFitnessFacts(stdout: string, { paths, pods, mounts, files, peers }: FitnessQuery): FitnessFacts {
   const parts = parseFramedOutput(stdout);
   const space = parts.lines("space", /^(?:read-only|hung|\d+(?: \d+){5})$/).map(parseSpace);
   if (space.length < paths.length && space.at(-1) !== "hung") parts.reject("space", "the list is incomplete");
   const runtime = parts.get("runtime");
+  const exitCodes = peers.length > 0 ? parts.optional("peers", "whether it can reach the etcd members") : "";
   const missingFiles = files.flatMap(({ port }) => [
     ...(parts.optional(`files:${port}`, "the files that its configuration refers to") ?? "").matchAll(
       /^(missing|unmounted) (.+)$/gm,
@@ -125,6 +137,7 @@ export function parseFitnessFacts(stdout: string, { paths, pods, mounts, files }
     space: Object.fromEntries(space.map((free, at) => [paths[at] ?? "", free])),
     ...(pods && "unknown" in runtime && { runtimeError: runtime.unknown }),
     manifests: pods ? parseManifests(parts) : {},
+    ...(notReachedCodes.test(exitCodes ?? "") && { isCutOff: true }),
     hungMounts: mounts ? parts.lines("mounts", /^\//) : [],
     missingFiles: Object.fromEntries(missingFiles.map(([, why, path = ""]) => [path, why as "missing" | "unmounted"])),
     ...parts.notChecked,

@@ -111,6 +111,7 @@ const codesBySection = {
     "manifest-duplicate",
     "config-file-missing",
     "force-new-cluster",
+    "host-cut-off",
     "host-check-failed",
   ],
   "Degraded masters": ["no-controllers"],

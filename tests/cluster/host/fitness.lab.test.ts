@@ -20,7 +20,7 @@ disk() { mkdir "$1"; mount -t tmpfs -o "$2" none "$1"; }
 hang() { mkdir -p "$1"; exec {fd}<>/dev/fuse; mount -i -t fuse -o fd=$fd,rootmode=40000,user_id=0,group_id=0 none "$1"; }
 fake() { printf '#!/bin/sh\n%s\n' "$2" >"$1"; chmod +x "$1"; }
 pod() { mkfifo up; export -f fake
-  unshare -m bash -c "mount -t tmpfs none private; $2; exec $NODE -e 'net.createServer().listen($1, () => console.log())'" >up &
+  unshare -m bash -c "mount -t tmpfs none private; $2; exec $NODE -e 'net.createServer((client) => client.destroy()).listen($1, () => console.log())'" >up &
   read -r <up; }`;
 
 async function runOnHost(setup: string, script: string): Promise<string> {
@@ -30,7 +30,7 @@ async function runOnHost(setup: string, script: string): Promise<string> {
 }
 
 async function fitnessAfter(setup: string, asked: Partial<FitnessQuery>): Promise<FitnessFacts> {
-  const query = { paths: [], pods: false, mounts: false, files: [], ...asked };
+  const query = { paths: [], pods: false, mounts: false, files: [], peers: [], ...asked };
   return parseFitnessFacts(await runOnHost(setup, fitnessProbe(query)), query);
 }
 
@@ -89,6 +89,12 @@ echo '{"metadata": {"name": "other"}}' >other.json; echo '{ notes' >README; : >e
     const running = await fitnessAfter(`touch ${onHost}; pod 8443 'touch ${inImage}'`, { files });
     assert.deepEqual(running.missingFiles, { [lost]: "missing", [onHost]: "unmounted" });
     assert.deepEqual((await fitnessAfter("", { files })).missingFiles, { [lost]: "missing" });
+  });
+
+  it("count a host as cut off only if no peer accepts a connection", async () => {
+    const peers = ["https://127.0.0.1:2380", "https://127.0.0.1:2381"];
+    assert.equal((await fitnessAfter("ip link set lo up", { peers })).isCutOff, true);
+    assert.equal((await fitnessAfter("ip link set lo up; pod 2381 :", { peers })).isCutOff, undefined);
   });
 
   it("reach the pod's etcdctl while the runtime hangs, and stop at etcd's first failure", async () => {

@@ -30,7 +30,7 @@ import type { Explanation } from "../formats/text/explained-error.ts";
 import { manualPathInProject } from "../formats/text/own-command.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
-import { type Remedy, Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
 import { findBrokenHosts } from "./broken-hosts.ts";
 
 export const checkLoadBalancers: PreflightCheck = (world, change) => {
@@ -57,12 +57,11 @@ function refuseUnreachableBalancer(name: string, facts: Unreachable, world: Worl
       others.length > 0
         ? `- Make sure that its clients, including the nodes, reach the API through ${others.join(" or ")}.`
         : "- No other load balancer works, and the nodes need one to reach the API. Set up a new one, point the cluster's API name or virtual IP to it, and add its entry.",
-      `- Delete the entry of ${name} from \`openshift-masters:loadBalancers\`, and acknowledge \`${risk}\`.`,
+      `- Delete the entry of ${name} from \`openshift-masters:loadBalancers\`. To retire a master, you must then acknowledge \`${risk}\`.`,
       `- Keep clients away from ${name} until its pools are updated. See "A load balancer is dead" in ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md")}.`,
     ],
   };
-  const forget: Remedy = { do: "delete-balancer", hosts: [name], and: { do: "acknowledge", risk } };
-  const remedies = ["repair", others.length > 0 ? forget : { do: "manual" as const }] as const;
+  const remedies = ["repair", others.length > 0 ? "delete-balancer" : { do: "manual" as const }] as const;
   return new Refusal("balancer-unreachable", explanation, { about: name, remedies });
 }
 

@@ -278,7 +278,8 @@ describe("a dead load balancer", () => {
 
   it("is given up as advised, in a reversal while a master is dead too", async () => {
     const stack = retireDead(await interrupted(killAt("drain")), third).putLine(leader);
-    await finish(await loseAndFollowAdvice(stack), leader);
+    await recover(await loseAndFollowAdvice(stack));
+    await finish(stack.acknowledge(...stack.config.acknowledge, `balancer-forgotten:${dead}`), leader);
   });
 
   it("stops the run in which it dies, and its outdated pool is reported when it returns", async () => {

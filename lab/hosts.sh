@@ -477,7 +477,7 @@ X
   } >"$d/etc/origin/node/pods/controller.yaml"
   node "$m" master
   flannel "$m"
-  for file in oc master-exec master-restart; do install -m 755 "$here/files/$file" "$d/usr/local/bin/$file"; done
+  for file in docker oc master-exec master-restart; do install -m 755 "$here/files/$file" "$d/usr/local/bin/$file"; done
   install -m 644 "$here/files/lab-container" "$d/usr/local/lib/lab-container"
 }
 

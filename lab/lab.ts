@@ -1,7 +1,7 @@
 /**
  * `npm run lab -- up [--masters 3..7] [--etcd 3.2.32|3.3.25|3.4] [--shape NAME,…] [--programs FOLDER] [--grace SECONDS]
  * | down | reset | etcdctl32 | lose <master> | new-machine <master> | scale-up | nodes | status
- * | ssh <host> [command…] | env`
+ * | break <master> <kind> | cure <master> <kind> | ssh <host> [command…] | env`
  */
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -10,6 +10,7 @@ import { parseArgs } from "node:util";
 import { Failed } from "../tools/command.ts";
 import { engine, hasEngine } from "../tools/engine.ts";
 import { main, showProgress, withProgress } from "../tools/progress.ts";
+import { breakHost, cureHost } from "./break.ts";
 import { buildLab } from "./build.ts";
 import {
   type LabHosts,
@@ -32,6 +33,7 @@ import { addNodes, hasAddedNodes, simulateWorkers } from "./nodes.ts";
 import { type EtcdVersion, etcdVersions, programsIn, versionsScript } from "./programs.ts";
 import { scaleUpMaster } from "./scale-up.ts";
 import { labShapes, parseShapes } from "./shapes.ts";
+import { sicknesses } from "./sicknesses.ts";
 import {
   type LabOptions,
   labHostsSoFar,
@@ -122,6 +124,14 @@ async function runWorkerNodes(): Promise<never> {
   return new Promise<never>(() => undefined);
 }
 
+async function changeHealth(title: string, change: typeof breakHost, [host = "", ...kind]: string[]): Promise<number> {
+  const sickness = sicknesses.find((name) => name === kind.join(" "));
+  if (sickness === undefined) throw new Failed(`Name a master and one of these kinds: ${sicknesses.join(", ")}.`);
+  await takeLab();
+  await withProgress(`${title} ${host}: ${sickness}`, () => change(host, sickness));
+  return 0;
+}
+
 async function showStatus(): Promise<number> {
   const { shape = [], etcd = "3.2.32" } = savedOptions();
   const hosts = labHostsSoFar();
@@ -160,7 +170,7 @@ async function labCommand(): Promise<number> {
     return spawnSync("ssh", labSshArgs(rest[0] ?? "", rest.slice(1)), { stdio: "inherit" }).status ?? 255;
   const { values, positionals } = parseArgs({
     args: rest,
-    allowPositionals: verb === "lose" || verb === "new-machine",
+    allowPositionals: ["lose", "new-machine", "break", "cure"].includes(verb ?? ""),
     options: {
       masters: { type: "string", default: "4" },
       grace: { type: "string", default: "0" },
@@ -215,6 +225,10 @@ async function labCommand(): Promise<number> {
       showProgress(`${added}.${domain} is a master; neither the load balancers nor the stack know it`);
       return 0;
     }
+    case "break":
+      return changeHealth("breaking", breakHost, positionals);
+    case "cure":
+      return changeHealth("curing", cureHost, positionals);
     case "nodes":
       return runWorkerNodes();
     case "status":
@@ -225,7 +239,7 @@ async function labCommand(): Promise<number> {
       return 0;
     default:
       throw new Failed(
-        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | lose <master> | new-machine <master> | scale-up | nodes | status | ssh <host> [command…] | env`,
+        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | lose <master> | new-machine <master> | scale-up | nodes | status | break <master> <kind> | cure <master> <kind> | ssh <host> [command…] | env`,
       );
   }
 }

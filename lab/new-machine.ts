@@ -8,7 +8,6 @@ import { labKubectl } from "./health.ts";
 import { removeOneHost, runInHost, startHosts, waitForBalancerState, waitForLab, writeTrees } from "./hosts.ts";
 import { labApiPort } from "./shapes.ts";
 import { knownHostLine, labHostsSoFar, labKindOf, savedOptions, stackFiles } from "./stack.ts";
-import { readStandIn } from "./stand-ins.ts";
 
 export interface FreshLabMachine {
   readonly machineId: string;
@@ -46,7 +45,7 @@ FLANNEL_ETCD_PREFIX="/atomic.io/network"
 `;
 
 /** @throws Failed if the lab has no such master */
-function addressOfMaster(host: string): string {
+export function addressOfMaster(host: string): string {
   const hosts = labHostsSoFar();
   const address = hosts[host];
   if (address !== undefined && isMasterName(host)) return address;
@@ -55,22 +54,27 @@ function addressOfMaster(host: string): string {
   );
 }
 
-/** Powers the master off permanently. Returns when the load balancers report it DOWN and its Node is not ready. */
-export async function loseMachine(host: string): Promise<void> {
-  addressOfMaster(host);
+/** Waits until another master's API server reports the master's Node as ready, or as not ready. */
+export function waitForNodeState(host: string, state: "ready" | "not ready"): Promise<void> {
   const { shape = [] } = savedOptions();
   const node = shape.includes("short-names") ? host : qualifiedName(host);
   const others = Object.entries(labHostsSoFar()).filter(([name]) => isMasterName(name) && name !== host);
   const readiness = 'jsonpath={range .items[*]}{.metadata.name}={.status.conditions[?(@.type=="Ready")].status} {end}';
-  await removeOneHost(host);
-  await waitForBalancerState(host, "DOWN");
-  await waitForLab(`the Node ${node} is not ready`, async () => {
+  return waitForLab(`the Node ${node} is ${state}`, async () => {
     for (const [, address] of others) {
       const nodes = await labKubectl(["get", "nodes", "-o", readiness], labApiPort(shape), address);
-      if (nodes !== "") return !nodes.split(" ").includes(`${node}=True`);
+      if (nodes !== "") return nodes.split(" ").includes(`${node}=True`) === (state === "ready");
     }
     return false;
   });
+}
+
+/** Powers the master off permanently. Returns when the load balancers report it DOWN and its Node is not ready. */
+export async function loseMachine(host: string): Promise<void> {
+  addressOfMaster(host);
+  await removeOneHost(host);
+  await waitForBalancerState(host, "DOWN");
+  await waitForNodeState(host, "not ready");
 }
 
 /** Reduces a master's file tree to that of a machine with only the packages installed. */
@@ -78,7 +82,6 @@ function keepOnlyPackages(tree: string): void {
   for (const path of [...absentPaths, ...emptyFolders]) rmSync(join(tree, path), { recursive: true, force: true });
   for (const path of emptyFolders) mkdirSync(join(tree, path));
   writeFileSync(join(tree, "etc/sysconfig/flanneld"), packagedFlanneld);
-  writeFileSync(join(tree, "usr/local/bin/docker"), readStandIn("docker"), { mode: 0o755 });
   // The node service would import the image itself, which would hide a missing image pull.
   const beforeNode = join(tree, "usr/local/sbin/lab-node-pre");
   writeFileSync(beforeNode, readFileSync(beforeNode, "utf8").replace(/^.* images import .*\n/m, ""));

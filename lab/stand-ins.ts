@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { runInHost, waitForLab } from "./hosts.ts";
 
-export const readStandIn = (name: string): string => readFileSync(join(import.meta.dirname, "stand-ins", name), "utf8");
+const readStandIn = (name: string): string => readFileSync(join(import.meta.dirname, "stand-ins", name), "utf8");
 
 const installProgram = (host: string, name: string): Promise<string> =>
   runInHost(host, 'printf %s "$2" >"/usr/local/bin/$1"; chmod 755 "/usr/local/bin/$1"', name, readStandIn(name));
@@ -21,14 +21,9 @@ ExecStartPre=/bin/sh -c 'mkdir -p /run/lab-sdn; { ls /etc/cni/net.d/80-* /etc/or
 X
 systemctl daemon-reload; systemctl restart origin-node`;
 
-/** Gives these masters the fake SDN, and a fake docker that knows image digests. Waits until their networks work. */
+/** Gives these masters the fake SDN. Waits until their networks work. */
 export async function addSdn(masters: readonly [string, ...string[]]): Promise<void> {
-  await Promise.all(
-    masters.map(async (host) => {
-      await installProgram(host, "docker");
-      await runInHost(host, sdnHostScript);
-    }),
-  );
+  await Promise.all(masters.map((host) => runInHost(host, sdnHostScript)));
   await runInHost(masters[0], 'printf %s "$1" | oc apply -f -', readStandIn("sdn.yaml"));
   for (const host of masters)
     await waitForLab(`the SDN works on ${host}`, async () => {

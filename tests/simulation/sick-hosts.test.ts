@@ -110,6 +110,21 @@ for (const [sickness, cause] of [
   it(`the refusal for an unhealthy member tells ${sickness} from other causes`, async () =>
     assert.match(await refusalOfUp(sick(await adoptedStack(), m1, sickness)), cause));
 
+it("a master with a damaged member is retired and restored, instead of having its retirement reversed", async () => {
+  const stack = sick(await adoptedStack(), m3, "etcd-damaged");
+  await quickUp(stack.deleteLine(m3), killAt("cordon"));
+  assert.match(await refusalOfUp(stack.putLine(m3)), /cannot be restored while its etcd member is not healthy/);
+  await leaveWithoutRepair(stack);
+  await quickUp(stack.putLine(m3));
+  assert.equal(stack.cluster.voters.length, 4);
+});
+
+it("a master that is cut off is not restored, even without a member", async () => {
+  const stack = sick(await adoptedStack(), m3, "partitioned");
+  await quickUp(stack.deleteLine(m3));
+  assert.match(await refusalOfUp(stack.putLine(m3, { etcd: false })), /cannot reach any etcd member.*:2379/);
+});
+
 it("doctor names a copy of a manifest, and how to move it", async () => {
   const { masters } = await sick(await adoptedStack(), m1, "stray-manifest").doctor();
   assert.deepEqual(

@@ -11,6 +11,7 @@ import { editsOfStep } from "../../engine/pages/steps.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import { filesNeededByEtcd, forcesNewCluster, parseInitialCluster } from "../../formats/etcd/conf.ts";
 import type { FileFacts } from "../../formats/facts.ts";
+import { clientUrls } from "../../formats/master-config.ts";
 import { escapeAsOneLine, sh, truncatedList } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -72,12 +73,17 @@ function filesToStart(work: HostWork, host: MasterFacts | undefined): FitnessQue
   ].filter(({ paths }) => paths.length > 0);
 }
 
-/** A new member counts for the quorum at once, even if it never reaches the others. */
-function peersToJoin(work: HostWork, host: MasterFacts | undefined): string[] {
+/** A new member counts for the quorum even if it never reaches the others. A restored API server needs them too. */
+function peersToReach(work: HostWork, host: MasterFacts | undefined): string[] {
   const own = work.steps.find((step) => step.do === "join-member")?.joining.name;
-  const members =
-    own === undefined ? [] : undefinedIfRefused(() => parseInitialCluster(plannedText(work, host?.files.etcdConf)));
-  return (members ?? []).flatMap(({ name, url }) => (name !== own && /^https?:/.test(url) ? url : [])).slice(0, 7);
+  const urls = undefinedIfRefused(() => {
+    if (own !== undefined)
+      return parseInitialCluster(plannedText(work, host?.files.etcdConf)).flatMap(({ name, url }) =>
+        name === own ? [] : url,
+      );
+    return hasStep(work, "enable-manifest") ? clientUrls(plannedText(work, host?.files.masterConfig)) : [];
+  });
+  return (urls ?? []).filter((url) => /^https?:/.test(url)).slice(0, 7);
 }
 
 export function fitnessQuery(work: HostWork, host: MasterFacts | undefined): FitnessQuery {
@@ -86,7 +92,7 @@ export function fitnessQuery(work: HostWork, host: MasterFacts | undefined): Fit
     paths: [...new Set(plannedWrites(work, host).map(({ path }) => path))],
     pods: mounts || changedPods(work, host).length > 0,
     mounts,
-    peers: peersToJoin(work, host),
+    peers: peersToReach(work, host),
     files: filesToStart(work, host),
   };
 }
@@ -237,8 +243,8 @@ function* networkProblems({ name, work, facts, host }: CheckedHost): Generator<H
   if (facts.isCutOff)
     yield {
       code: "host-cut-off",
-      summary: `${name} is to join etcd, but cannot reach any member.`,
-      details: `It could not connect to ${listPaths(peersToJoin(work, host))}.`,
+      summary: `${name} cannot reach any etcd member.`,
+      details: `It could not connect to ${listPaths(peersToReach(work, host))}.`,
       fix: "Repair the network or the firewalls between these hosts.",
     };
 }

@@ -114,7 +114,7 @@ export function* refuseUnhealthyMember(
 }
 
 /** etcdctl reports most faults as the same timeout. These apply while the other members have a quorum. */
-function likelyCauses(name: string, facts: MasterFacts): string[] {
+export function likelyCauses(name: string, facts: MasterFacts): string[] {
   const expired = facts.certificates.filter(
     ({ path, ends = Infinity }) => etcdCertificatePaths.includes(path) && ends <= facts.identity.time,
   );

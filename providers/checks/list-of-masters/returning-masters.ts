@@ -1,7 +1,7 @@
 /** Checks whether a retired master can return. */
 import { refuseExpiringCerts } from "../../actions/etcd/health.ts";
 import { memberJoinRefusals } from "../../actions/etcd/join-refusals.ts";
-import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
 import { imagesOf, repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { hasOperation, returningHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
@@ -26,6 +26,7 @@ import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { likelyCauses } from "../etcd/members.ts";
 import { noFactsReason, scaleUpAdvice, scaleUpAlternative } from "./advice.ts";
 import { checkNewMachine } from "./new-machines.ts";
 import { checkAgainstPeers } from "./peer-differences.ts";
@@ -88,7 +89,10 @@ export const checkReturns: PreflightCheck = (world, change, _before, plans) => {
         ...refuseUnusableHost(host, world, change),
         ...joinRefusals.filter(({ about, code }) => code !== "etcd-down" && !staysAs(about, change, "etcd")),
       ],
-      transient: returningHosts(change)[name]?.wasOut === true ? refuseBusyPorts(host) : [],
+      transient: [
+        ...(returningHosts(change)[name]?.wasOut === true ? refuseBusyPorts(host) : []),
+        ...(host.hasEtcd && hasMember(name, worldAfterRemoval, change) ? refuseFailingMember(host) : []),
+      ],
       notes: [...notesOnHost(host, world, change)],
     };
     return [result, checkAgainstPeers(name, facts, world, change), checkNewMachine(name, world, change)];
@@ -102,6 +106,17 @@ interface HostAndPeer {
   readonly hasEtcd: boolean;
   readonly peer: string;
   readonly peerFacts: MasterFacts;
+}
+
+/** No step helps a member that is already enabled. It may still be catching up. */
+function refuseFailingMember({ name, facts }: HostAndPeer): Refusal[] {
+  if (!runsEtcd(facts) || !facts.etcdData || !facts.nodeService?.active || facts.etcd?.healthy) return [];
+  const explanation = {
+    summary: `${name} cannot be restored while its etcd member is not healthy.`,
+    details: [`The health check failed: ${facts.etcd?.detail ?? facts.etcdOutput}`, ...likelyCauses(name, facts)],
+    fix: `Repair etcd on ${name}. Or delete its entry, and finish its retirement. A later restore gives it a new member.`,
+  };
+  return [new Refusal("member-unhealthy", explanation, { about: name, remedies: ["repair-etcd", "delete-entry"] })];
 }
 
 function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): Generator<Refusal> {

@@ -15,7 +15,7 @@ export interface FitnessQuery {
   readonly pods: boolean;
   /** Whether to check the mounts of pod volumes. */
   readonly mounts: boolean;
-  /** The peer URLs of the etcd members that this host is to join. */
+  /** The URLs of the etcd members that this host is to join or use. */
   readonly peers: readonly string[];
   /** The files that a static pod reads when it starts, and the port on which the pod listens. */
   readonly files: readonly { readonly port: number; readonly paths: readonly string[] }[];
@@ -70,8 +70,8 @@ const missingShell = String.raw`missing() { pid=$1; shift
 /** `reach URL…` prints curl's exit codes. A peer that rejects the request for its missing certificate was reached. */
 const reachShell = `reach() { for url; do { curl -gsk --noproxy '*' --max-time 5 -o /dev/null --url "$url"; echo $?; } & done; wait; }`;
 
-/** curl could not resolve the name, could not connect, or timed out. */
-const notReachedCodes = /^(?:(?:6|7|28)\n)+$/;
+/** curl could not connect, or timed out. A name may not resolve only because /etc/hosts is yet to be restored. */
+const notReachedCodes = /^(?:(?:7|28)\n)+$/;
 
 export const fitnessProbe = ({ paths, pods, mounts, files, peers }: FitnessQuery): string =>
   withFramedOutput(

@@ -66,7 +66,7 @@ for (const name of [m0, nodeName(0)])
     stack.cluster.machine(name).commandError = expired;
     const { reasons, steps } = await stack.up();
     assert.deepEqual([reasons.map(({ code, risks }) => [code, risks]), steps], [[["leaving-unreachable", []]], []]);
-    assert.match(reasons[0]?.message ?? "", /accepts a login.*password has expired.*power the machine off/s);
+    assert.match(reasons[0]?.message ?? "", /accepts a login.*password has expired.*Power \S+ off/s);
     await powerOff(stack.copy(), name).mustUp();
     stack.cluster.machine(name).commandError = undefined;
     await stack.mustUp();

@@ -56,12 +56,15 @@ describe("etcd", () => {
   });
 });
 
-it("a static pod outlives its kubelet, but does not start without one", () => {
+it("a static pod neither stops nor starts without its kubelet", () => {
   const cluster = installCluster();
   const machine = cluster.machine(masterName(3));
   cluster.stopService(machine, "origin-node");
   assert.deepEqual([cluster.serves(machine), cluster.isReady(cluster.node(machine.name))], [true, false]);
-  cluster.restart(machine, "apiserver.yaml");
+  cluster.setManifest(machine, "apiserver.yaml", "disabled");
+  assert.equal(cluster.serves(machine), true);
+  machine.running["apiserver.yaml"] = undefined;
+  cluster.setManifest(machine, "apiserver.yaml", "enabled");
   assert.equal(cluster.serves(machine), false);
 });
 

@@ -301,7 +301,7 @@ describe("retiring a node is refused if it", () => {
   });
 
   it("is not Ready and has pods", async () => {
-    assert.match(await awaited((cluster) => (cluster.node(node1).ready = false), node1), /is not Ready/);
+    assert.match(await awaited((cluster) => (cluster.node(node1).ready = false), node1), /is NotReady/);
   });
 
   it("is blocked by a PDB, and no other node is left to drain", async () => {

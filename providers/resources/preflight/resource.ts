@@ -1,4 +1,4 @@
-/** Runs first, checks the planned change, and reports all reasons to refuse it at once. It never modifies a host. */
+/** Runs first, checks the planned change, and reports all reasons to refuse it at once. Only a recovery changes a host. */
 import { collectFitnessForSteps } from "../../actions/fitness/collect.ts";
 import { withSavedEgress } from "../../actions/remembered-egress.ts";
 import { resumedRetirements, withRecordedDependents } from "../../checks/dependents/check.ts";

@@ -23,7 +23,7 @@ pod() { mkfifo up; export -f fake
   unshare -m bash -c "mount -t tmpfs none private; $2; exec $NODE -e 'net.createServer((client) => client.destroy()).listen($1, () => console.log())'" >up &
   read -r <up; }`;
 
-async function runOnHost(setup: string, script: string): Promise<string> {
+async function runInNamespace(setup: string, script: string): Promise<string> {
   const args = ["-mnpf", "--mount-proc", "bash", "-c", `${prelude}\n${setup}\nsh -c "$0" | cat`, script];
   const env = { ...process.env, NODE: process.execPath, LC_ALL: "C" };
   return (await promisify(execFile)("unshare", args, { env })).stdout;
@@ -31,7 +31,7 @@ async function runOnHost(setup: string, script: string): Promise<string> {
 
 async function fitnessAfter(setup: string, asked: Partial<FitnessQuery>): Promise<FitnessFacts> {
   const query = { paths: [], pods: false, mounts: false, files: [], peers: [], ...asked };
-  return parseFitnessFacts(await runOnHost(setup, fitnessProbe(query)), query);
+  return parseFitnessFacts(await runInNamespace(setup, fitnessProbe(query)), query);
 }
 
 const disks = `disk ro ro; disk full size=4k,nr_inodes=50; echo >full/a; disk few size=1m,nr_inodes=1; hang nfs; ln -s ro/a link`;
@@ -49,7 +49,7 @@ describe("the probes on a sick host", { concurrency: true }, () => {
   for (const folder of ["ro", "full", "few", "nfs"])
     it(`find no space for a backup on the disk "${folder}"`, async () => {
       const script = masterProbe({ address: "127.0.0.1", backupDirectory: `/mnt/${folder}/backup` });
-      assert.equal(parseMasterFacts(await runOnHost(disks, script), () => undefined).freeForBackup, 0);
+      assert.equal(parseMasterFacts(await runInNamespace(disks, script), () => undefined).freeForBackup, 0);
     });
 
   it("name every pod volume that hangs", async () => {
@@ -102,7 +102,7 @@ echo '{"metadata": {"name": "other"}}' >other.json; echo '{ notes' >README; : >e
 [ ! -e /usr/bin/etcdctl ] || mount --bind /dev/null /usr/bin/etcdctl
 pod 2379 "fake private/etcdctl 'echo asked >>/mnt/log; echo context deadline exceeded; exit 1'"`;
     const probe = masterProbe({ address: "127.0.0.1", backupDirectory: "/mnt" });
-    const output = await runOnHost(setup, `${probe}\ncat /mnt/log`);
+    const output = await runInNamespace(setup, `${probe}\ncat /mnt/log`);
     assert.equal(parseMasterFacts(output, () => undefined).etcdOutput, "context deadline exceeded");
     assert.deepEqual(output.match(/^asked$/gm), ["asked"]);
   });

@@ -10,6 +10,7 @@ import { apiPod } from "../cluster/paths.ts";
 import { isLeaving, returningHosts, staysAs } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../engine/model/check-result.ts";
 import { stayingEtcdHosts } from "../engine/model/identity.ts";
+import { stayingEtcd } from "../engine/model/members.ts";
 import type { HostNeed } from "../engine/model/need.ts";
 import { isApiOlderThanConfig } from "../engine/model/restart-reasons.ts";
 import type { Change, HostFitness, Observation, World } from "../engine/model/world.ts";
@@ -36,7 +37,9 @@ function checkHost(
   const [host, cluster] = [ifReachable(world.hosts[name]), ifReachable(world.cluster)];
   // A half-retired or half-restored master can be NotReady only because its API server or pod network is stopped.
   const isHalfway = name in returningHosts(change) || (host !== undefined && isManifestDisabled(host, apiPod.manifest));
-  const isNotReady = !isHalfway && cluster?.nodes.find((node) => node.name === name)?.ready === false;
+  // During an alarm, no kubelet can update its Node.
+  const hasAlarm = (stayingEtcd(world, change)?.etcd.alarms.length ?? 0) > 0;
+  const isNotReady = !isHalfway && !hasAlarm && cluster?.nodes.find((node) => node.name === name)?.ready === false;
   const problemsWith = (needs: readonly HostNeed[]): HostProblem[] =>
     findHostProblems(name, { ...fitness, needs }, host, { isNotReady, pods: cluster?.pods[name] ?? [] });
   const problems = problemsWith(fitness.needs);

@@ -1,7 +1,13 @@
 /** Another host fails in the middle of a retirement. */
 import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { describe, it } from "node:test";
+import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
+import { planSchema } from "../../providers/engine/pages/document.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
+import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
 import { followAdvice } from "../../simulator/invariants/advice.ts";
@@ -305,4 +311,18 @@ describe("a dead load balancer", () => {
     await finish(forget(stack).putLine(other), leader);
     assert.doesNotMatch(stack.cluster.machine(other).haproxy?.loaded ?? "", /master3/);
   });
+});
+
+it("the approval of a recovery does not cover the retirement, if the failed master comes back", async (t) => {
+  const stack = await interrupted(killAt("remove-member"));
+  const folder = mkdtempSync(join(tmpdir(), "recovery-"));
+  const planFile = (process.env[planFileVariable] = join(folder, "plan.json"));
+  t.after(() => {
+    for (const name of [planFileVariable, approvedPlanEnvVar]) Reflect.deleteProperty(process.env, name);
+    rmSync(folder, { recursive: true });
+  });
+  await recover(powerOff(stack.copy(), third));
+  process.env[approvedPlanEnvVar] = planSchema.parse(JSON.parse(readFileSync(planFile, "utf8"))).plan;
+  await recover(powerOff(stack.copy(), third));
+  assert.match(await refusalOfUp(stack), /A host has failed or come back since the plan was approved/);
 });

@@ -71,6 +71,7 @@ describe("a leaving host that cannot do its steps", () => {
     const stack = (await adoptedStack()).deleteLine(m3);
     stack.cluster.node(m3).ready = false;
     assert.match(await refusalOfUp(stack), /The Node of master-3\S+ is NotReady/);
+    assert.doesNotMatch(await refusalOfUp(sick(stack.copy(), m1, "etcd-nospace")), /NotReady/);
     await leaveWithoutRepair(stack);
   });
 

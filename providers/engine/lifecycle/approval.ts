@@ -35,11 +35,18 @@ export function refusalUnlessApproved(id: string): Refusal | undefined {
   });
 }
 
-/** Returns a refusal for each file in the approved plan that has changed since the approval. */
-export function changedFileRefusals(world: World, change: Change): Refusal[] {
+/** Refuses an update if, since its preview, an edited file has changed, or a recovery has become due or needless. */
+export function outdatedApprovalRefusals(world: World, change: Change, isRecovery: boolean): Refusal[] {
   const path = process.env[planFileVariable];
   if (process.env[approvedPlanEnvVar] === undefined || path === undefined) return [];
   const plan = planSchema.parse(JSON.parse(readFileSync(path, "utf8")));
+  if ((plan.recovery ?? false) !== isRecovery)
+    return [
+      new Refusal("not-approved", {
+        summary: "A host has failed or come back since the plan was approved.",
+        fix: `Review the new plan with \`${pulumiCli("preview")}\`, and approve that plan if it is correct.`,
+      }),
+    ];
   return changedFiles(plan, world, change).map(
     (file) =>
       new Refusal(

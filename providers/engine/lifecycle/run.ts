@@ -11,7 +11,7 @@ import { type PreflightResult, mergeCheckResults } from "../model/check-result.t
 import { type Outputs, withoutHosts } from "../model/inputs.ts";
 import type { StepRecord } from "../model/step.ts";
 import type { Observation } from "../model/world.ts";
-import { changedFileRefusals, requireApproval } from "./approval.ts";
+import { outdatedApprovalRefusals, requireApproval } from "./approval.ts";
 import { type PreparedCheck, RefusedCheck, followDecision, ledgerInput, planResource } from "./check.ts";
 import { resourceDependencies } from "./declared-resources.ts";
 import { hasChanges } from "./diff.ts";
@@ -71,9 +71,12 @@ async function decideAndCheck(call: ResourceCall): Promise<ResourceCall> {
     return share(call, { ...decided, ...(recovery && { recovery }) });
   });
   session.pages.addPreflightResult(call.label, result);
-  const refusals = [...result.refusals, ...(session.pages.isPreview ? [] : changedFileRefusals(world, change))];
-  if (refusals.length > 0) throw new RefusedCheck(refusals);
   const { decision = noDecision } = session.sharedFacts;
+  const outdated = session.pages.isPreview
+    ? []
+    : outdatedApprovalRefusals(world, change, decision.recovery !== undefined);
+  const refusals = [...result.refusals, ...outdated];
+  if (refusals.length > 0) throw new RefusedCheck(refusals);
   if (decision.recovery) return new RecoveryCall(call, decision.recovery).check({ world, change });
   const ledger = withRecordedNames(kind.recordObserved?.(world, change, decision) ?? decision.ledger, change);
   share(call, { ...decision, ledger });

@@ -56,6 +56,7 @@ export const planSchema = z
     made: textSchema.describe("When the plan was made, in ISO 8601"),
     title: textSchema,
     warnings: textList.optional().describe("Warnings about a change that may be a mistake"),
+    recovery: z.literal(true).optional().describe("Set if the run only starts what a retirement had stopped"),
     standing: textSchema,
     seconds: secondsSchema,
     restoreFrom: z
@@ -103,6 +104,7 @@ export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
     plan: planHash(outline, plan.change),
     made: createdAt.toISOString(),
     title,
+    ...(plan.heading && { recovery: true }),
     ...(warnings.length > 0 && { warnings: escapeMessages(warnings) }),
     standing,
     seconds: Math.round(seconds),

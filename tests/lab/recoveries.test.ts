@@ -1,0 +1,27 @@
+/** Another member fails while the leaving leader is stopped. The leader is kept, and the sick master leaves instead. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { breakHost } from "../../lab/break.ts";
+import { resetLab } from "../../lab/lab.ts";
+import { TestStack, assertSucceeded, makeLeader, memberIdsByHost } from "./stack.ts";
+
+test("up restores the quorum, reverses the retirement, and retires the sick master", async () => {
+  await resetLab({ masters: 4 });
+  const stack = (await TestStack.create("recoveries")).set("restart", "later");
+  assertSucceeded(await stack.up());
+  const config = readFileSync(stack.config, "utf8");
+  const members = await memberIdsByHost("master-1");
+  await makeLeader("master-0");
+  await stack.drop("master-0").meeting(["EtcdMembership:remove-member:before:fail"], () => stack.up());
+  await breakHost("master-2", "etcd-damaged");
+
+  assert.match((await stack.up()).output, /Done: etcd has its quorum again/);
+  stack.edit(() => config).drop("master-2");
+  assert.match((await stack.up()).output, /Done: The retirement of master-0\S+ is reversed/);
+  assertSucceeded(await stack.up());
+
+  members.delete("master-2");
+  assert.deepEqual(await memberIdsByHost("master-1"), members);
+  assertSucceeded(await stack.own("doctor"));
+});

@@ -156,6 +156,17 @@ describe("an edit that no API server has loaded", () => {
     assert.match(await refusalOfUp(stack.configure({ restart: "now" })), /api\.yaml/);
   });
 
+  it("is refused if it is not valid YAML, even if the run only restarts the API servers", async () => {
+    const stack = (await adoptedStack()).configure({ restart: "later" });
+    await quickUp(stack.deleteLine(m3));
+    append(stack, m1, masterPaths.masterConfig, "auditConfig:\n\tenabled: [true\n");
+    assert.match(await refusalOfUp(stack.configure({ restart: "now" })), /master-1.*YAML/);
+    stack.cluster.edit(stack.cluster.machine(m1), masterPaths.masterConfig, (text) =>
+      text.replace(/auditConfig.*/s, ""),
+    );
+    await quickUp(stack);
+  });
+
   it("is refused while its file is missing", async () => {
     const stack = await withAudit("audit.yaml");
     stack.cluster.machine(m1).missingFiles = ["/etc/origin/master/audit.yaml"];

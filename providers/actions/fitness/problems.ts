@@ -11,7 +11,7 @@ import { editsOfStep } from "../../engine/pages/steps.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import { filesNeededByEtcd, forcesNewCluster, parseInitialCluster } from "../../formats/etcd/conf.ts";
 import type { FileFacts } from "../../formats/facts.ts";
-import { clientUrls } from "../../formats/master-config.ts";
+import { clientUrls, parseMasterSettings } from "../../formats/master-config.ts";
 import { escapeAsOneLine, sh, truncatedList } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -285,6 +285,14 @@ function* configProblems({
       summary: `A control plane pod on ${name} would not start with its current configuration.`,
       details: `master-config.yaml or etcd.conf refers to ${listPaths(missing)}.`,
       fix: "Put each file into the folder of the configuration and refer to it there, or remove the setting.",
+    };
+  const { masterConfig } = host.files;
+  if (startsPod(work, apiPod) && masterConfig && parseMasterSettings(masterConfig.text) === undefined)
+    yield {
+      code: "yaml-invalid",
+      summary: `The API server on ${name} would not start with its current configuration.`,
+      details: `${masterPaths.masterConfig} is not a valid YAML document.`,
+      fix: "Correct the file. Its latest `.before-*` copy, or the file of another master, shows what has changed.",
     };
   if (startsPod(work, etcdPod) && willForceNewCluster(host, work)) yield forcedClusterProblem(name);
 }

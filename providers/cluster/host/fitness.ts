@@ -104,7 +104,7 @@ const podSchema = z.object({ metadata: z.object({ name: z.string(), namespace: z
 /** Returns undefined for a file that is not a manifest, which the kubelet skips. */
 function podOfManifest(text: string): string | undefined {
   try {
-    const document = parseDocument(text, { uniqueKeys: false, logLevel: "silent" });
+    const document = parseDocument(text.replaceAll(/\r\n?/g, "\n"), { uniqueKeys: false, logLevel: "silent" });
     const { namespace, name } = podSchema.parse(document.toJS({ maxAliasCount: 10 })).metadata;
     return `${namespace}/${name}`;
   } catch {

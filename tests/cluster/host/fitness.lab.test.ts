@@ -68,7 +68,7 @@ describe("the probes on a sick host", { concurrency: true }, () => {
   it("read the manifests that the kubelet reads, however they were saved", async () => {
     const setup = String.raw`cd ${masterPaths.pods}; mkdir disabled
 printf 'metadata:\n  name: master-api\n  namespace: kube-system\n' | tee apiserver.yaml .swp disabled/a >'a copy~'
-{ printf '\357\273\277'; sed 's/$/\r/' apiserver.yaml; } >windows
+{ printf '\357\273\277'; sed 's/$/\r/' apiserver.yaml; } >windows; tr '\n' '\r' <apiserver.yaml >mac
 echo '{"metadata": {"name": "other"}}' >other.json; echo '{ notes' >README; : >empty`;
     const api = "kube-system/master-api";
     assert.deepEqual((await fitnessAfter(setup, { pods: true })).manifests, {
@@ -76,6 +76,7 @@ echo '{"metadata": {"name": "other"}}' >other.json; echo '{ notes' >README; : >e
       "apiserver.yaml": api,
       "other.json": "default/other",
       windows: api,
+      mac: api,
     });
   });
 

@@ -35,8 +35,13 @@ import { findBrokenHosts } from "./broken-hosts.ts";
 
 export const checkLoadBalancers: PreflightCheck = (world, change) => {
   const { withApiDown } = findBrokenHosts(world, change);
+  // haproxy's TCP check keeps such a master UP, so a request through a sound load balancer may fail.
+  const hasFailingServer = Object.values(world.hosts).some(
+    (facts) =>
+      isReachable(facts) && !facts.readiness.ready && facts.listeners.some(({ port }) => port === facts.apiPort),
+  );
   const results = Object.entries(world.balancers).map(([name, facts]) => {
-    if (isReachable(facts)) return checkLoadBalancer(name, facts, change, withApiDown);
+    if (isReachable(facts)) return checkLoadBalancer(name, facts, change, withApiDown, hasFailingServer);
     return { refusals: [refuseUnreachableBalancer(name, facts, world, change)] };
   });
   return mergeCheckResults([...results, { notes: commandPoolNotes(change) }]);
@@ -101,6 +106,7 @@ function checkLoadBalancer(
   facts: BalancerFacts,
   change: Change,
   brokenMasters: ReadonlySet<string>,
+  hasFailingServer: boolean,
 ): Partial<PreflightResult> {
   const settings = change.settings.loadBalancers[name];
   if (settings?.kind !== "haproxy") return {};
@@ -166,7 +172,7 @@ function checkLoadBalancer(
   const binds = (undefinedIfRefused(() => bindsReachingHosts(facts.config, identities)) ?? []).filter(
     ({ port }) => port !== undefined,
   );
-  if (!facts.listening || (!facts.through.ready && brokenMasters.size !== identities.length))
+  if (!facts.listening || (!facts.through.ready && !hasFailingServer && brokenMasters.size !== identities.length))
     transient.push(
       new Refusal("api-unreachable-via-balancer", explainNoResponse(name, facts, binds, apiAddress), { about: name }),
     );
@@ -190,7 +196,13 @@ function explainNoResponse(
   const hasOtherBind = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, apiAddress));
   const showsBinds = hasOtherBind || (facts.api !== undefined && binds.length > 0);
   const summary = `The API does not respond through the load balancer ${name}.`;
-  const details = [answer, ...(showsBinds ? [`haproxy binds ${binds.map(describeBind).join(", ")}.`] : [])];
+  const serverHint =
+    "That answer comes from a master that haproxy counts as UP. Repair that master, or disable its server line.";
+  const details = [
+    answer,
+    ...(facts.listening && facts.through.seen === "HTTP 500" ? [serverHint] : []),
+    ...(showsBinds ? [`haproxy binds ${binds.map(describeBind).join(", ")}.`] : []),
+  ];
   if (facts.standbyFor !== undefined)
     return {
       summary,

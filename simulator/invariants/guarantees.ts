@@ -11,11 +11,14 @@ export function brokenGuarantees(cluster: Cluster, config: StackConfig, machine:
     (["masters", "etcd"] as const).some((list) =>
       Object.values(hostEntriesOf(config, list)).some(({ address }) => address === other.address),
     );
-  const losesMaster = !isDeclared(machine) && masterPaths.masterConfig in machine.files;
+  // A master that was declared only as an etcd host keeps serving when its member is removed.
+  const staysMaster =
+    isDeclared(machine) || (cluster.serves(machine) && cluster.findNode(machine.name)?.unschedulable === false);
+  const losesMaster = !staysMaster && masterPaths.masterConfig in machine.files;
   const isSilent = !machine.powered || !machine.ssh;
   const accepts = (risk: string): boolean => isSilent && config.acknowledge.includes(risk);
   const needsBackup =
-    losesMaster || (masterPaths.etcdConf in machine.files && (isDeclared(machine) || "etcd" in machine.services));
+    losesMaster || (masterPaths.etcdConf in machine.files && (staysMaster || "etcd" in machine.services));
   const hasBackup = cluster.archives.some(
     ({ kind, machineId }) => machineId === machine.id && kind === (losesMaster ? "master" : "etcd-config"),
   );

@@ -153,9 +153,13 @@ export function balancerFactsOf(cluster: Cluster, machine: Machine): BalancerFac
   const text = textOf(machine, haproxyPath);
   const stats = serverStatsOf(cluster, machine);
   const serving = cluster.servingMasters.map(({ address }) => `${address}:8443`);
-  const isReady = parseServers(haproxy?.loaded ?? "").some(
-    ({ address }, at) => stats[at]?.status === "UP" && serving.includes(address),
+  const apiServers = parseServers(haproxy?.loaded ?? "").filter(
+    ({ port }, at) => port === 8443 && stats[at]?.status === "UP",
   );
+  // With `balance source`, every request of the probe may go to the one master that is cut off.
+  const isReady =
+    apiServers.some(({ address }) => serving.includes(address)) &&
+    apiServers.every(({ host }) => cluster.machineAt(host)?.sickness !== "partitioned");
   return {
     identity: identityFacts(cluster, machine),
     config: haproxy ? parseHaproxy(text) : new HaproxyConfig([]),

@@ -274,7 +274,7 @@ function* configProblems({
       code: "manifest-duplicate",
       summary: `${name} has a second manifest for a control plane pod: ${listPaths(copies)}.`,
       details: `The kubelet loads every file in ${masterPaths.pods}, whatever its extension. It would run the pod from the copy.`,
-      fix: `On ${name}, run \`${escapeAsOneLine(sh`mv -b ${copies.map((file) => `${masterPaths.pods}/${file}`)} /root/`)}\`. If the copy differs from the manifest, the pod may restart.`,
+      fix: `On ${name}, run \`${escapeAsOneLine(sh`mv -b ${copies.map((file) => `${masterPaths.pods}/${file}`)} /root/`)}\`. The pod may then restart.`,
     };
   const missing = Object.entries(missingFiles).map(
     ([path, why]) => `${path} (${why === "missing" ? "does not exist" : "outside the folders that the pod mounts"})`,

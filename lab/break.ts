@@ -1,5 +1,4 @@
 /** Gives a master a sickness, and cures it. Everything happens inside the master's container, and ends with it. */
-import { join } from "node:path";
 import { Failed, runCommand } from "../tools/command.ts";
 import { buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluster.ts";
 import { waitHealthy } from "./health.ts";
@@ -24,7 +23,7 @@ const helpersShell = `member() { ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt
   --key /etc/origin/master/master.etcd-client.key --endpoints "https://$address:2379" "$@" 2>&1; }
 crash_loops() { journalctl -u origin-node -o cat --since "@$(cat $saved/time)" | grep -qi "back-off .* failed container=$1 "; }
 hangs() { timeout 2 "$@" && return 1; [ $? = 124 ]; }
-# A new kubelet has no back-offs, so it starts a stopped container at once.
+# A new kubelet has no back-offs. Only cures use this, because the Node is briefly not ready.
 start_containers() { systemctl restart origin-node; }
 restart_etcd() { master-restart etcd; start_containers; }`;
 
@@ -45,13 +44,14 @@ const failingDisk = (damage: string, error: string): SicknessScripts => ({
     done`,
 });
 
+const signAgainScript = `openssl x509 -x509toreq -copy_extensions copy -in $1.crt -key $1.key |
+  openssl x509 -req -copy_extensions copy -days 0 -set_serial $RANDOM -CA etcd-ca/ca.crt -CAkey etcd-ca/ca.key`;
+
 /** Signs one of the member's certificates again, so that it expires now. */
 const expiredCertificate = (host: string, name: string): Promise<string> =>
-  runCommand("openssl", [
-    ...["x509", "-days", "0", "-set_serial", String(Date.now())],
-    ...["-in", join(buildOutputs.pki, "generated_certs", `etcd-${qualifiedName(host)}`, `${name}.crt`)],
-    ...["-CA", join(buildOutputs.pki, "etcd-ca/ca.crt"), "-CAkey", join(buildOutputs.pki, "etcd-ca/ca.key")],
-  ]);
+  runCommand("bash", ["-c", signAgainScript, "sign", `generated_certs/etcd-${qualifiedName(host)}/${name}`], {
+    cwd: buildOutputs.pki,
+  });
 
 const scriptsBySickness: Readonly<Record<Sickness, SicknessScripts>> = {
   "commands-fail": {
@@ -76,7 +76,6 @@ const scriptsBySickness: Readonly<Record<Sickness, SicknessScripts>> = {
   "runtime-hung": {
     cause: "systemctl kill --kill-who=main -s STOP containerd",
     symptom: "hangs docker ps -q",
-    noticed: nodeNotReady,
     cure: "systemctl kill --kill-who=main -s CONT containerd",
   },
   "disk-full": failingDisk(
@@ -88,26 +87,26 @@ const scriptsBySickness: Readonly<Record<Sickness, SicknessScripts>> = {
   "etcd-damaged": {
     args: () => ["/var/lib/etcd/member/snap/db"],
     // The running etcd keeps writing to the file that was moved, so the cure loses nothing.
-    cause: "mv $1 $saved/db; head -c 1M /dev/urandom >$1; restart_etcd",
+    cause: "mv $1 $saved/db; head -c 1M /dev/urandom >$1; master-restart etcd",
     symptom: "crash_loops etcd",
     cure: "[ ! -e $saved/db ] || mv $saved/db $1; start_containers",
   },
   "etcd-nospace": {
     args: () => ["/etc/etcd/etcd.conf"],
-    cause: "cp -a $1 $saved; sed -i '/^ETCD_QUOTA_BACKEND_BYTES=/s/=.*/=65536/' $1; restart_etcd",
+    cause: "cp -a $1 $saved; sed -i '/^ETCD_QUOTA_BACKEND_BYTES=/s/=.*/=65536/' $1; master-restart etcd",
     symptom: "member put /lab/nospace x || true; member alarm list | grep -q NOSPACE",
     cure: `if [ -e $saved/etcd.conf ]; then mv $saved/etcd.conf $1; restart_etcd; fi
       member alarm disarm; member put /lab/nospace x; member del /lab/nospace`,
   },
   "api-down": {
-    cause: "touch /var/lib/origin/lab-api-down; master-restart api; start_containers",
+    cause: "touch /var/lib/origin/lab-api-down; master-restart api",
     symptom: "crash_loops api",
     noticed: (host) => waitForBalancerState(host, "DOWN"),
     cure: "rm -f /var/lib/origin/lab-api-down; start_containers",
   },
   "etcd-cert-expired": {
     args: (host) => Promise.all(["server", "peer"].map((name) => expiredCertificate(host, name))),
-    cause: `cd /etc/etcd; cp -a server.crt peer.crt $saved; echo "$1" >server.crt; echo "$2" >peer.crt; restart_etcd`,
+    cause: `cd /etc/etcd; cp -a server.crt peer.crt $saved; echo "$1" >server.crt; echo "$2" >peer.crt; master-restart etcd`,
     // A member that cannot join its peers does not serve clients, so only the peer port shows a certificate.
     symptom: `curl -sS -m 2 --cacert /etc/etcd/ca.crt "https://$address:2380" 2>&1 | grep -q 'certificate has expired'`,
     cure: "cp -a $saved/*.crt /etc/etcd; restart_etcd",
@@ -125,7 +124,8 @@ const scriptsBySickness: Readonly<Record<Sickness, SicknessScripts>> = {
     args: () => ["/etc/origin/node/pods/apiserver.yaml"],
     cause: "cp -a $1 $1.bak",
     symptom: "test -s $1.bak",
-    cure: "rm -f $1.bak",
+    // The pod may be running from the copy. Without a restart now, it would restart after the lab looks healthy.
+    cure: "rm -f $1.bak; master-restart api; start_containers",
   },
   partitioned: {
     args: (host) =>

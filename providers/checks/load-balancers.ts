@@ -62,7 +62,7 @@ function refuseUnreachableBalancer(name: string, facts: Unreachable, world: Worl
       others.length > 0
         ? `- Make sure that its clients, including the nodes, reach the API through ${others.join(" or ")}.`
         : "- No other load balancer works, and the nodes need one to reach the API. Set up a new one, point the cluster's API name or virtual IP to it, and add its entry.",
-      `- Delete the entry of ${name} from \`openshift-masters:loadBalancers\`. To retire a master, you must then acknowledge \`${risk}\`.`,
+      `- Delete the entry of ${name} from \`openshift-masters:loadBalancers\`. To retire a master, you will then be asked to accept the risk \`${risk}\`.`,
       `- Keep clients away from ${name} until its pools are updated. See "A load balancer is dead" in ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md")}.`,
     ],
   };
@@ -200,8 +200,8 @@ function explainNoResponse(
     "That answer comes from a master that haproxy counts as UP. Repair that master, or disable its server line.";
   const details = [
     answer,
-    ...(facts.listening && facts.through.seen === "HTTP 500" ? [serverHint] : []),
     ...(showsBinds ? [`haproxy binds ${binds.map(describeBind).join(", ")}.`] : []),
+    ...(facts.listening && facts.through.seen === "HTTP 500" ? [serverHint] : []),
   ];
   if (facts.standbyFor !== undefined)
     return {

@@ -184,6 +184,11 @@ export class Auditor {
         watched.declared.length === 0 &&
         !watched.machine.powered &&
         this.#config.acknowledge.includes(`host-gone:${watched.machine.name}`),
+      isDeclaredByAddress:
+        this.#cluster.serves(watched.machine) &&
+        Object.entries(this.#config.masters).some(
+          ([name, { address }]) => address === watched.machine.address && !this.#cluster.findMachine(name),
+        ),
       isChangeOpen: this.#watched.some(({ history }) => history.isChanging),
     };
     return Object.values(exceptions).some((applies) => applies(effect));

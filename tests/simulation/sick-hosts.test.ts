@@ -126,6 +126,12 @@ it("a master that is cut off is not restored, even without a member", async () =
   assert.match(await refusalOfUp(stack.putLine(m3, { etcd: false })), /cannot reach any etcd member.*:2379/);
 });
 
+it("a disabled API server is refused with the command that starts it", async () => {
+  const stack = await adoptedStack();
+  stack.cluster.setManifest(stack.cluster.machine(m1), "apiserver.yaml", "disabled");
+  assert.match(await refusalOfUp(stack), /It is disabled; `mv \S+\/disabled\/apiserver\.yaml/);
+});
+
 it("doctor names a copy of a manifest, and how to move it", async () => {
   const { masters } = await sick(await adoptedStack(), m1, "stray-manifest").doctor();
   assert.deepEqual(

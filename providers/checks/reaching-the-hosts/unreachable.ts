@@ -1,7 +1,8 @@
 /** Remaining hosts must be reachable and healthy. A leaving host must be reachable, unless it is acknowledged as gone. */
 import { refuseGoneButRunning } from "../../actions/etcd/guarantees.ts";
-import { masterLogsCommand } from "../../cluster/commands.ts";
-import { etcdUnit, masterPaths } from "../../cluster/paths.ts";
+import { enableManifestCommand, masterLogsCommand } from "../../cluster/commands.ts";
+import { isManifestDisabled } from "../../cluster/master/facts.ts";
+import { apiPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { withLeaving } from "../../engine/model/change-edits.ts";
 import {
   leavesAs,
@@ -51,6 +52,10 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
     if (!isReachable(facts) || facts.readiness.ready || findBrokenHosts(world, change).withEtcdDown.has(name))
       return [];
     const retirement = retireMasterAdvice(name, change, before);
+    const command = enableManifestCommand(apiPod.manifest);
+    const [hint, repair] = isManifestDisabled(facts, apiPod.manifest)
+      ? ([`It is disabled; \`${command}\` starts it.`, { do: "run", host: name, command }] as const)
+      : ([`\`${masterLogsCommand("api")}\` on that host shows its log.`, "repair"] as const);
     return new Refusal(
       "api-not-ready",
       {
@@ -59,12 +64,9 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
           "The API server must be ready on every remaining master.",
           `The readiness check failed at ${describeReadiness(facts)}`,
         ],
-        fix: [
-          `Repair the API server on ${name} first. \`${masterLogsCommand("api")}\` on that host shows its log.`,
-          retirement.text,
-        ],
+        fix: [`Repair the API server on ${name} first. ${hint}`, retirement.text],
       },
-      { about: name, remedies: ["repair", ...retirement.remedies] },
+      { about: name, remedies: [repair, ...retirement.remedies] },
     );
   }),
 });

@@ -42,7 +42,9 @@ function declaredRoles(cluster: Cluster, config: StackConfig, machine: Machine):
     Object.entries(hostEntriesOf(config, list)).flatMap(([name, { address, etcd }]): DeclaredRole[] => {
       const refersToMachine =
         address === machine.address
-          ? name === machine.name || !cluster.usedNames.includes(name)
+          ? name === machine.name ||
+            !cluster.usedNames.includes(name) ||
+            (list === "masters" && cluster.forgottenNames.includes(name) && !cluster.findMachine(name))
           : name === machine.name && cluster.findMachine(name) === machine && cluster.machineAt(address)?.name !== name;
       const hasMember = list === "etcd" || (list === "masters" && etcd !== false);
       return refersToMachine ? [list, ...(hasMember ? ["member" as const] : [])] : [];
@@ -184,11 +186,6 @@ export class Auditor {
         watched.declared.length === 0 &&
         !watched.machine.powered &&
         this.#config.acknowledge.includes(`host-gone:${watched.machine.name}`),
-      isDeclaredByAddress:
-        this.#cluster.serves(watched.machine) &&
-        Object.entries(this.#config.masters).some(
-          ([name, { address }]) => address === watched.machine.address && !this.#cluster.findMachine(name),
-        ),
       isChangeOpen: this.#watched.some(({ history }) => history.isChanging),
     };
     return Object.values(exceptions).some((applies) => applies(effect));

@@ -18,8 +18,6 @@ interface Effect {
   readonly isRetired: boolean;
   /** Whether the host is undeclared, powered off, and acknowledged with `host-gone`. */
   readonly isUndeclaredAndGone: boolean;
-  /** Whether its API serves at the address of a master's entry, and no machine has the name of that entry. */
-  readonly isDeclaredByAddress: boolean;
   /** Whether the configuration entry of any host has changed since the last successful `up`. */
   readonly isChangeOpen: boolean;
 }
@@ -72,10 +70,6 @@ export const allowedGains: Exceptions = {
     hasMember,
     wasTurnedOff,
   }) => step === "start-member" && hasMember && wasTurnedOff,
-  "a working master is adopted under its entry's name, which need not be its host name": ({
-    step,
-    isDeclaredByAddress,
-  }) => step === "balance" && isDeclaredByAddress,
   "evicted pods start on other nodes": ({ kind }) => kind === "pods",
   "lines that were there all along lead to a host once it has its files or its router": ({ kind, step }) =>
     listingKinds.includes(kind) && !["balance", "put-back", "edit-inventory"].includes(step),

@@ -89,6 +89,8 @@ export class Cluster {
   usesSdn = false;
   /** Every host name that was ever in use. */
   usedNames: string[] = [];
+  /** Those that the state did not know when it was last lost or replaced. */
+  forgottenNames: string[] = [];
   /** A counter that makes ids unique. */
   serial = 0;
 

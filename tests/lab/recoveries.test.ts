@@ -3,12 +3,15 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { breakHost } from "../../lab/break.ts";
+import { runInHost } from "../../lab/hosts.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { TestStack, assertSucceeded, makeLeader, memberIdsByHost } from "./stack.ts";
 
+let stack: TestStack;
+
 test("up restores the quorum, reverses the retirement, and retires the sick master", async () => {
   await resetLab({ masters: 4 });
-  const stack = (await TestStack.create("recoveries")).set("restart", "later");
+  stack = (await TestStack.create("recoveries")).set("restart", "later");
   assertSucceeded(await stack.up());
   const config = readFileSync(stack.config, "utf8");
   const members = await memberIdsByHost("master-1");
@@ -24,4 +27,15 @@ test("up restores the quorum, reverses the retirement, and retires the sick mast
   members.delete("master-2");
   assert.deepEqual(await memberIdsByHost("master-1"), members);
   assertSucceeded(await stack.own("doctor"));
+});
+
+test("without etcdctl on the host, a member is queried and backed up although its runtime hangs", async () => {
+  await runInHost(
+    "master-0",
+    "mount --bind /dev/null /usr/bin/etcdctl; systemctl kill --kill-who=main -s STOP containerd",
+  );
+  // Only master-0 can store the snapshot.
+  for (const host of ["master-1", "master-3"]) await runInHost(host, "mount -t tmpfs -o ro none /backup");
+  assertSucceeded(await stack.own("backup"));
+  assertSucceeded(await stack.up());
 });

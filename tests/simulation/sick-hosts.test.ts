@@ -1,6 +1,7 @@
 /** The faults and ways out that the matrix of sicknesses does not cover. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { type Sickness, sicknesses } from "../../lab/sicknesses.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
@@ -130,6 +131,18 @@ it("a disabled API server is refused with the command that starts it", async () 
   const stack = await adoptedStack();
   stack.cluster.setManifest(stack.cluster.machine(m1), "apiserver.yaml", "disabled");
   assert.match(await refusalOfUp(stack), /It is disabled; `mv \S+\/disabled\/apiserver\.yaml/);
+});
+
+it("after a query of the cluster has failed, the other masters are asked at the same time", async () => {
+  let [open, mostOpen] = [0, 0];
+  const cluster = async () => {
+    mostOpen = Math.max(mostOpen, (open += 1));
+    await setImmediate();
+    open -= 1;
+    return { unreachable: "oc timed out" };
+  };
+  const { refusal } = await (await adoptedStack()).up({ refresh: false, probes: () => ({ cluster }) });
+  assert.deepEqual([refusal.includes("oc timed out"), mostOpen], [true, 3]);
 });
 
 it("doctor names a copy of a manifest, and how to move it", async () => {

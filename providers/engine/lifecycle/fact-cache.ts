@@ -313,9 +313,9 @@ export class FactCache {
     return this.#cached(`cluster ${hostsCacheKey(change)}`, () => this.#probeCluster(change), clusterOrigin);
   }
 
-  /** Queries the cluster through each remaining master in turn, until one returns complete facts. */
+  /** Queries the cluster through one remaining master. If that fails, it asks all others at once, as each may hang. */
   async #probeCluster(change: Change): Promise<ClusterFacts | Unreachable> {
-    let lastResult: ClusterFacts | Unreachable = {
+    const noMaster = {
       unreachable:
         "no query was sent, because no master would remain after this change. Check the entries in `openshift-masters:masters`",
     };
@@ -323,11 +323,16 @@ export class FactCache {
     const stayingAddresses = stayingAs(change, "master");
     // If no master counts as staying, because the only one is provisionally marked as returning, query that one.
     const masters = Object.keys(stayingAddresses).length > 0 ? stayingAddresses : returningMasters(change);
-    for (const [name, address] of Object.entries(masters)) {
-      lastResult = await this.#probes.cluster(this.#session.host(name, address), leavingNames, change);
-      if (isReachable(lastResult) && lastResult.unknown.length === 0) return lastResult;
-    }
-    return lastResult;
+    const [first, ...others] = Object.entries(masters).map(
+      ([name, address]) =>
+        () =>
+          this.#probes.cluster(this.#session.host(name, address), leavingNames, change),
+    );
+    const isComplete = (facts: ClusterFacts | Unreachable): boolean => isReachable(facts) && facts.unknown.length === 0;
+    let result = (await first?.()) ?? noMaster;
+    for (const pending of isComplete(result) ? [] : others.map((query) => query()))
+      if (!isComplete(result)) result = await pending;
+    return result;
   }
 }
 

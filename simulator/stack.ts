@@ -156,11 +156,7 @@ export class Stack {
   /** Simulates `pulumi stack import` of an earlier state, or `pulumi destroy` if no state is given. */
   restoreState(state: StackState = emptyState): this {
     this.state = state;
-    // The name of a host that no machine has and no state remembers is only a label, which may be given to any machine.
-    const { cluster } = this;
-    cluster.forgottenNames = cluster.usedNames.filter(
-      (name) => !JSON.stringify(state.resources["Preflight"] ?? {}).includes(name),
-    );
+    this.cluster.forgottenNames = this.cluster.usedNames.filter((name) => !(name in this.config.masters));
     // Compared with that state, every entry of the configuration may be new.
     for (const history of Object.values(this.#histories))
       Object.assign(history, { settled: [], forgotten: [...history.turnedOff] });

@@ -89,7 +89,7 @@ export class Cluster {
   usesSdn = false;
   /** Every host name that was ever in use. */
   usedNames: string[] = [];
-  /** Those that the state did not know when it was last lost or replaced. */
+  /** The names that a lost or replaced state may have forgotten. Any master can be adopted under such a name. */
   forgottenNames: string[] = [];
   /** A counter that makes ids unique. */
   serial = 0;

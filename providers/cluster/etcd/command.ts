@@ -8,8 +8,8 @@ import { etcdPod, masterPaths } from "../paths.ts";
 export const etcdctlMethods = ["host", "master-exec", "oc-exec", "nsenter"] as const;
 export type EtcdctlVia = (typeof etcdctlMethods)[number];
 
-/** Runs a program with the files of etcd's container, without asking the container runtime. */
-export const enterEtcdCommand = `nsenter -m -t "$(${listenerPidCommand(etcdPod.port)})"`;
+/** Runs a program with the files and the PATH of etcd's container, without asking the container runtime. */
+export const enterEtcdCommand = String.raw`sh -c 'exec nsenter -m -t "$0" env "$(tr "\0" "\n" <"/proc/$0/environ" | grep ^PATH=)" "$@"' "$(${listenerPidCommand(etcdPod.port)})"`;
 
 export interface EtcdctlTarget {
   /** Comma-separated URLs such as `https://ip:2379`. Undefined for a command that contacts no member. */

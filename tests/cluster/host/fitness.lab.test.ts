@@ -99,9 +99,9 @@ echo '{"metadata": {"name": "other"}}' >other.json; echo '{ notes' >README; : >e
   });
 
   it("reach the pod's etcdctl while the runtime hangs, and stop at etcd's first failure", async () => {
-    const setup = `fake bin/docker 'exec sleep 600'; fake bin/oc 'exec sleep 600'; PATH=/mnt/private:$PATH
+    const setup = `fake bin/docker 'exec sleep 600'; fake bin/oc 'exec sleep 600'
 [ ! -e /usr/bin/etcdctl ] || mount --bind /dev/null /usr/bin/etcdctl
-pod 2379 "fake private/etcdctl 'echo asked >>/mnt/log; echo context deadline exceeded; exit 1'"`;
+pod 2379 "PATH=/mnt/private:$PATH; fake private/etcdctl 'echo asked >>/mnt/log; echo context deadline exceeded; exit 1'"`;
     const probe = masterProbe({ address: "127.0.0.1", backupDirectory: "/mnt" });
     const output = await runInNamespace(setup, `${probe}\ncat /mnt/log`);
     assert.equal(parseMasterFacts(output, () => undefined).etcdOutput, "context deadline exceeded");

@@ -145,6 +145,13 @@ it("after a query of the cluster has failed, the other masters are asked at the 
   assert.deepEqual([refusal.includes("oc timed out"), mostOpen], [true, 3]);
 });
 
+it("a restart needs a writable haproxy.cfg only on a load balancer without an admin socket", async () => {
+  const stack = await adoptedStack();
+  await quickUp(stack.deleteLine(m3), killAt("restart-master"));
+  assert.match(await refusalOfUp(sick(stack.copy(), site.balancer(0).name, "disk-read-only")), /lb-0\S+ are read-only/);
+  await quickUp(sick(stack, site.balancer(1).name, "disk-read-only"));
+});
+
 it("doctor names a copy of a manifest, and how to move it", async () => {
   const { masters } = await sick(await adoptedStack(), m1, "stray-manifest").doctor();
   assert.deepEqual(

@@ -1,11 +1,12 @@
 /** Asks each host whether it can do what the planned steps need of it. */
+import { canSetServerState } from "../../cluster/haproxy/server-state.ts";
 import { type StackResourceKinds, declaredResources } from "../../engine/lifecycle/declared-resources.ts";
 import type { FactCollector, FactSource } from "../../engine/lifecycle/fact-access.ts";
 import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
 import { type Chain, type StepContext, actionOf } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { changeToPlan } from "../../engine/model/declared-hosts.ts";
-import { type Need, type NeedVerdict, isHostNeed } from "../../engine/model/need.ts";
+import { type HostNeed, type Need, type NeedVerdict, isHostNeed, writeNeeds } from "../../engine/model/need.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Observation, World } from "../../engine/model/world.ts";
 import { groupBy, mapValuesAsync } from "../../formats/collections.ts";
@@ -34,6 +35,13 @@ export async function collectFitness(
   return collectFitnessForSteps(chain, session, { world, change }, planAllResources(chain, world, change));
 }
 
+function withToggleAsWrites(need: HostNeed, { balancers }: World): HostNeed[] {
+  if (need.is !== "server can be toggled") return [need];
+  const facts = ifReachable(balancers[need.host]);
+  const files = facts === undefined || canSetServerState(facts) ? [] : facts.config.files;
+  return writeNeeds(need.host, ...files.map(({ path }) => path));
+}
+
 export async function collectFitnessForSteps(
   chain: Chain,
   session: FactSource,
@@ -43,7 +51,12 @@ export async function collectFitnessForSteps(
   const planned = steps
     // If such a step fails, its host is left for the next run, and this run still finishes.
     .filter((step) => step.apart !== true)
-    .flatMap((step) => (actionOf(step, chain).needs?.(step) ?? []).filter(isHostNeed).map((need) => ({ step, need })))
+    .flatMap((step) =>
+      (actionOf(step, chain).needs?.(step) ?? [])
+        .filter(isHostNeed)
+        .flatMap((need) => withToggleAsWrites(need, world))
+        .map((need) => ({ step, need })),
+    )
     .filter(({ need: { host } }) => !(host in world.hosts) || isReachable(world.hosts[host]));
   const byHost = Object.fromEntries(groupBy(planned, ({ need }) => need.host));
   const fitness = await mapValuesAsync(byHost, async (entries, name) => {

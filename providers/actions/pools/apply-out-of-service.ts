@@ -24,7 +24,10 @@ import { queryBalancer } from "./collect.ts";
 import { lastServerRefusals, linesToTakeOut, otherServersUp } from "./plan-out-of-service.ts";
 
 export const takeOutNeeds = ({ balancers, node }: Step<"take-out" | "restart-master">): Need[] =>
-  balancers.map((balancer) => ({ is: "other master in pools", balancer, host: node.name }));
+  balancers.flatMap((balancer) => [
+    { is: "server can be toggled", host: balancer },
+    { is: "other master in pools", balancer, host: node.name },
+  ]);
 
 /** Drains a master in all haproxies at once, while `sideTask` runs. If anything fails, the master is put back. */
 export async function takeOutOfPools(

@@ -7,6 +7,8 @@ import type { Refusal } from "../../formats/text/refusal.ts";
 interface HostNeeds {
   /** The file or folder at `path` is created, replaced or renamed. */
   "writable path": { readonly host: string; readonly path: string; readonly bytes?: number };
+  /** A master is disabled or enabled on this haproxy. Without an admin socket, that edits its files. */
+  "server can be toggled": { readonly host: string };
   /** For etcd, these two also cover a systemd service. */
   "pod can stop": { readonly host: string; readonly manifest: string };
   "pod can start": { readonly host: string; readonly manifest: string };
@@ -31,6 +33,7 @@ export type HostNeed = Need<keyof HostNeeds>;
 
 const hostNeedKinds: Record<keyof HostNeeds, true> = {
   "writable path": true,
+  "server can be toggled": true,
   "pod can stop": true,
   "pod can start": true,
   "pods can be evicted": true,

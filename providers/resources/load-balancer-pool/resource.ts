@@ -77,7 +77,11 @@ export const loadBalancerPool = {
       whyUnverified: describeServersNotUp,
       changes: "host",
     },
-    "put-back": { apply: (context, { balancer, node }) => putBackInPools(context, balancer, node), changes: "host" },
+    "put-back": {
+      apply: (context, { balancer, node }) => putBackInPools(context, balancer, node),
+      needs: ({ host }) => [{ is: "server can be toggled", host }],
+      changes: "host",
+    },
   },
   storedFacts: (world, change, { loadBalancer }, { lines = {} }) => ({
     lines: serverLinesToStore(world, change, loadBalancer, lines),

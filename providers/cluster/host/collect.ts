@@ -1,6 +1,7 @@
 /** Collects facts from any host: its machine id, certificates, /etc/hosts, and backup copies of edited files. */
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import {
   type RemoteHost,
   type ScriptRunner,
@@ -83,7 +84,7 @@ export function probeCopyTexts(
   pattern: string,
 ): Promise<CopyTexts | Unknown> {
   const options = {
-    what: "reading the saved copies (.before-*)",
+    what: `reading the saved copies (.before-*) of ${truncatedList(paths, 1)}`,
     deadline: 60,
     limit: 16 * maxFileBytes,
   };

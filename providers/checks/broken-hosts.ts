@@ -108,7 +108,11 @@ export function powerOffAdvice(name: string, world: World, change: Change): Advi
   const hosts = [name];
   const command = removeMemberCommand(own?.id ?? "");
   const steps: (readonly [isDue: boolean, text: string, Remedy])[] = [
-    [hasFiles, `Save what can be read, with its CAs: \`${saveHostCommand(name, change)}\`. If that fails, the CAs come from its last backup.`, { do: "save", hosts }],
+    [
+      hasFiles,
+      `Save what can be read, with its CAs: \`${saveHostCommand(name, change)}\`. If that fails, the CAs come from its last backup.`,
+      { do: "save", hosts },
+    ],
     [
       isNeeded,
       `etcd has only two members, and would lose its quorum. Take a snapshot with \`${cliCommand("backup")}\`, then run \`${command}\` on ${view?.host ?? ""}.`,

@@ -39,7 +39,7 @@ function withToggleAsWrites(need: HostNeed, { balancers }: World): HostNeed[] {
   if (need.is !== "server can be toggled") return [need];
   const facts = ifReachable(balancers[need.host]);
   const files = facts === undefined || canSetServerState(facts) ? [] : facts.config.files;
-  return writeNeeds(need.host, ...files.map(({ path }) => path));
+  return writeNeeds(need.host, ...files.flatMap(({ path, text }) => (/^[ \t]*server\s/m.test(text) ? path : [])));
 }
 
 export async function collectFitnessForSteps(

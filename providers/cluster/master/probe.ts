@@ -40,10 +40,11 @@ since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3
   [ -z "$copy" ] || head -c ${maxFileBytes + 1} -- "$copy"; }; }`;
 
 /** `free FOLDER` prints the folder's line of `df`, or `unusable`, and then the sizes of the files to back up. */
-const freeSpaceShell = `free() { unless_hung 'd=$1; while [ ! -d "$d" ]; do d=$(dirname "$d") || exit; done
-  [ -w "$d" ] || exit
-  case $(stat -fc %c:%d "$d") in [1-9]*:[0-9]) exit ;; esac
-  df -Pk "$d" | tail -n 1' "$1" | grep . || echo unusable
+const freeSpaceShell = String.raw`free() { answer=$(unless_hung 'd=$1; while [ ! -d "$d" ]; do d=$(dirname "$d") || exit; done
+    inodes=$(stat -fc %c:%d "$d") || exit
+    case $inodes in [1-9]*:[0-9]) echo unusable; exit ;; esac
+    if [ -w "$d" ]; then df -Pk "$d"; else echo unusable; fi' "$1")
+  case $? in 0) printf '%s\n' "$answer" | tail -n 1 ;; 124) echo unusable ;; *) printf '%s\n' "$answer" >&2; return 1 ;; esac
   if_present timed 10 du -sk /etc/origin /etc/etcd /etc/sysconfig; }`;
 
 /** The maximum number of lines in the file `masterPaths.finished`, which lists finished retirements by id. */

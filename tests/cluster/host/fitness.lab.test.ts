@@ -52,6 +52,13 @@ describe("the probes on a sick host", { concurrency: true }, () => {
       assert.equal(parseMasterFacts(await runInNamespace(disks, script), () => undefined).freeForBackup, 0);
     });
 
+  it("report the space for a backup as unknown if df fails", async () => {
+    const script = masterProbe({ address: "127.0.0.1", backupDirectory: "/mnt/few" });
+    const factsAfter = async (setup: string) => parseMasterFacts(await runInNamespace(setup, script), () => undefined);
+    assert.equal((await factsAfter("disk few size=1m")).freeForBackup, 2 ** 20);
+    assert.match((await factsAfter("fake bin/df 'echo no df >&2; exit 1'")).notChecked?.join() ?? "", /no df/);
+  });
+
   it("name every pod volume that hangs", async () => {
     const paths = ["a", "b"].map((uid) => `/mnt/${volumeFolderName}/pods/${uid}/volumes/data`);
     const { hungMounts } = await fitnessAfter(paths.map((path) => `hang ${path}`).join("\n"), { mounts: true });

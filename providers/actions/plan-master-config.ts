@@ -70,7 +70,10 @@ const reenableInPoolsSteps = (host: string, world: World, change: Change): Step[
 export function mastersInRestartOrder(world: World, change: Change): string[] {
   const restartRank = (host: string): number => {
     const facts = ifReachable(world.hosts[host]);
-    if (facts && isRestartUnderWay(facts)) return -1;
+    if (facts && isRestartUnderWay(facts)) return -2;
+    // A failed restart has left this master out of the pools, and it must serve while the others restart.
+    if (haproxyNames(change).some((name) => undefinedIfRefused(() => isOutOfPool(world, change, name, host))))
+      return -1;
     return leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host).length;
   };
   return stayingMasters(change).toSorted((first, second) => restartRank(first) - restartRank(second));

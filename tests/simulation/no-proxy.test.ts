@@ -3,12 +3,13 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { noProxyList } from "../../providers/formats/master-config.ts";
+import { smallClusterRisks } from "../../simulator/config.ts";
 import { addMaster, installCluster, site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import type { NamedHost } from "../../simulator/model/texts.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { Stack } from "../../simulator/stack.ts";
-import { assertNoUpdate, masterName, quickUp } from "./support.ts";
+import { assertNoAction, assertNoUpdate, masterName, nodeName, powerOff, quickUp } from "./support.ts";
 
 const envOf = ({ cluster }: Stack, n: number): string => textOf(cluster.machine(masterName(n)), masterPaths.masterEnv);
 
@@ -85,4 +86,12 @@ describe("a returning master's NO_PROXY", () => {
     await quickUp(stack.putLine(masterName(1)));
     assert.deepEqual(all(), before);
   });
+});
+
+it("the only master gets no new entries while its restore waits for an unreachable node", async () => {
+  const stack = await adoptedStack({ masters: 3 }, { acknowledge: [...smallClusterRisks] });
+  await quickUp(stack.deleteLine(masterName(0)));
+  await quickUp(powerOff(stack, nodeName(0)).putLine(masterName(0)));
+  await quickUp(stack.deleteLine(masterName(1)).deleteLine(masterName(2)));
+  await assertNoAction(stack);
 });

@@ -2,10 +2,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { failAt, killAt } from "../../simulator/interruption.ts";
 import { site } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
+import { masterName, quickUp } from "./support.ts";
 
 const name = (n: number): string => site.master(n).name;
 const restartsIn = ({ actions }: Run): string[] =>
@@ -66,4 +67,12 @@ it("a restart that a killed run has requested is finished before the master is p
     }),
   });
   assert.deepEqual(actions, ["restart-master master-0"]);
+});
+
+it("a master that a failed restart left out of the pools restarts first, so that the other can follow", async () => {
+  const stack = await adoptedStack({ masters: 3 }, { acknowledge: [...smallClusterRisks] });
+  const { stoppedAt } = await quickUp(stack.deleteLine(masterName(2)), failAt("restart-master", "within"));
+  stack.cluster.leaseHolder = stoppedAt?.host ?? assert.fail();
+  const { steps } = await quickUp(stack);
+  assert.equal(steps.find((step) => step.do === "restart-master")?.host, stoppedAt?.host);
 });

@@ -10,7 +10,7 @@ import {
   toggleableApiLines,
 } from "../../cluster/haproxy/server-state.ts";
 import { apiPod } from "../../cluster/paths.ts";
-import { returningHosts } from "../../engine/model/change-hosts.ts";
+import { returningHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { requireBalancerFacts } from "../../engine/model/planner.ts";
 import { identityAtBalancer, isOutOfPool, loneServerSections } from "../../engine/model/pools.ts";
@@ -18,7 +18,8 @@ import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable } from "../../formats/facts.ts";
-import { serverEntries } from "../../formats/haproxy/edit.ts";
+import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { disableHostServers, serverEntries } from "../../formats/haproxy/edit.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -64,7 +65,13 @@ export function describePoolRemoval(world: World, balancer: string, name: string
   const facts = requireBalancerFacts(world, change, balancer);
   const { identity, loneSections, lines } = linesToTakeOut(facts, name, change);
   if (!canSetServerState(facts)) {
-    serverStateEdits(balancer, facts, identity, true, loneSections);
+    // A master that a failed restart left disabled is back in service before this one is taken out.
+    const { files } = stayingMasters(change).reduce<HaproxyConfig>(
+      (edited, other) => disableHostServers(edited, identityAtBalancer(facts, other, change), false).config,
+      facts.config,
+    );
+    const config = facts.config.withTexts(({ path, text }) => files.find((file) => file.path === path)?.text ?? text);
+    serverStateEdits(balancer, { ...facts, config }, identity, true, loneSections);
     // The caller prefixes "<load balancer>: ", and a comment in a step's commands must follow two spaces.
     return " # add `disabled` to the master's server lines, then reload haproxy";
   }

@@ -120,7 +120,8 @@ export function sectionsServedOnlyBy(
   const lines = toggleableApiLines(config, node);
   const excludedLines = [...lines, ...leaving.flatMap((host) => hostServerEntries(config, host))];
   const isOtherServer = (entry: ServerFileEntry) =>
-    !entry.disabled && !excludedLines.some(({ file, line }) => file === entry.file && line === entry.line);
+    (!entry.disabled || entry.marked) &&
+    !excludedLines.some(({ file, line }) => file === entry.file && line === entry.line);
   const sharedSections = new Set(
     serverEntries(config)
       .filter(isOtherServer)

@@ -102,6 +102,7 @@ function namesByKind(name: string, change: Change) {
 export function noProxyItems(items: readonly string[], name: string, change: Change): string[] {
   const peers = establishedMasters(change);
   const masters = Object.keys(Object.keys(peers).length > 0 ? peers : leavingAs(change, "master"));
+  if (masters.length === 0) return [];
   const peerValues = masters.map((master) => namesByKind(master, change));
   const own = namesByKind(name, change);
   const listedHosts = new Set(items.map(canonicalAddress));

@@ -17,8 +17,8 @@ import { identityAtBalancer, isOutOfPool, loneServerSections } from "../../engin
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { ifReachable } from "../../formats/facts.ts";
-import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { fileWithText, ifReachable } from "../../formats/facts.ts";
+import { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { disableHostServers, serverEntries } from "../../formats/haproxy/edit.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
@@ -70,7 +70,7 @@ export function describePoolRemoval(world: World, balancer: string, name: string
       (edited, other) => disableHostServers(edited, identityAtBalancer(facts, other, change), false).config,
       facts.config,
     );
-    const config = facts.config.withTexts(({ path, text }) => files.find((file) => file.path === path)?.text ?? text);
+    const config = new HaproxyConfig(facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? "")));
     serverStateEdits(balancer, { ...facts, config }, identity, true, loneSections);
     // The caller prefixes "<load balancer>: ", and a comment in a step's commands must follow two spaces.
     return " # add `disabled` to the master's server lines, then reload haproxy";

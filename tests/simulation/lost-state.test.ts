@@ -5,6 +5,8 @@ import { smallClusterRisks } from "../../simulator/config.ts";
 import { describeStep } from "../../simulator/describe.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import { followAdvice } from "../../simulator/invariants/advice.ts";
+import { announcesSecondRun } from "../../simulator/invariants/second-run.ts";
+import { site } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { isFullGrid, isFullRun } from "../support/samples.ts";
@@ -47,3 +49,10 @@ for (const [name, { before, request }] of Object.entries(requestedOperations))
       }
     }
   });
+
+it("the plan announces the second run that finishes an etcd host's retirement", async () => {
+  const members = [site.master(0), site.master(1), site.etcd(2)];
+  const stack = await adoptedStack({ members }, { acknowledge: [...smallClusterRisks] });
+  await quickUp(stack.deleteLine(site.etcd(2).name), killAt("restart-master"));
+  assert.ok(announcesSecondRun(await stack.restoreState().mustUp()));
+});

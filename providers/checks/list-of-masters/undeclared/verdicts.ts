@@ -251,11 +251,11 @@ const unreachableHostNote = (host: UndeclaredHost, risk: string, reason: string)
   });
 
 function staleReferenceNote(host: UndeclaredHost): string {
-  const outlook =
-    isFormerMember(host) && !isListedAsMaster(host)
-      ? `This first run does not remove these references: it only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards. The plan of the second run shows which references will be removed.`
-      : "Remove these references manually if the host is gone.";
-  return `${describeHost(host)} is not in the stack configuration, and is not an active master or etcd member. It is still listed in ${describePlaces(host)}. ${outlook}`;
+  const finding = `${describeHost(host)} is not in the stack configuration, and is not an active master or etcd member. It is still listed in ${describePlaces(host)}.`;
+  // The second run is mentioned first, because the plan cuts off a long note.
+  return isFormerMember(host) && !isListedAsMaster(host)
+    ? `This first run only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards to remove old references. ${finding}`
+    : `${finding} Remove these references manually if the host is gone.`;
 }
 
 /** Checks whether only a haproxy pool lists the host as a master, and the host is declared in another role. */

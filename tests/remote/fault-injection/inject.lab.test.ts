@@ -27,7 +27,7 @@ import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../sshd.ts";
 import { waitUntil } from "../until.ts";
 
-const point = { resource: "MasterConfig", number: 1, does: "edit", host: "master-0.example.com" };
+const point = { resource: "MasterConfig", number: 1, does: "edit", host: "master-5.example.com" };
 const here = { ...point, host: "this machine" };
 let sshd: Sshd;
 let connections: ConnectionPool;
@@ -38,7 +38,7 @@ before(async () => (sshd = await startSshd()));
 after(() => sshd.stop());
 beforeEach(() => {
   connections = new ConnectionPool(sshd.settings());
-  host = connections.host({ name: "master-0.example.com", address: "127.0.0.1" });
+  host = connections.host({ name: "master-5.example.com", address: "127.0.0.1" });
   folder = mkdtempSync(join(tmpdir(), "faults-"));
   printed.length = 0;
   mock.method(console, "log", (line: string) => printed.push(line));
@@ -94,7 +94,7 @@ describe("in a step", () => {
     const error = await errorOf(readAndWrite());
     assert.match(
       error.message,
-      /^Writing the file on master-0\.example\.com failed after \d[.\d]* s: the command timed out \(limit: 3 s\) and was stopped\. The command may have run completely, partly or not at all/,
+      /^Writing the file on master-5\.example\.com failed after \d[.\d]* s: the command timed out \(limit: 3 s\) and was stopped\. The command may have run completely, partly or not at all/,
     );
     assert.equal(written(), undefined);
   });
@@ -187,7 +187,7 @@ it("outside a lab, the variable is ignored even if it is invalid", async () => {
   assert.deepEqual([printed, written()], [[], "x\n"]);
 });
 
-it("no kind of fault leaves a backup under its final name, and the next backup completes and cleans up", async () => {
+it("no failed backup is left under its final name, and the next backup completes and cleans up", async () => {
   mkdirSync(file("src"));
   writeFileSync(file("src/a"), "x".repeat(100_000));
   const content = { ...etcdConfigContent, paths: [file("src")] };
@@ -213,7 +213,6 @@ it("no kind of fault leaves a backup under its final name, and the next backup c
       "disk-full",
       /(?:Creating the backup|Preparing) .* failed.*: exit code 1.*(?:Check whether the disk is full|could not write to)/s,
     ],
-    ["fail", /Preparing .* failed.*: exit code 1/],
     ["hang", /timed out \(limit: 3 s\)/],
     ["lose-answer", /the connection was lost/],
     ["drop-link", /the connection was lost/],
@@ -224,6 +223,9 @@ it("no kind of fault leaves a backup under its final name, and the next backup c
   }
   await run("whole");
   assert.equal(sets().length, 2, "there, and here");
+  setFaults("MasterBackup:1:in:fail");
+  assert.equal((await run("again")).path, "", "one failed command costs only the host's copy");
+  assert.equal(sets().length, 3);
   const left = readdirSync(folder, { recursive: true, encoding: "utf8" });
   assert.deepEqual(
     left.filter((name) => /\.(part|work)/.test(name)),

@@ -1,7 +1,7 @@
 /** Tests malicious arguments and output over a real sshd. Each must give one safe error and leave nothing half done. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import fc from "fast-check";
@@ -28,7 +28,7 @@ afterEach(async () => {
 });
 after(() => sshd.stop());
 
-const name = "master-1.example.com";
+const name = "master-6.example.com";
 const quick = { what: "testing", deadline: 60 };
 function openHost(at: Sshd): RemoteHost {
   const connections = new ConnectionPool(at.settings());
@@ -130,7 +130,7 @@ describe("10,000 shell arguments", () => {
   it("an argument that is too long for the kernel (128 KiB) is reported, and nothing is run", async () => {
     const failed = openHost(sshd).run(sh`printf '%s' ${"a b".repeat(350_000)}; echo ran`, quick);
     await assert.rejects(failed, (error: Error) => {
-      assert.match(error.message, /^Testing on master-1\.example\.com failed( after [\d.]+ s)?: /);
+      assert.match(error.message, /^Testing on master-6\.example\.com failed( after [\d.]+ s)?: /);
       assert.ok(error.message.length < 4000, `${error.message.length}`);
       return !/ran$/.test(error.message);
     });
@@ -226,7 +226,7 @@ describe("an unusable backup folder", () => {
     };
   };
   const cases: [what: string, mount: string, fill: string, seen: RegExp][] = [
-    ["read-only", "-o ro,size=64k", "true", /failed.*\n(?:.*\n)*.*could not create the backup folder/],
+    ["read-only", "-o ro,size=64k", "true", /could not create the backup folder/],
     [
       "full",
       "-o size=64k",
@@ -235,27 +235,18 @@ describe("an unusable backup folder", () => {
     ],
   ];
   for (const [what, options, fill, seen] of cases)
-    it(`${what}: is reported, and leaves no file on the host or locally`, async () => {
+    it(`${what}: is reported, and the only copy is the local one`, async () => {
       const at = join(sshd.folder, `disk-${what}`);
       mkdirSync(at);
       execFileSync("sh", ["-c", `mount -t tmpfs ${options} none "$1"; ${fill}`, "sh", at]);
       try {
         const before = readdirSync(at);
-        await assert.rejects(takeArchive(openHost(sshd), order(at)), (error: Error) => {
-          assert.match(error.message, seen);
-          return true;
-        });
+        const { noHostCopy = "", archive, bytes } = await takeArchive(openHost(sshd), { ...order(at), run: what });
+        assert.match(noHostCopy, seen);
+        assert.equal(statSync(archive).size, bytes);
         const left = readdirSync(at, { recursive: true }).filter((path) => !before.includes(String(path)));
         assert.deepEqual(
           left.filter((path) => /\.(tar|gz|part|work|json)/.test(String(path))),
-          [],
-        );
-        assert.deepEqual(
-          readdirSync(sshd.folder).includes("archive")
-            ? readdirSync(join(sshd.folder, "archive"), { recursive: true }).filter((path) =>
-                /\./.test(String(path).replace(name, "")),
-              )
-            : [],
           [],
         );
       } finally {

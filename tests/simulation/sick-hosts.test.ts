@@ -9,7 +9,7 @@ import { killAt } from "../../simulator/interruption.ts";
 import { applyRemedy } from "../../simulator/invariants/advice.ts";
 import { site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
-import { makeSick, podWithHungVolume } from "../../simulator/model/sickness.ts";
+import { cureMachine, makeSick, podWithHungVolume } from "../../simulator/model/sickness.ts";
 import { appPod } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { Stack } from "../../simulator/stack.ts";
@@ -150,6 +150,16 @@ it("a restart needs a writable haproxy.cfg only on a load balancer without an ad
   await quickUp(stack.deleteLine(m3), killAt("restart-master"));
   assert.match(await refusalOfUp(sick(stack.copy(), site.balancer(0).name, "disk-read-only")), /lb-0\S+ are read-only/);
   await quickUp(sick(stack, site.balancer(1).name, "disk-read-only"));
+});
+
+it("a reversal is refused if the Node could not be restored, also as a recovery", async () => {
+  const stack = await adoptedStack();
+  await quickUp(stack.deleteLine(m3), killAt("cordon", "after"));
+  assert.match(await refusalOfUp(sick(powerOff(stack.copy(), m2), m1, "etcd-nospace").putLine(m3)), /NOSPACE/);
+  await quickUp(stack.putLine(m3), killAt("restore-node"));
+  assert.match(await refusalOfUp(sick(stack, m3, "runtime-hung")), /container runtime on master-3/);
+  cureMachine(stack.cluster, stack.cluster.machine(m3));
+  await quickUp(stack);
 });
 
 it("doctor names a copy of a manifest, and how to move it", async () => {

@@ -90,7 +90,7 @@ export function fitnessQuery(work: HostWork, host: MasterFacts | undefined): Fit
   const mounts = work.needs.some(({ is }) => is === "pods can be evicted");
   return {
     paths: [...new Set(plannedWrites(work, host).map(({ path }) => path))],
-    pods: mounts || changedPods(work, host).length > 0,
+    pods: mounts || work.needs.some(({ is }) => is === "working kubelet") || changedPods(work, host).length > 0,
     mounts,
     peers: peersToReach(work, host),
     files: filesToStart(work, host),
@@ -187,7 +187,7 @@ function* diskProblems(
 /** A pod that is not running needs no kubelet to stay stopped. */
 const needsKubelet = ({ work, host }: CheckedHost): boolean =>
   work.needs.some((need) => {
-    if (!("manifest" in need)) return need.is === "pods can be evicted";
+    if (!("manifest" in need)) return need.is === "pods can be evicted" || need.is === "working kubelet";
     const isRunning = host.listeners.some(({ port }) => port === portOfPod(need.manifest, host));
     return !isService(need.manifest, host) && (need.is === "pod can start" || isRunning);
   });

@@ -16,6 +16,7 @@ import { ifReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { findBrokenHosts } from "../broken-hosts.ts";
+import { checkQuorum } from "../etcd/quorum.ts";
 import { checkLoadBalancers } from "../load-balancers.ts";
 import { checkChangedHosts } from "../reaching-the-hosts/changed-hosts.ts";
 import { refuseMixedUpAddresses } from "../reaching-the-hosts/wrong-addresses.ts";
@@ -84,7 +85,8 @@ export function findEarlyReversal(
       const results = [checkReturns, checkLoadBalancers, checkSickHosts].map((check) =>
         check(...facts, lastUp.before, plans),
       );
-      return mergeCheckResults([checkChangedHosts(...facts, lastUp), ...results]);
+      const alarms = checkQuorum(...facts, lastUp.before, plans).refusals?.filter(({ code }) => code === "etcd-alarm");
+      return mergeCheckResults([checkChangedHosts(...facts, lastUp), { refusals: alarms ?? [] }, ...results]);
     },
     // Restoring the Node marks the reversal as done, so that step comes last.
     plan: (...facts) =>

@@ -9,6 +9,7 @@ interface HostNeeds {
   "writable path": { readonly host: string; readonly path: string; readonly bytes?: number };
   /** A master is disabled or enabled on this haproxy. Without an admin socket, that edits its files. */
   "server can be toggled": { readonly host: string };
+  "working kubelet": { readonly host: string };
   /** For etcd, these two also cover a systemd service. */
   "pod can stop": { readonly host: string; readonly manifest: string };
   "pod can start": { readonly host: string; readonly manifest: string };
@@ -34,6 +35,7 @@ export type HostNeed = Need<keyof HostNeeds>;
 const hostNeedKinds: Record<keyof HostNeeds, true> = {
   "writable path": true,
   "server can be toggled": true,
+  "working kubelet": true,
   "pod can stop": true,
   "pod can start": true,
   "pods can be evicted": true,

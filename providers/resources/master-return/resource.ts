@@ -59,7 +59,7 @@ export const masterReturn = {
       needs: ({ host, manifest }) => [...writeNeeds(host, masterPaths.pods), { is: "pod can start", host, manifest }],
       settleSeconds: 90,
     },
-    "restore-node": { apply: restoreNode },
+    "restore-node": { apply: restoreNode, needs: ({ node }) => [{ is: "working kubelet", host: node }] },
   },
   renewsOutputs: "always",
   // Earlier resources wrote their outputs before the master was restored, so `afterwards` holds the current values.

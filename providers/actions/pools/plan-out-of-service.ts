@@ -70,7 +70,10 @@ export function describePoolRemoval(world: World, balancer: string, name: string
       (edited, other) => disableHostServers(edited, identityAtBalancer(facts, other, change), false).config,
       facts.config,
     );
-    const config = new HaproxyConfig(facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? "")));
+    const enabled = facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? ""));
+    const config = enabled.every((file) => facts.config.files.includes(file))
+      ? facts.config
+      : new HaproxyConfig(enabled);
     serverStateEdits(balancer, { ...facts, config }, identity, true, loneSections);
     // The caller prefixes "<load balancer>: ", and a comment in a step's commands must follow two spaces.
     return " # add `disabled` to the master's server lines, then reload haproxy";

@@ -477,7 +477,7 @@ X
   } >"$d/etc/origin/node/pods/controller.yaml"
   node "$m" master
   flannel "$m"
-  for file in docker oc master-exec master-restart; do install -m 755 "$here/files/$file" "$d/usr/local/bin/$file"; done
+  for file in oc master-exec master-restart; do install -m 755 "$here/files/$file" "$d/usr/local/bin/$file"; done
   install -m 644 "$here/files/lab-container" "$d/usr/local/lib/lab-container"
 }
 
@@ -548,6 +548,7 @@ X
 {"cniVersion":"0.4.0","name":"lab","plugins":[{"type":"bridge","bridge":"cni0","isGateway":true,"ipMasq":false,
  "ipam":{"type":"host-local","ranges":[[{"subnet":"10.128.${i##*.}.0/24"}]],"routes":[{"dst":"0.0.0.0/0"}]}}]}
 X
+  install -m 755 "$here/files/docker" "$d/usr/local/bin/docker"
   install -m 755 "$here/files/lab-node-pre" "$here/files/lab-kubelet" "$d/usr/local/sbin/"
   cat >"$d/etc/systemd/system/origin-node.service" <<X
 [Unit]

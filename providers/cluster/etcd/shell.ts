@@ -1,7 +1,7 @@
 /** Shell code for an etcd host: it runs etcdctl wherever that is installed, and moves etcd's data aside. */
 import { bracketIpv6 } from "../../formats/addresses.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
-import { askRuntimeShell } from "../host/hanging-parts.ts";
+import { askRuntimeShell, noClientStatus } from "../host/hanging-parts.ts";
 import { adminEnvironment, certificateOptions, enterEtcdCommand } from "./command.ts";
 
 export const memberCertificateOptions = certificateOptions(3).join(" ");
@@ -19,7 +19,7 @@ export function etcdShell(address: string): string {
 if [ $via = none ] && [ -x /usr/local/bin/master-exec ]; then via=master-exec; fi
 if [ $via = none ] && command -v oc >/dev/null 2>&1; then via=oc-exec; fi
 ${askRuntimeShell}
-case $via in *-exec) ask_runtime 5 2>/dev/null || via=nsenter ;; esac
+case $via in *-exec) ask_runtime 5 2>/dev/null || [ $? = ${noClientStatus} ] || via=nsenter ;; esac
 in_etcd() { case $via in host) timeout "\${etcd_timeout:-15}" env "$@" ;;
   master-exec) timeout "\${etcd_timeout:-15}" /usr/local/bin/master-exec etcd etcd env "$@" ;;
   nsenter) timeout "\${etcd_timeout:-15}" ${enterEtcdCommand} env "$@" ;;
@@ -30,9 +30,9 @@ e2() { in_etcd ETCDCTL_API=2 etcdctl ${certificateOptions(2).join(" ")} --endpoi
 
 /**
  * Queries the host's etcd for members, status, alarms and health. The script must include `etcdShell` first. After a
- * failure, `etcd_query` skips the other queries, each of which would wait for its own timeout.
+ * failure, `etcd_query` skips the other queries, each of which would wait for its own timeout. They remain unknown.
  */
-export const etcdQueries = `etcd_query() { if [ $_checked = 0 ]; then checked "$@"; else frame "$1" absent; fi; }
+export const etcdQueries = `etcd_query() { [ $_checked != 0 ] || checked "$@"; }
 checked members e3 member list
 etcd_query status e3 endpoint status -w json
 etcd_query alarms e3 alarm list

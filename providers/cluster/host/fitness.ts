@@ -5,7 +5,7 @@ import type { PartlyKnown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { masterPaths, volumeFolderName } from "../paths.ts";
 import { withFramedOutput } from "./framed-output.ts";
-import { askRuntimeShell, listenerPidCommand, unlessHungShell } from "./hanging-parts.ts";
+import { askRuntimeShell, listenerPidCommand, noClientStatus, unlessHungShell } from "./hanging-parts.ts";
 import { Sections, parseFramedOutput } from "./sections.ts";
 
 export interface FitnessQuery {
@@ -127,6 +127,8 @@ export function parseFitnessFacts(stdout: string, { paths, pods, mounts, files, 
   const space = parts.lines("space", /^(?:read-only|hung|\d+(?: \d+){5})$/).map(parseSpace);
   if (space.length < paths.length && space.at(-1) !== "hung") parts.reject("space", "the list is incomplete");
   const runtime = parts.get("runtime");
+  const hasNoClient = "unknown" in runtime && runtime.exit === noClientStatus;
+  if (hasNoClient) parts.optional("runtime", "its container runtime");
   const exitCodes = peers.length > 0 ? parts.optional("peers", "whether it can reach the etcd members") : "";
   const missingFiles = files.flatMap(({ port }) => [
     ...(parts.optional(`files:${port}`, "the files that its configuration refers to") ?? "").matchAll(
@@ -135,7 +137,7 @@ export function parseFitnessFacts(stdout: string, { paths, pods, mounts, files, 
   ]);
   return {
     space: Object.fromEntries(space.map((free, at) => [paths[at] ?? "", free])),
-    ...(pods && "unknown" in runtime && { runtimeError: runtime.unknown }),
+    ...(pods && !hasNoClient && "unknown" in runtime && { runtimeError: runtime.unknown }),
     manifests: pods ? parseManifests(parts) : {},
     ...(notReachedCodes.test(exitCodes ?? "") && { isCutOff: true }),
     hungMounts: mounts ? parts.lines("mounts", /^\//) : [],

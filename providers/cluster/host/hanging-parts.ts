@@ -8,10 +8,13 @@ import { masterPaths } from "../paths.ts";
 export const unlessHungShell = String.raw`unless_hung() { timeout 5 sh -c 'script=$1; shift
   out=$(exec 2>&1; eval "$script"); code=$?; printf "%s\n" "$out"; exit $code' sh "$@" </dev/null 3>&- 4>&-; }`;
 
-/** `ask_runtime SECONDS` fails if the kubelet's container runtime does. Without the runtime's client, it succeeds. */
+export const noClientStatus = 127;
+
+/** `ask_runtime SECONDS` fails if the kubelet's container runtime does. It exits with `noClientStatus` if it cannot ask. */
 export const askRuntimeShell = `ask_runtime() { client=docker
   ! grep -qs '^[^#]*crio[.]sock' ${masterPaths.nodeFolder}/node-config.yaml || client=crictl
-  ! command -v $client >/dev/null || timeout -k 2 "$1" $client ps -q >/dev/null; }`;
+  command -v $client >/dev/null || { echo "$client is not installed" >&2; return ${noClientStatus}; }
+  timeout -k 2 "$1" $client ps -q >/dev/null; }`;
 
 /** Prints the id of the process that listens on the port, if there is one. */
 export const listenerPidCommand = (port: number): string =>

@@ -72,6 +72,12 @@ describe("the probes on a sick host", { concurrency: true }, () => {
     assert.equal((await fitnessAfter(`${clients}; ${crio}`, { pods: true })).runtimeError, "no socket");
   });
 
+  it("report the runtime as not checked if its client is missing", async () => {
+    const setup = `while client=$(command -v docker) && [ -x "$client" ]; do mount --bind /dev/null "$client"; done`;
+    const { runtimeError, notChecked } = await fitnessAfter(setup, { pods: true });
+    assert.deepEqual([runtimeError, notChecked], [undefined, ["its container runtime (docker is not installed)"]]);
+  });
+
   it("read the manifests that the kubelet reads, however they were saved", async () => {
     const setup = String.raw`cd ${masterPaths.pods}; mkdir disabled
 printf 'metadata:\n  name: master-api\n  namespace: kube-system\n' | tee apiserver.yaml .swp disabled/a >'a copy~'

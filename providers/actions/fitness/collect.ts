@@ -11,6 +11,7 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Change, Observation, World } from "../../engine/model/world.ts";
 import { groupBy, mapValuesAsync } from "../../formats/collections.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
+import { serverEntries } from "../../formats/haproxy/edit.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
 import { findHostProblems, fitnessQuery } from "./problems.ts";
@@ -38,8 +39,9 @@ export async function collectFitness(
 function withToggleAsWrites(need: HostNeed, { balancers }: World): HostNeed[] {
   if (need.is !== "server can be toggled") return [need];
   const facts = ifReachable(balancers[need.host]);
-  const files = facts === undefined || canSetServerState(facts) ? [] : facts.config.files;
-  return writeNeeds(need.host, ...files.flatMap(({ path, text }) => (/^[ \t]*server\s/m.test(text) ? path : [])));
+  if (facts === undefined || canSetServerState(facts)) return [];
+  const servers = undefinedIfRefused(() => serverEntries(facts.config)) ?? [];
+  return writeNeeds(need.host, ...new Set(servers.map(({ file }) => file)));
 }
 
 export async function collectFitnessForSteps(

@@ -6,8 +6,8 @@ import {
   isServerUp,
   isStatsRowOf,
   runtimeCommand,
-  serverStateEdits,
   toggleableApiLines,
+  withServerState,
 } from "../../cluster/haproxy/server-state.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import { returningHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
@@ -17,12 +17,12 @@ import { identityAtBalancer, isOutOfPool, loneServerSections } from "../../engin
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { fileWithText, ifReachable } from "../../formats/facts.ts";
-import { HaproxyConfig } from "../../formats/haproxy/config.ts";
-import { disableHostServers, serverEntries } from "../../formats/haproxy/edit.ts";
+import { ifReachable } from "../../formats/facts.ts";
+import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { serverEntries } from "../../formats/haproxy/edit.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
+import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 
 export const putBackStep = (master: string, balancer: string, change: Change): Step => ({
   do: "put-back",
@@ -65,16 +65,14 @@ export function describePoolRemoval(world: World, balancer: string, name: string
   const facts = requireBalancerFacts(world, change, balancer);
   const { identity, loneSections, lines } = linesToTakeOut(facts, name, change);
   if (!canSetServerState(facts)) {
-    // A master that a failed restart left disabled is back in service before this one is taken out.
-    const { files } = stayingMasters(change).reduce<HaproxyConfig>(
-      (edited, other) => disableHostServers(edited, identityAtBalancer(facts, other, change), false).config,
-      facts.config,
-    );
-    const enabled = facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? ""));
-    const config = enabled.every((file) => facts.config.files.includes(file))
-      ? facts.config
-      : new HaproxyConfig(enabled);
-    serverStateEdits(balancer, { ...facts, config }, identity, true, loneSections);
+    withRefusalContext(balancer, () => {
+      // A master that a failed restart left disabled is back in service before this one is taken out.
+      const enabled = stayingMasters(change).reduce<HaproxyConfig>(
+        (config, other) => withServerState(config, identityAtBalancer(facts, other, change), false),
+        facts.config,
+      );
+      withServerState(enabled, identity, true, loneSections);
+    });
     // The caller prefixes "<load balancer>: ", and a comment in a step's commands must follow two spaces.
     return " # add `disabled` to the master's server lines, then reload haproxy";
   }

@@ -79,19 +79,25 @@ export const isServerUp = (stats: readonly ServerStats[], line: PoolServer): boo
 export const isInMaintenance = (stats: readonly ServerStats[], line: PoolServer): boolean =>
   stats.some((row) => isStatsRowOf(row, line) && /^(?:MAINT(?! \(resolution)|DRAIN)/.test(row.status));
 
-/** Returns the haproxy.cfg edits that disable or enable a host's API server lines, except in the sections `except`. */
+/** Disables or enables a host's API server lines, except in the sections `except`. */
+export function withServerState(
+  config: HaproxyConfig,
+  node: HostIdentity,
+  disabled: boolean,
+  except: readonly string[] = [],
+): HaproxyConfig {
+  const shouldEdit = (entry: ServerFileEntry) => isApiLine(entry, node) && !except.includes(entry.section);
+  return disableHostServers(config, node, disabled, shouldEdit).config;
+}
+
 export const serverStateEdits = (
   host: string,
   facts: BalancerFacts,
   node: HostIdentity,
   disabled: boolean,
   except: readonly string[] = [],
-): FileReplacement[] => {
-  const shouldEdit = (entry: ServerFileEntry) => isApiLine(entry, node) && !except.includes(entry.section);
-  return withRefusalContext(host, () =>
-    configFileEdits(facts, disableHostServers(facts.config, node, disabled, shouldEdit).config),
-  );
-};
+): FileReplacement[] =>
+  withRefusalContext(host, () => configFileEdits(facts, withServerState(facts.config, node, disabled, except)));
 
 /** Returns the drain timeouts. API watches never close, so by default the wait ends if no session closes for 5 s. */
 export const drainLimits = ({ drain }: HaproxySettings): { readonly seconds: number; readonly still: number } =>

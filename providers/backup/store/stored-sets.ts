@@ -61,7 +61,8 @@ export async function hasSnapshotBetween(
     ({ kind, host, set }) =>
       kind === "etcd-snapshot" && hosts.includes(host) && backupSetTime(set) >= from && backupSetTime(set) <= to,
   );
-  return (await checkBackups(snapshots)).some(({ verified }) => verified);
+  for (const snapshot of snapshots) if ((await checkBackups([snapshot]))[0]?.verified) return true;
+  return false;
 }
 
 const archiveSchema = storedFileSchema.extend({ machineId: z.string() });

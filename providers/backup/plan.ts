@@ -75,7 +75,9 @@ export const canStoreSnapshot = (facts: MasterFacts): boolean =>
 
 function archiveModeOf(host: string, world: World, { settings }: Change): ArchiveMode {
   const { freeForBackup = Infinity, backupBytes = 0 } = ifReachable(world.hosts[host]) ?? {};
-  return freeForBackup > 2 * backupBytes ? {} : { noHostCopy: `${settings.backup.directory} is full or read-only` };
+  return freeForBackup > 2 * backupBytes
+    ? {}
+    : { noHostCopy: `${settings.backup.directory} is full, read-only or not responding` };
 }
 
 export const singleCopyNote = (host: string, reason: string): string =>

@@ -78,7 +78,7 @@ part etcd if_present ls -d ${masterPaths.etcdFolder}
 ${staticPodManifests.map((name) => `file manifest ${masterPaths.pods}/${name}`).join("\n")}`);
 
 export interface ArchiveMode {
-  /** If set, the archive is only sent to this machine. The text says why, such as `/backup is full or read-only`. */
+  /** If set, the archive is only sent to this machine. The text says why. */
   readonly noHostCopy?: string | undefined;
   /** Whether to leave out the files that cannot be read, instead of failing. */
   readonly skipsUnreadable?: boolean | undefined;

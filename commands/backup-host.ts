@@ -81,7 +81,7 @@ export async function saveHost(stackSettings: Settings, host: HostToSave): Promi
     throw new ExplainedError({
       summary: `The backup of ${name} is incomplete.`,
       details: [...errors, ...saved],
-      fix: `Try again. If the files remain unreadable, you can still power the host off, and retire it with \`host-gone:${name}\`. A CA that was not saved then comes from an older backup, if there is one.`,
+      fix: "Try again. If the files remain unreadable, the host can still be retired: continue with the steps that the refused or failed run printed. A CA that was not saved then comes from an older backup, if there is one.",
     });
   } finally {
     await session.connections.flushJournals();

@@ -8,10 +8,10 @@ import { declaredResources } from "../../providers/engine/lifecycle/declared-res
 import { aliasesByHost, allWithRole } from "../../providers/engine/model/change-hosts.ts";
 import { formatFault, healthComponents } from "../../providers/engine/model/check-result.ts";
 import { cordonedMasters, findMasterFaults } from "../../providers/engine/model/health/health.ts";
+import { currentEtcdMembers } from "../../providers/engine/model/members.ts";
 import { identityAtBalancer } from "../../providers/engine/model/pools.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
-import { currentEtcdMembers } from "../../providers/engine/pages/cluster-status.ts";
 import { outlineOf } from "../../providers/engine/pages/outline.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../providers/formats/facts.ts";

@@ -25,7 +25,6 @@ import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import { pathsOutside } from "../cluster/master/pod-mounts.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
-import { retiringHosts } from "../engine/model/change-hosts.ts";
 import type { Step } from "../engine/model/step.ts";
 import { type LocalBackup, caSerialFiles } from "../formats/archive-entries.ts";
 import { type BackupKind, type BackupLocation, backupLocation, incompleteFileName } from "../formats/backup-names.ts";
@@ -33,7 +32,7 @@ import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import type { EncryptionKeys } from "../remote/machine/encryption.ts";
 import { noteBackupAfterHandOver } from "./in-service.ts";
-import { saveHostCommand, singleCopyNote } from "./plan.ts";
+import { singleCopyNote } from "./plan.ts";
 import { laterSetName } from "./sets.ts";
 import { RawJson } from "./store/local-archive.ts";
 import { type ReceivedFile, formatMB, receiveFile } from "./store/receive.ts";
@@ -315,15 +314,7 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
       leftOut,
       noHostCopy,
       skipsUnreadable,
-    })
-      .catch((error: unknown) => {
-        if (error instanceof RemoteError && error.exit !== null && retiringHosts(context.change).includes(step.host))
-          session.pages.addFinding(
-            `If the disk of ${step.host} is failing, save its readable files with \`${saveHostCommand(step.host, context.change)}\`. If etcd has a quorum without it, then power it off and acknowledge \`host-gone:${step.host}\`.`,
-          );
-        throw error;
-      })
-      .then((record) => reportSingleCopy(context, step, record));
+    }).then((record) => reportSingleCopy(context, step, record));
   if (!step.afterHandOver) return session.once(`backup ${kind} ${step.host}`, () => createArchive());
   const set = backupSetNameOf(context, step);
   const record = await createArchive({ date: set.slice(0, 8), run: set.slice(9) });

@@ -2,14 +2,22 @@
 import { saveHostCommand } from "../backup/plan.ts";
 import { removeMemberCommand } from "../cluster/commands.ts";
 import { type ObservedMember, decideRemovals, quorumState } from "../cluster/etcd/quorum.ts";
-import { leavesAs, stayingAs, stayingHosts, stayingMasters, staysAs } from "../engine/model/change-hosts.ts";
+import {
+  leavesAs,
+  retiringHosts,
+  stayingAs,
+  stayingHosts,
+  stayingMasters,
+  staysAs,
+} from "../engine/model/change-hosts.ts";
 import { balancerWarning } from "../engine/model/declared-hosts.ts";
-import { hasMember, observedMembers, stayingEtcd } from "../engine/model/members.ts";
+import { stayingEtcdHosts } from "../engine/model/identity.ts";
+import { currentEtcdMembers, hasMember, stayingEtcd } from "../engine/model/members.ts";
 import { type Change, type World, memberDownRisk } from "../engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { hasSeparateEtcd } from "../formats/roles.ts";
 import { cliCommand, pulumiCli } from "../formats/text/own-command.ts";
-import { type Remedy, missingRisks, undefinedIfRefused } from "../formats/text/refusal.ts";
+import { type Remedy, missingRisks } from "../formats/text/refusal.ts";
 
 export interface BrokenHosts {
   readonly unreachable: ReadonlySet<string>;
@@ -48,8 +56,7 @@ const memberCountRisks = ["below-three-masters", "even-members"];
 export function retireInsteadAdvice(world: World, change: Change, previousMasters: HostAddresses | undefined): Advice {
   const brokenHosts = findBrokenHosts(world, change);
   const brokenNames = [...brokenHosts.withEtcdDown];
-  const etcdSource = stayingEtcd(world, change);
-  const members = etcdSource && undefinedIfRefused(() => observedMembers(world, change, etcdSource.etcd));
+  const members = currentEtcdMembers(world, change);
   if (
     members === undefined ||
     hasSeparateEtcd(stayingHosts(change)) ||
@@ -92,15 +99,30 @@ export function memberDownAdvice(name: string, world: World, change: Change): Ad
   };
 }
 
+/** Every retiring host may get this advice, so the quorum must hold even if the user follows it for all of them. */
+function wayToLoseMember(
+  own: ObservedMember,
+  members: readonly ObservedMember[],
+  retiring: readonly string[],
+): "power off" | "remove first" | "none" {
+  const others = members.filter((member) => member !== own);
+  const rest = others.filter(({ name, healthy }) => !healthy || !retiring.includes(name));
+  // The advice for the other hosts already counts an unhealthy member as lost.
+  if (quorumState(own.healthy ? rest : others).healthy >= quorumState(members).quorum) return "power off";
+  const areRemainingHealthy = rest.every(({ name, healthy }) => healthy || retiring.includes(name));
+  return areRemainingHealthy && quorumState(rest).tolerance >= 0 ? "remove first" : "none";
+}
+
 /** Returns the whole way to retire a leaving host that cannot do its steps. It never costs etcd its quorum. */
 export function powerOffAdvice(name: string, world: World, change: Change): Advice {
+  if (name in stayingEtcdHosts(change)) return retireEtcdHostAdvice(name, change);
   const view = stayingEtcd(world, change);
-  const members = (view && undefinedIfRefused(() => observedMembers(world, change, view.etcd))) ?? [];
+  const members = currentEtcdMembers(world, change) ?? [];
   const own = members.find((member) => member.name === name);
   const others = members.filter((member) => member !== own);
-  const isNeeded = own !== undefined && quorumState(others).healthy < quorumState(members).quorum;
+  const way = own === undefined ? "power off" : wayToLoseMember(own, members, retiringHosts(change));
   const hasFiles = leavesAs(name, change, "master", "etcd");
-  if ((hasFiles && members.length === 0) || (isNeeded && others.some(({ healthy }) => !healthy)))
+  if ((hasFiles && members.length === 0) || way === "none")
     return {
       text: `Do not power ${name} off now, because etcd may need its member for a quorum. Repair the other members first.`,
       remedies: others.filter(({ healthy }) => !healthy).map((member) => ({ do: "repair", hosts: [member.name] })),
@@ -114,8 +136,8 @@ export function powerOffAdvice(name: string, world: World, change: Change): Advi
       { do: "save", hosts },
     ],
     [
-      isNeeded,
-      `etcd has only two members, and would lose its quorum. Take a snapshot with \`${cliCommand("backup")}\`, then run \`${command}\` on ${view?.host ?? ""}.`,
+      way === "remove first",
+      `Remove its member, because etcd has no quorum without the hosts that are being retired. Take a snapshot with \`${cliCommand("backup")}\`, then run \`${command}\` on ${view?.host ?? ""}.`,
       { do: "remove-member", hosts },
     ],
     [
@@ -148,3 +170,13 @@ export const retireMasterAdvice = (name: string, change: Change, previousMasters
         remedies: [{ do: "delete-entry", hosts: [name] }],
       }
     : noAdvice;
+
+export function retireEtcdHostAdvice(name: string, change: Change): Advice {
+  const text = `Or retire ${name}, which needs no repair: delete its entry from \`openshift-masters:etcd.hosts\`.`;
+  const remedy: Remedy = { do: "delete-entry", hosts: [name] };
+  if (!leavesAs(name, change, "node")) return { text, remedies: [remedy] };
+  return {
+    text: `${text} Put it back into \`openshift-masters:nodes\` for that run, and retire the node afterwards.`,
+    remedies: [{ ...remedy, and: { do: "declare", host: name, list: "nodes" } }],
+  };
+}

@@ -17,7 +17,7 @@ import type { Change, HostFitness, Observation, World } from "../engine/model/wo
 import { type HostAddresses, ifKnown, ifReachable } from "../formats/facts.ts";
 import { escapeAsOneLine, truncatedList } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
-import { type Advice, noAdvice, powerOffAdvice, retireMasterAdvice } from "./broken-hosts.ts";
+import { type Advice, noAdvice, powerOffAdvice, retireEtcdHostAdvice, retireMasterAdvice } from "./broken-hosts.ts";
 
 export const checkSickHosts: PreflightCheck = (world, change, before) =>
   mergeCheckResults([
@@ -68,14 +68,13 @@ const restartLaterAdvice: Advice = {
 };
 
 function adviceWithoutRepair(name: string, { world, change }: Observation, before?: HostAddresses): Advice {
-  const deleteEntry = (text: string): Advice => ({ text, remedies: [{ do: "delete-entry", hosts: [name] }] });
   if (name in returningHosts(change))
-    return deleteEntry(`Or leave ${name} out of the cluster: delete its entry from \`openshift-masters:masters\`.`);
+    return {
+      text: `Or leave ${name} out of the cluster: delete its entry from \`openshift-masters:masters\`.`,
+      remedies: [{ do: "delete-entry", hosts: [name] }],
+    };
   if (staysAs(name, change, "master")) return retireMasterAdvice(name, change, before);
-  if (staysAs(name, change, "etcd"))
-    return deleteEntry(
-      `Or retire ${name}, which needs no repair: delete its entry from \`openshift-masters:etcd.hosts\`.`,
-    );
+  if (staysAs(name, change, "etcd")) return retireEtcdHostAdvice(name, change);
   return isLeaving(name, change) ? powerOffAdvice(name, world, change) : noAdvice;
 }
 

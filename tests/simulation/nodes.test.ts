@@ -9,15 +9,17 @@ import { groupBy } from "../../providers/formats/collections.ts";
 import type { StackConfig } from "../../simulator/config.ts";
 import { describeStep } from "../../simulator/describe.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
+import { applyRemedy } from "../../simulator/invariants/advice.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import {
+  addToInventory,
   editHaproxies,
   installCluster,
   installNode,
-  addToInventory,
   setPower,
   site,
 } from "../../simulator/model/install.ts";
+import { makeSick } from "../../simulator/model/sickness.ts";
 import { backendText, shortName } from "../../simulator/model/texts.ts";
 import { appPdb, appPod } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
@@ -26,12 +28,12 @@ import { type Run, Stack } from "../../simulator/stack.ts";
 import {
   afterEachKill,
   assertNoUpdate,
+  filesOfSite,
   masterName,
   nodeName,
   oneLineOf,
   quickUp,
   refusalOfUp,
-  filesOfSite,
 } from "./support.ts";
 
 const [infra0, infra1] = [site.infra(0).name, site.infra(1).name];
@@ -345,6 +347,23 @@ describe("a node with an etcd member", () => {
     await quickUp(stack);
     return stack;
   }
+
+  it("is not to be powered off while it remains an etcd host", async () => {
+    const stack = without(await withMemberOnNode(), host);
+    makeSick(stack.cluster, stack.cluster.machine(host), "commands-fail");
+    const refusal = await refusalOfUp(stack.acknowledge(`member-down:${host}`));
+    assert.doesNotMatch(refusal, /Power etcd-0/);
+    assert.match(refusal, /delete its entry from `openshift-masters:etcd\.hosts`/);
+    stack.configure({ acknowledge: [] });
+    for (const expected of ["delete-entry", "save"]) {
+      const remedy = (await stack.preflight()).reasons.at(-1)?.remedies.at(-1);
+      assert.equal(remedy?.do, expected);
+      applyRemedy(stack, remedy, stack.config);
+    }
+    await quickUp(stack);
+    await quickUp(without(stack, host));
+    assert.deepEqual([stack.cluster.members.length, stack.cluster.findNode(host)], [3, undefined]);
+  });
 
   it("keeps its member and docker, and a note says so", async () => {
     const stack = without(await withMemberOnNode(), host);

@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { type Sickness, sicknesses } from "../../lab/sicknesses.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { failAt, killAt } from "../../simulator/interruption.ts";
 import { applyRemedy } from "../../simulator/invariants/advice.ts";
 import { site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
@@ -81,6 +81,39 @@ describe("a leaving host that cannot do its steps", () => {
     const refusal = await refusalOfUp(stack.acknowledge(`member-down:${m1}`));
     assert.match(refusal, /Do not power master-3\S+ off now/);
     assert.doesNotMatch(refusal, /host-gone/);
+  });
+
+  for (const other of ["runtime-hung", "commands-fail"] as const)
+    it(`leaves together with a host that has ${other}, without costing the quorum`, async () => {
+      const stack = await adoptedStack({}, { acknowledge: [...smallClusterRisks] });
+      sick(sick(stack, m2, other), m3, "disk-read-only")
+        .deleteLine(m2)
+        .deleteLine(m3);
+      // A host that cannot be read hides the plan, so the second fault may show only in the second round.
+      for (let round = 0; round < 2; round += 1)
+        for (const { remedies } of (await stack.preflight()).reasons) {
+          applyRemedy(stack, remedies.at(-1) ?? assert.fail(), stack.config);
+          assert.ok(2 * stack.cluster.voters.length > stack.cluster.members.length);
+        }
+      await quickUp(stack);
+      assert.deepEqual(
+        [m2, m3].map((name) => stack.cluster.machine(name).powered),
+        [false, false],
+      );
+      assert.equal(stack.cluster.members.length, 2);
+    });
+
+  it("gets the same way out if only its backup meets the fault", async () => {
+    const stack = (await adoptedStack()).deleteLine(m0);
+    const errorAt = async (trial: Stack, name: string): Promise<string> =>
+      oneLineOf((await trial.up({ stop: failAt((step) => step.do === "backup" && step.host === name) })).error);
+    assert.doesNotMatch(await errorAt(stack.copy(), m1), /power/i);
+    const degraded = sick(stack.copy(), m1, "etcd-damaged").acknowledge(`member-down:${m1}`);
+    assert.match(await errorAt(degraded, m0), /Do not power master-0\S+ off now/);
+    assert.match(await errorAt(stack, m0), /1\. Save what can be read.* 2\. Power master-0\S+ off/);
+    stack.saveHost(m0);
+    await quickUp(powerOff(stack, m0).acknowledge(`host-gone:${m0}`));
+    assert.equal(stack.cluster.findNode(m0), undefined);
   });
 
   it("loses its member first if etcd has only two", async () => {

@@ -11,12 +11,12 @@ import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { isLeaving, leavingMembers, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightResult, catchRefusals } from "../../engine/model/check-result.ts";
-import { memberRemovalInput, observedMembers, stayingEtcd } from "../../engine/model/members.ts";
+import { currentEtcdMembers, memberRemovalInput, observedMembers, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
-import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { etcdDownRefusal } from "./stopped-members.ts";
 
 /** A certificate causes a refusal if it expires within `minCertDays`, and a note if within `warnCertDays`. */
@@ -26,8 +26,7 @@ const secondsPerDay = 86_400;
 
 /** Checks etcd's health. It refuses only if a member is still to be removed, but always reports expiring certificates. */
 export const checkEtcdHealth = (world: World, change: Change): Partial<PreflightResult> => {
-  const view = stayingEtcd(world, change);
-  const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
+  const members = currentEtcdMembers(world, change);
   const expiries = Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) =>
     findExpiringCerts(name, world.hosts[name], staysAs(name, change, "etcd")),
   );

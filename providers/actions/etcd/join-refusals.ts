@@ -2,12 +2,12 @@
 import type { ObservedMember } from "../../cluster/etcd/quorum.ts";
 import { type MasterFacts, hasEtcdManifest } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
-import { observedMembers, stayingEtcd } from "../../engine/model/members.ts";
+import { currentEtcdMembers, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
-import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { refuseExpiringCerts } from "./health.ts";
 import { etcdDownRefusal } from "./stopped-members.ts";
 
@@ -22,8 +22,7 @@ function describeMemberFault({ started, healthy }: ObservedMember): string {
 
 /** Refuses to add a member to etcd unless every existing member is healthy and has no alarms. */
 export function memberJoinRefusals(host: string, world: World, change: Change): Refusal[] {
-  const view = stayingEtcd(world, change);
-  const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
+  const members = currentEtcdMembers(world, change);
   if (members === undefined) return [etcdDownRefusal(world, change)];
   const remedies = ["repair-etcd", { do: "leave-etcd", hosts: [host] }] as const;
   const healthRefusals = members

@@ -18,7 +18,7 @@ import {
 } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
-import { memberRemovalInput, observedMembers, stayingEtcd } from "../../engine/model/members.ts";
+import { currentEtcdMembers, memberRemovalInput, stayingEtcd } from "../../engine/model/members.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import type { Change, Observation, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
@@ -26,15 +26,14 @@ import { isReachable } from "../../formats/facts.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { assumeReportedHealthy, noAdvice, powerOffAdvice } from "../broken-hosts.ts";
 import { refusedMemberIds, unreachableMemberIds } from "../list-of-masters/undeclared-masters.ts";
 
 export const checkQuorum: PreflightCheck = (world, change, before) => {
   const etcdSource = stayingEtcd(world, change);
-  if (etcdSource === undefined) return {};
-  const allMembers = undefinedIfRefused(() => observedMembers(world, change, etcdSource.etcd));
-  if (allMembers === undefined) return {};
+  const allMembers = currentEtcdMembers(world, change);
+  if (etcdSource === undefined || allMembers === undefined) return {};
   const alarmRefusals = etcdSource.etcd.alarms.map(({ alarm, memberId }) => {
     const explanation = {
       summary: `etcd has an active ${alarm} alarm on member ${memberId}.`,

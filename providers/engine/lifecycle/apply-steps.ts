@@ -197,15 +197,15 @@ export function applyStep(context: StepContext, step: Step, stepPosition?: StepP
 const statusTimeoutSeconds = 20;
 
 /** Describes the cluster's status after a failure, and what to do next. Empty if not running under Pulumi. */
-export async function describeClusterAfterFailure(session: Session, change: Change): Promise<string[]> {
+export async function describeClusterAfterFailure(
+  session: Session,
+  change: Change,
+  failedSteps: readonly Step[],
+): Promise<string[]> {
   if (!session.pages.log.hasEngine) return [];
   session.forget();
-  const status = await Promise.race([
-    session.collectFacts(change).then(
-      (latest) =>
-        [describeCurrentStatus(latest.world, change), ...outOfPoolMessages(latest.world, latest.change)].join("\n"),
-      (error: unknown) => `unknown. ${messageOf(error)}`,
-    ),
+  const latest = await Promise.race([
+    session.collectFacts(change).catch((error: unknown) => `unknown. ${messageOf(error)}`),
     new Promise<string>((resolve) =>
       setTimeout(
         resolve,
@@ -214,8 +214,11 @@ export async function describeClusterAfterFailure(session: Session, change: Chan
       ).unref(),
     ),
   ]);
-  return [
-    `Cluster status: ${status}`,
-    `No further step was started. Fix the cause, then run \`${pulumiCli("up")}\` to continue.`,
-  ];
+  const retry = `No further step was started. Fix the cause, then run \`${pulumiCli("up")}\` to continue.`;
+  if (typeof latest === "string") return [`Cluster status: ${latest}`, retry];
+  const status = [describeCurrentStatus(latest.world, change), ...outOfPoolMessages(latest.world, latest.change)];
+  const advice = failedSteps.flatMap(
+    (step) => actionOf(step, session.chain).adviceAfterFailure?.(step, latest.world, latest.change) ?? [],
+  );
+  return [`Cluster status: ${status.join("\n")}`, retry, ...advice];
 }

@@ -87,6 +87,8 @@ export interface StepAction<Name extends keyof Steps> {
   readonly changes?: ChangedFacts | ((step: Step<Name>) => ChangedFacts);
   /** Verifies the step after a lost response, in addition to planning again. Returns the problem, if there is one. */
   readonly whyUnverified?: (step: Step<Name>, world: World, change: Change) => string | undefined;
+  /** Returns a way to continue if the step's failure cannot be repaired. It gets the facts from after the failure. */
+  readonly adviceAfterFailure?: (step: Step<Name>, world: World, change: Change) => readonly string[];
   /** How long to wait for the step to take effect if the response to its command was lost. The default is 10. */
   readonly settleSeconds?: number;
 }

@@ -174,8 +174,9 @@ export class ResourceUpdate {
     const { kind, session, olds } = this.#call;
     const { startTimes } = this.#progress;
     const aftermath = describeRunningSteps(this.#remaining, startTimes);
+    const failedSteps = this.#remaining.filter((step) => startTimes.has(step));
     if (startTimes.size > 0 && !(error instanceof Interrupted))
-      aftermath.push(...(await describeClusterAfterFailure(session, this.#change)));
+      aftermath.push(...(await describeClusterAfterFailure(session, this.#change, failedSteps)));
     const message = escapeControls(renderFailure(error, aftermath, session.pages.log.columns), true);
     if (this.#call.oldHosts === undefined || mustBeRetried(kind, this.#call.newOperations)) return new Error(message);
     const pending = this.#remaining.length > 0 ? this.#remaining.map(stepLabel) : [`verify ${kind.type}`];

@@ -105,6 +105,12 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
   });
 }
 
+/** Returns undefined if no remaining member is healthy, or if a host matches several members. */
+export function currentEtcdMembers(world: World, change: Change): readonly ObservedMember[] | undefined {
+  const healthyHost = stayingEtcd(world, change);
+  return healthyHost && undefinedIfRefused(() => observedMembers(world, change, healthyHost.etcd));
+}
+
 export const memberRemovalInput = (members: readonly ObservedMember[], change: Change): MemberRemovalRequest => ({
   members,
   leaving: Object.keys(leavingAs(change, "etcd")),

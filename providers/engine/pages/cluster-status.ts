@@ -2,7 +2,6 @@
 import { type ObservedMember, quorumState } from "../../cluster/etcd/quorum.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
-import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import {
   adoptedMasters,
   allWithRole,
@@ -14,7 +13,7 @@ import {
   stayingMasters,
 } from "../model/change-hosts.ts";
 import { cordonedMasters, findMasterFaults } from "../model/health/health.ts";
-import { observedMembers, stayingEtcd } from "../model/members.ts";
+import { currentEtcdMembers } from "../model/members.ts";
 import { isLeavingNode } from "../model/nodes.ts";
 import type { Change, World } from "../model/world.ts";
 import { pluralize, shortNames } from "./layout.ts";
@@ -86,11 +85,6 @@ export function describeCurrentStatus(world: World, change: Change): string {
   if (nodeCount.length > 0)
     parts.push(`${nodeCount.filter((node) => node.ready).length} of ${pluralize(nodeCount.length, "node")} ready`);
   return parts.join(", ");
-}
-
-export function currentEtcdMembers(world: World, change: Change): readonly ObservedMember[] | undefined {
-  const healthyHost = stayingEtcd(world, change);
-  return healthyHost && undefinedIfRefused(() => observedMembers(world, change, healthyHost.etcd));
 }
 
 const countHealthy = (members: readonly ObservedMember[]): number => members.filter(({ healthy }) => healthy).length;

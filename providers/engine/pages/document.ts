@@ -13,8 +13,8 @@ import {
   returningMasters,
   stayingAs,
 } from "../model/change-hosts.ts";
+import { currentEtcdMembers } from "../model/members.ts";
 import { leavingNodeNames } from "../model/nodes.ts";
-import { currentEtcdMembers } from "./cluster-status.ts";
 import { type Plan, dependentsInChange, goneMasterWarnings, newlyLeavingHosts, outlineOf } from "./outline.ts";
 import { planHash } from "./plan-hash.ts";
 import { diffInStep, editsOfStep } from "./steps.ts";

@@ -15,9 +15,11 @@ import {
   omitLostArchives,
   replaceLostArchives,
 } from "../../backup/store/lost-records.ts";
+import { powerOffAdvice } from "../../checks/broken-hosts.ts";
 import { removedHostsIn } from "../../engine/ledger/parse.ts";
 import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
 import type { BackupFileOwner, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import { retiringHosts } from "../../engine/model/change-hosts.ts";
 import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { filterKeys } from "../../formats/collections.ts";
@@ -63,6 +65,9 @@ export const masterBackup = {
       // After a new CA holder is backed up, its archives are read again, because CertificateAuthority plans from them.
       changes: ({ afterHandOver }) => (afterHandOver ? "host" : "nothing"),
       whyUnverified: () => "the backup was not verified on the host and on this machine, so it must be taken again",
+      // Preflight does not read every file, so this step is the first to meet a damaged one.
+      adviceAfterFailure: ({ host }, world, change) =>
+        retiringHosts(change).includes(host) ? [powerOffAdvice(host, world, change).text] : [],
     },
   },
   outputsFromSteps: (records, { backups = {}, pending }) => ({

@@ -99,18 +99,23 @@ export function memberDownAdvice(name: string, world: World, change: Change): Ad
   };
 }
 
-/** Every retiring host may get this advice, so the quorum must hold even if the user follows it for all of them. */
-function wayToLoseMember(
+/**
+ * Returns the members to remove, in order, before the host of `own` is powered off, or undefined if no way is safe.
+ * Every retiring host may get this advice, so the quorum must hold even if the user follows it for all of them.
+ */
+function membersToRemoveFirst(
   own: ObservedMember,
   members: readonly ObservedMember[],
   retiring: readonly string[],
-): "power off" | "remove first" | "none" {
+): ObservedMember[] | undefined {
   const others = members.filter((member) => member !== own);
   const rest = others.filter(({ name, healthy }) => !healthy || !retiring.includes(name));
   // The advice for the other hosts already counts an unhealthy member as lost.
-  if (quorumState(own.healthy ? rest : others).healthy >= quorumState(members).quorum) return "power off";
-  const areRemainingHealthy = rest.every(({ name, healthy }) => healthy || retiring.includes(name));
-  return areRemainingHealthy && quorumState(rest).tolerance >= 0 ? "remove first" : "none";
+  if (quorumState(own.healthy ? rest : others).healthy >= quorumState(members).quorum) return [];
+  const failed = others.filter(({ healthy }) => !healthy);
+  if (failed.some(({ name }) => !retiring.includes(name))) return undefined;
+  if (quorumState(rest).tolerance >= 0) return [own];
+  return quorumState(members).tolerance >= 0 ? [...failed, own] : undefined;
 }
 
 /** Returns the whole way to retire a leaving host that cannot do its steps. It never costs etcd its quorum. */
@@ -120,15 +125,15 @@ export function powerOffAdvice(name: string, world: World, change: Change): Advi
   const members = currentEtcdMembers(world, change) ?? [];
   const own = members.find((member) => member.name === name);
   const others = members.filter((member) => member !== own);
-  const way = own === undefined ? "power off" : wayToLoseMember(own, members, retiringHosts(change));
+  const removals = own === undefined ? [] : membersToRemoveFirst(own, members, retiringHosts(change));
   const hasFiles = leavesAs(name, change, "master", "etcd");
-  if ((hasFiles && members.length === 0) || way === "none")
+  if ((hasFiles && members.length === 0) || removals === undefined)
     return {
       text: `Do not power ${name} off now, because etcd may need its member for a quorum. Repair the other members first.`,
       remedies: others.filter(({ healthy }) => !healthy).map((member) => ({ do: "repair", hosts: [member.name] })),
     };
   const hosts = [name];
-  const command = removeMemberCommand(own?.id ?? "");
+  const commands = removals.map(({ id }) => `\`${removeMemberCommand(id)}\``).join(" and then ");
   const steps: (readonly [isDue: boolean, text: string, Remedy])[] = [
     [
       hasFiles,
@@ -136,9 +141,9 @@ export function powerOffAdvice(name: string, world: World, change: Change): Advi
       { do: "save", hosts },
     ],
     [
-      way === "remove first",
-      `Remove its member, because etcd has no quorum without the hosts that are being retired. Take a snapshot with \`${cliCommand("backup")}\`, then run \`${command}\` on ${view?.host ?? ""}.`,
-      { do: "remove-member", hosts },
+      removals.length > 0,
+      `etcd has no quorum without the members that leave, so shrink it first. Take a snapshot with \`${cliCommand("backup")}\`. On ${view?.host ?? ""}, run ${commands}.`,
+      { do: "remove-member", hosts: removals.map((member) => member.name) },
     ],
     [
       true,

@@ -83,12 +83,17 @@ describe("a leaving host that cannot do its steps", () => {
     assert.doesNotMatch(refusal, /host-gone/);
   });
 
-  for (const other of ["runtime-hung", "commands-fail"] as const)
-    it(`leaves together with a host that has ${other}, without costing the quorum`, async () => {
-      const stack = await adoptedStack({}, { acknowledge: [...smallClusterRisks] });
-      sick(sick(stack, m2, other), m3, "disk-read-only")
+  for (const [masters, other] of [
+    [4, "runtime-hung"],
+    [4, "commands-fail"],
+    [3, "runtime-hung"],
+    [3, "commands-fail"],
+  ] as const)
+    it(`leaves together with a host that has ${other}, without costing ${masters} members their quorum`, async () => {
+      const stack = await adoptedStack({ masters }, { acknowledge: [...smallClusterRisks] });
+      sick(sick(stack, m2, other), m0, "disk-read-only")
         .deleteLine(m2)
-        .deleteLine(m3);
+        .deleteLine(m0);
       // A host that cannot be read hides the plan, so the second fault may show only in the second round.
       for (let round = 0; round < 2; round += 1)
         for (const { remedies } of (await stack.preflight()).reasons) {
@@ -97,10 +102,10 @@ describe("a leaving host that cannot do its steps", () => {
         }
       await quickUp(stack);
       assert.deepEqual(
-        [m2, m3].map((name) => stack.cluster.machine(name).powered),
+        [m0, m2].map((name) => stack.cluster.machine(name).powered),
         [false, false],
       );
-      assert.equal(stack.cluster.members.length, 2);
+      assert.equal(stack.cluster.members.length, masters - 2);
     });
 
   it("gets the same way out if only its backup meets the fault", async () => {

@@ -200,6 +200,14 @@ it("a reversal is refused if the Node could not be restored, also as a recovery"
   await quickUp(stack);
 });
 
+it("a reversal beside a dead master does not wait for a third master whose API server is down", async () => {
+  const stack = await adoptedStack({ masters: 5 }, { acknowledge: [...smallClusterRisks] });
+  await quickUp(stack.deleteLine(m3), killAt("cordon", "after"));
+  const { error, violations } = await sick(powerOff(stack, m2), m0, "api-down").putLine(m3).up();
+  assert.match(oneLineOf(error), /The retirement of master-3\S+ is reversed/);
+  assert.deepEqual(violations, []);
+});
+
 it("doctor names a copy of a manifest, and how to move it", async () => {
   const { masters } = await sick(await adoptedStack(), m1, "stray-manifest").doctor();
   assert.deepEqual(

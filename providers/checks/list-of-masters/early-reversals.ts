@@ -53,11 +53,12 @@ export function findEarlyReversal(
   });
   const names = Object.keys(masters).join(", ");
   if (names === "" || decision.refusals.some(({ code }) => code !== "restore-not-alone")) return undefined;
-  const { unreachable, withEtcdDown } = findBrokenHosts(world, change);
+  const { unreachable, withEtcdDown, withApiDown } = findBrokenHosts(world, change);
   const broken = [...new Set([...unreachable, ...withEtcdDown])];
   const urgent = leavingHostNames(change).filter((name) => !canRemovalWait(name, world, change, decision));
   const obstacles = [...broken, ...urgent];
-  const working = filterKeys(stayingHosts(change), (name) => !obstacles.includes(name));
+  // The steps rely on every host of the reversal, and expect its server to be UP in haproxy.
+  const working = filterKeys(stayingHosts(change), (name) => !obstacles.includes(name) && !withApiDown.has(name));
   const reversal = withReturning(withOnlyStaying(change, working), masters);
   if (obstacles.length === 0 || stayingMasters(reversal).length === 0 || !stayingEtcd(world, reversal))
     return undefined;

@@ -159,6 +159,14 @@ it("a master with a damaged member is retired and restored, instead of having it
   assert.equal(stack.cluster.voters.length, 4);
 });
 
+it("a restore does not end in success if its member has failed since the Node was restored", async () => {
+  const stack = await adoptedStack();
+  await quickUp(stack.deleteLine(m3));
+  await quickUp(stack.putLine(m3), killAt("restore-node", "after"));
+  assert.match(await refusalOfUp(sick(stack, m3, "etcd-damaged")), /cannot be restored while its etcd member/);
+  await leaveWithoutRepair(stack);
+});
+
 it("a master that is cut off is not restored, even without a member", async () => {
   const stack = sick(await adoptedStack(), m3, "partitioned");
   await quickUp(stack.deleteLine(m3));

@@ -76,8 +76,9 @@ export const checkReturns: PreflightCheck = (world, change, _before, plans) => {
       ifReachable<MasterFacts>(world.hosts[name]),
       ifReachable<MasterFacts>(world.hosts[peer]),
     ];
-    if (facts === undefined || peerFacts === undefined || isNodeRestored(name, world, change)) return [];
+    if (facts === undefined || peerFacts === undefined) return [];
     const host = { name, facts, peer, peerFacts, hasEtcd: hasRole(returningHosts(change), name, "etcd") };
+    if (isNodeRestored(name, world, change)) return [{ transient: host.hasEtcd ? refuseFailingMember(host) : [] }];
     // Other checks report problems with the remaining members.
     const worldAfterRemoval = withoutLostMember(name, world, change);
     const joinRefusals =

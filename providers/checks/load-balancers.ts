@@ -33,13 +33,13 @@ import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
 import { findBrokenHosts } from "./broken-hosts.ts";
 
+/** haproxy's TCP check keeps such a master UP, so a request through a sound load balancer may fail. */
+export const isFailingServer = (facts: World["hosts"][string]): boolean =>
+  isReachable(facts) && !facts.readiness.ready && facts.listeners.some(({ port }) => port === facts.apiPort);
+
 export const checkLoadBalancers: PreflightCheck = (world, change) => {
   const { withApiDown } = findBrokenHosts(world, change);
-  // haproxy's TCP check keeps such a master UP, so a request through a sound load balancer may fail.
-  const hasFailingServer = Object.values(world.hosts).some(
-    (facts) =>
-      isReachable(facts) && !facts.readiness.ready && facts.listeners.some(({ port }) => port === facts.apiPort),
-  );
+  const hasFailingServer = Object.values(world.hosts).some(isFailingServer);
   const results = Object.entries(world.balancers).map(([name, facts]) => {
     if (isReachable(facts)) return checkLoadBalancer(name, facts, change, withApiDown, hasFailingServer);
     return { refusals: [refuseUnreachableBalancer(name, facts, world, change)] };

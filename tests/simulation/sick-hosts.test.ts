@@ -216,6 +216,19 @@ it("a reversal beside a dead master does not wait for a third master whose API s
   assert.deepEqual(violations, []);
 });
 
+for (const way of ["repaired", "retired"])
+  it(`a reversal beside a master that is cut off leaves the pools until that master is ${way}`, async () => {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(m3), killAt("cordon", "after"));
+    const { error, steps } = await sick(stack, m1, "partitioned").putLine(m3).up();
+    assert.match(oneLineOf(error), /is reversed.* That run also puts master-3\S+ back into the load balancer pools/);
+    assert.ok(steps.every((step) => step.do !== "balance"));
+    if (way === "retired") stack.deleteLine(m1);
+    else cureMachine(stack.cluster, stack.cluster.machine(m1));
+    await quickUp(stack);
+    for (const { haproxy } of stack.cluster.balancers) assert.match(haproxy?.loaded ?? "", /^\s*server +master3 /m);
+  });
+
 it("doctor names a copy of a manifest, and how to move it", async () => {
   const { masters } = await sick(await adoptedStack(), m1, "stray-manifest").doctor();
   assert.deepEqual(

@@ -17,17 +17,17 @@ import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { findBrokenHosts } from "../broken-hosts.ts";
 import { checkQuorum } from "../etcd/quorum.ts";
-import { checkLoadBalancers } from "../load-balancers.ts";
+import { checkLoadBalancers, isFailingServer } from "../load-balancers.ts";
 import { checkChangedHosts } from "../reaching-the-hosts/changed-hosts.ts";
 import { refuseMixedUpAddresses } from "../reaching-the-hosts/wrong-addresses.ts";
 import { checkSickHosts } from "../sick-hosts.ts";
 import { checkReturns, refuseWrongReturnHost } from "./returning-masters.ts";
 
 /** The files that list all masters are left to the next run, which knows what becomes of the other hosts. */
-const withoutListEdits = (plans: ResourcePlans): ResourcePlans =>
+const withoutListEdits = (plans: ResourcePlans, editsPools: boolean): ResourcePlans =>
   plans.map((kind) => ({
     ...kind,
-    restores: filterKeys(kind.restores ?? {}, (stage) => stage === "host" || stage === "load balancer"),
+    restores: filterKeys(kind.restores ?? {}, (stage) => stage === "host" || (editsPools && stage === "load balancer")),
   }));
 
 /** Undoing the edit postpones a removal only if the removal has not begun, and the host works. */
@@ -62,7 +62,9 @@ export function findEarlyReversal(
   const reversal = withReturning(withOnlyStaying(change, working), masters);
   if (obstacles.length === 0 || stayingMasters(reversal).length === 0 || !stayingEtcd(world, reversal))
     return undefined;
-  const plans = withoutListEdits(allPlans);
+  // An edit of a pool cannot be verified while it has a failing server, so it is left to the next run too.
+  const editsPools = !Object.entries(world.hosts).some(([name, facts]) => !(name in masters) && isFailingServer(facts));
+  const plans = withoutListEdits(allPlans, editsPools);
   const lastUp = {
     identities: filterKeys(fieldByHost(decision.ledger, "identity"), (name) => name in working),
     before: declaredHostsIn(decision.oldLedger, "master"),
@@ -77,13 +79,14 @@ export function findEarlyReversal(
       broken.length > 0
         ? `Repair ${broken.join(", ")}, or retire a host that you cannot repair by deleting its entry. Then run ${up} again.`
         : `Run ${up} again to continue with ${urgent.join(", ")}.`,
+      ...(editsPools ? [] : [`That run also puts ${names} back into the load balancer pools.`]),
     ],
     change: reversal,
     extraFacts: ["returnFacts", "returnEgress", "profiles"],
     check: (...facts) => {
       const refusals = [...refuseWrongReturnHost(...facts), ...refuseMixedUpAddresses(...facts)];
       if (refusals.length > 0) return { refusals };
-      const results = [checkReturns, checkLoadBalancers, checkSickHosts].map((check) =>
+      const results = [checkReturns, ...(editsPools ? [checkLoadBalancers] : []), checkSickHosts].map((check) =>
         check(...facts, lastUp.before, plans),
       );
       const alarms = checkQuorum(...facts, lastUp.before, plans).refusals?.filter(({ code }) => code === "etcd-alarm");

@@ -1,8 +1,10 @@
 /** Finds the remaining hosts that are broken, so that each causes one error instead of one error for every symptom. */
 import { saveHostCommand } from "../backup/plan.ts";
-import { removeMemberCommand } from "../cluster/commands.ts";
+import { etcdPodName, etcdctlCommand } from "../cluster/etcd/command.ts";
 import { type ObservedMember, decideRemovals, quorumState } from "../cluster/etcd/quorum.ts";
+import { clientUrl } from "../cluster/etcd/shell.ts";
 import {
+  addressInChange,
   leavesAs,
   retiringHosts,
   stayingAs,
@@ -11,7 +13,7 @@ import {
   staysAs,
 } from "../engine/model/change-hosts.ts";
 import { balancerWarning } from "../engine/model/declared-hosts.ts";
-import { stayingEtcdHosts } from "../engine/model/identity.ts";
+import { nodeNameOf, stayingEtcdHosts } from "../engine/model/identity.ts";
 import { currentEtcdMembers, hasMember, stayingEtcd } from "../engine/model/members.ts";
 import { type Change, type World, memberDownRisk } from "../engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../formats/facts.ts";
@@ -118,10 +120,22 @@ function membersToRemoveFirst(
   return quorumState(members).tolerance >= 0 ? [...failed, own] : undefined;
 }
 
+/** Spells out the commands for a healthy member, because etcdctl needs certificates, and may exist only in the pod. */
+function describeEtcdctlCalls(calls: readonly string[][], world: World, change: Change): string {
+  const view = stayingEtcd(world, change);
+  if (view === undefined) return "";
+  const { host, etcd } = view;
+  const target = {
+    endpoint: clientUrl(addressInChange(host, change) ?? host),
+    pod: etcdPodName(nodeNameOf(host, change)),
+  };
+  const commands = calls.map((args) => `\`${etcdctlCommand(etcd.via, 3, args, target)}\``);
+  return `As root on ${host}, run ${commands.join(" and then ")}.`;
+}
+
 /** Returns the whole way to retire a leaving host that cannot do its steps. It never costs etcd its quorum. */
 export function powerOffAdvice(name: string, world: World, change: Change): Advice {
   if (name in stayingEtcdHosts(change)) return retireEtcdHostAdvice(name, change);
-  const view = stayingEtcd(world, change);
   const members = currentEtcdMembers(world, change) ?? [];
   const own = members.find((member) => member.name === name);
   const others = members.filter((member) => member !== own);
@@ -133,7 +147,7 @@ export function powerOffAdvice(name: string, world: World, change: Change): Advi
       remedies: others.filter(({ healthy }) => !healthy).map((member) => ({ do: "repair", hosts: [member.name] })),
     };
   const hosts = [name];
-  const commands = removals.map(({ id }) => `\`${removeMemberCommand(id)}\``).join(" and then ");
+  const etcdctl = (...calls: string[][]): string => describeEtcdctlCalls(calls, world, change);
   const steps: (readonly [isDue: boolean, text: string, Remedy])[] = [
     [
       hasFiles,
@@ -142,7 +156,7 @@ export function powerOffAdvice(name: string, world: World, change: Change): Advi
     ],
     [
       removals.length > 0,
-      `etcd has no quorum without the members that leave, so shrink it first. Take a snapshot with \`${cliCommand("backup")}\`. On ${view?.host ?? ""}, run ${commands}.`,
+      `etcd has no quorum without the members that leave, so shrink it first. Take a snapshot with \`${cliCommand("backup")}\`. ${etcdctl(...removals.map(({ id }) => ["member", "remove", id]))}`,
       { do: "remove-member", hosts: removals.map((member) => member.name) },
     ],
     [
@@ -150,7 +164,7 @@ export function powerOffAdvice(name: string, world: World, change: Change): Advi
       `Power ${name} off. Its pods stop without a drain. ${balancerWarning(name, change)}`,
       { do: "power-off", hosts },
     ],
-    [(own?.alarms.length ?? 0) > 0, `Run \`etcdctl alarm disarm\` on ${view?.host ?? ""}.`, { do: "disarm" }],
+    [(own?.alarms.length ?? 0) > 0, etcdctl(["alarm", "disarm"]), { do: "disarm" }],
     [
       true,
       `Add \`host-gone:${name}\` to \`openshift-masters:acknowledge\`, and run \`${pulumiCli("up")}\`.`,
@@ -160,7 +174,7 @@ export function powerOffAdvice(name: string, world: World, change: Change): Advi
   const dueSteps = steps.filter(([isDue]) => isDue);
   return {
     text: [
-      `Or retire ${name} without repairing it:`,
+      `You can also retire ${name} without repairing it:`,
       ...dueSteps.map(([, text], at) => `${at + 1}. ${text.trim()}`),
     ].join("\n"),
     remedies: dueSteps.reduceRight<Remedy[]>(([and], [, , remedy]) => [{ ...remedy, ...(and && { and }) }], []),

@@ -115,7 +115,10 @@ describe("a leaving host that cannot do its steps", () => {
     assert.doesNotMatch(await errorAt(stack.copy(), m1), /power/i);
     const degraded = sick(stack.copy(), m1, "etcd-damaged").acknowledge(`member-down:${m1}`);
     assert.match(await errorAt(degraded, m0), /Do not power master-0\S+ off now/);
-    assert.match(await errorAt(stack, m0), /1\. Save what can be read.* 2\. Power master-0\S+ off/);
+    assert.match(
+      await errorAt(stack, m0),
+      /only if the disk of master-0.* 1\. Save what can be read.* 2\. Power master-0\S+ off/,
+    );
     stack.saveHost(m0);
     await quickUp(powerOff(stack, m0).acknowledge(`host-gone:${m0}`));
     assert.equal(stack.cluster.findNode(m0), undefined);
@@ -126,7 +129,7 @@ describe("a leaving host that cannot do its steps", () => {
     await quickUp(stack.deleteLine(m2));
     assert.match(
       await refusalOfUp(sick(stack, m0, "runtime-hung").deleteLine(m0)),
-      /etcdctl member remove .* Power master-0/,
+      /As root on master-1.*ETCDCTL_API=3 etcdctl --cert .* --endpoints https:\/\/192\.168\.55\.12:2379 member remove .* Power master-0/,
     );
     await leaveWithoutRepair(stack);
     assert.deepEqual(

@@ -67,7 +67,9 @@ export const masterBackup = {
       whyUnverified: () => "the backup was not verified on the host and on this machine, so it must be taken again",
       // Preflight does not read every file, so this step is the first to meet a damaged one.
       adviceAfterFailure: ({ host }, world, change) =>
-        retiringHosts(change).includes(host) ? [powerOffAdvice(host, world, change).text] : [],
+        retiringHosts(change).includes(host)
+          ? [`The following applies only if the disk of ${host} is failing.`, powerOffAdvice(host, world, change).text]
+          : [],
     },
   },
   outputsFromSteps: (records, { backups = {}, pending }) => ({

@@ -37,10 +37,13 @@ export async function checkRetryHelps(stack: Stack, failed: Run): Promise<Violat
   // Nobody can know that a stopped API server will crash. The error says to repair it first.
   const last = failed.steps.at(-1);
   const started = last?.do === "enable-manifest" ? trial.cluster.machine(last.host) : undefined;
-  if (started?.sickness === "api-down") cureMachine(trial.cluster, started);
+  const isRepaired = started?.sickness === "api-down";
+  if (isRepaired) cureMachine(trial.cluster, started);
   const retry = await trial.up({ skipPreview: true });
   const resourceOf = ({ error }: Run): string => error.split(/[ :]/, 1)[0] ?? "";
   if (retry.error === "" || resourceOf(retry) !== resourceOf(failed)) return [];
+  // The retry may meet a second crashing API server.
+  if (isRepaired) return checkRetryHelps(trial, retry);
   if (hasRecovered(retry) && retry.error !== failed.error) return [];
   return [{ invariant: 6, kind: `${resourceOf(failed)} fails in every run`, detail: firstLine(retry.error) }];
 }

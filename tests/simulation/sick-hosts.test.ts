@@ -7,6 +7,7 @@ import { masterPaths } from "../../providers/cluster/paths.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import { applyRemedy } from "../../simulator/invariants/advice.ts";
+import { checkRetryHelps } from "../../simulator/invariants/second-run.ts";
 import { site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import { cureMachine, makeSick, podWithHungVolume } from "../../simulator/model/sickness.ts";
@@ -168,6 +169,16 @@ it("a restore does not end in success if its member has failed since the Node wa
   await quickUp(stack.putLine(m3), killAt("restore-node", "after"));
   assert.match(await refusalOfUp(sick(stack, m3, "etcd-damaged")), /cannot be restored while its etcd member/);
   await leaveWithoutRepair(stack);
+});
+
+it("a reversal of two masters whose API servers crash finishes once each is repaired", async () => {
+  const stack = sick(sick(await adoptedStack({ masters: 5 }), m2, "api-down"), m3, "api-down");
+  await quickUp(stack.deleteLine(m2).deleteLine(m3), killAt("cordon"));
+  const failed = await stack.putLine(m2).putLine(m3).up();
+  assert.match(oneLineOf(failed.error), /apiserver\.yaml does not start/);
+  assert.deepEqual(await checkRetryHelps(stack, failed), []);
+  for (const name of [m2, m3]) cureMachine(stack.cluster, stack.cluster.machine(name));
+  await quickUp(stack);
 });
 
 it("a master that is cut off is not restored, even without a member", async () => {

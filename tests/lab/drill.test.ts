@@ -324,7 +324,8 @@ test("with `backup.drill`, no member is removed before the encrypted set has boo
   assert.match(oneLine(preview.output), /back up etcd snapshot on .* test-boot a copy of master-0 on this machine/);
 
   const key = "/etc/origin/master/serviceaccounts.private.key";
-  assertSucceeded(await runScriptOn("master-0", `mv ${key} /root/`));
+  // Preflight would refuse a missing key. Only a boot reveals a damaged one.
+  assertSucceeded(await runScriptOn("master-0", `cp -a ${key} /root/ && echo damaged >${key}`));
   const failed = await stack.up();
   assertSucceeded(await runScriptOn("master-0", `mv /root/serviceaccounts.private.key ${key}`));
   assert.notEqual(failed.code, 0);

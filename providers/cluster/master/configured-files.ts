@@ -1,7 +1,9 @@
-/** Lists the CAs and secrets that must be the same on all masters, and finds their paths in master-config.yaml. */
+/** Finds the keys, certificates and logs that master-config.yaml refers to, and lists those that masters must share. */
+import { posix } from "node:path";
 import { mapValues } from "../../formats/collections.ts";
 import { parseMasterSettings } from "../../formats/master-config.ts";
 import { masterPaths } from "../paths.ts";
+import { pathOnHost } from "./pod-mounts.ts";
 
 export interface CertsAndSecrets {
   /** The absolute paths of certificate files. They are public, so their content is read. */
@@ -35,14 +37,15 @@ const configFolder = masterPaths.masterFolder;
 
 const apiArgumentsKey = "kubernetesMasterConfig.apiServerArguments";
 
-function fileFinder(settings: unknown) {
+/** With `manifests`, it finds paths on the host. Without them, it finds paths in the API's pod. */
+function fileFinder(settings: unknown, manifests: readonly string[] = [], folder: string = configFolder) {
   return (keys: string | readonly string[], ...defaults: readonly string[]): string[] => {
     const names = [keys]
       .flat()
       .flatMap((key) => valuesAt(settings, key.split(".")))
       .filter((name): name is string => typeof name === "string" && /^[^\0\n\p{Surrogate}]{1,1024}$/u.test(name));
     const all = (names.length > 0 ? names : defaults).map((name) =>
-      name.startsWith("/") ? name : `${configFolder}/${name}`,
+      pathOnHost(posix.resolve(folder, name), manifests, "api"),
     );
     return [...new Set(all)].slice(0, maxFilesPerSetting);
   };
@@ -76,19 +79,54 @@ const startupFileKeys = [
   "imagePolicyConfig.additionalTrustedCA",
 ];
 
+const auditFileKeys = keysBelow("auditConfig", "policyFile webHookKubeConfig");
+
 /** Lists the files without which the API server does not start. */
 export function filesNeededByApi(masterConfig: string): string[] {
   const settings = parseMasterSettings(masterConfig);
   const isAudited = valuesAt(settings, ["auditConfig", "enabled"]).includes(true);
-  return fileFinder(settings)([
-    ...startupFileKeys,
-    ...(isAudited ? keysBelow("auditConfig", "policyFile webHookKubeConfig") : []),
-  ]);
+  return fileFinder(settings)([...startupFileKeys, ...(isAudited ? auditFileKeys : [])]);
+}
+
+const allFileKeys = [
+  ...startupFileKeys,
+  ...auditFileKeys,
+  ...keysBelow(apiArgumentsKey, "cloud-config audit-policy-file audit-webhook-config-file"),
+];
+
+const secretKeyPattern = /(?:keyFile|\.file|SecretsFile|config(?:-?file)?)$/i;
+const secretFileKeys = allFileKeys.filter((key) => secretKeyPattern.test(key) && !key.includes("scheduler"));
+
+/** The working directory of the API's image. A relative `audit-log-path` is resolved against it. */
+const apiWorkingFolder = "/var/lib/origin";
+
+/** Absolute paths on the host. */
+export interface ConfiguredPaths {
+  /** Every file that the API reads. */
+  readonly files: readonly string[];
+  /** Those of `files` that hold keys, passwords or tokens. */
+  readonly secrets: readonly string[];
+  /** The audit logs, even if auditing is now turned off. */
+  readonly auditLogs: readonly string[];
+}
+
+export function findConfiguredPaths(masterConfig: string, manifests: readonly string[]): ConfiguredPaths {
+  const settings = parseMasterSettings(masterConfig);
+  const filesAt = (keys: readonly string[], folder?: string): string[] => [
+    ...new Set(keys.flatMap((key) => fileFinder(settings, manifests, folder)(key))),
+  ];
+  const logs = [
+    ...filesAt(["auditConfig.auditFilePath"]),
+    ...filesAt([`${apiArgumentsKey}.audit-log-path`], apiWorkingFolder),
+  ];
+  // `-` is the standard output.
+  const auditLogs = logs.filter((path) => !path.endsWith("/-"));
+  return { files: filesAt(allFileKeys), secrets: filesAt(secretFileKeys), auditLogs };
 }
 
 /** Finds the certificate and secret files in master-config.yaml. Default names are used for missing settings. */
-export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
-  const filesAtKey = fileFinder(parseMasterSettings(masterConfig));
+export function findConfiguredFiles(masterConfig: string, manifests: readonly string[] = []): ConfiguredFiles {
+  const filesAtKey = fileFinder(parseMasterSettings(masterConfig), manifests);
   const serviceSignerKey = "controllerConfig.serviceServingCert.signer";
   const items: Record<FileItemName, Partial<CertsAndSecrets>> = {
     "front-proxy-ca": { certificates: filesAtKey("authConfig.requestHeader.clientCA", "front-proxy-ca.crt") },

@@ -1,5 +1,8 @@
 /** Finds the host paths and images that static pods use. Manifests are not trusted, so each path is validated. */
+import { posix } from "node:path";
 import { parseAllDocuments } from "yaml";
+import { z } from "zod";
+import { memoizeRecent } from "../../formats/collections.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { isInVolumeFolder } from "../paths.ts";
 
@@ -38,19 +41,53 @@ function reasonToSkip(path: string): string {
   return skippedPathRules.find(([prefix]) => prefix.test(path))?.[1] ?? "";
 }
 
-function hostPaths(manifest: string): string[] {
+/** A list from which the items that do not match the schema are dropped. */
+const validItems = <Item>(item: z.ZodType<Item>) =>
+  z
+    .array(z.unknown())
+    .catch([])
+    .transform((items) => items.flatMap((each): Item[] => (item.safeParse(each).success ? [item.parse(each)] : [])));
+
+const mountSchema = z.object({ name: z.string(), mountPath: z.string(), subPath: z.string().catch("") });
+
+const podsSchema = validItems(
+  z.object({
+    spec: z.object({
+      volumes: validItems(z.object({ name: z.string().catch(""), hostPath: z.object({ path: z.string() }) })),
+      containers: validItems(z.object({ name: z.string(), volumeMounts: validItems(mountSchema) })),
+    }),
+  }),
+);
+
+const podSpecsIn = memoizeRecent(32, (manifest) => {
   try {
-    return parseAllDocuments(manifest).flatMap((document) => {
-      const { spec } = (document.toJS({ maxAliasCount: 10 }) ?? {}) as { spec?: { volumes?: unknown } };
-      const volumes = Array.isArray(spec?.volumes) ? (spec.volumes as unknown[]) : [];
-      return volumes.flatMap((volume) => {
-        const path = (volume as { hostPath?: { path?: unknown } } | null)?.hostPath?.path;
-        return typeof path === "string" ? [path === "/" ? path : path.replace(/\/+$/, "")] : [];
-      });
-    });
+    const documents = parseAllDocuments(manifest).map((document): unknown => document.toJS({ maxAliasCount: 10 }));
+    return podsSchema.parse(documents).map(({ spec }) => spec);
   } catch {
     return [];
   }
+});
+
+const hostPaths = (manifest: string): string[] =>
+  podSpecsIn(manifest).flatMap(({ volumes }) => volumes.map(({ hostPath }) => hostPath.path.replace(/(.)\/+$/, "$1")));
+
+/**
+ * Translates an absolute path in a container to the host's path, using the first manifest that has this container.
+ * A path outside its mounts is returned unchanged.
+ */
+export function pathOnHost(path: string, manifests: readonly string[], container: "api" | "etcd"): string {
+  const { volumes = [], volumeMounts = [] } =
+    manifests
+      .flatMap((manifest) => podSpecsIn(manifest))
+      .flatMap((spec) => spec.containers.map((each) => ({ ...spec, ...each })))
+      .find(({ name }) => name === container) ?? {};
+  const [mount] = volumeMounts
+    .map((each) => ({ ...each, mountPath: posix.resolve("/", each.mountPath) }))
+    .filter(({ mountPath }) => pathsOutside([mountPath], [path]).length === 0)
+    .sort((a, b) => b.mountPath.length - a.mountPath.length);
+  const source = volumes.find(({ name }) => name === mount?.name)?.hostPath.path;
+  if (mount === undefined || source === undefined) return path;
+  return escapeControls(posix.resolve("/", source, mount.subPath, posix.relative(mount.mountPath, path)));
 }
 
 export const pathsOutside = (paths: readonly string[], candidates: readonly string[]): string[] =>

@@ -8,7 +8,7 @@ import { Refusal, undefinedIfRefused } from "../text/refusal.ts";
 
 const CLUSTER_KEY = "ETCD_INITIAL_CLUSTER";
 
-const confReaders = { shell: effectiveAssignment, systemd: systemdAssignment } as const;
+export const confReaders = { shell: effectiveAssignment, systemd: systemdAssignment } as const;
 
 /** The program that parses etcd.conf when etcd starts: a shell or systemd. Their syntax rules differ. */
 export type ConfReader = keyof typeof confReaders;

@@ -23,7 +23,7 @@ it("paths are resolved against the folder of the configuration, and inline secre
   const { items } = findConfiguredFiles(config);
   assert.deepEqual(items["identity-files"], {
     certificates: ["/etc/origin/master/ldap.crt"],
-    secrets: ["/etc/origin/htpasswd", "/etc/origin/master/bind.txt", "/etc/origin/master/../bind.key"],
+    secrets: ["/etc/origin/htpasswd", "/etc/origin/master/bind.txt", "/etc/origin/bind.key"],
   });
   assert.deepEqual(
     items["service-account-keys"].secrets,

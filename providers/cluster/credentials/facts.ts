@@ -2,7 +2,7 @@
 import { escapeControls } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { parseFramedOutput, summarizeOutput } from "../host/sections.ts";
-import { listCredentialsShell } from "./listing-shell.ts";
+import { listCredentialsShell, listingLimits } from "./listing-shell.ts";
 import { credentialMatcher, isSearchedPath, isStaticPodPath } from "./paths.ts";
 import type { Credential, CredentialHandling } from "./table.ts";
 
@@ -34,7 +34,7 @@ export interface CredentialFacts {
   readonly openssl: boolean;
   /** Whether the listing is complete: the output was not truncated, and the search reached no limit. */
   readonly whole: boolean;
-  /** The first error that the search met. */
+  /** Why the listing is incomplete: the limits that the search reached, and the first error that it met. */
   readonly error?: string;
 }
 
@@ -64,15 +64,39 @@ export function parseCredentialFacts(stdout: string, table: readonly Credential[
   const items = parseCredentials(lines, table).filter(({ found }) => found.files !== 0);
   const nonLinkPaths = items.filter(({ isLink }) => !isLink).map(({ found }) => found.realPath ?? found.path);
   const isListed = (path = ""): boolean => nonLinkPaths.some((other) => path === other || path.startsWith(`${other}/`));
-  const error = lines.find((line) => line.startsWith("error "))?.slice("error ".length);
+  const gaps = describeGaps(lines);
   return {
     // A link is omitted if its target is already listed.
     found: items.filter(({ found, isLink }) => !isLink || !isListed(found.realPath)).map(({ found }) => found),
     openssl: lines.includes("openssl"),
-    ...(error !== undefined && { error: summarizeOutput(error) }),
-    whole:
-      error === undefined && lines.includes("end") && !lines.some((line) => line === "cut" || isMalformedHeader(line)),
+    ...(gaps.length > 0 && { error: gaps.join("; ") }),
+    whole: gaps.length === 0,
   };
+}
+
+const { seconds, items: maxItems, homes, filesPerFolder, hits } = listingLimits;
+const clearFolderAdvice = "delete what you do not need there, or move it to another machine";
+const clearFindingsAdvice = "destroy or move the files that are listed, and the next search gets further";
+
+/** Explains the lines with each prefix. Only the first counts, since most limits also stop the search of later folders. */
+const gapMessages: Readonly<Record<string, (place: string) => string>> = {
+  "cut filesPerFolder ": (place) => `${place} has more than ${filesPerFolder} files: ${clearFolderAdvice}`,
+  "cut seconds ": (place) => `it reached its limit of ${seconds} s in ${place}: ${clearFolderAdvice}`,
+  "cut items ": (place) => `it reached its limit of ${maxItems} credentials in ${place}: ${clearFindingsAdvice}`,
+  "cut hits ": (place) => `it reached its limit of ${hits} results in ${place}: ${clearFindingsAdvice}`,
+  "cut homes ": (place) => `${place} has more than ${homes} accounts: delete the accounts that are no longer used`,
+  "error ": (message) => message,
+};
+
+function describeGaps(lines: readonly string[]): string[] {
+  const gaps = Object.entries(gapMessages).flatMap(([prefix, describe]) => {
+    const line = lines.find((each) => each.startsWith(prefix));
+    return line === undefined ? [] : describe(summarizeOutput(line.slice(prefix.length)));
+  });
+  const longPath = lines.find(isMalformedHeader)?.replace(/^[^/]*/, "");
+  if (longPath !== undefined)
+    gaps.push(`the path ${escapeControls(longPath.slice(0, 200))}… has more than 400 characters: shorten it`);
+  return gaps.length > 0 || lines.includes("end") ? gaps : ["the host's response was cut off"];
 }
 
 /** Parses the output of `hashedFilesScript`, keeping only known credentials. Returns undefined if it is truncated. */
@@ -134,6 +158,7 @@ const reviewReasons: ReadonlyMap<string, string> = new Map([
     "mount",
     "this path is on a network or shared file system and was not searched. Check whether the path holds such a credential",
   ],
+  ["name", "its name has control characters, so its content was not checked. Rename it to have it checked"],
   ["link", "its path goes through a symbolic link"],
   ["hardlink", "it has another hard link, which may be another user's file"],
   ["mixed", "it also has entries for another cluster"],

@@ -16,6 +16,17 @@ const skippedFolderNames = [
 ];
 
 const envSecretPattern = `(SECRET|SECRET_KEY|SECRET_ACCESS_KEY|PASSWORD|TOKEN) *= *["']?[^"'[:space:]]|_PROXY *=[^@[:space:]]*:[^/@[:space:]][^@[:space:]]*@`;
+const secretVariableNames = [
+  "(openshift|oreg|ansible|rhsub)_[a-z0-9_]*(pass|password|client_secret|secret_?key|accountkey|token)",
+  "htpasswd_users|session_(auth|encryption)_secrets|bindPassword|clientSecret|k8s_auth_token",
+].join("|");
+/** Matches a secret in INI, YAML or JSON, but not a comment, an empty value, a template or a value from ansible-vault. */
+const variableSecretPattern = `^[[:space:]]*([^#;[:space:]].*)?(${[
+  `(${secretVariableNames})["']?[[:blank:]]*[=:][[:blank:]]*(["']?[[{] *)?(["'][^"'{]|![^v]|[^]["'{}!#[:space:]])`,
+  "openshift_master_(htpasswd_users|session_[a-z]*_secrets):[[:space:]]*$",
+  `https?_proxy["']? *[=:] *[^@,[:space:]]*:[^/@[:space:]][^@,[:space:]]*@`,
+].join("|")})`;
+const searchPatterns = { ...credentialPatterns, secret: variableSecretPattern };
 const kubeconfigSecretPattern = `(client-key-data|token|password)["']? *: *["']?[^"'[:space:]]`;
 
 /**
@@ -34,26 +45,35 @@ describe() { case $2:$1 in
   esac; }`;
 
 /**
- * Lists files without touching network mounts, which may hang. `cut` in the output means that the list is incomplete.
- * - `in_time` sets $left to the seconds that remain. It prints `cut` and fails if the deadline has passed.
+ * Lists files without touching network mounts, which may hang. `cut LIMIT PATH` in the output means that the search
+ * reached one of `listingLimits` at that path.
+ * - `in_time PATH` sets $left to the seconds that remain. It prints `cut` and fails if the deadline has passed.
  * - `files_in FOLDER OPTION…` prints `./path` for each file, and `foreign PATH` for each non-local mount. find would
  * stat such a mount even to prune it, so the shell itself reads the folders above the mount.
- * - `walk` stores that output in $list. `walked` prints its files. `notices N` prints its `cut` and its skipped mounts.
+ * - `as_lines` turns NUL-terminated paths into lines. A file or folder with a control character becomes `odd PATH`.
+ * - `walk` stores the lines in $list, and `walked` prints its files. `notices N FOLDER REPORT` prints the limits that
+ * it reached and the odd names. If REPORT is not empty, it also prints the skipped mounts.
  */
-const walkShell = String.raw`in_time() { left=$((stop - $(date +%s))); [ $left -gt 0 ] || { echo cut; return 1; }; }
-files_in() ( below=$1; shift; in_time || exit
+const walkShell = String.raw`in_time() { left=$((stop - $(date +%s))); [ $left -gt 0 ] || give_up seconds "$1"; }
+give_up() { printf 'cut %s %s\n' "$1" "$2"; return 1; }
+as_lines() { tr '\n\0' '\0\n' | sed '/[[:cntrl:]]/ { s|\([[:cntrl:]][^/]*\).*|\1|; s/\x00/\\x0a/g; s/^\./odd /; }'; }
+files_in() ( below=$1; shift; in_time "" || exit
   case $foreign in
     *"$nl$below/"*) set +f
       for entry in ".$below"/* ".$below"/.*; do entry=${"${entry#.}"}
         case ${"${entry##*/}"} in . | .. | ${volumeFolderName}) continue ;; esac
         if is_foreign "$entry"; then printf 'foreign %s\n' "$entry"; else files_in "$entry" "$@"; fi
       done ;;
-    *) { timeout $left find ".$below" "$@" -type f -print0; [ $? -lt 124 ] || printf 'cut\0'; } | tr '\n\0' '\001\n' ;;
+    *) { timeout $left find ".$below" "$@" -type f -print0; [ $? -lt 124 ] || printf '\0cut seconds \0'; } | as_lines ;;
   esac )
-walk() { list=$(files_in "$@" | awk 'NR > ${listingLimits.filesPerFolder} { print "cut"; exit } { print (/[\001-\037\177]/ ? "cut" : $0) }'); }
+walk() { list=$(files_in "$@" | awk 'NR > ${listingLimits.filesPerFolder} { print "cut filesPerFolder "; exit } 1'); }
 walked() { printf '%s\n' "$list" | grep -a '^\./'; }
 notices() { for notice in $(printf '%s\n' "$list" | grep -av '^\./' | sort -u); do
-  case $notice in cut) echo cut ;; *) [ -z "$1" ] || unchecked "$1" "${"${notice#foreign }"}" ;; esac; done; }`;
+  case $notice in
+    cut*) printf '%s%s\n' "$notice" "$2" ;;
+    odd*) odd_name "$1" "$notice" || break ;;
+    foreign*) [ -z "$3" ] || unchecked "$1" "${"${notice#foreign }"}" ;;
+  esac; done; }`;
 
 /**
  * Prints the items found for entry N of the table. An item is a `file` or `folder` line, followed by detail lines.
@@ -71,15 +91,22 @@ const printItemsShell = String.raw`unchecked() { printf 'file %s %s\nreview moun
 reach() { resolve "$3"; case $? in 0) return 0 ;; 2) unchecked "$1" "$2" ;; esac; return 1; }
 is_listed() { case $listed in *"$nl$1$nl"*) return 0 ;; esac
   for taken in $folders; do case $1 in "$taken"/*) return 0 ;; esac; done; return 1; }
+may_list() { [ $count -lt ${listingLimits.items} ] || give_up items "${"${1%/*}"}" && in_time "${"${1%/*}"}"; }
+odd_name() { odd=${"${2#odd }"}
+  ! is_listed "$2" || return 0
+  may_list "$odd" || return
+  count=$((count + 1)); listed=$listed$2$nl
+  printf 'file %s %.400s\nreview name\n' "$1" "$odd"; }
 credential() {
-  case $2 in *[[:cntrl:]]*) echo cut; return 1 ;; esac
+  case $2 in *[[:cntrl:]]*) odd_name "$1" "$(printf '.%s\0' "$2" | as_lines)"; return 1 ;; esac
   reach "$1" "$2" "$2" && [ -f ".$real" ] || return
   [ -z "$uid" ] || [ "$real" = "$2" ] || linked=yes
   [ -n "$linked" ] || ! is_listed "$real" || return
-  [ $count -lt ${listingLimits.items} ] && in_time || { echo cut; return 1; }
+  may_list "$2" || return
   why=
   case $3 in
-    secret) content "$real" | sed 's/USER:PASSWORD@//' | grep -aqiE ${quote(envSecretPattern)} || return ;;
+    secret) content "$real" | sed 's/USER:PASSWORD@//' | case $searching$2 in
+      /etc/sysconfig/* | /*.env*) grep -aqiE ${quote(envSecretPattern)} ;; *) grep -aqE ${quote(variableSecretPattern)} ;; esac || return ;;
     kubeconfig) [ -s ".$real" ] || return
       [ -z "$searching" ] || content "$real" | grep -aqE ${quote(kubeconfigSecretPattern)} || return
       why=$(except "invalid input" clusters_of "$real")
@@ -101,7 +128,7 @@ folder() { reach "$1" "$2" "$2/." && [ -d ".$real" ] || return
   [ "$real" = "$2" ] || printf 'real %s\n' "$real"
   if [ -n "$linked" ]; then echo "review link"
   else folders=$folders$nl$real; [ -z "$hashing" ] || walked | timeout 60 xargs -rd '\n' sha256sum -- | sed 's/^/held /'; fi
-  notices "$1"; }
+  notices "$1" "$2" yes; }
 matches() { reach "$2" "$3" "$3/." || return
   case $4 in *"*"*) ;; *) "$1" "$2" "$3/$4" "$5"; return ;; esac
   set +f; for match in ".$real"/* ".$real"/.*; do set -f
@@ -113,7 +140,7 @@ matches() { reach "$2" "$3" "$3/." || return
 const forEachHomeShell = String.raw`accounts=$(homes | awk 'NR > ${listingLimits.homes} { print "cut"; exit } 1')
 in_homes() { visited=$nl
   for account in $accounts; do
-    [ "$account" != cut ] || { echo cut; break; }
+    [ "$account" != cut ] || give_up homes /etc/passwd || break
     uid=${"${account%%:*}"}; home=${"${account#*:}"}
     reach "$1" "$home" "$home/." && [ -n "$real" ] && [ -d ".$real" ] || continue
     [ -n "$linked" ] || home=$real
@@ -131,13 +158,13 @@ const searchShell = String.raw`search() {
   if [ -n "$5" ]; then reach "$1" "$2" "$2/."; else resolve "$2/."; fi && [ -z "$linked" ] && [ -n "$real" ] || return
   top=$real
   walk "$top" -maxdepth ${listingLimits.depth} \( ${skipFoldersExpression} \) -prune -o -size -${maxSearchedFileBytes + 1}c
-  notices "${"${5:+$1}"}"
-  in_time || return
+  notices "$1" "$2" "$5"
+  in_time "$2" || return
   searching=yes
   for hit in $(walked | timeout $left xargs -rd '\n' grep -D skip -alE -e "$4" --; [ $? -lt 124 ] || echo cut); do
-    [ "$hit" != cut ] || { echo cut; break; }
+    [ "$hit" != cut ] || give_up seconds "$2" || break
     ! is_listed "${"${hit#.}"}" || continue
-    [ $hits -lt ${listingLimits.hits} ] && in_time || { echo cut; break; }
+    [ $hits -lt ${listingLimits.hits} ] || give_up hits "$2" && in_time "$2" || break
     ! credential "$1" "$2${'${hit#".$top"}'}" "$3" || hits=$((hits + 1))
   done; searching=; }
 is_person() { [ "$uid" = 0 ] || { [ "$uid" -ge 1000 ] && [ "$uid" != 65534 ]; }; }`;
@@ -157,8 +184,8 @@ function knownPathCommands({ files = [], folders = [], content }: Credential, in
 }
 
 function contentSearchCommands({ searchFolders = [], content, review }: Credential, index: number): string[] {
-  if (content === undefined || content === "secret") return [];
-  const args = sh`${content} ${credentialPatterns[content]} ${review === undefined ? "yes" : ""}`;
+  if (content === undefined) return [];
+  const args = sh`${content} ${searchPatterns[content]} ${review === undefined ? "yes" : ""}`;
   return searchFolders.map((folder) =>
     folder === "~"
       ? `visit() { ! is_person || search ${index} "$home" ${args}; }; in_homes ${index} visit`

@@ -26,7 +26,7 @@ export interface Credential {
   readonly folders?: readonly string[];
   /** The folders to search for files that contain this kind of credential (see `content`). */
   readonly searchFolders?: readonly string[];
-  /** What a file must contain to be reported. A `secret` is a cloud key or a password in an environment file. */
+  /** What a file must contain to be reported. A `secret` is a variable with a cloud key, a token or a password. */
   readonly content?: "secret" | "kubeconfig" | "key";
   /** Set for backups and etcd's data. They are needed to undo the retirement, so they are destroyed last. */
   readonly neededForUndo?: true;
@@ -37,7 +37,7 @@ export interface Credential {
 /** What to do with a credential: shred it, let the administrator decide, or keep it until the disks are wiped. */
 export type CredentialHandling = "destroy" | "review" | "wipe";
 
-const clusterConfigFolders = ["/etc/origin", masterPaths.etcdFolder];
+const clusterConfigFolders = ["/etc/origin", masterPaths.etcdFolder, "/etc/cni", "/etc/calico"];
 const userAndTempFolders = ["~", "/home", "/etc/ansible", "/tmp", "/var/tmp"];
 
 /** Lists all known credentials. Kubernetes 1.11 cannot revoke client certificates, so they work until they expire. */
@@ -85,6 +85,17 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     files: ["/etc/origin/master/serviceaccounts.private.key"],
   },
   {
+    what: "Calico's kubeconfig (has a service account token)",
+    rotation: "The service accounts' key",
+    files: ["/etc/cni/net.d/calico-kubeconfig"],
+  },
+  {
+    what: "Calico's network configuration with a service account token",
+    rotation: "The service accounts' key",
+    files: ["/etc/cni/net.d/*calico.conf*"],
+    content: "secret",
+  },
+  {
     what: "service signer key (can issue a certificate for any Service)",
     rotation: "OpenShift's CA",
     files: ["/etc/origin/master/service-signer.key"],
@@ -97,6 +108,7 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
       "/etc/etcd/server.key",
       "/etc/origin/master/master.etcd-client.key",
       "/etc/origin/node/flannel.etcd-client.key",
+      "/etc/cni/net.d/calico-tls/etcd-key",
     ],
     folders: ["/etc/etcd/generated_certs", "/etc/origin/master/etc/etcd/generated_certs"],
   },
@@ -196,19 +208,19 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     neededForUndo: true,
   },
   {
-    what: "other kubeconfig in /etc/origin or /etc/etcd",
+    what: "other kubeconfig in the cluster's configuration folders",
     rotation: "OpenShift's CA",
     searchFolders: clusterConfigFolders,
     content: "kubeconfig",
   },
   {
-    what: "other file with a private key in /etc/origin or /etc/etcd",
+    what: "other file with a private key in the cluster's configuration folders",
     rotation: "All of it",
     searchFolders: clusterConfigFolders,
     content: "key",
   },
   {
-    what: "kubeconfig outside /etc/origin and /etc/etcd",
+    what: "kubeconfig outside the cluster's configuration folders",
     rotation: "OpenShift's CA",
     searchFolders: userAndTempFolders,
     content: "kubeconfig",
@@ -220,6 +232,14 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     searchFolders: userAndTempFolders,
     content: "key",
     review: "the purpose of this key is unknown",
+  },
+  {
+    what: "Ansible inventory, variables or facts with a password",
+    rotation: "Passwords and other logins",
+    files: ["/etc/ansible/hosts*", "/etc/ansible/facts.d/openshift.fact*"],
+    searchFolders: userAndTempFolders,
+    content: "secret",
+    review: "it is not backed up, and you may still need its other settings",
   },
 ];
 
@@ -235,7 +255,9 @@ export function isUsedInNewRole(path: string, list: string): boolean {
   if (list === "etcd.hosts") return etcdPathPattern.test(path);
   if (list !== "nodes") return list === "masters";
   const isExtraCa = extraCaFolders.some((folder) => path.startsWith(folder));
-  return !controlPlanePathPattern.test(path) && !isExtraCa && /^\/(?:etc|var\/lib)\/|\/\.docker\//.test(path);
+  return (
+    !controlPlanePathPattern.test(path) && !isExtraCa && /^\/(?:etc|var\/lib)\/(?!ansible\/)|\/\.docker\//.test(path)
+  );
 }
 
 /** Lists the credentials that belong to a host's retired role. An etcd host has only etcd's files and backups. */

@@ -104,14 +104,20 @@ const queriesShell = (items: readonly ObjectQuery[]): string =>
     .map(({ what, args, input }) => (input === undefined ? "" : sh`printf %s ${input} | `) + sh`ask ${what} ${args}`)
     .join("\n  ");
 
+const [maxMatchesPerQuery, maxMatches] = [50, 200];
+const tooManyMatches = (limit: number): string =>
+  `only the first ${limit} matches are listed (fix these, and the next search gets further)`;
+
 /** Searches API objects for the leaving hosts. `parseClusterLeftovers` must get these hosts in the same order. */
 export function clusterLeftoversScript(leaving: readonly HostPatterns[]): string {
   const filterCommands = leaving.map(
     ({ short }, n) =>
-      `  printf '%s\\n' "$answer" | sed ${quote(holderToHostSed)} | grep -aiE -e ${quote(short)} | grep -a '|.*|.*|.*|' | cut -d '|' -f 1-4 | sort -u | head -n 50 | sed 's/^/named ${n} /'`,
+      `  printf '%s\\n' "$answer" | sed ${quote(holderToHostSed)} | grep -aiE -e ${quote(short)} | grep -a '|.*|.*|.*|' | cut -d '|' -f 1-4 | sort -u | first_matches ${n}`,
   );
   return withFramedOutput(`${ocSetupShell}
 ${getLeasesShell}
+first_matches() { awk -v host="$1" -v what="$what" 'NR <= ${maxMatchesPerQuery} { print "named", host, $0 }
+  END { if (NR > ${maxMatchesPerQuery}) print "unknown " what ": ${tooManyMatches(maxMatchesPerQuery)}" }'; }
 ask() { what=$1; shift
   if ! answer=$(if [ "$1" = leases ]; then shift; get_leases "$@"; else o get "$@"; fi 2>&1); then
     case $answer in *"have a resource type"*|*NotFound*) return ;; esac
@@ -149,7 +155,11 @@ export function parseClusterLeftovers(stdout: string, leaving: readonly string[]
   const sortByJson = <T>(items: readonly T[]): T[] =>
     items.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   return {
-    named: sortByJson(mentions.slice(0, 200)),
-    unknown: [...sortByJson(errors), ...(lines.includes("end") ? [] : ["the master's response was cut off"])],
+    named: sortByJson(mentions.slice(0, maxMatches)),
+    unknown: [
+      ...sortByJson(errors),
+      ...(mentions.length > maxMatches ? [tooManyMatches(maxMatches)] : []),
+      ...(lines.includes("end") ? [] : ["the master's response was cut off"]),
+    ],
   };
 }

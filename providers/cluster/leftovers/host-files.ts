@@ -72,7 +72,8 @@ leftovers() {
   if_present ls -dL -- "$@" >/dev/null
   for f; do
     shift
-    case $f in *.before-*) continue ;; *[![:print:]]*) echo "unread odd-name -"; continue ;; esac
+    case $f in *.before-*) continue ;; *[![:print:]]*)
+      printf 'unread odd-name %.400s\\n' "$(printf %s "\${f#"$root"}" | tr '\\n' '\\0' | sed 's/\\x00/\\\\x0a/g')"; continue ;; esac
     [ -f "$f" ] || continue
     [ -r "$f" ] || { printf 'unread could-not-be-read %s\\n' "\${f#"$root"}"; continue; }
     set -- "$@" "$f"
@@ -92,7 +93,7 @@ $f
   printf '%s\\n' "$likely" | while IFS= read -r f; do
     [ -n "$f" ] || continue
     if [ $found -ge ${maxFindings} ]; then echo "cut found"; break; fi
-    if late; then echo "cut late"; break; fi
+    if late; then printf 'late %.400s\\n' "\${f#"$root"}"; break; fi
     ${searchCommands.join("\n    ")}
   done
   echo end
@@ -117,7 +118,7 @@ function parseApiNames(text: string): ApiName[] {
 const unreadReasons: Readonly<Record<string, string>> = {
   "could-not-be-read": "could not be read",
   "larger-than-4-MiB": "is larger than 4 MiB",
-  "odd-name": "was skipped, because its name has unprintable characters",
+  "odd-name": "was skipped, because its name has unprintable characters (rename it to have it searched)",
 };
 
 /** Parses the output of `hostLeftoversScript`. @param leaving the host names, in the same order as their patterns */
@@ -137,15 +138,16 @@ export function parseHostLeftovers(stdout: string, leaving: readonly string[]): 
       findingsLeft -= lineNumbers.length;
       if (lineNumbers.length > 0)
         mentions.set(`${n} ${path}`, { leaving: name, path: escapeControls(path), lines: lineNumbers });
-      if (findingsLeft <= 0) stopReason = `the search stopped after ${maxFindings} matches`;
+      if (findingsLeft <= 0 && lineNumbers.length > 0)
+        stopReason = `the search stopped after ${maxFindings} matches, in ${escapeControls(path)} (fix these, and the next search gets further)`;
     }
-    const [, reason = "", file = ""] = /^unread ([\w-]+) (\/.{0,400}|-)$/.exec(line) ?? [];
-    if (reason in unreadReasons)
-      unreadFiles.add(`${file === "-" ? "a configuration file" : escapeControls(file)} ${unreadReasons[reason] ?? ""}`);
-    else if ((path === "" || name === undefined) && line !== "end")
+    const [, reason = "", file = ""] = /^unread ([\w-]+) (\/.{0,400})$/s.exec(line) ?? [];
+    if (reason in unreadReasons) unreadFiles.add(`${escapeControls(file)} ${unreadReasons[reason] ?? ""}`);
+    else if ((path === "" || name === undefined) && line !== "end" && line !== "cut found")
       stopReason = `unexpected output: ${summarizeOutput(line)}`;
-    if (line === "cut found") stopReason = `the search stopped after ${maxFindings} matches`;
-    if (line === "cut late") stopReason = `the search timed out after ${searchTimeoutSeconds} s`;
+    if (line === "cut found") stopReason ||= `the search stopped after ${maxFindings} matches`;
+    if (line.startsWith("late "))
+      stopReason = `the search timed out after ${searchTimeoutSeconds} s, before ${summarizeOutput(line.slice("late ".length))} (try again when the host is less busy)`;
   }
   const apiNames = parseApiNames(sections.optional("api", "the addresses of the API's names") ?? "");
   const kubeconfigs = parseKubeconfigFacts(sections.optional("kubeconfigs", "the servers in its kubeconfigs") ?? "");

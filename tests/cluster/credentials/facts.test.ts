@@ -76,6 +76,34 @@ describe("the credential table", () => {
     });
   });
 
+  for (const as of ["master", "node"] as const)
+    it(`includes Calico's files, and Ansible's files that have a password (${as})`, async () => {
+      const calico = {
+        ...withValue(["/etc/cni/net.d/calico-tls/etcd-key", "/etc/calico/certs/client"], privateKeyText),
+        "/etc/cni/net.d/calico-kubeconfig": kubeconfigText(["172.30.0.1"]),
+        "/etc/cni/net.d/10-calico.conf": '{ "policy": { "k8s_auth_token": "LABCANARY" } }',
+      };
+      const ansible = {
+        "/etc/ansible/facts.d/openshift.fact": '{"a": "#", "master": {"session_auth_secrets": ["LABCANARY"]}}',
+        "/etc/ansible/facts.d/openshift.fact~": '{"common": {"http_proxy": "http://me:LABCANARY@proxy:3128"}}',
+        "/etc/ansible/hosts": "[OSEv3:vars]\r\nopenshift_master_identity_providers=[{'bindPassword': 'LABCANARY'}]\r\n",
+        "/etc/ansible/hosts.before-120000-abcdef": "openshift_master_htpasswd_users={'me': 'LABCANARY'}\n",
+        "/etc/ansible/group_vars/OSEv3.yml": "\ufeffopenshift_master_htpasswd_users:\r\n  me: LABCANARY\r\n",
+        "/root/inventory": "oreg_auth_password\t= !LABCANARY",
+      };
+      tree.put({
+        ...calico,
+        ...ansible,
+        "/etc/cni/net.d/10-calico.conflist": '{ "etcd_key_file": "/etc/cni/net.d/calico-tls/etcd-key" }',
+        "/etc/ansible/hosts.example": "#oreg_auth_password='my-pass'\noreg_auth_password=\"{{ vaulted }}\"\n",
+        "/etc/ansible/group_vars/all.yml": "oreg_auth_password: !vault |\nbindPassword: ''\nhtpasswd_users: {}\n",
+      });
+      assert.deepEqual(verdicts(await tree.list({ as })), {
+        ...withValue(Object.keys(calico), "destroy"),
+        ...withValue(Object.keys(ansible), "it is not backed up, and you may still need its other settings"),
+      });
+    });
+
   it("includes only the relevant entries for a node and for an etcd host", async () => {
     const [node, etcd] = ["/etc/origin/node/odd_key", "/etc/etcd/odd_key"];
     tree.put({ [ops]: stockKubeconfig, ...withValue([node, etcd], privateKeyText) });
@@ -221,18 +249,39 @@ describe("the content search", () => {
 
   it("stops after 100 results", async () => {
     for (let n = 0; n < 101; n += 1) tree.put({ [`/tmp/${n}`]: privateKeyText });
-    const { found, whole } = await tree.list();
+    const { found, whole, error = "" } = await tree.list();
     assert.deepEqual([found.length, whole], [100, false]);
+    assert.match(error, /^it reached its limit of 100 results in \/tmp: destroy or move/);
+    for (const { path } of found) rmSync(tree.path(path));
+    assert.equal((await tree.list()).whole, true);
+  });
+
+  it("names the folder that has too many files, and finishes once they are gone", async () => {
+    tree.put({ "/home/ops/mail/0": "" });
+    for (let n = 1; n <= 20_000; n += 1) linkSync(tree.path("/home/ops/mail/0"), tree.path(`/home/ops/mail/${n}`));
+    assert.match((await tree.list()).error ?? "", /^\/home\/ops has more than 20000 files: delete[^;]*$/);
+    rmSync(tree.path("/home/ops/mail"), { recursive: true });
+    assert.equal((await tree.list()).whole, true);
   });
 
   it("is reported as incomplete after a timeout", async () => {
     tree.put({ "/tmp/a": privateKeyText });
     tree.fake("find", "exit 124");
-    assert.equal((await tree.list()).whole, false);
+    assert.match((await tree.list()).error ?? "", /^it reached its limit of 90 s in \/etc\/origin: /);
   });
 
-  it("does not let a file name inject a line into the output", async () => {
-    tree.put({ "/tmp/a\nfile 0 /etc/shadow": privateKeyText, [`${ops}\nend`]: stockKubeconfig });
-    assert.deepEqual(await tree.list(), { found: [], openssl: false, whole: false });
-  });
+  for (const shell of shells)
+    it(`lists a name with control characters for review, escaped (${shell})`, async () => {
+      tree.put({ "/tmp/a\nfile 0 /etc/shadow": privateKeyText, [`${ops}\nend`]: stockKubeconfig });
+      tree.put({ "/home/ops/\x1b[2J\r": "", "/etc/origin/logging/a\tb": privateKeyText });
+      const facts = await tree.list({ shell });
+      assert.deepEqual(
+        verdicts(facts),
+        withValue(
+          ["/tmp/a\\x0afile 0 ", `${ops}\\x0aend`, "/home/ops/\\x1b[2J\\x0d", "/etc/origin/logging/a\\x09b"],
+          "its name has control characters, so its content was not checked. Rename it to have it checked",
+        ),
+      );
+      assert.deepEqual([facts.whole, shredCommands(facts.found)], [true, []]);
+    });
 });

@@ -60,6 +60,14 @@ const answers = Object.entries(printed).map(([name, lines]) => {
 });
 
 describe("the search of the cluster's objects", () => {
+  it("reports the query that has more matches than it lists", async () => {
+    host.file("many", Array.from({ length: 51 }, (_, n) => `Endpoints|default|e${n}|addresses|${m3}\n`).join(""));
+    fakeOc(`case "$*" in *'endpoints -n default'*) cat "$HERE/many" ;; esac`);
+    const { named, unknown } = parseClusterLeftovers((await host.run(clusterLeftoversScript(patterns))).stdout, [m3]);
+    assert.equal(named.length, 50);
+    assert.match(unknown.join(), /endpoints -n default: only the first 50 matches are listed/);
+  });
+
   for (const shell of shells) {
     it(`${shell}: finds each object and key, ignores similar host names, and returns no value`, async () => {
       fakeOc(`case "$*" in ${answers.join("\n")} esac`);

@@ -68,7 +68,7 @@ describe("the search of a host's files", () => {
         ],
       );
       assert.deepEqual(unread, [
-        "a configuration file was skipped, because its name has unprintable characters",
+        "/etc/sysconfig/docker-odd\\x0aname was skipped, because its name has unprintable characters (rename it to have it searched)",
         "/etc/sysconfig/docker is larger than 4 MiB",
       ]);
       assert.equal(cut, "");
@@ -116,7 +116,7 @@ describe("the limits of the search", () => {
         named.reduce((sum, { lines }) => sum + lines.length, 0),
         200,
       );
-      assert.equal(cut, "the search stopped after 200 matches");
+      assert.match(cut, /^the search stopped after 200 matches, in \/etc\/cron\.d\/3 \(fix these/);
     } finally {
       host.remove();
     }
@@ -129,7 +129,10 @@ describe("the limits of the search", () => {
       for (const n of [1, 2, 3, 4, 5]) host.file(`root/etc/cron.d/${n}`, "x 192.168.55.21\n");
       const { stdout } = await host.run(hostLeftoversScript(patterns, host.at("root")));
       const { named, cut } = parseHostLeftovers(stdout, [m3, m4]);
-      assert.deepEqual([named.length, cut], [2, "the search timed out after 15 s"]);
+      assert.deepEqual(
+        [named.length, cut],
+        [2, "the search timed out after 15 s, before /etc/cron.d/3 (try again when the host is less busy)"],
+      );
     } finally {
       host.remove();
     }
@@ -177,7 +180,10 @@ describe("parsing malformed output", () => {
   it("returns at most 200 line numbers", () => {
     const text = Array.from({ length: 900 }, (_, n) => `named 0 1,2, /etc/${n}\n`).join("");
     const { named, cut } = read(`${text}end\n`);
-    assert.deepEqual([named.length, cut], [100, "the search stopped after 200 matches"]);
+    assert.deepEqual(
+      [named.length, cut],
+      [100, "the search stopped after 200 matches, in /etc/99 (fix these, and the next search gets further)"],
+    );
   });
   for (const output of ["", "leftovers 0 \n", "nonsense\n"])
     it(`reports output that was cut off: ${JSON.stringify(output)}`, () =>

@@ -14,6 +14,12 @@ import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts"
 import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
 import { pluralize } from "../providers/engine/pages/layout.ts";
 import { backupLocation, isIncompleteArchive } from "../providers/formats/backup-names.ts";
+import {
+  type MachineIdentity,
+  describeMachineChange,
+  isSameMachine,
+  machineOf,
+} from "../providers/formats/machines.ts";
 import { type Settings, hostLoginSettings } from "../providers/formats/settings.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
@@ -101,8 +107,8 @@ async function restoreOnHost(
     console.error("Warning: This archive is incomplete. Its manifest lists the missing files under `unreadable`.");
   const choice = chooseEntries(backup.entries, options);
   const run = newRunId();
-  const { machineId, seen } = await probeFiles(host, choice.chosen);
-  requireSameMachine(host, backup, machineId, options.otherMachine);
+  const { machine, seen } = await probeFiles(host, choice.chosen);
+  requireSameMachine(host, backup, machine, options.otherMachine);
   const differences = compareFiles(choice.chosen, seen);
   showDifferences(backup, host, differences, choice.leftOut);
   const changes = differences.filter(({ state }) => state !== "same");
@@ -139,19 +145,33 @@ async function restoreOnHost(
 const newRunId = (): string =>
   `${new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}-${randomBytes(3).toString("hex")}`;
 
-/** @throws Refusal unless the host's machine id matches the backup, or `--other-machine` was given */
-function requireSameMachine(host: RemoteHost, backup: VerifiedBackup, machineId: string, otherMachine: boolean): void {
-  if (otherMachine || (machineId !== "" && machineId === backup.machineId)) return;
-  const canCompare = machineId !== "" && backup.machineId !== undefined && backup.machineId !== "";
+const describeMachine = ({ machineId, systemUuid }: MachineIdentity = machineOf("")): string =>
+  machineId === ""
+    ? "no machine id"
+    : `machine id ${machineId}${systemUuid === undefined ? "" : `, system UUID ${systemUuid}`}`;
+
+/** @throws Refusal unless the backup was taken on this machine, or `--other-machine` was given */
+function requireSameMachine(
+  host: RemoteHost,
+  backup: VerifiedBackup,
+  machine: MachineIdentity,
+  otherMachine: boolean,
+): void {
+  const [seen, known] = [
+    { ...machine, hostname: host.name },
+    backup.machine && { ...backup.machine, hostname: backup.host },
+  ];
+  if (otherMachine || isSameMachine(seen, known)) return;
+  const canCompare = describeMachineChange(seen, known) !== undefined;
   const origin =
-    backup.host === undefined ? "not recorded in the backup" : `${backup.host}, machine id ${backup.machineId ?? ""}`;
+    backup.host === undefined ? "not recorded in the backup" : `${backup.host}, ${describeMachine(backup.machine)}`;
   throw new Refusal("restore-unsafe", {
     summary: canCompare
-      ? `The machine id of ${host.name} differs from the machine id in the backup.`
+      ? `${host.name} is not the machine on which the backup was taken.`
       : `Could not verify that the backup was taken on the current ${host.name}.`,
     details: [
       `- Backed-up machine: ${escapeControls(origin)}`,
-      `- Current machine: ${host.name}, ${machineId === "" ? "no machine id" : `machine id ${machineId}`}`,
+      `- Current machine: ${host.name}, ${describeMachine(machine)}`,
       "A host name can be reused for a different machine. Certificates and etcd.conf are specific to each machine. Nothing was changed.",
     ],
     fix: canCompare

@@ -71,7 +71,7 @@ import { fitnessProbe } from "../providers/cluster/host/fitness.ts";
 import { hostsFileScript } from "../providers/cluster/host/hosts-file.ts";
 import { copyTextsProbe, newestCopiesProbe } from "../providers/cluster/host/kept-copies.ts";
 import { hostPatterns } from "../providers/cluster/host/patterns.ts";
-import { identityProbe } from "../providers/cluster/host/probe.ts";
+import { identityProbe, machineLineShell, machineProbe } from "../providers/cluster/host/probe.ts";
 import { ansibleCheckScript } from "../providers/cluster/inventory/ansible-check.ts";
 import { inventoryCopiesProbe, inventoryProbe } from "../providers/cluster/inventory/facts.ts";
 import { commitScript, gitProbe } from "../providers/cluster/inventory/git.ts";
@@ -166,7 +166,7 @@ export const hostScripts = (): Record<string, string> => ({
   commitScript: commitScript({ top: "/srv/git", paths: [file.path], message: "message" }, "/root"),
   credentialsScript: credentialsScript(credentialTable(sampleHost, "/backup")),
   deletePodsScript: deletePodsScript(sampleHost, "default", [{ name: "pod", uid: "uid" }]),
-  destroyFilesScript: destroyFilesScript("a".repeat(32), [
+  destroyFilesScript: destroyFilesScript({ machineId: "a".repeat(32) }, [
     { path: "/etc/origin/master/ca.key", sha256: sampleHash },
     { path: `/${kubeconfig.path}`, sha256: sampleHash, inUserHome: true },
   ]),
@@ -188,6 +188,8 @@ export const hostScripts = (): Record<string, string> => ({
   usableHomesScript: usableHomesScript([kubeconfig]),
   restoreInHomeScript: restoreInHomeScript(kubeconfig),
   identityProbe,
+  machineProbe: machineProbe(),
+  machineLineShell: machineLineShell(),
   ansibleVariablesScript: ansibleVariablesScript(file.path, "."),
   variableFilesProbe: `beside=/etc/ansible${variableFilesProbe}`,
   inventoryProbe: inventoryProbe(file.path, sampleHost),

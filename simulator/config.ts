@@ -1,7 +1,8 @@
 /** The stack configuration in a mutable form, which test scenarios ("stories") edit between runs. */
+import { machineConfirmation } from "../providers/formats/machines.ts";
 import type { SettingsInput } from "../providers/formats/settings.ts";
 import type { Cluster } from "./model/cluster.ts";
-import type { Machine } from "./model/machine.ts";
+import { type Machine, idsOf } from "./model/machine.ts";
 
 export interface HostEntry {
   address: string;
@@ -56,7 +57,8 @@ export function configFor(cluster: Cluster): StackConfig {
 }
 
 /** Returns the risk that must be acknowledged to restore a master on this new machine. */
-export const newMachineRisk = ({ name, id }: Machine): string => `machine-changed:${name}:${id.slice(0, 12)}`;
+export const newMachineRisk = (machine: Machine): string =>
+  `machine-changed:${machine.name}:${machineConfirmation(idsOf(machine))}`;
 
 /** The risks of going below three etcd members, or to an even number of members. */
 export const smallClusterRisks: readonly string[] = ["below-three-masters", "even-members"];

@@ -10,6 +10,7 @@ import {
 } from "../providers/engine/ledger/ledger.ts";
 import { type Properties, hideProperties } from "../providers/engine/lifecycle/provider.ts";
 import { filterKeys, mapValues } from "../providers/formats/collections.ts";
+import type { MachineIdentity } from "../providers/formats/machines.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
 import type { StackState } from "./engine.ts";
 
@@ -65,11 +66,24 @@ function keysOfFormat2(ledger: Ledger): Properties {
   };
 }
 
+const withOnlyMachineId = (key: string, value: unknown): unknown =>
+  key === "machine" && typeof value === "object" ? (value as MachineIdentity).machineId : value;
+
+/** Stores the machines as commit 2e9f8527 did, by their machine id alone. */
+export const asFormat3 = (state: StackState): StackState =>
+  mapProperties(state, ({ __ledger: ledger, ...others }) =>
+    ledger === undefined
+      ? others
+      : { ...others, __ledger: JSON.parse(JSON.stringify({ ...ledger, version: 3 }, withOnlyMachineId)) as unknown },
+  );
+
 /** Converts to the format of commit b761816e, which has keys for each kind of operation and does not record their end. */
 export const asFormat2 = (state: StackState): StackState =>
   mapProperties(state, ({ __ledger: ledger, ...others }) => {
     const keys =
-      ledger === undefined ? {} : (JSON.parse(JSON.stringify(keysOfFormat2(ledger as Ledger))) as Properties);
+      ledger === undefined
+        ? {}
+        : (JSON.parse(JSON.stringify(keysOfFormat2(ledger as Ledger), withOnlyMachineId)) as Properties);
     return { ...others, ...hideProperties(keys, Object.keys(keys)) };
   });
 

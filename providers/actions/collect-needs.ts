@@ -62,8 +62,8 @@ async function checkStop(context: StepContext, { host, member }: Need<"quorum wh
 async function checkGuarantees(context: StepContext, { host }: Need<"backup and CAs kept">): Promise<NeedVerdict> {
   const { session, sharedFacts } = context;
   const { world, change } = await session.collectFacts(context.change, undefined, [], sharedFacts.identities);
-  const machineId = ifReachable(world.hosts[host])?.identity.machineId ?? sharedFacts.identities[host]?.machine;
-  const backups = await session.driver.probes.verifiedBackups(session.archive, host, machineId);
+  const machine = ifReachable(world.hosts[host])?.identity ?? sharedFacts.identities[host]?.machine;
+  const backups = await session.driver.probes.verifiedBackups(session.archive, host, machine);
   return { reasons: guaranteeRefusals(host, backups, world, change) };
 }
 

@@ -236,7 +236,7 @@ function buildManifest(
     format: 1,
     kind: options.kind,
     host: host.name,
-    machineId: prepared.machineId,
+    ...prepared.machine,
     run: options.run,
     ...backupRecord(place, received, hostCounts.files, started),
     ...gapsOf(options, prepared),

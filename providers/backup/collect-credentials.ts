@@ -21,6 +21,7 @@ import { masterPaths } from "../cluster/paths.ts";
 import type { ProbeContext } from "../engine/lifecycle/probes.ts";
 import type { ReturningMaster } from "../engine/model/change-hosts.ts";
 import { type FileFacts, type Unknown, fileFromBytes } from "../formats/facts.ts";
+import { type MachineIdentity, isCloneOf } from "../formats/machines.ts";
 import type { Settings } from "../formats/settings.ts";
 import { messageOf } from "../formats/text/explained-error.ts";
 import { sh } from "../formats/text/quote.ts";
@@ -52,7 +53,10 @@ export async function collectCredentials(
   // Match registry logins by suffix, as their archived path differs if /root or /var/lib/origin is a symbolic link.
   const isKnownPath = (path: string): boolean => isCredentialPath(path) || path.endsWith("/.docker/config.json");
   const folder = join(session.archive, name);
-  const archives = (await archivesOfMaster(folder)).filter(({ machineId }) => machineId === machine);
+  // The master's hardware may have changed since its retirement, so the newest archive shows which clone it was.
+  const archives = (await archivesOfMaster(folder))
+    .filter((archive) => archive.machine.machineId === machine.machineId)
+    .filter((archive, _index, [newest]) => !isCloneOf(archive.machine, newest?.machine));
   const requiredPaths = [
     ...essentialFiles,
     ...(roles.includes("etcd") ? ["peer.key", "server.key"].map((file) => `${masterPaths.etcdFolder}/${file}`) : []),
@@ -163,7 +167,7 @@ export async function locateOnHost(
   host: RemoteHost,
   archivedFiles: readonly ArchivedFile[],
   root = "",
-): Promise<{ machineId: string; files: ArchivedFile[]; differences: FileDifference[] }> {
+): Promise<{ machine: MachineIdentity; files: ArchivedFile[]; differences: FileDifference[] }> {
   const topFolderOf = ({ entry }: ArchivedFile): string => entry.path.replace(/\/.*/s, "");
   const script = sh`cd ${`${root}/`} && for top in ${[...new Set(archivedFiles.map(topFolderOf))]}; do
   [ ! -L "$top" ] || printf '%s %s\\n' "$top" "$(readlink -e -- "$top")"
@@ -183,6 +187,6 @@ done`;
     };
   });
   const entries = files.map(({ entry }) => entry);
-  const { machineId, seen } = await probeFiles(host, entries, root);
-  return { machineId, files, differences: compareFiles(entries, seen) };
+  const { machine, seen } = await probeFiles(host, entries, root);
+  return { machine, files, differences: compareFiles(entries, seen) };
 }

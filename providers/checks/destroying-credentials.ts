@@ -7,12 +7,13 @@ import { successorOf } from "../engine/model/declared-hosts.ts";
 import { clusterTraceOf, isTraceUnknown } from "../engine/model/foreign-machines.ts";
 import type { Change, KnownIdentities, Observation } from "../engine/model/world.ts";
 import { isReachable } from "../formats/facts.ts";
-import { escapeControls } from "../formats/text/quote.ts";
+import { type MachineIdentity, isSameMachine, whyNotSameMachine } from "../formats/machines.ts";
+import { observedMachines } from "./host-identities.ts";
 
 export interface DestructionFacts extends Observation {
   readonly lastUpIdentities: KnownIdentities;
-  /** The machine id of the computer that runs this program, or empty if it has none. */
-  readonly localMachineId: string;
+  /** The computer that runs this program. */
+  readonly localMachine?: MachineIdentity;
 }
 
 export function findReasonNotToDestroy(name: string, context: DestructionFacts): string | undefined {
@@ -41,26 +42,20 @@ function balancerProblem(name: string, { world }: DestructionFacts): string | un
 function machineProblem(
   name: string,
   { identity }: MasterFacts,
-  { world, change, lastUpIdentities: known, localMachineId }: DestructionFacts,
+  { world, change, lastUpIdentities: known, localMachine }: DestructionFacts,
 ): string | undefined {
-  const storedId = known[name]?.machine;
-  if (storedId === undefined)
+  const stored = known[name]?.machine;
+  if (stored === undefined)
     return "the host's machine id was never recorded. Without that id, this program cannot recognize the retired machine. This cause cannot be fixed";
-  if (identity.machineId !== storedId)
-    return `a different machine now answers at the address of ${name} (machine id ${escapeControls(identity.machineId)} instead of ${storedId})`;
-  if (storedId === localMachineId)
+  const doubt = whyNotSameMachine(identity, stored);
+  if (doubt !== undefined) return `a different machine may now answer at the address of ${name}: ${doubt}`;
+  if (isSameMachine(identity, localMachine))
     return "pulumi is running on the retired host itself. The backup of the credentials must be on another machine. Copy the backup folder to another machine, and run pulumi there";
   const successor = successorOf(name, change);
   if (successor !== undefined)
     return `${successor.sharedText} now belongs to ${successor.name}, which is listed in \`openshift-masters:${successor.role}\``;
-  const allHostFacts = [
-    ...Object.entries<object>(world.hosts),
-    ...Object.entries<object>(world.balancers),
-    ...Object.entries<object>(world.nodes),
-  ];
-  const hostWithSameId = allHostFacts.find(
-    ([other, facts]) =>
-      !isLeaving(other, change) && "identity" in facts && (facts.identity as typeof identity).machineId === storedId,
+  const hostWithSameId = Object.entries(observedMachines(world)).find(
+    ([other, seen]) => !isLeaving(other, change) && isSameMachine(seen, stored),
   );
   return hostWithSameId === undefined
     ? undefined

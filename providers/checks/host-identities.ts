@@ -1,4 +1,5 @@
 /** Tracks the identity of each host (machine id, etcd member id and Node) from one `up` to the next. */
+import type { DecisionInput } from "../engine/ledger/decision.ts";
 import {
   type Identity,
   type Ledger,
@@ -25,8 +26,17 @@ import {
 import { allEtcdHosts } from "../engine/model/identity.ts";
 import { memberOfHost, stayingEtcd } from "../engine/model/members.ts";
 import type { Change, KnownIdentities, World } from "../engine/model/world.ts";
-import { mapValues } from "../formats/collections.ts";
-import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
+import { filterKeys, mapValues } from "../formats/collections.ts";
+import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../formats/facts.ts";
+import {
+  type MachineIdentity,
+  confirmsMachine,
+  describeMachineChange,
+  isCloneOf,
+  isSameMachine,
+  wellFormedMachine,
+  withoutHostname,
+} from "../formats/machines.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 
 export const identityChangeRisks = { machine: "machine-changed", member: "member-changed" } as const;
@@ -35,6 +45,21 @@ export type IdentityKind = keyof typeof identityChangeRisks;
 /** Returns the name of the risk, such as `machine-changed:<host>`. Without an id suffix, it accepts any new id. */
 export const identityRiskOf = (what: IdentityKind, name: string): string => `${identityChangeRisks[what]}:${name}`;
 
+export interface ComparedIdentity {
+  readonly name: string;
+  readonly what: IdentityKind;
+  readonly seen: Identity;
+  readonly stored: Identity;
+}
+
+/** Describes how a host's machine or etcd member differs from the stored one. Undefined if either is unknown. */
+export function describeIdChange({ what, seen, stored }: ComparedIdentity): string | undefined {
+  if (what === "machine") return describeMachineChange(seen.machine, stored.machine);
+  return seen.member === undefined || stored.member === undefined || seen.member === stored.member
+    ? undefined
+    : `its member id is ${seen.member} instead of ${stored.member}`;
+}
+
 /**
  * Checks whether a host's new machine id or member id is acknowledged. An acknowledgement without an id is valid for
  * one `up` only. An acknowledgement that ends with an id prefix accepts only that id, and stays valid.
@@ -42,29 +67,62 @@ export const identityRiskOf = (what: IdentityKind, name: string): string => `${i
  */
 export function isNewIdAccepted(
   { settings }: Change,
-  { what, name, is: observed }: { readonly what: IdentityKind; readonly name: string; readonly is: string | undefined },
+  { what, name, seen, stored }: ComparedIdentity,
   earlierRisks: readonly string[],
 ): boolean {
   const risk = identityRiskOf(what, name);
   if (settings.acknowledge.includes(risk) && !earlierRisks.includes(risk)) return true;
-  return settings.acknowledge.some(
-    (entry) => entry.startsWith(`${risk}:`) && observed?.startsWith(entry.slice(risk.length + 1)),
+  const confirms = (id: string) =>
+    what === "member"
+      ? seen.member?.startsWith(id)
+      : seen.machine && confirmsMachine(id, seen.machine, [stored.machine]);
+  return settings.acknowledge.some((entry) => entry.startsWith(`${risk}:`) && confirms(entry.slice(risk.length + 1)));
+}
+
+/** Returns the machine at a master's address, if the user has acknowledged exactly that machine. */
+export function confirmedMachine(name: string, { ledger, world, change }: DecisionInput): MachineIdentity | undefined {
+  const machine = ifReachable(world.hosts[name])?.identity;
+  if (machine === undefined) return undefined;
+  const others = [
+    ledger.hosts[name]?.identity?.machine,
+    ...Object.values(world.hosts).map((facts) => ifReachable(facts)?.identity),
+  ];
+  const isConfirmed = acknowledgedMachines(name, change.settings).some((id) => confirmsMachine(id, machine, others));
+  return isConfirmed ? withoutHostname(machine) : undefined;
+}
+
+/** Returns the machine of each host that answered. */
+export const observedMachines = ({ nodes, hosts, balancers }: World): Record<string, MachineIdentity> =>
+  Object.fromEntries(
+    [nodes, hosts, balancers]
+      .flatMap((byName) => Object.entries<{ readonly identity: MachineIdentity } | Unreachable>(byName))
+      .flatMap(([name, facts]) => (isReachable(facts) ? [[name, facts.identity]] : [])),
+  );
+
+/** Finds the hosts that run on a stored machine. If only its id is stored, a host known beside it may be a clone. */
+export function newNamesOf(stored: MachineIdentity | undefined, world: World, storedIds: KnownIdentities): string[] {
+  const tellsClonesApart = (stored?.systemUuid ?? stored?.hostname) !== undefined;
+  return Object.keys(
+    filterKeys(
+      observedMachines({ ...world, nodes: {} }),
+      (name, seen) => isSameMachine(seen, stored) && (tellsClonesApart || !(name in storedIds)),
+    ),
   );
 }
 
-export function confirmedMachineId(name: string, { hosts }: World, { settings }: Change): string | undefined {
-  const id = ifReachable(hosts[name])?.identity.machineId ?? "";
-  return acknowledgedMachines(name, settings).some((prefix) => id.startsWith(prefix)) ? id : undefined;
-}
-
 export const undeclaredBalancers = (world: World, change: Change, storedIds: KnownIdentities): string[] => [
-  ...new Set([...undeclaredBalancerHosts(world, change, storedIds), ...deletedSharedBalancers(change)]),
+  ...new Set([
+    ...undeclaredBalancerHosts(change, storedIds).filter((name) => !isRenamed(name, world, storedIds)),
+    ...deletedSharedBalancers(change),
+  ]),
 ];
 
-/** Returns the dedicated load balancer hosts that were deleted from the configuration. Renamed hosts are left out. */
-function undeclaredBalancerHosts(world: World, change: Change, storedIds: KnownIdentities): string[] {
+const isRenamed = (name: string, world: World, storedIds: KnownIdentities): boolean =>
+  newNamesOf(storedIds[name]?.machine, world, storedIds).length > 0;
+
+/** Returns the dedicated load balancer hosts that were deleted from the configuration. */
+function undeclaredBalancerHosts(change: Change, storedIds: KnownIdentities): string[] {
   const { settings } = change;
-  const machineIds = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
   return Object.keys(storedIds).filter(
     (name) =>
       ![
@@ -74,10 +132,10 @@ function undeclaredBalancerHosts(world: World, change: Change, storedIds: KnownI
         removedMembers(change),
         returningHosts(change),
         settings.loadBalancers,
+        settings.etcd.hosts,
       ].some((hosts) => name in hosts) &&
       // A stored etcd member id shows that the host was not just a load balancer.
-      storedIds[name]?.member === undefined &&
-      !machineIds.has(storedIds[name]?.machine),
+      storedIds[name]?.member === undefined,
   );
 }
 
@@ -91,14 +149,11 @@ export function currentIdentities(world: World, change: Change): KnownIdentities
   const nodes = new Map(
     (isReachable(world.cluster) ? world.cluster.nodes : []).map(({ name, created = 0 }) => [name, created]),
   );
-  const hostFacts = [
-    ...Object.entries<object>(world.hosts).filter(([name]) => name in hosts),
-    ...Object.entries<object>(world.balancers),
-  ];
+  const machines = observedMachines(world);
+  const names = [...Object.keys(world.hosts).filter((name) => name in hosts), ...Object.keys(world.balancers)];
   return Object.fromEntries(
-    hostFacts.map(([name, facts]) => {
-      const machine =
-        isReachable(facts) && "identity" in facts ? (facts.identity as { machineId: string }).machineId : "";
+    names.map((name) => {
+      const machine = wellFormedMachine(machines[name]);
       const member = name in hosts ? undefinedIfRefused(() => memberOfHost(name, change, members)?.id) : undefined;
       const node = name in hosts ? (nodes.get(name) ?? 0) : 0;
       return [name, validIdentity({ machine, member, node: node > 0 ? String(node) : undefined })];
@@ -124,8 +179,8 @@ export function identitiesToKeep(
 ): KnownIdentities {
   const currentIds = currentIdentities(world, change);
   const { acknowledge } = change.settings;
-  const forgottenBalancers = undeclaredBalancerHosts(world, change, storedIds).filter((name) =>
-    acknowledge.includes(forgottenBalancerRisk(name)),
+  const forgottenBalancers = undeclaredBalancerHosts(change, storedIds).filter(
+    (name) => isRenamed(name, world, storedIds) || acknowledge.includes(forgottenBalancerRisk(name)),
   );
   const names = Object.keys({ ...storedIds, ...currentIds }).filter((name) => !forgottenBalancers.includes(name));
   const identities = names.map((name): [string, Identity] => {
@@ -133,16 +188,32 @@ export function identitiesToKeep(
     const isJoining = name in returningHosts(change) || rejoiningMasters(change).includes(name);
     const observed = isJoining ? { machine: currentIds[name]?.machine } : (currentIds[name] ?? {});
     const storedIdentity = isNewMaster(name, change, before) ? {} : (storedIds[name] ?? {});
-    const idToStore = (what: IdentityKind) =>
-      storedIdentity[what] === undefined ||
-      isNewIdAccepted(change, { what, name, is: observed[what] }, acknowledgedRisks)
-        ? (observed[what] ?? storedIdentity[what])
-        : storedIdentity[what];
+    const [keptMachine, keptMember] = (["machine", "member"] as const).map((what) => {
+      const compared = { name, what, seen: observed, stored: storedIdentity };
+      return describeIdChange(compared) === undefined || isNewIdAccepted(change, compared, acknowledgedRisks)
+        ? observed
+        : storedIdentity;
+    });
+    const machine = machineToStore(keptMachine?.machine, storedIdentity.machine, world);
     const isRetired = leavesAs(name, change, "master");
     const node = isRetired ? (storedIdentity.node ?? observed.node) : (observed.node ?? storedIdentity.node);
-    return [name, validIdentity({ machine: idToStore("machine"), member: idToStore("member"), node })];
+    return [name, validIdentity({ machine, member: keptMember?.member ?? storedIdentity.member, node })];
   });
   return Object.fromEntries(identities);
+}
+
+/** A host name is stored only if nothing else tells a clone apart, so that other hosts can be renamed freely. */
+function machineToStore(
+  seen: MachineIdentity | undefined,
+  stored: MachineIdentity | undefined,
+  world: World,
+): MachineIdentity | undefined {
+  if (seen === undefined) return stored;
+  const ids = withoutHostname(seen);
+  const hasTwin =
+    Object.values(observedMachines(world)).some((other) => isCloneOf(seen, other) && isSameMachine(other, ids)) ||
+    (ifReachable(world.cluster)?.nodes ?? []).filter(({ machine }) => isSameMachine(machine, ids)).length > 1;
+  return { ...(describeMachineChange(seen, stored) === undefined && stored), ...(hasTwin ? seen : ids) };
 }
 
 /** Returns a leaving master's identity. If its machine was being replaced, the machine id is taken from its Node. */

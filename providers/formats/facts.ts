@@ -1,4 +1,5 @@
 /** These are the basic results of querying a host: a file's content, an unreachable host, a failed query. */
+import type { MachineIdentity } from "./machines.ts";
 import { messageOf } from "./text/explained-error.ts";
 import { sha256Hex } from "./text/sha256.ts";
 
@@ -21,8 +22,8 @@ export interface FileFacts {
 /** A host that could not be queried. `unreachable` holds the reason. */
 export interface Unreachable {
   readonly unreachable: string;
-  /** Set if the host accepted the login, so it is not gone. `machineId` is set if that much could be read. */
-  readonly answered?: { readonly machineId?: string };
+  /** Set if the host accepted the login, so it is not gone. `machine` is set if that much could be read. */
+  readonly answered?: { readonly machine?: MachineIdentity };
 }
 
 /** Thrown by a parser if a host's response lacks a fact that it needs. The message is a clause that quotes the host. */

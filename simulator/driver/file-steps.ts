@@ -8,12 +8,13 @@ import type { Step } from "../../providers/engine/model/step.ts";
 import type { ClusterVerification } from "../../providers/engine/pages/summary-page.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
+import { isSameMachine } from "../../providers/formats/machines.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { retirementRecord } from "../../providers/resources/retirement-report/record.ts";
 import { backupRecordOf, completeArchivesOf, pruneArchives, restoreArchive, takeBackup } from "../model/archives.ts";
 import type { Archive } from "../model/cluster.ts";
 import { authorityOf } from "../model/install.ts";
-import { textOf } from "../model/machine.ts";
+import { idsOf, textOf } from "../model/machine.ts";
 import { credentialFactsOn, reachableAt, sshTimeoutMessage } from "./probes.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
 
@@ -78,7 +79,7 @@ export const fileSteps: SimulatedSteps<
   // master-config.yaml represents all credentials. It is destroyed only if an archive contains it.
   "destroy-credentials": (scope, { host }) => {
     const machine = scope.connect(host);
-    if (completeArchivesOf(scope.cluster, host).some(({ machineId }) => machineId === machine.id))
+    if (completeArchivesOf(scope.cluster, host).some((archive) => isSameMachine(idsOf(machine), archive.machine)))
       machine.files = filterKeys(machine.files, (path) => path !== masterPaths.masterConfig);
   },
   "restore-credentials": (scope, { host, archive, paths }) => {
@@ -87,7 +88,7 @@ export const fileSteps: SimulatedSteps<
   },
   "restore-master": (scope, { host, archive }) => {
     const machine = scope.connect(host);
-    if (machine.id !== returningHosts(scope.context.change)[host]?.machine)
+    if (!isSameMachine(idsOf(machine), returningHosts(scope.context.change)[host]?.machine))
       throw new Refusal("restore-other-machine", {
         summary: `${host} is a different machine now, so no files were restored.`,
         details: `Its machine id is ${machine.id}.`,

@@ -23,6 +23,7 @@ import { mapValues, memoizeRecent } from "../../providers/formats/collections.ts
 import { type Unknown, type Unreachable, isReachable } from "../../providers/formats/facts.ts";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
+import { describeMachineChange } from "../../providers/formats/machines.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { backupRecordOf, completeArchivesOf, restoreArchive } from "../model/archives.ts";
 import type { Archive, Cluster } from "../model/cluster.ts";
@@ -36,7 +37,7 @@ import {
   profileFactsOf,
   sdnFactsOf,
 } from "../model/facts.ts";
-import { type Machine, isStarted, textOf } from "../model/machine.ts";
+import { type Machine, idsOf, isStarted, textOf } from "../model/machine.ts";
 import { fileFacts } from "../model/parsed.ts";
 import { fitnessFactsOf } from "../model/sickness.ts";
 import { nodeLabels, podsOn } from "../model/workloads.ts";
@@ -126,7 +127,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
     "address" in host
       ? orUnknown(onHost(cluster, host as Host, (machine) => fitnessFactsOf(machine, query)))
       : Promise.resolve(fitnessFactsOf(undefined, query)),
-  machine: (host) => onHost(cluster, host, ({ id }) => ({ machineId: id })),
+  machine: (host) => onHost(cluster, host, (machine) => ({ ...idsOf(machine), hostname: machine.name })),
   credentials: (host, table) => onHost(cluster, host, (machine) => credentialFactsOn(machine, table)),
   hostsFile: (host) =>
     onHost(cluster, host, (machine) => {
@@ -137,7 +138,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
   missingCredentials: (_access, name, { address, machine }) => {
     const path = masterPaths.masterConfig;
     if (path in (cluster.machineAt(address)?.files ?? {})) return Promise.resolve(undefined);
-    const found = completeArchivesOf(cluster, name).find(({ machineId }) => machineId === machine);
+    const found = completeArchivesOf(cluster, name).find((archive) => archive.machine.machineId === machine.machineId);
     return Promise.resolve(
       found === undefined
         ? { unknown: `The host is missing ${path}. No usable backup archive contains what is missing.` }
@@ -290,7 +291,7 @@ export function localProbes(cluster: Cluster): LocalProbes {
     verifiedBackups: (_folder, name, id) =>
       Promise.resolve(
         cluster.archives
-          .filter(({ host, machineId }) => host === name && machineId === (id ?? machineId))
+          .filter(({ host, machine }) => host === name && describeMachineChange(machine, id) === undefined)
           .map(({ kind }) => kind),
       ),
     hasSnapshotBetween: (_folder, _hosts, from) =>

@@ -20,7 +20,8 @@ export function brokenGuarantees(cluster: Cluster, config: StackConfig, machine:
   const needsBackup =
     losesMaster || (masterPaths.etcdConf in machine.files && (staysMaster || "etcd" in machine.services));
   const hasBackup = cluster.archives.some(
-    ({ kind, machineId }) => machineId === machine.id && kind === (losesMaster ? "master" : "etcd-config"),
+    ({ kind, machine: { machineId, systemUuid } }) =>
+      machineId === machine.id && systemUuid === machine.uuid && kind === (losesMaster ? "master" : "etcd-config"),
   );
   const casOf = ({ pki }: Machine): string[] => [...pki.authority.map(({ path }) => path), ...pki.signers];
   const kept = cluster.machines.filter((other) => other !== machine && isDeclared(other)).flatMap(casOf);

@@ -48,7 +48,10 @@ function* poolParts(cluster: Cluster, machine: Machine): Generator<Part> {
 export function partsOf(cluster: Cluster, machine: Machine): Set<Part> {
   const { name, manifests, services } = machine;
   const found = cluster.findNode(name);
-  const node = found?.machine === machine.id && found.address === machine.address ? found : undefined;
+  const node =
+    found?.machine === machine.id && found.uuid === machine.uuid && found.address === machine.address
+      ? found
+      : undefined;
   // The inventory lines of a lost machine do not belong to an empty replacement with the same name.
   const isListedIn = (group: string): boolean =>
     (nodeUnit in services || "etcd" in services || machine.otherPorts.length > 0) &&

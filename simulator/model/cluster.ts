@@ -9,6 +9,7 @@ import type { PersistentVolume } from "../../providers/cluster/api/volumes.ts";
 import type { PendingRequest } from "../../providers/cluster/host/certificates.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import type { ListedMember } from "../../providers/formats/etcd/etcdctl-output.ts";
+import type { MachineIdentity } from "../../providers/formats/machines.ts";
 import type { StepBeginEntry } from "../../providers/remote/record/entries.ts";
 import type { AffectedHosts } from "../../providers/remote/record/run-record.ts";
 import {
@@ -33,7 +34,7 @@ import { type Node, canMove, schedulePods } from "./workloads.ts";
 
 export interface Archive extends BackupCopy {
   readonly takenAt: string;
-  readonly machineId: string;
+  readonly machine: MachineIdentity;
   readonly content: MachineFiles;
 }
 
@@ -87,6 +88,8 @@ export class Cluster {
   journal: Record<string, JournalEntry> = {};
   usesFlannel = true;
   usesSdn = false;
+  /** The machine id of the VM template, if every machine is a clone of one. Such machines have a system UUID. */
+  templateId: string | undefined;
   /** Every host name that was ever in use. */
   usedNames: string[] = [];
   /** The names that a lost or replaced state may have forgotten. Any master can be adopted under such a name. */
@@ -116,7 +119,7 @@ export class Cluster {
   }
 
   /** Adds a machine with only an operating system. It replaces any machine at that address. */
-  addMachine(name: string, address: string, id = this.newId()): Machine {
+  addMachine(name: string, address: string, id = this.templateId ?? this.newId()): Machine {
     this.serial += 1;
     const machine: Machine = {
       ...noFiles(),
@@ -124,6 +127,7 @@ export class Cluster {
       name,
       address,
       id,
+      ...(this.templateId !== undefined && { uuid: this.newId().replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-") }),
       powered: true,
       ssh: true,
       keptCopies: [],
@@ -209,7 +213,13 @@ export class Cluster {
 
   isReady(node: Node): boolean {
     const machine = this.machineAt(node.address);
-    return node.ready ?? (machine?.id === node.machine && machine.name === node.name && hasWorkingKubelet(machine));
+    return (
+      node.ready ??
+      (machine?.id === node.machine &&
+        machine.uuid === node.uuid &&
+        machine.name === node.name &&
+        hasWorkingKubelet(machine))
+    );
   }
 
   write(machine: Machine, path: string, text: string): void {
@@ -278,12 +288,12 @@ export class Cluster {
   }
 
   /** A kubelet takes over an existing Node with the same name, or else creates one. */
-  #registerNode({ name, address, id, manifests }: Machine): void {
+  #registerNode({ name, address, id, uuid, manifests }: Machine): void {
     const existing = this.findNode(name);
     const role = manifests["apiserver.yaml"] === undefined ? `role=${name.replace(/-\d+.*/, "")}` : masterRoleLabel;
     const marks = { labels: [role], taints: [] };
-    if (existing) Object.assign(existing, { address, machine: id });
-    else this.nodes.push({ name, address, machine: id, created: this.now, unschedulable: false, marks });
+    if (existing) Object.assign(existing, { address, machine: id, uuid });
+    else this.nodes.push({ name, address, machine: id, uuid, created: this.now, unschedulable: false, marks });
   }
 
   #startOrStop(machine: Machine, component: Component): void {

@@ -14,6 +14,7 @@ import type { EndpointStatus } from "../../providers/formats/etcd/etcdctl-output
 import type { FileFacts } from "../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import type { ServerStats } from "../../providers/formats/haproxy/stats.ts";
+import { machineOf } from "../../providers/formats/machines.ts";
 import { type Cluster, etcdClusterId, masterRoleLabel } from "./cluster.ts";
 import {
   type Machine,
@@ -30,9 +31,9 @@ import { fileFacts, parseHaproxy, parseServers } from "./parsed.ts";
 import { etcdManifestFile, haproxyPath, shortName } from "./texts.ts";
 import { podsOn } from "./workloads.ts";
 
-const identityFacts = ({ now }: Cluster, { name, id }: Machine): IdentityFacts => ({
+const identityFacts = ({ now }: Cluster, { name, id, uuid }: Machine): IdentityFacts => ({
   hostname: name,
-  machineId: id,
+  ...machineOf(id, uuid),
   time: now,
 });
 
@@ -198,6 +199,7 @@ const podFactsOn = (cluster: Cluster, node: string): PodFacts[] =>
 export const clusterFactsOf = (cluster: Cluster, nodes: Readonly<Record<string, string>>): ClusterFacts => ({
   nodes: cluster.nodes.map((node) => ({
     ...node,
+    machine: machineOf(node.machine, node.uuid),
     ready: cluster.isReady(node),
     addresses: [node.address, node.name],
     master: node.marks.labels.includes(masterRoleLabel),

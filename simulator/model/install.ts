@@ -40,6 +40,8 @@ export interface ClusterShape {
   readonly sdn?: boolean;
   /** Whether every host lists all hosts in its /etc/hosts. The default is false. */
   readonly hostsFiles?: boolean;
+  /** Whether all machines, later ones too, are clones with one machine id. The default is false. */
+  readonly clones?: boolean;
 }
 
 const clusterCa = { openshift: sha256Hex("openshift-signer"), etcd: sha256Hex("etcd-signer") };
@@ -60,6 +62,7 @@ const createHosts = (count: number, host: (n: number) => texts.NamedHost): texts
 /** Creates a healthy cluster, as it is one day after `deploy_cluster.yml` ran. */
 export function installCluster(shape: ClusterShape = {}): Cluster {
   const cluster = new Cluster();
+  if (shape.clones === true) cluster.templateId = cluster.newId();
   cluster.usesFlannel = shape.flannel ?? shape.sdn !== true;
   cluster.usesSdn = shape.sdn === true;
   const masters = createHosts(shape.masters ?? 4, site.master);

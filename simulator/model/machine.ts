@@ -3,6 +3,7 @@ import type { Sickness } from "../../lab/sicknesses.ts";
 import type { MasterFacts } from "../../providers/cluster/master/facts.ts";
 import type { MissingPrerequisites } from "../../providers/cluster/master/prerequisites.ts";
 import type { FileContents } from "../../providers/cluster/master/profile.ts";
+import { type MachineIdentity, machineOf } from "../../providers/formats/machines.ts";
 
 export const componentPorts = { "etcd.yaml": 2379, "apiserver.yaml": 8443, "controller.yaml": 8444 } as const;
 
@@ -54,9 +55,11 @@ export interface Machine extends MachineFiles {
   /** Identifies one installation. A reinstalled machine gets a new number, even if it keeps its machine id. */
   readonly installation: number;
   name: string;
-  readonly address: string;
+  address: string;
   /** The content of /etc/machine-id. */
   id: string;
+  /** The system UUID, on a platform that has one. */
+  uuid?: string | undefined;
   powered: boolean;
   /** If false, the machine keeps working but does not accept SSH logins. */
   ssh: boolean;
@@ -121,3 +124,5 @@ export const isEtcdEnabled = (machine: Machine): boolean =>
 export const peerUrlOf = ({ address }: Pick<Machine, "address">): string => `https://${address}:2380`;
 
 export const textOf = (machine: MachineFiles, path: string): string => machine.files[path]?.text ?? "";
+
+export const idsOf = ({ id, uuid }: Machine): MachineIdentity => machineOf(id, uuid);

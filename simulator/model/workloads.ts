@@ -12,6 +12,7 @@ export interface Node {
   address: string;
   /** The machine id that the Node's kubelet last reported. */
   machine: string;
+  uuid?: string | undefined;
   created: number;
   unschedulable: boolean;
   marks: LabelsAndTaints;

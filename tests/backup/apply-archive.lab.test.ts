@@ -27,6 +27,7 @@ import { openTar } from "../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../providers/backup/store/tar-entries.ts";
 import { memoryDirectory } from "../../providers/cluster/archive/shell.ts";
 import type { ArchiveEntry } from "../../providers/formats/archive-entries.ts";
+import { machineOf } from "../../providers/formats/machines.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
@@ -541,7 +542,8 @@ describe("encrypted copies", () => {
     for (const encryption of [undefined, await loadEncryptionKeys(open)]) {
       const archive = join(root, `own-${encryption === undefined ? "plain" : "sealed"}`);
       const record = await takeArchive(host, order(`own-${encryption === undefined ? 1 : 2}`, { archive, encryption }));
-      const saved = () => findArchivedFiles(dirname(record.archive), { name, machine }, new Set(hashes));
+      const saved = () =>
+        findArchivedFiles(dirname(record.archive), { name, machine: machineOf(machine) }, new Set(hashes));
       assert.deepEqual([...((await saved()) ?? [])].toSorted(), hashes.slice(0, 2).toSorted());
       appendFileSync(record.archive, "x");
       assert.equal(await saved(), undefined);

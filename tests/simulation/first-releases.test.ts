@@ -26,7 +26,7 @@ for (const commit of ["3785390", "ede7d90"])
       const cluster = installCluster({ masters: 3 });
       assumeIdentities(
         cluster,
-        mapValues(known, ({ machine = "", member }) => ({ machine, member })),
+        mapValues(known, ({ machine, member }) => ({ machine: machine?.machineId ?? "", member })),
       );
       return new Stack(cluster).restoreState({ resources });
     }
@@ -42,7 +42,7 @@ for (const commit of ["3785390", "ede7d90"])
       for (const isDeclared of [false, true])
         it(`changes nothing in two runs if the machine is now a node${isReinstalled ? ", reinstalled" : ""}${isDeclared ? ", declared" : ""}`, async () => {
           const stack = opened();
-          addNode(stack.cluster, fourth, isReinstalled ? undefined : known[fourth.name]?.machine);
+          addNode(stack.cluster, fourth, isReinstalled ? undefined : known[fourth.name]?.machine?.machineId);
           if (isDeclared) stack.putLine(fourth.name);
           await assertNoAction(stack);
           await assertNoAction(stack);

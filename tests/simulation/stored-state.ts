@@ -32,7 +32,7 @@ export function assumeIdentities(
     if (machine === undefined || id === undefined) continue;
     if (node?.machine === machine.id) Object.assign(node, { machine: id }, created === undefined ? {} : { created });
     cluster.archives = cluster.archives.map((archive) =>
-      archive.machineId === machine.id ? { ...archive, machineId: id } : archive,
+      archive.machine.machineId === machine.id ? { ...archive, machine: { machineId: id } } : archive,
     );
     machine.id = id;
     const old = cluster.memberOn(machine);

@@ -60,11 +60,11 @@ test("both CAs are found in the first master's archives, and their keys match th
 test("an archive counts as a host's verified backup only if it is intact and from that machine", async () => {
   const [host, copy] = ["master-1.example.com", join(folder, ".copy")];
   cpSync(join(folder, host), join(copy, host), { recursive: true });
-  const [{ archive, machineId } = assert.fail(host)] = await archivesOfMaster(join(copy, host));
-  assert.deepEqual((await verifiedArchiveKinds(copy, host, machineId)).sort(), ["etcd-config", "master"]);
-  assert.deepEqual(await verifiedArchiveKinds(copy, host, "0123"), []);
+  const [{ archive, machine } = assert.fail(host)] = await archivesOfMaster(join(copy, host));
+  assert.deepEqual((await verifiedArchiveKinds(copy, host, machine)).sort(), ["etcd-config", "master"]);
+  assert.deepEqual(await verifiedArchiveKinds(copy, host, { machineId: "0123" }), []);
   truncateSync(archive, 100);
-  assert.deepEqual(await verifiedArchiveKinds(copy, host, machineId), ["etcd-config"]);
+  assert.deepEqual(await verifiedArchiveKinds(copy, host, machine), ["etcd-config"]);
 });
 
 test("a backup folder that cannot be listed is not taken for one without CAs", () =>

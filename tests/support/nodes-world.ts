@@ -141,7 +141,7 @@ export function worldWithWorkers(): World {
           unschedulable: false,
           master: false,
           created: workerCreated,
-          machine: nodes[name]?.identity.machineId ?? "",
+          machine: { machineId: nodes[name]?.identity.machineId ?? "" },
         })),
       ],
     }),

@@ -17,6 +17,7 @@ import type { NewMachineFacts } from "../../cluster/master/return-facts.ts";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { fileFromBytes } from "../../formats/facts.ts";
+import type { MachineIdentity } from "../../formats/machines.ts";
 import { explanationText, messageOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -107,13 +108,13 @@ export async function diffAgainstHost(
   host: RemoteHost,
   { folders, files }: Pick<EntriesToRestore, "folders" | "files">,
   root = "",
-): Promise<{ machineId: string; differences: FileDifference[] }> {
+): Promise<{ machine: MachineIdentity; differences: FileDifference[] }> {
   const all = [...folders, ...files].toSorted((a, b) => (a.path < b.path ? -1 : 1));
-  const { machineId, seen } = await probeFiles(host, all, root);
+  const { machine, seen } = await probeFiles(host, all, root);
   const needsComparison = (entry: ArchiveEntry | undefined, index: number): boolean =>
     entry !== undefined && (!folders.includes(entry) || seen[index]?.is === "absent");
   return {
-    machineId,
+    machine,
     differences: compareFiles(
       all.filter(needsComparison),
       seen.filter((_seen, index) => needsComparison(all[index], index)),

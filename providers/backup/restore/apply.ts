@@ -6,6 +6,7 @@ import { masterArchiveContent } from "../../cluster/archive/script.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
+import { type MachineIdentity, machineSchema, withoutHostname } from "../../formats/machines.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -31,9 +32,9 @@ export interface VerifiedBackup {
   /** The size of the decrypted archive, as it is sent to the host. */
   readonly bytes: number;
   readonly compressed: boolean;
-  /** The name of the backed-up host. Undefined if the archive has no manifest, as are `machineId` and `takenAt`. */
+  /** The name of the backed-up host. Undefined if the archive has no manifest, as are `machine` and `takenAt`. */
   readonly host?: string;
-  readonly machineId?: string;
+  readonly machine?: MachineIdentity;
   readonly takenAt?: string;
 }
 
@@ -49,7 +50,7 @@ export const manifestEntrySchema = z.object({
 });
 const manifestSchema = z.object({
   host: z.string(),
-  machineId: z.string(),
+  ...machineSchema.shape,
   takenAt: z.string(),
   sha256: z.string().regex(/^[0-9a-f]{64}$/),
   paths: z.array(z.string().regex(/^\/[^\0]*[^/\0]$/)),
@@ -103,7 +104,7 @@ export async function readBackup(
   const metadata =
     manifestData === undefined
       ? {}
-      : { host: manifestData.host, machineId: manifestData.machineId, takenAt: manifestData.takenAt };
+      : { host: manifestData.host, machine: withoutHostname(manifestData), takenAt: manifestData.takenAt };
   return { archive, entries, volumeEntries: volumeEntryCount, bytes, compressed: isGzipped(archive), ...metadata };
 }
 
@@ -122,7 +123,7 @@ export async function probeFiles(
   host: RemoteHost,
   entries: readonly ArchiveEntry[],
   root = "",
-): Promise<{ machineId: string; seen: FileOnHost[] }> {
+): Promise<{ machine: MachineIdentity; seen: FileOnHost[] }> {
   const what = "comparing files with the backup archive";
   const limit = 65_536 + entries.length * 160;
   const { stdout } = await host.ask(statFilesScript(root), { what, deadline: 900, stdin: statInput(entries), limit });

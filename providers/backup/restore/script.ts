@@ -1,6 +1,9 @@
 /** The scripts that restore files on a host. File names are passed NUL-terminated on stdin, never inside a script. */
 import { tarAttributesShell } from "../../cluster/archive/shell.ts";
+import { parseMachineLine } from "../../cluster/host/facts.ts";
+import { machineLineShell } from "../../cluster/host/probe.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
+import type { MachineIdentity } from "../../formats/machines.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
@@ -40,8 +43,8 @@ while [ $# -gt 0 ]; do look "$1" "$2" "$3"; shift 3; done`;
 export const statFilesScript = (root: RestoreRoot): string =>
   [
     sh`root=${root}; export root
-each=${statLoopShell}
-printf 'machine %s\\n' "$(head -c 64 "$root/etc/machine-id" 2>/dev/null)"`,
+each=${statLoopShell}`,
+    machineLineShell('"$root"'),
     xargsLoop(3, "each"),
   ].join("\n");
 
@@ -52,12 +55,11 @@ const nulTerminated = (rows: readonly (readonly string[])[]): Buffer =>
   Buffer.from(rows.map((row) => row.map((field) => `${field}\0`).join("")).join(""));
 
 /** Parses the output of `statFilesScript`. @throws Refusal if the output has fewer than `count` entries */
-export function parseFileStats(stdout: string, count: number): { machineId: string; seen: FileOnHost[] } {
+export function parseFileStats(stdout: string, count: number): { machine: MachineIdentity; seen: FileOnHost[] } {
   const lines = stdout.split("\n");
-  const machineId = /^machine ([0-9a-f]{32})$/m.exec(stdout)?.[1] ?? "";
   const answers = new Map(lines.map((line) => [line.slice(0, line.indexOf(" ")), line.slice(line.indexOf(" ") + 1)]));
   const hostState = Array.from({ length: count }, (_, n) => parseFileOnHost(answers.get(String(n)) ?? ""));
-  return { machineId, seen: hostState };
+  return { machine: parseMachineLine(stdout), seen: hostState };
 }
 
 function parseFileOnHost(answer: string): FileOnHost {

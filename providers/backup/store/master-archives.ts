@@ -8,6 +8,7 @@ import { maxFileBytes } from "../../cluster/host/framed-output.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { isIncompleteArchive, parseBackupSetId } from "../../formats/backup-names.ts";
+import { type MachineIdentity, machineSchema, withoutHostname } from "../../formats/machines.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
@@ -18,14 +19,14 @@ import { decryptionOptionsFor, openTar } from "./open-archive.ts";
 import { readEntries } from "./tar-entries.ts";
 
 const manifestSchema = z.object({
-  machineId: z.string(),
+  ...machineSchema.shape,
   takenAt: z.string(),
   entries: z.array(z.object({ path: z.string(), type: z.string() })),
 });
 
 export interface ListedArchive {
   readonly archive: string;
-  readonly machineId: string;
+  readonly machine: MachineIdentity;
   readonly takenAt: string;
   /** The absolute paths of the archive's files and hard links. */
   readonly listed: readonly string[];
@@ -38,8 +39,12 @@ export async function archivesOfMaster(folder: string): Promise<ListedArchive[]>
       const { data } = manifestSchema.safeParse(await readManifest(archive));
       if (data === undefined || isIncompleteArchive(archive)) return [];
       const files = data.entries.filter(({ type }) => type === "file" || type === "link");
-      const { machineId, takenAt } = data;
-      return { archive, machineId, takenAt, listed: [...new Set(files.map(({ path }) => `/${path}`))] };
+      return {
+        archive,
+        machine: withoutHostname(data),
+        takenAt: data.takenAt,
+        listed: [...new Set(files.map(({ path }) => `/${path}`))],
+      };
     }),
   );
   const masterArchives = listings.flat().filter(({ listed }) => listed.includes(masterPaths.masterConfig));

@@ -5,6 +5,7 @@ import { z } from "zod";
 import type { StoredSnapshot } from "../../engine/lifecycle/probes.ts";
 import type { LocalBackup } from "../../formats/archive-entries.ts";
 import { type BackupKind, parseBackupSetId } from "../../formats/backup-names.ts";
+import { type MachineIdentity, describeMachineChange, machineSchema } from "../../formats/machines.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { type ListedBackup, backupFilesIn, backupSetTime, backupSetsOf, isCompleteSet, newestFirst } from "../sets.ts";
 import type { SnapshotRecord, TestRestore } from "../snapshot-record.ts";
@@ -65,16 +66,20 @@ export async function hasSnapshotBetween(
   return false;
 }
 
-const archiveSchema = storedFileSchema.extend({ machineId: z.string() });
+const archiveSchema = storedFileSchema.extend(machineSchema.shape);
 
 /** Returns the kinds of archive of which this host has one that matches its manifest, and that came from this machine. */
-export async function verifiedArchiveKinds(archive: string, host: string, machineId?: string): Promise<BackupKind[]> {
+export async function verifiedArchiveKinds(
+  archive: string,
+  host: string,
+  machine?: MachineIdentity,
+): Promise<BackupKind[]> {
   const folder = join(archive, host);
   const kinds = new Set<BackupKind>();
   for (const file of backupFilesIn(await listFolder(folder), folder, host).toReversed()) {
     if (kinds.has(file.kind)) continue;
     const { data } = archiveSchema.safeParse(await readManifest(file.archive));
-    if (data === undefined || data.machineId !== (machineId ?? data.machineId)) continue;
+    if (data === undefined || describeMachineChange(data, machine) !== undefined) continue;
     if (await isUnaltered({ ...data, archive: file.archive })) kinds.add(file.kind);
   }
   return [...kinds];

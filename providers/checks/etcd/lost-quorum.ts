@@ -20,13 +20,14 @@ import {
 } from "../../engine/ledger/ledger.ts";
 import { withOnlyStaying } from "../../engine/model/change-edits.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
-import { allEtcdHosts, describeMachineChange } from "../../engine/model/identity.ts";
+import { allEtcdHosts } from "../../engine/model/identity.ts";
 import { matchingMembers } from "../../engine/model/members.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
+import { describeMachineChange } from "../../formats/machines.ts";
 import { asEtcdMembers } from "../../formats/roles.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -44,7 +45,7 @@ function wasStoppedByRun(name: string, oldLedger: Ledger, world: World, change: 
   return (
     [operations.master, operations.etcd].some(mayHaveStoppedMember) &&
     members.every(({ id }) => id === (identity.member ?? id)) &&
-    describeMachineChange(ifReachable(world.hosts[name])?.identity.machineId ?? "", identity.machine) === undefined
+    describeMachineChange(ifReachable(world.hosts[name])?.identity, identity.machine) === undefined
   );
 }
 

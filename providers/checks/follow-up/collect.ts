@@ -10,12 +10,12 @@ import { withLogIns } from "../../engine/model/change-edits.ts";
 import { loginsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
 import { withObservedNames } from "../../engine/model/host-names.ts";
-import { describeMachineChange } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { type RetirementRecord, credentialsToHandle } from "../../engine/pages/follow-up.ts";
 import { ownValue, splitIntoChunks } from "../../formats/collections.ts";
 import { hasAnswered, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
+import { whyNotSameMachine } from "../../formats/machines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -30,7 +30,7 @@ import { searchForLeftovers } from "../leftovers/collect.ts";
 import { leftoverFindings } from "../leftovers/findings.ts";
 import { unsearchedPlaces } from "../leftovers/format.ts";
 import type { FollowUpFacts, FormerHost, FormerHostState, ReferenceSearch } from "./facts.ts";
-import { changeThatRetires, retirementsByHost, stateInCluster, storedMachineIdOf } from "./former-hosts.ts";
+import { changeThatRetires, retirementsByHost, stateInCluster, storedMachineOf } from "./former-hosts.ts";
 
 export interface StoredRetirements {
   readonly ledger: Ledger;
@@ -93,7 +93,7 @@ async function checkFormerHost(
   change: Change,
 ): Promise<FormerHost> {
   const { world, idleChange, ledger } = context;
-  const clusterState = stateInCluster(name, { removal, machine: storedMachineIdOf(ledger.hosts[name]) }, world, change);
+  const clusterState = stateInCluster(name, { removal, machine: storedMachineOf(ledger.hosts[name]) }, world, change);
   const keepsRole = name in stayingHosts(change) || findClusterUse(name, world, idleChange, change) !== undefined;
   const storedData = clusterState !== undefined || keepsRole ? [] : findStoredData(name, world, change).found;
   const isReused = clusterState?.is === "reused";
@@ -149,27 +149,24 @@ async function probeFormerHost(
     return !hasAnswered(machineFacts) && needsNoCheck(name, context, session.settings)
       ? { is: "off" }
       : { is: "unchecked", why: machineFacts.unreachable };
-  const machine = storedMachineIdOf(ledger.hosts[name]);
-  if (machine !== undefined && machineFacts.machineId !== machine)
-    return {
-      is: "replaced",
-      why:
-        describeMachineChange(machineFacts.machineId, machine) ??
-        "the retired host had a machine id, but the machine at this address has none",
-    };
+  const machine = storedMachineOf(ledger.hosts[name]);
+  const doubt = machine && whyNotSameMachine(machineFacts, machine);
+  if (doubt !== undefined && machineFacts.machineId !== machine?.machineId) return { is: "replaced", why: doubt };
   const role = retiredAs(name, change);
   const credentials = await probes.credentials(host, credentialsOf(name, session.settings.backup.directory, role));
   if (!isReachable(credentials)) return { is: "unchecked", why: credentials.unreachable };
+  // The same SSH host key and machine id mean a clone, or the retired host's disk with new hardware or a new name.
+  if (doubt !== undefined)
+    return stateOfReusedHost({ is: "checked", credentials }, `this may be another machine: ${doubt}`);
   if (role !== "master" || !credentials.found.some(({ handling }) => handling === "destroy"))
     return { is: "checked", credentials };
   const hosts = { ...world.hosts, ...(await session.hosts({ [name]: address })) };
   // If no machine id was ever stored for the host, only its SSH host key confirms its identity.
-  const identities = { ...fieldByHost(ledger, "identity"), [name]: { machine: machineFacts.machineId } };
+  const identities = { ...fieldByHost(ledger, "identity"), [name]: { machine: machineFacts } };
   const keepReason = findReasonNotToDestroy(name, {
     world: { ...world, hosts },
     change,
     lastUpIdentities: identities,
-    localMachineId: "",
   });
   return { is: "checked", credentials, ...(keepReason !== undefined && { keepReason }) };
 }

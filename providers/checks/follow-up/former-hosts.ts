@@ -17,6 +17,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { addressMatcher } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
+import { type MachineIdentity, isSameMachine } from "../../formats/machines.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { FormerHostState } from "./facts.ts";
@@ -37,13 +38,13 @@ export function changeThatRetires(names: readonly string[], ledger: Ledger, sett
   return forRoles(everyRole, changeOf(reopenedLedger, settings));
 }
 
-export const storedMachineIdOf = ({ identity, node }: HostRecord = {}): string | undefined =>
+export const storedMachineOf = ({ identity, node }: HostRecord = {}): MachineIdentity | undefined =>
   identity?.machine ?? node?.machine;
 
 /** Returns a retired host's state as far as the cluster shows it. `change` must list it as leaving. */
 export function stateInCluster(
   name: string,
-  { removal, machine }: { readonly removal: Removal; readonly machine: string | undefined },
+  { removal, machine }: { readonly removal: Removal; readonly machine: MachineIdentity | undefined },
   world: World,
   change: Change,
 ): FormerHostState | undefined {
@@ -68,7 +69,7 @@ export function stateInCluster(
   if (node === undefined && !isMember) return undefined;
   if (removal.state === "open" || removal.state === "waiting") return { is: "unfinished" };
   if (node === undefined) return { is: "rejoined", as: "an etcd member" };
-  if (node.machine === undefined || node.machine === machine)
+  if (node.machine === undefined || isSameMachine(node.machine, machine))
     return { is: "rejoined", as: isMember ? "a Node and an etcd member" : "a Node" };
   return { is: "reused", why: `its name or address is now used by Node ${escapeControls(node.name)}` };
 }

@@ -1,4 +1,5 @@
 /** Advice about the stack configuration that several checks give. */
+import { type MachineIdentity, machineIdPath, systemUuidPath } from "../../formats/machines.ts";
 import {
   type Explanation,
   isListItem,
@@ -38,3 +39,9 @@ export const explanationAsNote = ({ summary, details, fix }: Explanation): strin
       return line.slice(2) + (isListItem(lines[at + 1] ?? "") ? ";" : ".");
     })
     .join(" ");
+
+/** Says how to identify a machine without SSH. The caller finishes the last sentence. */
+export const checkMachineAdvice = (which: string, { machineId, systemUuid }: MachineIdentity): string =>
+  systemUuid === undefined
+    ? `Run \`cat ${machineIdPath}\` on the console of ${which}. If that prints ${machineId}`
+    : `Run \`cat ${machineIdPath} ${systemUuidPath}\` as root on the console of ${which}. If that prints ${machineId} and ${systemUuid}`;

@@ -11,10 +11,12 @@ import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { DecisionInput } from "../../engine/ledger/decision.ts";
 import {
   type Identity,
+  type Ledger,
   type Operation,
   type Operations,
   type Removal,
   declaredHostsIn,
+  fieldByHost,
   isReturn,
   isUnfinished,
   masterRoles,
@@ -29,11 +31,11 @@ import {
   loginsOf,
   retiredMasters,
   stayingAs,
-  stayingMasters,
+  staysAs,
 } from "../../engine/model/change-hosts.ts";
 import { type Successor, successorOf } from "../../engine/model/declared-hosts.ts";
 import { type ClusterTrace, clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
-import { describeMachineChange, identityOf } from "../../engine/model/identity.ts";
+import { identityOf } from "../../engine/model/identity.ts";
 import { type ResourcePlans, removalPlanners } from "../../engine/model/resource-plans.ts";
 import type { Change, RemainingReference, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
@@ -41,11 +43,12 @@ import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import { namesInInventory } from "../../formats/inventory/files.ts";
+import { type MachineIdentity, describeMachineChange } from "../../formats/machines.ts";
 import { type ClusterHosts, addressesOf, asMasters } from "../../formats/roles.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type IdentityKind, retiringIdentity } from "../host-identities.ts";
+import { type IdentityKind, newNamesOf, retiringIdentity } from "../host-identities.ts";
 import { replacementRemedy } from "../reaching-the-hosts/changed-hosts.ts";
 import { hostEntryYaml } from "./advice.ts";
 import { undeclaredSightings } from "./undeclared/sightings.ts";
@@ -187,7 +190,7 @@ function decideDeparture(name: string, { ledger, world, change, plans }: Decisio
     (trace.node !== undefined && trace.node.master !== false);
   const other =
     differenceFromLastUp(trace, known, world.hosts[name]) ?? (wasDeclared ? undefined : findNewMember(trace, known));
-  const successor = successorOf(name, change) ?? findMasterOnMachine(world, change, known.machine);
+  const successor = successorOf(name, change) ?? findMasterOnMachine(world, change, known.machine, ledger);
   if (successor !== undefined) {
     // The leaving master shares a name, address or machine with an existing master. Another check refuses that.
     if (successor.role === "masters" && wasDeclared && successor.name in previousMasters) return { is: "leaving" };
@@ -264,8 +267,8 @@ function differenceFromLastUp(
   host: MasterFacts | Unreachable | undefined,
 ): HostDifference | undefined {
   const hasStoredMember = member !== undefined && members.includes(member);
-  const reportedMachineId = isReachable(host) && !hasStoredMember ? host.identity.machineId : "";
-  const other = describeMachineChange(node?.machine ?? reportedMachineId, machine);
+  const reportedMachine = isReachable(host) && !hasStoredMember ? host.identity : undefined;
+  const other = describeMachineChange(node?.machine ?? reportedMachine, machine);
   const changes = [
     ...(other === undefined ? [] : [{ risk: "machine" as const, text: other }]),
     ...(member !== undefined && members.length > 0 && !hasStoredMember
@@ -287,10 +290,18 @@ const findNewMember = ({ members }: ClusterTrace, { member }: Identity): HostDif
 
 const formatTime = (seconds: number): string => new Date(seconds * 1000).toISOString().replace(".000Z", "Z");
 
-function findMasterOnMachine(world: World, change: Change, machine: string | undefined): Successor | undefined {
-  if (machine === undefined) return undefined;
-  const name = stayingMasters(change).find((other) => ifReachable(world.hosts[other])?.identity.machineId === machine);
-  return name === undefined ? undefined : { name, role: "masters", sharedText: `the machine id ${machine}` };
+function findMasterOnMachine(
+  world: World,
+  change: Change,
+  machine: MachineIdentity | undefined,
+  ledger: Ledger,
+): Successor | undefined {
+  const name = newNamesOf(machine, world, fieldByHost(ledger, "identity")).find((other) =>
+    staysAs(other, change, "master"),
+  );
+  return name === undefined
+    ? undefined
+    : { name, role: "masters", sharedText: `the machine id ${machine?.machineId ?? ""}` };
 }
 
 export const refuseNameClash = (change: Change): Refusal[] =>

@@ -10,18 +10,19 @@ import { lostMemberOf, lostMemberRemoval, pendingArchive } from "../../engine/mo
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
+import { isSameMachine, machineConfirmation } from "../../formats/machines.ts";
 import { verbatim } from "../../formats/text/explained-error.ts";
 import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findBrokenHosts } from "../broken-hosts.ts";
 import { identityRiskOf } from "../host-identities.ts";
-import { scaleUpAdvice } from "./advice.ts";
+import { checkMachineAdvice, scaleUpAdvice } from "./advice.ts";
 
 /** A freshly installed machine gets the cluster's keys only after the user has acknowledged its machine id. */
-function refuseUnconfirmedId(name: string, address: string, { identity: { machineId } }: MasterFacts): Refusal {
+function refuseUnconfirmedId(name: string, address: string, { identity }: MasterFacts): Refusal {
   const details = `The machine at ${address} looks freshly installed. It has no master-config.yaml and no static pod manifests.`;
-  if (!/^[0-9a-f]{32}$/.test(machineId))
+  if (!/^[0-9a-f]{32}$/.test(identity.machineId))
     return new Refusal(
       "machine-empty",
       {
@@ -34,7 +35,7 @@ function refuseUnconfirmedId(name: string, address: string, { identity: { machin
       },
       { about: name, remedies: [{ do: "run", host: name, command: "systemd-machine-id-setup" }] },
     );
-  const risk = `${identityRiskOf("machine", name)}:${machineId.slice(0, 12)}`;
+  const risk = `${identityRiskOf("machine", name)}:${machineConfirmation(identity)}`;
   return new Refusal(
     "machine-empty",
     {
@@ -44,7 +45,7 @@ function refuseUnconfirmedId(name: string, address: string, { identity: { machin
         `Once you confirm it, the files and private keys of ${name} are restored onto it from the newest backup archive.`,
       ],
       fix: [
-        `Run \`cat /etc/machine-id\` on the console of the machine that you installed as the new ${name}. If that prints ${machineId}, acknowledge \`${risk}\`.`,
+        `${checkMachineAdvice(`the machine that you installed as the new ${name}`, identity)}, acknowledge \`${risk}\`.`,
         `See ${manualPathInProject("docs/how-to/replace-a-master.md")}.`,
       ],
     },
@@ -94,7 +95,7 @@ export function refuseFreshMachines(world: World, change: Change, before?: HostA
         },
         { about: name, remedies: [{ do: "manual" }, "delete-entry"] },
       );
-    return machine !== "" && facts.identity.machineId === machine ? [] : refuseUnconfirmedId(name, address, facts);
+    return isSameMachine(facts.identity, machine) ? [] : refuseUnconfirmedId(name, address, facts);
   });
   return [...stayingRefusals, ...returnRefusals];
 }

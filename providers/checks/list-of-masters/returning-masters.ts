@@ -6,7 +6,7 @@ import { imagesOf, repositoryOfImage } from "../../cluster/master/pod-mounts.ts"
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { hasOperation, returningHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, catchRefusals, mergeCheckResults } from "../../engine/model/check-result.ts";
-import { describeMachineChange, identityOf } from "../../engine/model/identity.ts";
+import { identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
 import { planRestoreStages } from "../../engine/model/resource-plans.ts";
@@ -19,6 +19,7 @@ import {
 } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
+import { describeMachineChange, isCloneOf, machineConfirmation } from "../../formats/machines.ts";
 import { differingSettings } from "../../formats/master-config.ts";
 import { hasRole } from "../../formats/roles.ts";
 import { type Explanation, linesOfParagraphs } from "../../formats/text/explained-error.ts";
@@ -27,7 +28,8 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { likelyCauses } from "../etcd/members.ts";
-import { noFactsReason, scaleUpAdvice, scaleUpAlternative } from "./advice.ts";
+import { identityRiskOf } from "../host-identities.ts";
+import { checkMachineAdvice, noFactsReason, scaleUpAdvice, scaleUpAlternative } from "./advice.ts";
 import { checkNewMachine } from "./new-machines.ts";
 import { checkAgainstPeers } from "./peer-differences.ts";
 
@@ -50,8 +52,11 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
       );
     }
     if (world.returnFacts?.archives?.[name] !== undefined) return [];
-    const other = describeMachineChange(facts.identity.machineId, machine || undefined);
+    const other = describeMachineChange(facts.identity, machine);
     if (other === undefined) return [];
+    const risks = isCloneOf(facts.identity, machine)
+      ? [`${identityRiskOf("machine", name)}:${machineConfirmation(facts.identity)}`]
+      : [];
     return new Refusal(
       "restore-other-machine",
       {
@@ -61,9 +66,16 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
           `The machine at ${address} is not the expected one: ${other}.`,
           "That machine is not freshly installed, so it cannot be set up from the master's backup.",
         ],
-        fix: [`If the original machine still exists, give it the address ${address} again.`, scaleUpAlternative(name)],
+        fix: [
+          `If the original machine still exists, give it the address ${address} again.`,
+          ...risks.map(
+            (risk) =>
+              `This may also be the disk of ${name} after a repair or a move. ${checkMachineAdvice(name, facts.identity)}, acknowledge \`${risk}\`.`,
+          ),
+          scaleUpAlternative(name),
+        ],
       },
-      { about: name, remedies: [{ do: "manual" }, "delete-entry"] },
+      { about: name, risks, remedies: [{ do: "manual" }, "delete-entry"] },
     );
   });
 }

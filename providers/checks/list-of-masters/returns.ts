@@ -21,15 +21,15 @@ import {
 import { withReturning } from "../../engine/model/change-edits.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import { clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
-import { describeMachineChange } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
 import { isOutOfPool } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
+import { type MachineIdentity, describeMachineChange, machineOf } from "../../formats/machines.ts";
 import { haproxiesIn, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { confirmedMachineId } from "../host-identities.ts";
+import { confirmedMachine } from "../host-identities.ts";
 import { needsAdoptionStep } from "./adoptions.ts";
 import { hasLeftCluster } from "./changed-list.ts";
 
@@ -44,7 +44,12 @@ export const decideReturns = (input: DecisionInput): ReturnsByHost =>
     const isResumed =
       isReturn(last) && isUnfinished(last) && !mustNotStartServices(last) && !isNodeBack(name, last, input);
     if (!isResumed) return replaceLostMachine(name, address, input);
-    const resumedReturn = { ...last, state: "open", roles: rolesOf(name, last.roles.includes("etcd"), input) } as const;
+    const resumedReturn = {
+      ...last,
+      state: "open",
+      machine: machineOfDisk(name, last.machine, input),
+      roles: rolesOf(name, last.roles.includes("etcd"), input),
+    } as const;
     return isFreshMachine(name, input) ? asArchiveRestore(name, resumedReturn, input) : resumedReturn;
   });
 
@@ -104,14 +109,20 @@ function newReturn(name: string, address: string, hadMember: boolean, input: Dec
     source: "disk",
     left: "0",
     wasOut: true,
-    machine: identity?.machine ?? "",
+    machine: machineOfDisk(name, identity?.machine ?? machineOf(""), input),
   };
+}
+
+/** A master's disk may be in other hardware after a repair. Only the user can tell that from a clone. */
+function machineOfDisk(name: string, stored: MachineIdentity, input: DecisionInput): MachineIdentity {
+  const confirmed = confirmedMachine(name, input);
+  return confirmed?.machineId === stored.machineId ? confirmed : stored;
 }
 
 /** Restores a master that was lost rather than retired. Its new machine must be freshly installed and acknowledged. */
 function replaceLostMachine(name: string, address: string, input: DecisionInput): ReturnOperation | undefined {
   const { ledger, world, change, isFirstRun } = input;
-  if (!isFreshMachine(name, input) || confirmedMachineId(name, world, change) === undefined) return undefined;
+  if (!isFreshMachine(name, input) || confirmedMachine(name, input) === undefined) return undefined;
   const { node, members } = clusterTraceOf(name, world, change);
   // In the first run nothing is stored yet, so only the cluster can show that this host was a master.
   if (isFirstRun && members.length === 0 && node?.master !== true) return undefined;
@@ -130,9 +141,9 @@ function replaceLostMachine(name: string, address: string, input: DecisionInput)
 }
 
 /** Makes a master's return restore it from its backup archive. Its old etcd member, if any, is recorded as lost. */
-function asArchiveRestore(name: string, operation: ReturnOperation, { world, change }: DecisionInput): ReturnOperation {
-  const [lostMember] = clusterTraceOf(name, world, change).members;
-  const machine = confirmedMachineId(name, world, change) ?? operation.machine;
+function asArchiveRestore(name: string, operation: ReturnOperation, input: DecisionInput): ReturnOperation {
+  const [lostMember] = clusterTraceOf(name, input.world, input.change).members;
+  const machine = confirmedMachine(name, input) ?? operation.machine;
   return { ...operation, source: "archive", wasOut: true, machine, ...(lostMember !== undefined && { lostMember }) };
 }
 
@@ -150,7 +161,7 @@ function isReinstalled(name: string, storedIdentity: Identity, { world, change }
   const { members, node } = clusterTraceOf(name, world, change);
   if (members.length > 0) return !members.includes(storedIdentity.member ?? "");
   const isOtherNode = storedIdentity.node !== undefined && String(node?.created) !== storedIdentity.node;
-  return isOtherNode || describeMachineChange(node?.machine ?? "", storedIdentity.machine) !== undefined;
+  return isOtherNode || describeMachineChange(node?.machine, storedIdentity.machine) !== undefined;
 }
 
 /** Detects a retired master whose kubelet registered a new Node after the machine was started again. */

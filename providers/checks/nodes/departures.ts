@@ -17,13 +17,14 @@ import {
 import { sharesRole } from "../../engine/model/change-hosts.ts";
 import { declaredEntries } from "../../engine/model/declared-hosts.ts";
 import { realNodeName } from "../../engine/model/foreign-machines.ts";
-import { describeMachineChange, nodeNameOf } from "../../engine/model/identity.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { NodeBindings } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, groupBy, mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
+import { describeMachineChange, isSameMachine } from "../../formats/machines.ts";
 import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -178,7 +179,7 @@ function decideNode(
     return node === undefined ? { is: "superseded", why: reason, advice: cleanUpAdvice } : replacedVerdict(reason);
   }
   if (node === undefined) {
-    const machine = describeMachineChange(ifReachable(world.hosts[name])?.identity.machineId ?? "", storedNode.machine);
+    const machine = describeMachineChange(ifReachable(world.hosts[name])?.identity, storedNode.machine);
     const group = wasDeclared ? otherRoleInInventory(name, storedNode, world) : undefined;
     if (!wasDeclared || (machine ?? group) === undefined) return { is: "out", node: storedNode, isPresent: false };
     const reason =
@@ -194,8 +195,8 @@ function decideNode(
       advice: "A master belongs in `openshift-masters:masters`, and can only be retired from that list.",
     };
   if ((node.created ?? 0) === storedNode.created) return { is: "out", node: storedNode, isPresent: true };
-  const isSameMachine = wasDeclared && storedNode.machine !== undefined && node.machine === storedNode.machine;
-  if (isSameMachine) return { is: "out", node: { ...storedNode, ...storedNodeFields(node, index) }, isPresent: true };
+  if (wasDeclared && isSameMachine(node.machine, storedNode.machine))
+    return { is: "out", node: { ...storedNode, ...storedNodeFields(node, index) }, isPresent: true };
   return replacedVerdict("its Node object was recreated after the last run");
 }
 

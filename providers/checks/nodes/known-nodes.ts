@@ -8,6 +8,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
+import { wellFormedMachine } from "../../formats/machines.ts";
 import { isAddress, hostLoginSettings } from "../../formats/settings.ts";
 
 export interface NodeIndex {
@@ -33,7 +34,7 @@ export const storedNodeFields = (node: ClusterNode, index: NodeIndex): Omit<Node
   node: realNodeName(node),
   created: node.created ?? 0,
   others: addressesOfNode(node).filter((alias) => isAddress(alias) && index.nodesAtAddress(alias).length === 1),
-  ...(/^[0-9a-f]{1,64}$/.test(node.machine ?? "") && { machine: node.machine }),
+  ...(wellFormedMachine(node.machine) && { machine: node.machine }),
 });
 
 /**

@@ -12,13 +12,16 @@ import {
 } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck, PreflightResult } from "../../engine/model/check-result.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { isCloneOf, machineConfirmation } from "../../formats/machines.ts";
 import { hasRole } from "../../formats/roles.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { type Remedy, Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import {
+  type ComparedIdentity,
   type IdentityKind,
   type LastUpState,
   currentIdentities,
+  describeIdChange,
   identityChangeRisks,
   identityRiskOf,
   isNewIdAccepted,
@@ -38,14 +41,11 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
   const currentIds = Object.entries(currentIdentities(world, change)).filter(
     ([name]) => !isNewMaster(name, change, before) && returningHosts(change)[name]?.isReinstalled !== true,
   );
+  const comparisons = currentIds.flatMap(([name, seen]) =>
+    identityKinds.map((what): ComparedIdentity => ({ name, what, seen, stored: identities[name] ?? {} })),
+  );
   const refuseChangedIds = (idKind: IdentityKind) =>
-    currentIds.flatMap(([name, currentId]) =>
-      compareIdentity(
-        { name, idKind, storedId: identities[name]?.[idKind], currentId: currentId[idKind] },
-        change,
-        lastUp,
-      ),
-    );
+    comparisons.flatMap((compared) => (compared.what === idKind ? compareIdentity(compared, change, lastUp) : []));
   const masters = leavingMasters(change);
   const hasRemoval = masters.length + leavingMembers(change).length > 0;
   const forgottenBalancers = undeclaredBalancers(world, change, identities).filter(
@@ -67,15 +67,14 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
       ),
   );
   // Report acknowledgements that are no longer needed, because they might hide the next unexpected change.
-  const unneededRiskNotes = currentIds.flatMap(([name, currentId]) =>
-    identityKinds.flatMap((idKind) => {
-      const risk = identityRiskOf(idKind, name);
-      const entries = change.settings.acknowledge.filter((entry) => entry === risk || entry.startsWith(`${risk}:`));
-      return currentId[idKind] !== undefined && currentId[idKind] === identities[name]?.[idKind]
-        ? entries.map((entry) => `Remove \`${entry}\` from \`openshift-masters:acknowledge\`. It is no longer needed.`)
-        : [];
-    }),
-  );
+  const unneededRiskNotes = comparisons.flatMap((compared) => {
+    const { name, what, seen, stored } = compared;
+    const risk = identityRiskOf(what, name);
+    const entries = change.settings.acknowledge.filter((entry) => entry === risk || entry.startsWith(`${risk}:`));
+    return seen[what] !== undefined && stored[what] !== undefined && describeIdChange(compared) === undefined
+      ? entries.map((entry) => `Remove \`${entry}\` from \`openshift-masters:acknowledge\`. It is no longer needed.`)
+      : [];
+  });
   return {
     refusals: [
       ...refuseChangedIds("machine"),
@@ -107,43 +106,37 @@ export const checkEarlyAcknowledgements: PreflightCheck = (_world, change) => ({
   }),
 });
 
-interface ComparedIdentity {
-  readonly name: string;
-  readonly idKind: IdentityKind;
-  readonly storedId: string | undefined;
-  readonly currentId: string | undefined;
-}
-
-function compareIdentity(
-  { name, idKind, storedId, currentId }: ComparedIdentity,
-  change: Change,
-  { acknowledgedRisks }: LastUpState,
-) {
-  if (storedId === undefined || currentId === undefined || storedId === currentId) return [];
+function compareIdentity(compared: ComparedIdentity, change: Change, { acknowledgedRisks }: LastUpState) {
+  const { name, what: idKind, seen } = compared;
+  const difference = describeIdChange(compared);
+  if (difference === undefined) return [];
+  const details = `Since the last run, ${difference}.`;
   // A master that only leaves etcd stays in the cluster, so a change of its machine id can be acknowledged.
   const isHostLeaving =
     idKind === "machine" ? retiringHosts(change).includes(name) : leavesAs(name, change, "master", "etcd");
-  if (!isHostLeaving && isNewIdAccepted(change, { what: idKind, name, is: currentId }, acknowledgedRisks)) return [];
+  if (!isHostLeaving && isNewIdAccepted(change, compared, acknowledgedRisks)) return [];
   const address = allWithRole(change, "master", "etcd")[name];
   const hostLabel = address === undefined ? name : `${name} (${address})`;
   const risk = identityRiskOf(idKind, name);
   const { acknowledge } = change.settings;
   const wasRiskUsed = acknowledge.includes(risk);
-  const requiredRisk = wasRiskUsed ? `${risk}:${currentId.slice(0, 8)}` : risk;
+  const newId = idKind === "machine" && seen.machine ? machineConfirmation(seen.machine, 8) : seen.member?.slice(0, 8);
+  const requiredRisk = wasRiskUsed ? `${risk}:${newId ?? ""}` : risk;
   const acknowledgeHint = wasRiskUsed
     ? `acknowledge \`${requiredRisk}\`. The \`${risk}\` that is already in the list was used for an earlier replacement, and does not apply again.`
     : `acknowledge \`${requiredRisk}\`. You can remove the acknowledgement after the next successful run.`;
-  const { summary, details, ifUnexpected, ifExpected } =
+  const { summary, ifUnexpected, ifExpected } =
     idKind === "machine"
       ? {
           summary: `${hostLabel} is a different machine now.`,
-          details: `Its machine id is ${currentId}, but the last run saw ${storedId}.`,
           ifUnexpected: "If its address in the stack configuration is wrong, correct it.",
-          ifExpected: "If you reinstalled the host",
+          ifExpected:
+            seen.machine && isCloneOf(seen.machine, compared.stored.machine)
+              ? "If you reinstalled or renamed the host, or changed its hardware"
+              : "If you reinstalled the host",
         }
       : {
           summary: `The etcd member on ${hostLabel} has been replaced.`,
-          details: `Its member id is ${currentId}, but the last run saw ${storedId}.`,
           ifUnexpected: "If you did not expect this, find out who replaced the member.",
           ifExpected: "If it was replaced on purpose",
         };

@@ -26,6 +26,7 @@ import {
   ifReachable,
   isReachable,
 } from "../../formats/facts.ts";
+import { isSameMachine } from "../../formats/machines.ts";
 import { asMasters } from "../../formats/roles.ts";
 import { type Explanation, joinSentences } from "../../formats/text/explained-error.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
@@ -115,19 +116,22 @@ function* refuseBrokenHost(name: string, world: World, change: Change, before?: 
   yield* refuseSharedMachine(world, name, change);
 }
 
-/** Refuses two hosts with the same machine id. If both remain, the pair is reported once, under the first name. */
+/** Refuses two entries that lead to one machine. If both remain, the pair is reported once, under the first name. */
 function refuseSharedMachine(world: World, name: string, change: Change): Refusal[] {
-  const id = ifReachable(world.hosts[name])?.identity.machineId ?? "";
+  const machine = ifReachable(world.hosts[name])?.identity;
   const remainingHosts = stayingAs(change, "master", "etcd");
   return Object.entries(world.hosts).flatMap(([other, facts]) => {
     const isDistinctPair = other !== name && (other > name || !(other in remainingHosts));
-    if (!isDistinctPair || id === "" || ifReachable(facts)?.identity.machineId !== id) return [];
+    if (!isDistinctPair || !isSameMachine(ifReachable(facts)?.identity, machine)) return [];
     return new Refusal(
       "same-machine",
       {
         summary: `${name} and ${other} are the same machine.`,
-        details: `Both report the machine id ${id}, so one of the two addresses is wrong.`,
-        fix: "Correct the wrong address in the stack configuration.",
+        details: `Both report the machine id ${escapeControls(machine?.machineId ?? "")}, and neither their system UUIDs nor their host names differ.`,
+        fix: [
+          "Correct the wrong address in the stack configuration.",
+          "If they are two clones, give each its own host name with `hostnamectl set-hostname`.",
+        ],
       },
       { about: `${name} ${other}` },
     );

@@ -1,6 +1,7 @@
 /** Parses the output of `clusterProbe`. */
 import { z } from "zod";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
+import { type MachineIdentity, machineOf } from "../../formats/machines.ts";
 import { parseFramedOutput } from "../host/sections.ts";
 import { listOrEmpty, ocFailure, parseJsonPart, stringOrEmpty } from "./json.ts";
 import { type Leases, parseLeases } from "./leases.ts";
@@ -36,7 +37,7 @@ export interface ClusterNode {
   /** When the Node was created, in seconds since the epoch, or 0 if unknown. */
   readonly created?: number;
   /** The machine ID that the kubelet reports. */
-  readonly machine?: string;
+  readonly machine?: MachineIdentity;
   readonly marks?: LabelsAndTaints;
   /** The Node's `openshift-masters/returned` annotation, which is set when a retired master is restored. */
   readonly returned?: string;
@@ -114,7 +115,7 @@ function parseClusterNode(row: URLSearchParams): ClusterNode {
     master: row.getAll("label").some((label) => masterLabelPattern.test(label)),
     created: Math.floor(Date.parse(row.get("created") ?? "") / 1000) || 0,
     addresses: addresses.flatMap((words) => words.slice(1)).filter(Boolean),
-    ...(machineId ? { machine: machineId } : {}),
+    ...(machineId ? { machine: machineOf(machineId, row.get("uuid") ?? "") } : {}),
     marks: parseLabelsAndTaints(row),
     ...(returnedValue ? { returned: returnedValue } : {}),
   };

@@ -71,7 +71,7 @@ const nodeTemplate =
   nodeBaseRow +
   within(".metadata", field("created", word(".creationTimestamp")) + annotation("returned", returnedAnnotation)) +
   within(".status", each(".addresses", field("address", word(".type"), word(".address")))) +
-  within(".status .nodeInfo", field("machine", word(".machineID")));
+  within(".status .nodeInfo", field("machine", word(".machineID")) + field("uuid", word(".systemUUID")));
 
 const nodesQuery = `checked nodes o get nodes -o ${rowsFormat(nodeTemplate)}`;
 const endpointsQuery = "checked endpoints o get endpoints kubernetes -n default -o json";

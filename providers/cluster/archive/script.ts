@@ -1,8 +1,11 @@
 /** The scripts that archive a master's files (Red Hat's guide, 5.2.1.1 and 5.2.1.2), and their output parsers. */
 import type { BackupExtension, BackupLocation } from "../../formats/backup-names.ts";
+import type { MachineIdentity } from "../../formats/machines.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { parseMachineLine } from "../host/facts.ts";
 import { existsShell, withFramedOutput } from "../host/framed-output.ts";
+import { machineLineShell } from "../host/probe.ts";
 import { masterPaths, nodeServiceUnits, staticPodManifests, volumeFolderName } from "../paths.ts";
 import { beginBackupShell, resumeBackupShell, sha256Shell, tarAttributesShell } from "./shell.ts";
 
@@ -139,7 +142,7 @@ fi`,
     content.packages ? packageListShell : "packages=0; own=absent.txt",
     String.raw`printf '%s\n' $own >"$work/own" || die "could not write to $work"
 printf 'announced %s\ncount %s\nending %s\npackages %s\n' "$need" "$count" "$ending" "$packages"
-printf 'machine %s\n' "$(cat /etc/machine-id 2>/dev/null)"
+${machineLineShell()}
 for tool in tar gzip openssl; do printf 'tool %s: %s\n' $tool "$($tool $([ $tool = openssl ] && echo version || echo --version) 2>/dev/null | head -n 1)"; done
 printf 'tool kernel: %s\n' "$(uname -r)"
 sed -n 's/^PRETTY_NAME=/tool system: /p' /etc/os-release 2>/dev/null
@@ -206,7 +209,7 @@ export interface PreparedArchive {
   readonly count: number;
   readonly ending: "tar" | "tar.gz";
   readonly packages: number;
-  readonly machineId: string;
+  readonly machine: MachineIdentity;
   /** Tool versions, such as `tar: tar (GNU tar) 1.34`. */
   readonly tools: readonly string[];
   readonly absent: readonly string[];
@@ -223,7 +226,7 @@ export function parsePreparedArchive(stdout: string): PreparedArchive {
     count: requireNumber(fields, "count"),
     ending: fields.get("ending")?.[0] === "tar" ? "tar" : "tar.gz",
     packages: requireNumber(fields, "packages"),
-    machineId: fields.get("machine")?.[0] ?? "",
+    machine: parseMachineLine(stdout),
     tools: fields.get("tool") ?? [],
     absent: fields.get("absent") ?? [],
     unreadable: fields.get("unreadable") ?? [],

@@ -1,6 +1,8 @@
 /** The script that destroys a host's credentials, and the commands for doing it manually. */
 import { splitIntoChunks } from "../../formats/collections.ts";
+import type { MachineIdentity } from "../../formats/machines.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
+import { machineLineShell } from "../host/probe.ts";
 import type { FoundCredential, HashedFile } from "./facts.ts";
 import { localPathsShell } from "./local-paths-shell.ts";
 import type { Credential, CredentialHandling } from "./table.ts";
@@ -37,14 +39,14 @@ destroy_in_home() (
 
 /**
  * Destroys each file if it is on a local file system and its hash is unchanged. Safe to run twice. Errors go to stderr.
- * @param machineId the expected machine id; on any other machine the script does nothing and exits with 3
+ * @param machine the machine as it was just read; on any other machine the script does nothing and exits with 3
  */
-export function destroyFilesScript(machineId: string, files: readonly HashedFile[], testRoot = ""): string {
+export function destroyFilesScript(machine: MachineIdentity, files: readonly HashedFile[], testRoot = ""): string {
   const systemFiles = files.filter(({ inUserHome }) => !inUserHome);
   const pathsWithHash = (hash: string) => systemFiles.filter(({ sha256 }) => sha256 === hash).map(({ path }) => path);
   return [
     localPathsShell(testRoot),
-    sh`[ "$(head -c 64 etc/machine-id 2>/dev/null)" = ${machineId} ] || { echo "the machine ID has changed, so this is a different machine and no file was destroyed" >&2; exit 3; }`,
+    `${machineLineShell(".")} | grep -qiF ${quote(`machine ${machine.machineId} ${machine.systemUuid ?? ""}`)} || { echo "the machine ID or system UUID has changed, so this is a different machine and no file was destroyed" >&2; exit 3; }`,
     destroyShell,
     ...files.filter(({ inUserHome }) => inUserHome).map(({ sha256, path }) => sh`destroy_in_home ${sha256} ${path}`),
     ...[...new Set(systemFiles.map(({ sha256 }) => sha256))].map((hash) => sh`destroy ${hash} ${pathsWithHash(hash)}`),

@@ -1,6 +1,7 @@
 /** Collects facts from any host: its machine id, certificates, /etc/hosts, and backup copies of edited files. */
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
+import type { MachineIdentity } from "../../formats/machines.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import {
   type RemoteHost,
@@ -10,7 +11,7 @@ import {
   queryOrThrow,
   queryOrUnknown,
 } from "../../remote/host/host.ts";
-import { readLocalMachineId } from "../../remote/machine/local-host.ts";
+import { readLocalMachine } from "../../remote/machine/local-host.ts";
 import { readJournalScript } from "../../remote/record/journal-script.ts";
 import { parseRecordEntry } from "../../remote/record/read.ts";
 import { HostKeyMismatch } from "../../remote/ssh/connect.ts";
@@ -24,6 +25,7 @@ import {
   pendingRequestsProbe,
   secretCertificatesProbe,
 } from "./certificates.ts";
+import { parseMachine } from "./facts.ts";
 import { type FitnessFacts, type FitnessQuery, fitnessProbe, parseFitnessFacts } from "./fitness.ts";
 import { maxFileBytes, withFramedOutput } from "./framed-output.ts";
 import { type HostsFileFacts, hostsFileScript, parseHostsFileFacts } from "./hosts-file.ts";
@@ -41,17 +43,17 @@ import { parseFramedOutput } from "./sections.ts";
 export async function probeMachine(host: RemoteHost): Promise<MachineProbeResult> {
   try {
     const options = { what: "identifying the machine", deadline: 30, limit: 2 ** 16 };
-    return await queryOrThrow(host, withFramedOutput(identityProbe), options, (stdout) => ({
-      machineId: parseFramedOutput(stdout).trimmed("machine-id"),
-    }));
+    return await queryOrThrow(host, withFramedOutput(identityProbe), options, (stdout) =>
+      parseMachine(parseFramedOutput(stdout)),
+    );
   } catch (error) {
     const hasOtherHostKey = error instanceof Error && error.cause instanceof HostKeyMismatch;
     return hasOtherHostKey ? { hasOtherHostKey } : asUnreachable(error);
   }
 }
 
-/** The id of the machine at an address. If its SSH host key has changed, the id is not queried. */
-export type MachineProbeResult = { readonly machineId: string } | { readonly hasOtherHostKey: true } | Unreachable;
+/** The machine at an address. If its SSH host key has changed, it is not queried. */
+export type MachineProbeResult = MachineIdentity | { readonly hasOtherHostKey: true } | Unreachable;
 
 const listingOptions = (what: string) => ({ what: `listing ${what}`, deadline: 90, limit: 2 ** 25 });
 
@@ -73,9 +75,9 @@ export function probeFitness(host: ScriptRunner, query: FitnessQuery): Promise<F
 }
 
 export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {
-  const localMachineId = await readLocalMachineId();
+  const localMachine = await readLocalMachine();
   const options = { what: `reading ${hostsFilePath}`, deadline: 30, limit: 2 * maxFileBytes };
-  return queryHost(host, hostsFileScript(), options, (stdout) => parseHostsFileFacts(stdout, localMachineId));
+  return queryHost(host, hostsFileScript(), options, (stdout) => parseHostsFileFacts(stdout, localMachine));
 }
 
 export function probeCopyTexts(

@@ -1,16 +1,16 @@
 /** Parses the facts that are common to all hosts from a probe's output. */
 import { mayBeSameHost } from "../../formats/addresses.ts";
+import { type MachineIdentity, machineOf } from "../../formats/machines.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { type UnitProperties, parseUnitProperties } from "../../formats/unit-properties.ts";
-import type { Sections } from "./sections.ts";
+import { type Sections, printedBy } from "./sections.ts";
 
-export interface IdentityFacts {
+export interface IdentityFacts extends MachineIdentity {
   readonly hostname: string;
   /** The output of `hostname -f`. Undefined if it was not queried. */
   readonly fullName?: string;
   /** The output of `hostname -I`. Undefined if it was not queried. */
   readonly addresses?: readonly string[];
-  readonly machineId: string;
   /** The time on the host's clock, in seconds since the epoch. */
   readonly time: number;
   /** The offset of the host's clock from the local clock. Undefined if the clocks were not compared. */
@@ -36,9 +36,19 @@ export interface Readiness {
   readonly seen: string;
 }
 
-export const parseIdentity = (sections: Sections): IdentityFacts => ({
+/** A system UUID that cannot be read stays unknown, so the machine is not confirmed as one that had a UUID. */
+export const parseMachine = (sections: Sections): Omit<IdentityFacts, "time"> => ({
+  ...machineOf(sections.text("machine-id"), printedBy(sections.get("system-uuid"))),
   hostname: sections.trimmed("hostname"),
-  machineId: sections.trimmed("machine-id"),
+});
+
+export function parseMachineLine(stdout: string): MachineIdentity {
+  const [, machineId = "", uuid] = /^machine ([0-9a-f]{0,64})\r?(?: (.*))?$/m.exec(stdout) ?? [];
+  return machineOf(machineId, uuid);
+}
+
+export const parseIdentity = (sections: Sections): IdentityFacts => ({
+  ...parseMachine(sections),
   time: sections.number("time"),
 });
 

@@ -2,9 +2,12 @@
 import { ownValue } from "../../formats/collections.ts";
 import type { FileFacts, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
+import { type MachineIdentity, isSameMachine } from "../../formats/machines.ts";
 import { sh } from "../../formats/text/quote.ts";
 import type { FileMention } from "../leftovers/host-files.ts";
+import { parseMachine } from "./facts.ts";
 import { withFramedOutput } from "./framed-output.ts";
+import { machineProbe } from "./probe.ts";
 import { parseFramedOutput } from "./sections.ts";
 
 export interface HostsFileFacts {
@@ -51,7 +54,7 @@ export const hostsFileScript = (testRoot = ""): string =>
 real=$(readlink -f -- "$root${hostsFilePath}") || real=$root${hostsFilePath}
 value path "\${real#"$root"}"
 file hosts "$real"
-file machine-id "$root/etc/machine-id"
+${machineProbe('"$root"')}
 owner() {
   if [ ! -e "$root/etc/cloud/cloud-init.disabled" ] &&
     if_present grep -ahE '^manage_etc_hosts *:' "$root/etc/cloud/cloud.cfg" "$root"/etc/cloud/cloud.cfg.d/*.cfg "$root/var/lib/cloud/instance/cloud-config.txt" |
@@ -78,7 +81,7 @@ export function findManagerComment(text: string): string | undefined {
   return manager && `a comment in /etc/hosts says that ${manager} manages the file`;
 }
 
-export function parseHostsFileFacts(stdout: string, localMachineId = ""): HostsFileFacts {
+export function parseHostsFileFacts(stdout: string, localMachine?: MachineIdentity): HostsFileFacts {
   const sections = parseFramedOutput(stdout);
   const [resolvedPath, reasonCode] = [sections.trimmed("path"), sections.trimmed("owner")];
   const path = /^\/[\x21-\x7e]{1,400}$/.test(resolvedPath) ? resolvedPath : hostsFilePath;
@@ -92,6 +95,6 @@ export function parseHostsFileFacts(stdout: string, localMachineId = ""): HostsF
         : undefined;
   const file = (readError === undefined ? sections.file("hosts", path) : undefined) ?? { path, text: "", sha256: "" };
   const readOnly = readError ?? ownValue(readOnlyReasons, reasonCode) ?? findManagerComment(file.text);
-  const isThisMachine = localMachineId !== "" && sections.trimmed("machine-id") === localMachineId;
+  const isThisMachine = localMachine !== undefined && isSameMachine(parseMachine(sections), localMachine);
   return { file, ...(readOnly !== undefined && { readOnly }), ...(isThisMachine && { isThisMachine }) };
 }

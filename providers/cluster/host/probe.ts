@@ -1,13 +1,22 @@
 /** Shell code that the probes of all host types share. */
 import { isIpLiteral, defaultApiPort } from "../../formats/addresses.ts";
+import { machineIdPath, systemUuidPath } from "../../formats/machines.ts";
 import { quote } from "../../formats/text/quote.ts";
 import { masterPaths } from "../paths.ts";
 
+/** The sections for `parseMachine`. @param root shell text to put before each path */
+export const machineProbe = (root = ""): string => `part hostname hostname
+file machine-id ${root}${machineIdPath}
+file system-uuid ${root}${systemUuidPath}`;
+
 export const identityProbe = `
-part hostname hostname
-file machine-id /etc/machine-id
+${machineProbe()}
 part time date +%s
 `;
+
+/** Prints the line for `parseMachineLine`, in a script without sections. @param root as for `machineProbe` */
+export const machineLineShell = (root = ""): string =>
+  String.raw`printf 'machine %s %s\n' "$(head -c 64 ${root}${machineIdPath} 2>/dev/null)" "$(head -c 36 ${root}${systemUuidPath} 2>/dev/null)"`;
 
 /** `api_port` prints the port of a master's API, taken from `servingInfo.bindAddress`. The default is 8443. */
 export const apiPortShell = `

@@ -1,6 +1,7 @@
 /** Collects the facts of a master, an etcd host or a leaving node. */
 import { type Unreachable, isReachable, orUnreachable } from "../../formats/facts.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
+import { parseMachine } from "../host/facts.ts";
 import { maxFileBytes } from "../host/framed-output.ts";
 import { type OnUnknown, parseFramedOutput } from "../host/sections.ts";
 import { type MasterFacts, parseMasterFacts } from "./facts.ts";
@@ -20,7 +21,7 @@ export async function probeMaster(
     parseMasterFacts((output = stdout), onUnknown),
   );
   if (isReachable(facts)) return facts;
-  // The machine id can still prove that another machine, without systemd for example, has this address.
-  const answered = orUnreachable(() => ({ machineId: parseFramedOutput(output).trimmed("machine-id") }));
+  // The identity can still prove that another machine, without systemd for example, has this address.
+  const answered = orUnreachable(() => ({ machine: parseMachine(parseFramedOutput(output)) }));
   return isReachable(answered) ? { ...facts, answered } : facts;
 }

@@ -4,19 +4,25 @@ import { hostEgressSchema } from "../../cluster/api/egress.ts";
 import { labelsAndTaintsSchema } from "../../cluster/api/node-labels.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
+import { machineSchema, wellFormedMachine } from "../../formats/machines.ts";
 import { loginFields } from "../../formats/settings.ts";
 
-/** The version of the state format. `migrate.ts` converts formats 1 and 2. */
-export const ledgerVersion = 3;
+/** The version of the state format. `migrate.ts` converts formats 1 and 2, and the schemas here accept format 3. */
+export const ledgerVersion = 4;
 
 const hexIdSchema = z.string().regex(/^[0-9a-f]{1,64}$/);
 /** A time in seconds since the epoch. */
 export const timeSchema = z.string().regex(/^\d{1,12}$/);
 export const rolesSchema = z.array(z.enum(["master", "etcd", "node"])).readonly();
 
+/** Up to format 3, only a machine's id was stored. The next `up` adds the other facts. */
+const storedMachineSchema = z.preprocess(
+  (stored) => (typeof stored === "string" ? { machineId: stored } : stored),
+  machineSchema,
+);
+
 export const identitySchema = z.object({
-  /** The content of /etc/machine-id. */
-  machine: hexIdSchema.optional(),
+  machine: storedMachineSchema.refine((machine) => wellFormedMachine(machine) !== undefined).optional(),
   /** The id of the host's etcd member. */
   member: hexIdSchema.optional(),
   /** The creation time of the host's Node. */
@@ -31,8 +37,8 @@ export const nodeBindingSchema = z.object({
   created: z.number().optional(),
   /** The Node's names and addresses that no other Node has. */
   others: z.array(z.string()).optional(),
-  /** The machine id that the kubelet reported. */
-  machine: z.string().optional(),
+  /** The machine that the kubelet reported. */
+  machine: storedMachineSchema.optional(),
   logIn: z.object(loginFields).optional(),
 });
 
@@ -92,8 +98,8 @@ export const returnSchema = z.object({
   left: timeSchema,
   /** True if the retirement had removed the master's etcd member (or its Node, if it had no member). */
   wasOut: z.boolean(),
-  /** The content of the master's /etc/machine-id. Empty if it was never read. */
-  machine: z.string(),
+  /** The only machine on which the master may be restored. Its id is empty if it was never read. */
+  machine: storedMachineSchema,
   /** The labels and taints that the Node had before the retirement. */
   marks: labelsAndTaintsSchema.optional(),
   /** The egress settings that the HostSubnet had before the retirement. */
@@ -130,7 +136,7 @@ const hostRecordSchema = z.object({
 });
 
 export const ledgerSchema = z.object({
-  version: z.literal(ledgerVersion),
+  version: z.literal([3, ledgerVersion]).transform((): typeof ledgerVersion => ledgerVersion),
   hosts: z.record(z.string(), hostRecordSchema),
 });
 

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { labelsAndTaintsSchema } from "../../cluster/api/node-labels.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { machineOf } from "../../formats/machines.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import {
   type Identity,
@@ -94,7 +95,12 @@ function masterOperations(keys: LegacyKeys, { masters }: DeclaredAddresses): Ope
       };
     const left = keys.begunReturns[name]?.left ?? keys.lastReturn[name];
     if (left === undefined) return undefined;
-    const { anew, ...stored } = keys.begunReturns[name] ?? { anew: undefined, left, wasOut: true, machine: "" };
+    const { anew, ...stored } = keys.begunReturns[name] ?? {
+      anew: undefined,
+      left,
+      wasOut: true,
+      machine: machineOf(""),
+    };
     const source = anew === true ? "archive" : "disk";
     return { ...migratedFields(name in keys.begunReturns, "return", name, left), ...joinFields, source, ...stored };
   });

@@ -2,6 +2,7 @@
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
+import { confirmsMachine } from "../../formats/machines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type Settings, declaredHosts, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { type Ledger, isUnfinished, declaredHostsIn, removalsOn } from "./ledger.ts";
@@ -37,7 +38,7 @@ export const deletedNodes = ({ hosts }: Ledger, { nodes }: Pick<Settings, "nodes
 export const deletedEtcdHosts = (ledger: Ledger, { etcd }: Pick<Settings, "etcd">): HostAddresses =>
   filterKeys(declaredHostsIn(ledger, "etcd"), (name) => !(name in etcd.hosts));
 
-/** Returns the machine id prefixes from the host's `machine-changed` entries in the `acknowledge` setting. */
+/** Returns what follows the name in the host's `machine-changed` entries in the `acknowledge` setting. */
 export function acknowledgedMachines(name: string, { acknowledge }: Pick<Settings, "acknowledge">): string[] {
   const prefix = `machine-changed:${name}:`;
   return acknowledge.filter((entry) => entry.startsWith(prefix)).map((entry) => entry.slice(prefix.length));
@@ -53,8 +54,8 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
   const added = addedMasters(ledger, settings);
   const [masterRemovals, memberRemovals] = [removalsOn(ledger, "master"), removalsOn(ledger, "etcd")];
   const isReplaced = (name: string): boolean => {
-    const [ids, knownMachineId] = [acknowledgedMachines(name, settings), ledger.hosts[name]?.identity?.machine ?? ""];
-    return !added.includes(name) && ids.length > 0 && !ids.some((id) => knownMachineId.startsWith(id));
+    const [ids, known] = [acknowledgedMachines(name, settings), ledger.hosts[name]?.identity?.machine];
+    return !added.includes(name) && ids.length > 0 && !ids.some((id) => known && confirmsMachine(id, known));
   };
   const losesMember = (name: string): boolean =>
     !added.includes(name) && !(name in memberRemovals) && ledger.hosts[name]?.identity?.member !== undefined;

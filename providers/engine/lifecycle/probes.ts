@@ -27,6 +27,7 @@ import type { ArchiveState, LocalBackup } from "../../formats/archive-entries.ts
 import type { BackupKind } from "../../formats/backup-names.ts";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
+import type { MachineIdentity } from "../../formats/machines.ts";
 import type { Settings } from "../../formats/settings.ts";
 import type { RemoteHost, ScriptRunner } from "../../remote/host/host.ts";
 import type { KnownHosts, ReturningMaster } from "../model/change-hosts.ts";
@@ -113,8 +114,8 @@ export interface LocalProbes {
   local(context: ProbeContext): Promise<LocalFacts>;
   /** Finds the host's intact backup archives that contain a CA, newest first. */
   archivedCas(folder: string, host: string): Promise<ArchivedCa[]>;
-  /** Returns the kinds of which the host has an intact backup. With `machineId`, another machine's do not count. */
-  verifiedBackups(folder: string, host: string, machineId: string | undefined): Promise<BackupKind[]>;
+  /** Returns the kinds of which the host has an intact backup. With `machine`, another machine's do not count. */
+  verifiedBackups(folder: string, host: string, machine: MachineIdentity | undefined): Promise<BackupKind[]>;
   /** Checks for an intact etcd snapshot from one of these hosts. The times are in milliseconds since the epoch. */
   hasSnapshotBetween(folder: string, hosts: readonly string[], from: number, to: number): Promise<boolean>;
   /** Reads the log of earlier runs in `folder`, to find out whether the last `up` finished. */

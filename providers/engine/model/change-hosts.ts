@@ -3,6 +3,7 @@ import type { HostEgress } from "../../cluster/api/egress.ts";
 import type { LabelsAndTaints } from "../../cluster/api/node-labels.ts";
 import { mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
+import type { MachineIdentity } from "../../formats/machines.ts";
 import { type ClusterHost, type Role, addressesOf, hasRole, withRole } from "../../formats/roles.ts";
 import type { LogInSettings } from "../../formats/settings.ts";
 import type { NodeBinding } from "../ledger/ledger.ts";
@@ -30,8 +31,8 @@ export interface ChangeHost {
   /** Set if the host's etcd member is acknowledged as down. The host then lacks the role `etcd`. */
   readonly isMemberDown?: true;
   readonly isAdoptedLater?: true;
-  /** The stored machine id of a host that is being retired, used to detect a different machine at its address. */
-  readonly machine?: string;
+  /** The stored machine of a host that is being retired, used to detect a different machine at its address. */
+  readonly machine?: MachineIdentity;
   readonly names?: HostNames;
   readonly logIn?: LogInSettings;
 }
@@ -78,7 +79,7 @@ export interface HostNames {
 export interface ReturningMaster extends ClusterHost {
   readonly left: string;
   readonly wasOut: boolean;
-  readonly machine: string;
+  readonly machine: MachineIdentity;
   readonly marks?: LabelsAndTaints | undefined;
   readonly egress?: HostEgress | undefined;
   /** Set if the machine is freshly installed, so the master's files are restored from a backup. */

@@ -5,9 +5,9 @@ import { type MasterFacts, isFreshInstall } from "../../cluster/master/facts.ts"
 import { apiPod } from "../../cluster/paths.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
+import { describeMachineChange } from "../../formats/machines.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { leavesAs, leavingHosts, leavingNodes, retiredNodeBindings, retiringHosts } from "./change-hosts.ts";
-import { describeMachineChange } from "./identity.ts";
 import { hasMember, matchingMembers, stayingEtcd } from "./members.ts";
 import { isLeavingNode, leavingNodeNames } from "./nodes.ts";
 import type { Change, KnownIdentities, World } from "./world.ts";
@@ -27,9 +27,9 @@ function whyForeignMachine(name: string, world: World, change: Change, knownIds:
   const facts = world.hosts[name];
   const isNode = isLeavingNode(name, change);
   const address = (isNode ? leavingNodes(change) : leavingHosts(change))[name]?.address ?? name;
-  const machineId = isReachable(facts) ? facts.identity.machineId : (facts?.answered?.machineId ?? "");
+  const machine = isReachable(facts) ? facts.identity : facts?.answered?.machine;
   const mismatch =
-    describeMachineChange(machineId, (isNode ? retiredNodeBindings(change) : knownIds)[name]?.machine) ??
+    describeMachineChange(machine, (isNode ? retiredNodeBindings(change) : knownIds)[name]?.machine) ??
     (isNode && isReachable(facts) ? describeOtherNode(name, facts, world, change) : undefined);
   if (mismatch !== undefined)
     return `${name} no longer responds at ${address}. A different machine now responds there: ${mismatch}.`;
@@ -42,7 +42,7 @@ function whyForeignMachine(name: string, world: World, change: Change, knownIds:
       ? `The machine at the address of ${name} (${address}) now runs etcd for a different cluster. Do not stop the other cluster's etcd.`
       : undefined;
   }
-  // An equal machine id does not prove that this is the same machine, because clones of one image share their id.
+  // The machine may have been given another use, or be a clone that the stored identity does not tell apart.
   if (isFreshInstall(facts) && facts.listeners.length > 0)
     return `The machine at ${address} responds, but it is no longer the master ${name}. It has no master configuration, and other services use the control plane ports. The original master may be permanently gone.`;
   return areServicesStopped(facts) || isKnownToCluster(name, world, change)
@@ -63,7 +63,7 @@ function isKnownToCluster(name: string, world: World, change: Change): boolean {
   return members.length > 0 || node !== undefined || isApiEndpoint;
 }
 
-/** Clones of one image share their machine id, so a leaving node's host name is compared too. */
+/** A node's stored identity comes from its kubelet and has no host name, so the names of the Nodes stand in for it. */
 function describeOtherNode(name: string, { identity }: MasterFacts, world: World, change: Change): string | undefined {
   const matchingNodes = nodesMatchingHostName(identity, world);
   const isAnotherNode = matchingNodes.length > 0 && !matchingNodes.some((node) => node.name === name);

@@ -5,6 +5,7 @@ import { etcdPod } from "../../cluster/paths.ts";
 import { addressMatcher, canonicalAddress, defaultApiPort } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
+import { describeMachineChange } from "../../formats/machines.ts";
 import { type ClusterHost, type ClusterHosts, hasRole, withoutEtcdRole } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { withMembersMarkedDown, withStaying } from "./change-edits.ts";
@@ -22,7 +23,7 @@ import {
   stayingHosts,
   staysAs,
 } from "./change-hosts.ts";
-import { describeMachineChange, allEtcdHosts, identityOf } from "./identity.ts";
+import { allEtcdHosts, identityOf } from "./identity.ts";
 import { withNamesOfNodes } from "./nodes.ts";
 import { type Change, type World, memberDownRisk } from "./world.ts";
 
@@ -109,7 +110,7 @@ function factsIfSameMachine({ hosts }: HostsAndCluster, change: Change, name: st
   if (facts === undefined) return undefined;
   const isMaster =
     staysAs(name, change, "master") || leavesAs(name, change, "master") || name in returningMasters(change);
-  const isDifferent = describeMachineChange(facts.identity.machineId, change.hosts[name]?.machine) !== undefined;
+  const isDifferent = describeMachineChange(facts.identity, change.hosts[name]?.machine) !== undefined;
   return isDifferent || (isMaster && isFreshInstall(facts)) ? undefined : facts;
 }
 

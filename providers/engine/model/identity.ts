@@ -36,9 +36,3 @@ export const nodesBeingRemoved = (change: KnownHosts): ReadonlySet<string> =>
 
 export const nodeNamesByHost = (names: readonly string[], change: KnownHosts): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, nodeNameOf(name, change)]));
-
-/** Describes a changed machine id. Returns undefined unless both ids are known and differ. */
-export const describeMachineChange = (id: string, oldId: string | undefined): string | undefined =>
-  oldId !== undefined && /^[0-9a-f]+$/.test(id) && id !== oldId
-    ? `its machine id is ${id} instead of ${oldId}`
-    : undefined;

@@ -1,7 +1,9 @@
 /** Runs scripts on the local machine. Each gets its own process group, so that its children can be killed too. */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
+import { hostname } from "node:os";
 import { filterKeys } from "../../formats/collections.ts";
+import { type MachineIdentity, machineIdPath, machineOf, systemUuidPath } from "../../formats/machines.ts";
 import { faultAfterSend, localFaultKinds, withCommandFault } from "../fault-injection/inject.ts";
 import { RemoteError } from "../host/errors.ts";
 import {
@@ -20,8 +22,11 @@ const killGraceMs = 10_000;
 export const envWithoutSecrets = (): Record<string, string | undefined> =>
   filterKeys(process.env, (name) => !/^(?:PULUMI|OPENSHIFT_MASTERS)_/.test(name));
 
-export const readLocalMachineId = async (): Promise<string> =>
-  (await readFile("/etc/machine-id", "utf8").catch(() => "")).trim();
+/** Only root can read the system UUID, so for other users the host name tells this machine from its clones. */
+export async function readLocalMachine(): Promise<MachineIdentity> {
+  const read = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");
+  return { ...machineOf(await read(machineIdPath), await read(systemUuidPath)), hostname: hostname() };
+}
 
 export const localRunner: ScriptRunner = {
   name: "this machine",

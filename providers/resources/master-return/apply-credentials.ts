@@ -7,7 +7,9 @@ import { maxCredentialBytes } from "../../cluster/credentials/paths.ts";
 import { restoreInHomeScript } from "../../cluster/credentials/restore-scripts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import { returningHosts } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
+import { whyNotSameMachine } from "../../formats/machines.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { formatSkippedKubeconfigs } from "./plan-host.ts";
@@ -23,11 +25,12 @@ export async function restoreCredentials(
   const backup = await readBackup(step.archive, decryptionOptionsFor(change.settings.backup.identity));
   const archivedFiles = await readVerifiedFiles(backup, step.paths, change.settings, maxCredentialBytes);
   const systemFiles = archivedFiles.filter((file) => !isHomeFolderFile(file));
-  const { machineId, files, differences } = await locateOnHost(host, systemFiles, root);
-  if (machineId !== backup.machineId)
+  const { machine, files, differences } = await locateOnHost(host, systemFiles, root);
+  const doubt = whyNotSameMachine(machine, returningHosts(change)[step.host]?.machine ?? backup.machine);
+  if (doubt !== undefined)
     throw new Refusal("restore-other-machine", {
       summary: `The backup of ${step.host} was taken on a different machine.`,
-      details: `The machine id recorded in ${step.archive} differs from the id of the machine that now answers as ${step.host}. No credentials were restored.`,
+      details: `The machine that now answers as ${step.host} is not the expected one: ${doubt}. No credentials were restored.`,
       fix: `Check that the address of ${step.host} leads to the right machine.`,
     });
   await restoreFiles(host, {

@@ -13,11 +13,13 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
+import { ifReachable } from "../../formats/facts.ts";
+import { type MachineIdentity, isSameMachine, machineSchema } from "../../formats/machines.ts";
 import { ExplainedError, verbatim } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, lastLines, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { readLocalMachineId } from "../../remote/machine/local-host.ts";
+import { readLocalMachine } from "../../remote/machine/local-host.ts";
 
 /** The maximum number of files that one command destroys. Files with identical contents count as one. */
 const filesPerCommand = 50;
@@ -73,26 +75,22 @@ export async function destroyCredentials(
     );
 }
 
-/** Returns the host's machine id. @throws Refusal if its credentials must not be destroyed */
+/** Returns the host's machine. @throws Refusal if its credentials must not be destroyed */
 async function requireSafeToDestroy(
   { session, sharedFacts, change: wanted }: StepContext,
   name: string,
-): Promise<string> {
+): Promise<MachineIdentity> {
   session.forget();
   const { world, change } = await session.collectFacts(wanted);
-  const localMachineId = await readLocalMachineId();
+  const localMachine = await readLocalMachine();
   const reason = findReasonNotToDestroy(name, {
     world,
     change,
     lastUpIdentities: sharedFacts.identities,
-    localMachineId,
+    localMachine,
   });
-  const machine = sharedFacts.identities[name]?.machine;
-  if (reason !== undefined || machine === undefined)
-    throw shredRefusal(
-      name,
-      reason ?? "no earlier run recorded the host's machine id. Without that id, this could be the wrong machine",
-    );
+  const machine = ifReachable(world.hosts[name])?.identity;
+  if (reason !== undefined || machine === undefined) throw shredRefusal(name, reason ?? "the host is unreachable");
   return machine;
 }
 
@@ -140,7 +138,7 @@ const remainingFilesError = (
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const archiveManifestSchema = z.object({
   host: z.string(),
-  machineId: z.string(),
+  ...machineSchema.shape,
   sha256,
   takenAt: z.iso.datetime(),
   entries: z.array(
@@ -170,13 +168,13 @@ interface CandidateArchive {
  */
 export async function findArchivedFiles(
   folder: string,
-  { name, machine }: { readonly name: string; readonly machine: string },
+  { name, machine }: { readonly name: string; readonly machine: MachineIdentity },
   wanted: ReadonlySet<string>,
 ): Promise<ReadonlySet<string> | undefined> {
   const candidates: CandidateArchive[] = [];
   for (const archive of await tarArchivesIn(folder)) {
     const { data } = archiveManifestSchema.safeParse(await readManifest(archive));
-    if (data?.host !== name || data.machineId !== machine) continue;
+    if (data?.host !== name || !isSameMachine(machine, data)) continue;
     // Skip an encrypted archive if its manifest lacks the encrypted file's hash, which is needed to check the archive.
     if (data.encrypted !== undefined && data.stored === undefined) continue;
     const fileIds = restorableFileIds(data.entries).filter((key) => wanted.has(key));

@@ -496,9 +496,9 @@ test("the comparison returns the host's machine id, and changes nothing", async 
   const archive = await packed(tree());
   const was = walk(root);
   const backup = await readBackup(archive, {});
-  assert.equal(backup.machineId, machineId);
+  assert.equal(backup.machine?.machineId, machineId);
   const { chosen } = chooseEntries(backup.entries, { files: [], skipLinks: false });
-  assert.equal((await probeFiles(host, chosen, root)).machineId, machineId);
+  assert.equal((await probeFiles(host, chosen, root)).machine.machineId, machineId);
   assert.equal(walk(root), was);
   assert.ok(!existsSync(folder));
   assert.equal(restoreFileNames(chosen[0]?.path ?? "", run).folder, dirname(chosen[0]?.path ?? ""));

@@ -229,10 +229,10 @@ test("the services to restart are derived from the paths", () => {
 test("a host's output is parsed strictly", () => {
   const sum = "c".repeat(64);
   const machine = "0123456789abcdef0123456789abcdef";
-  const { machineId, seen } = parseFileStats(
-    `machine ${machine}\n1 file 600 0 0 ${sum}\n0 folder 755 1 2\n2 absent\n`,
-    3,
-  );
+  const {
+    machine: { machineId },
+    seen,
+  } = parseFileStats(`machine ${machine}\n1 file 600 0 0 ${sum}\n0 folder 755 1 2\n2 absent\n`, 3);
   assert.equal(machineId, machine);
   assert.deepEqual(seen, [
     { is: "folder", mode: "755", uid: 1, gid: 2 },

@@ -51,7 +51,7 @@ const refusals = (state: World, requested: Change, was: KnownIdentities = known)
 describe("the stored identities", () => {
   it("have the machine ids of masters and load balancers, and the members and Nodes of masters", () => {
     assert.deepEqual(known[master(1)], { machine: machineOf(world, 1), member: memberIdOf(1), node });
-    assert.match(known[lb0]?.machine ?? "", /^[0-9a-f]{32}$/);
+    assert.match(known[lb0]?.machine?.machineId ?? "", /^[0-9a-f]{32}$/);
     assert.deepEqual(Object.keys(known).length, 6);
   });
   it("are kept for unreachable and retired hosts", () => {

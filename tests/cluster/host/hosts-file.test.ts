@@ -28,7 +28,7 @@ function readTree(files: Readonly<Record<string, string>>, linkTo?: string): Hos
   if (linkTo !== undefined) symlinkSync(linkTo, join(root, "etc/hosts"));
   const facts = parseHostsFileFacts(
     execFileSync("sh", ["-c", hostsFileScript(root)], { encoding: "utf8", maxBuffer: 2 ** 24 }),
-    ownMachineId,
+    { machineId: ownMachineId },
   );
   assert.ok(isReachable(facts));
   return facts;

@@ -158,7 +158,7 @@ describe("a returning master and the [etcd] group", () => {
         atRest,
         filterKeys(stayingHosts(atRest), (name) => name !== m2),
       ),
-      { [m2]: { address: masterAddress(2), roles, left: "1", wasOut: true, machine: "" } },
+      { [m2]: { address: masterAddress(2), roles, left: "1", wasOut: true, machine: { machineId: "" } } },
     );
   const [withMember, withoutMember] = [returning("master", "etcd", "node"), returning("master", "node")];
   const masters = { ...atRest.settings.masters, [m2]: { address: masterAddress(2), etcd: false as const } };

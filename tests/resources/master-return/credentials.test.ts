@@ -42,7 +42,13 @@ async function missingOn(name: string, isLinked = false): ReturnType<typeof coll
     symlinkSync("moved", tree.path("/etc/origin/master"));
   }
   const session = { settings, archive: folder, host: () => tree.remote() };
-  const returning = { address: "10.0.0.1", roles: ["master"], left: "1", wasOut: true, machine: "ab" } as const;
+  const returning = {
+    address: "10.0.0.1",
+    roles: ["master"],
+    left: "1",
+    wasOut: true,
+    machine: { machineId: "ab" },
+  } as const;
   try {
     return await collectCredentials(session as unknown as FactSource, name, returning, tree.root);
   } finally {

@@ -24,7 +24,13 @@ test("the newest variables are moved back, and the variables of other hosts are 
     for (const each of files) writeFileSync(join(folder, "host_vars", name, each), `age: ${at}\n`);
     utimesSync(join(folder, "host_vars", name), 1000 + at, 1000 + at);
   }
-  const back = { address: masterAddress(3), roles: ["master", "node"], left: "1", wasOut: true, machine: "" } as const;
+  const back = {
+    address: masterAddress(3),
+    roles: ["master", "node"],
+    left: "1",
+    wasOut: true,
+    machine: { machineId: "" },
+  } as const;
   const change: Change = withReturning(changeWithout(3, []), { [master(3)]: back });
   const planned = async () => {
     const inventory = await probeInventory(localRunner, join(folder, "hosts"), "master-3");

@@ -198,7 +198,10 @@ describe("restoring the archive", () => {
       root,
     );
     const host = connections.host({ name, address: "127.0.0.1" });
-    return { root, unpack: (id: string) => unpackMaster(host, due, { settings, machine: id, run: "1-a", root }) };
+    return {
+      root,
+      unpack: (id: string) => unpackMaster(host, due, { settings, machine: { machineId: id }, run: "1-a", root }),
+    };
   }
 
   it("restores modes and links, disables the manifests, omits hardware and SDN state, and is safe to repeat", async () => {

@@ -14,6 +14,7 @@ import { destroyableCredentials } from "../../../providers/cluster/credentials/t
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
 import { ifKnown } from "../../../providers/formats/facts.ts";
+import { machineOf } from "../../../providers/formats/machines.ts";
 import { restoreCredentials } from "../../../providers/resources/master-return/apply-credentials.ts";
 import { shells } from "../../support/fake-host.ts";
 import { changeWithout, master } from "../../support/world.ts";
@@ -76,8 +77,14 @@ async function retire(shell = "dash") {
   const about = { host: name, machineId: machine, takenAt: "2025-01-01T00:00:00.000Z", paths, entries };
   writeFileSync(manifestPath(archive), JSON.stringify({ ...about, sha256: await hashFile(archive) }));
   const files = await probeDestroyableFiles(host, destroyableCredentials(name, "/backup"), tree.root);
-  await tree.run(destroyFilesScript(machine, files, tree.root), shell);
-  const returning = { address: "10.0.0.1", roles: ["master"], left: "1", wasOut: true, machine } as const;
+  await tree.run(destroyFilesScript(machineOf(machine), files, tree.root), shell);
+  const returning = {
+    address: "10.0.0.1",
+    roles: ["master"],
+    left: "1",
+    wasOut: true,
+    machine: machineOf(machine),
+  } as const;
   const collectFacts = async () => ifKnown(await collectCredentials(context.session, name, returning, tree.root));
   const restore = (missing: readonly string[] = []) =>
     restoreCredentials(context, { host: name, archive, paths: missing }, tree.root);

@@ -25,6 +25,7 @@ import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, KnownIdentities, World } from "../../../providers/engine/model/world.ts";
 import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { machineOf } from "../../../providers/formats/machines.ts";
 import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
@@ -61,7 +62,7 @@ const retiredChange = declaredResources(retirementChain, change.settings)
   );
 const facts = retiredChange.hosts[name];
 const machine = isReachable(facts) ? facts.identity.machineId : assert.fail("not reachable");
-const identities: KnownIdentities = { [name]: { machine } };
+const identities: KnownIdentities = { [name]: { machine: machineOf(machine) } };
 
 /** Files on the fake host, by their paths below the temporary folder. */
 const saved = {
@@ -171,7 +172,7 @@ describe("on the host", () => {
   });
   it("the next run finishes after a kill", async () => {
     const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
-    await host.run(destroyFilesScript(machine, files.slice(0, 3), root()));
+    await host.run(destroyFilesScript(machineOf(machine), files.slice(0, 3), root()));
     assert.ok(there(saved).length > 0 && there(saved).length < Object.keys(saved).length);
     await destroy();
     assert.deepEqual(there(saved), []);
@@ -201,13 +202,13 @@ describe("on the host", () => {
     it(`with ${shell}, changes nothing on another machine or if the content differs`, async () => {
       const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()), shell)).stdout, table) ?? [];
       assert.equal(files.length, 12);
-      const other = await host.run(destroyFilesScript("0".repeat(32), files, root()), shell);
+      const other = await host.run(destroyFilesScript(machineOf("0".repeat(32)), files, root()), shell);
       assert.deepEqual(
         [other.code, other.stderr],
         [3, "the machine ID has changed, so this is a different machine and no file was destroyed\n"],
       );
       const changed = files.map(({ path }) => ({ path, sha256: sha256("before") }));
-      assert.deepEqual(await host.run(destroyFilesScript(machine, changed, root()), shell), {
+      assert.deepEqual(await host.run(destroyFilesScript(machineOf(machine), changed, root()), shell), {
         code: 0,
         stdout: "",
         stderr: "",
@@ -222,14 +223,18 @@ describe("on the host", () => {
   it("a file is kept if its folder has become a network mount since it was listed", async () => {
     const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
     host.file("root/proc/mounts", `${localMounts}nas:/root /root nfs4 rw 0 0\n`);
-    const { stderr } = await host.run(destroyFilesScript(machine, files, root()));
+    const { stderr } = await host.run(destroyFilesScript(machineOf(machine), files, root()));
     assert.deepEqual(there(saved), ["/root/.kube/config"]);
     assert.match(stderr, /^\/root\/\.kube\/config is not on a local file system$/m);
   });
   for (const shell of shells)
     it(`with ${shell}, overwrites a user's file, but not through a link that was created later`, async () => {
       const path = "/home/ops/.kube/config";
-      const script = destroyFilesScript(machine, [{ path, sha256: sha256("same"), inUserHome: true }], root());
+      const script = destroyFilesScript(
+        machineOf(machine),
+        [{ path, sha256: sha256("same"), inUserHome: true }],
+        root(),
+      );
       const victim = host.file("root/opt/config", "same");
       const links = [
         () => symlinkSync(dirname(victim), dirname(at(path))),
@@ -318,9 +323,14 @@ describe("nothing is destroyed", () => {
       "it is another machine",
       retiredChange,
       /a different machine now answers at the address of master-3/,
-      { lastUpIdentities: { [name]: { machine: "ab" } } },
+      { lastUpIdentities: { [name]: { machine: machineOf("ab") } } },
     ],
-    ["pulumi runs on it", retiredChange, /pulumi is running on the retired host itself/, { localMachineId: machine }],
+    [
+      "pulumi runs on it",
+      retiredChange,
+      /pulumi is running on the retired host itself/,
+      { localMachine: machineOf(machine) },
+    ],
     [
       "its address is a declared node's",
       retiredChange,
@@ -368,7 +378,6 @@ describe("nothing is destroyed", () => {
         world,
         change,
         lastUpIdentities: identities,
-        localMachineId: "",
         ...more,
       });
       if (why === undefined) assert.equal(objection, undefined);

@@ -13,6 +13,7 @@ import { remoteHostOf } from "../../../engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../../engine/model/change-hosts.ts";
 import type { Step } from "../../../engine/model/step.ts";
 import { pluralize } from "../../../engine/pages/layout.ts";
+import { type MachineIdentity, whyNotSameMachine } from "../../../formats/machines.ts";
 import type { Settings } from "../../../formats/settings.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../../remote/host/host.ts";
@@ -21,15 +22,15 @@ export async function restoreOnNewMachine(context: StepContext, step: Step<"rest
   const { session, change } = context;
   await unpackMaster(remoteHostOf(context, step.host), step, {
     settings: change.settings,
-    machine: returningHosts(change)[step.host]?.machine ?? "",
+    machine: returningHosts(change)[step.host]?.machine,
     run: session.set,
   });
 }
 
 interface UnpackOptions extends Pick<RestoreRequest, "run" | "root"> {
   readonly settings: Settings;
-  /** The machine id that the host must have. No files are written to any other machine. */
-  readonly machine: string;
+  /** The machine that the host must be. No files are written to any other machine. */
+  readonly machine: MachineIdentity | undefined;
 }
 
 /** Restores a master's archive. The API's manifest is written last, so that the next run repeats a partial restore. */
@@ -46,11 +47,12 @@ export async function unpackMaster(
     settings,
   );
   const entries = entriesToRestore(backup.entries, paths);
-  const { machineId, differences } = await diffAgainstHost(host, entries, root);
-  if (machineId !== machine)
+  const { machine: seen, differences } = await diffAgainstHost(host, entries, root);
+  const doubt = whyNotSameMachine(seen, machine);
+  if (doubt !== undefined)
     throw new Refusal("restore-other-machine", {
       summary: `${host.name} is not the machine that this restore was planned for.`,
-      details: `Its machine id is ${machineId}, but ${machine} was expected. No files were restored.`,
+      details: `No files were restored, because ${doubt}.`,
       fix: `Check that the address of ${host.name} leads to the right machine.`,
     });
   const commonOptions = { backup, folder: posix.join(settings.backup.directory, host.name), run, root };

@@ -2,7 +2,7 @@
 import { editedInventory, leavesAsNode, leavingHostVars } from "../actions/inventory/leaving.ts";
 import { inventoryReturnNotes } from "../actions/inventory/plan-return.ts";
 import { findMatchingLines, hostPatterns } from "../cluster/host/patterns.ts";
-import { type InventoryFacts, inventoryPathOf } from "../cluster/inventory/facts.ts";
+import { type InventoryFacts, maxVariableFiles, inventoryPathOf } from "../cluster/inventory/facts.ts";
 import { ignoredFilesWithHosts, renameCommand } from "../cluster/inventory/ignored-files.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../cluster/inventory/variables/files.ts";
 import {
@@ -106,6 +106,8 @@ function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Ch
   if (notRead.length > 0) yield `Ansible ignores these files in the inventory folder: ${truncatedList(notRead, 10)}.`;
   if (unreadableFiles.length > 0)
     yield `Could not check these files in the inventory folder, because they are too large or unreadable: ${truncatedList(unreadableFiles, 10)}. openshift-ansible may read them, so make sure that they list no retired host.`;
+  for (const path of inventory.unsearchedFrom ?? [])
+    yield `The search of group_vars and host_vars for the hosts being retired stopped after ${maxVariableFiles} files, before ${path}. Search the remaining files with \`grep -r\`.`;
   for (const path of inventory.scripts ?? [])
     yield `${path} is a dynamic inventory script, which this program cannot edit. When you retire a host, also remove the host from the script's data source.`;
   if (!noHostLeaves(change)) yield* undefinedIfRefused(() => notesAfterEdit(inventory, world, change)) ?? [];

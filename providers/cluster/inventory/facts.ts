@@ -42,6 +42,8 @@ export interface InventoryFacts extends PartlyKnown {
   readonly movedHostVars?: readonly string[];
   /** The files in `host_vars` and `group_vars` that mention a retiring host, with 1-based line numbers. */
   readonly named?: readonly { readonly path: string; readonly lines: readonly number[] }[];
+  /** For each folder with more than `maxVariableFiles` such files, the first file that was not searched. */
+  readonly unsearchedFrom?: readonly string[];
 }
 
 /** The limits for an inventory folder: the number of files, and their total size. */
@@ -49,7 +51,7 @@ const maxFiles = 100;
 const maxTotalBytes = 4 * maxFileBytes;
 const maxIgnoredFilesBytes = maxFileBytes;
 /** The maximum number of `host_vars` and `group_vars` files to search below one folder. */
-const maxVariableFiles = 500;
+export const maxVariableFiles = 500;
 
 /** Returns the inventory's files in Ansible's order, without the extra files that only openshift-ansible reads. */
 export const inventoryFiles = ({ texts }: InventoryFacts): readonly InventoryFileFacts[] => texts.files;
@@ -127,7 +129,8 @@ in_folders() { for dir in "$beside" ${playbookFolders.join(" ")}; do "$@"; done;
 entries_of() { for entry in "$1"/*; do [ ! -e "$entry" ] || printf '%s\\0' "$entry"; done; }
 hostvars() { entries_of "$dir/host_vars"; }
 aside() { ${exceptUnreadable} ls -dt -- "$dir/host_vars"/retired-[0-9]* | while IFS= read -r aside; do entries_of "$aside"; done; }
-named() { ${exceptUnreadable} find -L "$dir/host_vars" "$dir/group_vars" -type f -size -8192 ! -path '*/host_vars/retired-[0-9]*' | sort | head -n ${maxVariableFiles} | while IFS= read -r file; do
+named() { searched=0; ${exceptUnreadable} find -L "$dir/host_vars" "$dir/group_vars" -type f -size -8192 ! -path '*/host_vars/retired-[0-9]*' | sort | head -n ${maxVariableFiles + 1} | while IFS= read -r file; do
+    searched=$((searched + 1)); [ $searched -le ${maxVariableFiles} ] || { printf 'cut %s\\0' "$file"; break; }
     [ -r "$file" ] || continue
     lines=$(timed 5 grep -aniE -m 50 -e ${quote(pattern)} -- "$file" | cut -d : -f 1 | tr '\\n' ,)
     [ -z "$lines" ] || printf '%s\\0' "$lines $file"
@@ -173,6 +176,7 @@ export function parseInventoryFacts(
     return {
       unreachable: `The folder ${path} has no file that Ansible would read${describeSkipped([...skippedPaths, ...extraFiles.ignoredFiles.map((file) => file.path)])}. Give the path of the inventory file instead of the folder`,
     };
+  const unsearchedFrom = valuesOf("named").flatMap((text) => /^cut (.*)$/s.exec(text)?.[1] ?? []);
   const hashes = files.map(({ sha256 }) => sha256);
   return {
     texts: new InventoryTexts(files, previous, parseVarsFiles(parts, hashes, previous?.varsFiles)),
@@ -186,6 +190,7 @@ export function parseInventoryFacts(
     hostVars: valuesOf("hostvars"),
     ...(valuesOf("aside").length > 0 && { movedHostVars: valuesOf("aside") }),
     named: valuesOf("named").flatMap(parseMatchingLines),
+    ...(unsearchedFrom.length > 0 && { unsearchedFrom }),
   };
 }
 

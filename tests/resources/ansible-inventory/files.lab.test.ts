@@ -395,6 +395,12 @@ describe("host variables next to an inventory", () => {
   const inventory = { ...change.settings.inventory, moveHostVars: true };
   const checkWithAnsible = { ...change, settings: { ...change.settings, inventory } };
 
+  it("are searched up to a limit, and the first file beyond it is reported", async () => {
+    const files = Array.from({ length: 502 }, (_, n) => put(`host_vars/n${1000 + n}`, ""));
+    const facts = await readableInventory(put("hosts", "master-3.example.com\n"), words);
+    assert.deepEqual(facts.unsearchedFrom, [files[500]]);
+  });
+
   it("are found next to a file and in a folder, without collecting their values", async () => {
     const path = put("hosts", "master-3.example.com\n");
     const hostVars = put("host_vars/master-3.example.com/main.yml", "password: canary\nname: master-3.example.com\n");

@@ -168,7 +168,10 @@ export function formatFileDiff({ entry, state, in: changes }: FileDifference): s
 }
 
 /** Daemons load every non-hidden file in these folders. A saved copy of etcd.yaml would start a second etcd. */
-const daemonConfigFolders = /(^|\/)(pods|dnsmasq\.d|anchors|net\.d|network-scripts|[a-z]+\.d)$/;
+const daemonConfigFolders = /(^|\/)(pods|dnsmasq\.d|net\.d|network-scripts|[a-z]+\.d)$/;
+
+/** p11-kit loads hidden files too, from this folder and from `source` itself. A saved CA would stay trusted there. */
+const trustAnchorsFolder = /(?<=(?:^|\/)ca-trust\/)source\/anchors\/(?=[^/]+$)/;
 
 export interface RestoreFileNames {
   /** The restored file's parent folder. All paths in this type are relative to `/`. */
@@ -188,7 +191,7 @@ export function restoreFileNames(path: string, run: string): RestoreFileNames {
   return {
     folder,
     tempPrefix: pathInFolder(`.${name}.restore-`),
-    kept: pathInFolder(`${hiddenPrefix}${name}.before-restore-${run}`),
+    kept: pathInFolder(`${hiddenPrefix}${name}.before-restore-${run}`).replace(trustAnchorsFolder, ""),
   };
 }
 

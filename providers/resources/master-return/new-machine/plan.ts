@@ -39,7 +39,7 @@ export function restoreSteps(host: string, world: World): Step[] {
       title: `restore the master's files from ${archive} (taken ${takenAt}) to the new machine, and verify the files`,
       commands: [`tar -xpf - ${excludeFlags} -C / ${sh`${paths.map((path) => path.slice(1))}`}`],
       notes: [
-        `Owners, modes, links and SELinux labels are restored too. Before a file is overwritten, a copy is saved in the same folder. The static pod manifests go to ${masterPaths.disabled}, so no pod starts yet.`,
+        `Owners, modes, links and SELinux labels are restored too. Before a file is overwritten, a copy is saved as <file>.before-restore-<run>. The static pod manifests go to ${masterPaths.disabled}, so no pod starts yet.`,
       ],
     },
   ];

@@ -1,6 +1,7 @@
 /** The commands that prepare a new machine for the first start of its node service, and the ports to check afterwards. */
 import { sh } from "../../formats/text/quote.ts";
 import { controllersPod, masterPaths } from "../paths.ts";
+import { excluders } from "./prerequisites.ts";
 
 export const reloadUnitsCommand = "systemctl daemon-reload";
 /** With `--no-block`, systemd completes the restart even if the SSH connection is lost. */
@@ -69,12 +70,31 @@ const rootKubeconfigCommand = noteOnFailure(
   `${rootKubeconfig} could not be written`,
 );
 
+const excludersCommand = noteOnFailure(
+  sh`( for name in ${excluders}; do ! command -v "$name" || "$name" exclude || exit; done )`,
+  "the package excluder failed, so `yum update` may upgrade OpenShift or docker",
+);
+
+/** These are only reported. They depend on the machine's disks, and a site may have changed them on purpose. */
+const systemSettingChecks = [
+  noteOnFailure(
+    "! grep -qs ^/ /proc/swaps",
+    "swap is on, but openshift-ansible turns it off (run `swapoff -a`, and comment out the swap lines in /etc/fstab)",
+  ),
+  noteOnFailure(
+    "{ [ -d /var/log/journal ] && grep -qs '^ *RateLimitBurst *=' /etc/systemd/journald.conf /etc/systemd/journald.conf.d/*.conf; }",
+    "the journal is not persistent, or has the low default rate limit (copy /etc/systemd/journald.conf from another master, create /var/log/journal, and restart systemd-journald)",
+  ),
+];
+
 /** Lists the commands that activate restored settings. Docker or CRI-O is last, as a firewall reload drops its rules. */
 export const firstStartCommands = (hasFlannel: boolean): string[] => [
   "! command -v update-ca-trust || update-ca-trust extract",
   "[ ! -f /etc/sysctl.d/99-openshift.conf ] || sysctl -e -p /etc/sysctl.d/99-openshift.conf",
   selinuxBooleansCommand,
   rootKubeconfigCommand,
+  excludersCommand,
+  ...systemSettingChecks,
   startIfConfigured("/etc/tuned/openshift", "tuned.service", "restart"),
   ...["iscsid.service", "multipathd.service"].map((unit) => startIfConfigured("/etc/multipath.conf", unit, "start")),
   "! systemctl -q is-active firewalld.service || firewall-cmd --reload",

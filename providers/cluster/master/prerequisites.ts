@@ -22,11 +22,17 @@ interface MissingSoftware extends Pick<MissingPrerequisites, "packages" | "optio
 
 /** Matches OpenShift's own packages, which must have the same version as on the old machine. */
 const openShiftPackagePattern = /^(?:atomic-openshift|origin)(?:-(?:clients|hyperkube|node|sdn-ovs))?$/;
+/** Each package has a command of the same name, which keeps `yum update` from upgrading OpenShift or docker. */
+export const excluders = ["atomic-openshift", "origin"].flatMap((name) => [
+  `${name}-excluder`,
+  `${name}-docker-excluder`,
+]);
 /** Packages that the node, its network and its volumes need, in any version. */
 const requiredPackages = new Set([
   ...["docker", "cri-o", "cri-tools", "containerd", "conntrack", "conntrack-tools", "dnsmasq", "flannel"],
   ...["iptables-services", "ceph-common", "glusterfs-fuse", "iscsi-initiator-utils", "nfs-utils"],
   ...["device-mapper-multipath", "tuned"],
+  ...excluders,
 ]);
 
 /**

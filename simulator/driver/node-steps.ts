@@ -79,6 +79,7 @@ export const nodeSteps: SimulatedSteps<
   },
   "restore-node": (scope, step) => {
     const node = scope.node(step);
+    if (step.first.some((words) => words.includes("cordon"))) node.unschedulable = true;
     const { labels, taints } = node.marks;
     node.marks = {
       labels: applyMarkCommands(labels, step.first, "label"),
@@ -93,17 +94,17 @@ export const nodeSteps: SimulatedSteps<
     if (patch.includes("unschedulable")) node.unschedulable = false;
     node.returned = /returned":"(\d+)"/.exec(patch)?.[1] ?? "";
   },
-  "start-node-service": (scope, { host, unit, first }) => {
+  "start-node-service": (scope, { host, unit, staysDisabled, first }) => {
     const machine = scope.connect(host);
     if (first?.commands.some((command) => command.includes("flanneld")) === true)
       scope.cluster.startService(machine, "flanneld");
     scope.checkpoint();
     const service = machine.services[unit as Unit];
     if (service !== undefined && isActive(machine, unit as Unit)) service.enabled = true;
-    else scope.cluster.startService(machine, unit as Unit);
+    else scope.cluster.startService(machine, unit as Unit, !staysDisabled);
   },
   "stop-node-service": (scope, { host, unit }) => scope.cluster.stopService(scope.connect(host), unit as Unit),
-  "restart-flannel": (scope, { host }) => scope.cluster.startService(scope.connect(host), "flanneld"),
+  "restart-flannel": (scope, { host }) => scope.cluster.startService(scope.connect(host), "flanneld", false),
   "disable-manifest": (scope, { host, manifest, lease }) => {
     const { cluster } = scope;
     const machine = scope.connect(host);

@@ -30,6 +30,8 @@ interface History {
   isChanging: boolean;
   /** Whether it was ever declared both as a load balancer and as a master or node. Each entry can be deleted alone. */
   hadSharedBalancer?: boolean;
+  /** Whether its Node had a cordon that no run is known to have set. A Node that registers again may get that back. */
+  wasCordoned?: boolean;
 }
 
 export type Histories = Record<number, History>;
@@ -78,6 +80,8 @@ class WatchedMachine {
     history.settled = history.settled.filter((role) => this.declared.includes(role));
     history.turnedOff = history.turnedOff.filter((part) => !this.parts.has(part));
     history.forgotten = history.forgotten.filter((part) => history.turnedOff.includes(part));
+    const isCordonedByRun = history.turnedOff.includes("scheduling") && !history.forgotten.includes("scheduling");
+    history.wasCordoned ||= this.parts.has("Node") && !this.parts.has("scheduling") && !isCordonedByRun;
     this.history = history;
   }
 
@@ -154,6 +158,8 @@ export class Auditor {
 
   #checkLoss(watched: WatchedMachine, part: Part, step: Step): void {
     const kind = kindOfPart(part);
+    const mayCordon = step.do === "restore-node" || watched.mayLose(kind, this.#config.retireNodes === true);
+    if (kind === "scheduling" && watched.history.wasCordoned === true && mayCordon) return;
     if (kind !== "pods") watched.history.turnedOff.push(part);
     if ((kind === "member" || kind === "Node") && !watched.needs("member"))
       for (const broken of brokenGuarantees(this.#cluster, this.#config, watched.machine))
@@ -201,6 +207,7 @@ export class Auditor {
       Object.assign(watched.history, { settled: [...watched.declared], isChanging: false });
       // Restoring a node's entry does not restore the node. The plan only lists what to undo manually.
       if (!watched.declared.includes("masters")) continue;
+      history.wasCordoned = false;
       for (const kind of new Set(watched.history.turnedOff.map(kindOfPart)))
         if (watched.needs(kind)) this.#report(5, `a declared master is left without its ${kind}`, watched);
     }

@@ -90,11 +90,13 @@ export const isShownEtcdStop = (step: Step, shown: readonly Step[]): boolean =>
 
 /** An exception to invariant 5. If the state was lost, an administrator may have removed the part, so a report suffices. */
 export function isReportedMissing(part: Part, host: string, pages: string): boolean {
+  const outOfPools = `haproxy will not list ${host}|${host} has no haproxy server line`;
   const reports: Partial<Record<PartKind, string>> = {
-    controllers: `controllers on ${host} are disabled`,
-    scheduling: `${host} is cordoned`,
+    controllers: `controllers on ${host} are disabled|controllers stay disabled on`,
+    scheduling: `${host} (is|stays) cordoned`,
+    "server line": outOfPools,
     "etcd group": `Add ${host} to the \\[etcd\\] group`,
-    traffic: `On ${balancerOfPart(part) ?? ""}, the server \\S+ in \\S+ \\S+ was disabled at runtime`,
+    traffic: `${outOfPools}|On ${balancerOfPart(part) ?? ""}, the server \\S+ in \\S+ \\S+ was disabled at runtime`,
   };
   const report = reports[kindOfPart(part)];
   return report !== undefined && new RegExp(report).test(pages.replaceAll(/\s+/g, " "));

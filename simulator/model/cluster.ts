@@ -231,8 +231,8 @@ export class Cluster {
   }
 
   /** Enables and starts a unit, or restarts it. */
-  startService(machine: Machine, unit: Unit): void {
-    machine.services[unit] = { enabled: true, since: this.tick() };
+  startService(machine: Machine, unit: Unit, enables = true): void {
+    machine.services[unit] = { enabled: enables || machine.services[unit]?.enabled === true, since: this.tick() };
     if (unit === nodeUnit) this.#registerNode(machine);
     this.settle();
   }

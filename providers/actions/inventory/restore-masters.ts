@@ -1,6 +1,7 @@
 /** Adds missing masters to the inventory's text, using their lines in the backup copies that earlier edits made. */
 import type { InventoryFileFacts } from "../../cluster/inventory/facts.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
+import { etcdGroupList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type MissingEntry, namesOfEntries, wantsNoEtcdMember } from "../../engine/model/inventory.ts";
 import type { Change } from "../../engine/model/world.ts";
@@ -206,6 +207,7 @@ function needsGroupEntry(
   currentTexts: InventoryFileTexts,
   change: Change,
 ): boolean {
+  if (group === "etcd" && wasUnlisted(name, change, etcdGroupList)) return false;
   const hasEtcdMember = staysAs(name, change, "etcd") && !wantsNoEtcdMember(name, change);
   const isWanted =
     missingHosts.some((entry) => entry.name === name && entry.group === group) ||

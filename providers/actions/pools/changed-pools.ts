@@ -8,6 +8,7 @@ import {
   leavingMasters,
   stayingMasters,
 } from "../../engine/model/change-hosts.ts";
+import { poolsList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { establishedMasters } from "../../engine/model/joining.ts";
 import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -25,9 +26,15 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
  * Adds haproxy `server` lines for the adopted masters that have none. Existing lines are assumed to be intentional.
  * @throws Refusal if the correct line cannot be derived with certainty
  */
-export function addAdoptedServers(facts: BalancerFacts, change: Change): { config: HaproxyConfig; added: string[] } {
+export function addAdoptedServers(
+  balancer: string,
+  facts: BalancerFacts,
+  change: Change,
+): { config: HaproxyConfig; added: string[] } {
   const identity = (name: string) => identityAtBalancer(facts, name, change);
-  const addedMasters = adoptedMasters(change).filter((name) => apiLines(facts.config, identity(name)).length === 0);
+  const addedMasters = adoptedMasters(change).filter(
+    (name) => apiLines(facts.config, identity(name)).length === 0 && !wasUnlisted(name, change, poolsList, balancer),
+  );
   if (addedMasters.length === 0) return { config: facts.config, added: addedMasters };
   const existingMasters = Object.keys(establishedMasters(change));
   const modelMasters = (existingMasters.length > 0 ? existingMasters : leavingMasters(change)).map(identity);
@@ -47,9 +54,9 @@ export function factsAfterReload(facts: BalancerFacts, { files }: HaproxyConfig)
 /** Returns the World as it will be once the adopted masters have been added to the load balancers. */
 export function withAdoptedServers(world: World, change: Change): World {
   if (!hasOperation(change, "adoption")) return world;
-  const balancers = mapValues(world.balancers, (facts) =>
+  const balancers = mapValues(world.balancers, (facts, balancer) =>
     isReachable(facts)
-      ? (undefinedIfRefused(() => factsAfterReload(facts, addAdoptedServers(facts, change).config)) ?? facts)
+      ? (undefinedIfRefused(() => factsAfterReload(facts, addAdoptedServers(balancer, facts, change).config)) ?? facts)
       : facts,
   );
   return { ...world, balancers };

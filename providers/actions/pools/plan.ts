@@ -143,7 +143,7 @@ export const planBalancer =
     const hasNothingToDo = noHostLeaves(change) && back.length === 0 && !hasUnloadedEdit;
     if (hasNothingToDo && !isAdopting) return [];
     const facts = requireBalancerFacts(world, change, balancer);
-    const { config, added } = withRefusalContext(balancer, () => addAdoptedServers(facts, change));
+    const { config, added } = withRefusalContext(balancer, () => addAdoptedServers(balancer, facts, change));
     const planInput = { balancer, settings, knownLines, back, withAdopted: config, added };
     if (hasNothingToDo && added.length === 0) return [];
     const isLeavingApiUp = leavingMasters(change).some((name) => ifReachable(world.hosts[name])?.readiness.ready);

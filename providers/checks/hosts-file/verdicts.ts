@@ -2,6 +2,7 @@
 import type { SearchedHostsFile } from "../../cluster/host/hosts-file.ts";
 import { type HostPatterns, hostPatterns } from "../../cluster/host/patterns.ts";
 import { addressInChange, loginsOf, returningHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
+import { wasUnlisted } from "../../engine/model/deviations.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
 import { editOfHostFile } from "../../engine/model/planner.ts";
@@ -110,10 +111,12 @@ export function findRestorations(world: World, change: Change): Record<string, F
   return mapValues(hostsRestore, (facts, host) => {
     if (!isReachable(facts)) return unreadableHostsFile;
     const edit = editOfHostFile(host, facts.file, (originalText) =>
-      Object.keys(returningHosts(change)).reduce(
-        (text, name) => withRestoredEntries(text, facts.copies, (entry) => ownerOf(entry) === name),
-        originalText,
-      ),
+      Object.keys(returningHosts(change))
+        .filter((name) => !wasUnlisted(name, change, facts.file.path, host))
+        .reduce(
+          (text, name) => withRestoredEntries(text, facts.copies, (entry) => ownerOf(entry) === name),
+          originalText,
+        ),
     );
     return edit && (facts.readOnly ?? edit);
   });

@@ -9,6 +9,7 @@ import {
   staysAs,
 } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
+import { poolsList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { identityOf, nodeNameOf, stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import { identityAtBalancer } from "../../engine/model/pools.ts";
@@ -92,7 +93,8 @@ function* refuseIncompleteMaster(
   }
   if (adoptedMasters(change).includes(name) || change.hosts[name]?.isAdoptedLater) return;
   for (const [balancer, facts] of Object.entries(balancers)) {
-    if (!isReachable(facts) || facts.config.files.length === 0) continue;
+    if (!isReachable(facts) || facts.config.files.length === 0 || wasUnlisted(name, change, poolsList, balancer))
+      continue;
     if (!trueUnlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)).length > 0))
       yield new Refusal(
         "server-line-missing",

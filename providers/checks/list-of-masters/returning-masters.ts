@@ -6,6 +6,7 @@ import { imagesOf, repositoryOfImage } from "../../cluster/master/pod-mounts.ts"
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { hasOperation, returningHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, catchRefusals, mergeCheckResults } from "../../engine/model/check-result.ts";
+import { keepsControllersOff } from "../../engine/model/deviations.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
@@ -27,6 +28,7 @@ import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { keptGapNotes, keptStateNotes } from "../deviations.ts";
 import { likelyCauses } from "../etcd/members.ts";
 import { identityRiskOf } from "../host-identities.ts";
 import { checkMachineAdvice, noFactsReason, scaleUpAdvice, scaleUpAlternative } from "./advice.ts";
@@ -90,7 +92,9 @@ export const checkReturns: PreflightCheck = (world, change, _before, plans) => {
     ];
     if (facts === undefined || peerFacts === undefined) return [];
     const host = { name, facts, peer, peerFacts, hasEtcd: hasRole(returningHosts(change), name, "etcd") };
-    if (isNodeRestored(name, world, change)) return [{ transient: host.hasEtcd ? refuseFailingMember(host) : [] }];
+    const gapNotes = keptGapNotes(name, change);
+    if (isNodeRestored(name, world, change))
+      return [{ notes: gapNotes, transient: host.hasEtcd ? refuseFailingMember(host) : [] }];
     // Other checks report problems with the remaining members.
     const worldAfterRemoval = withoutLostMember(name, world, change);
     const joinRefusals =
@@ -106,7 +110,7 @@ export const checkReturns: PreflightCheck = (world, change, _before, plans) => {
         ...(returningHosts(change)[name]?.wasOut === true ? refuseBusyPorts(host) : []),
         ...(host.hasEtcd && hasMember(name, worldAfterRemoval, change) ? refuseFailingMember(host) : []),
       ],
-      notes: [...notesOnHost(host, world, change)],
+      notes: [...keptStateNotes(name, world, change), ...gapNotes, ...notesOnHost(host, world, change)],
     };
     return [result, checkAgainstPeers(name, facts, world, change), checkNewMachine(name, world, change)];
   });
@@ -141,7 +145,11 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
       remedies: code === "file-unreadable" ? [] : remedies,
     });
   const needsEtcd = hasEtcd && facts.etcd?.healthy !== true;
-  const manifests = [apiPod.manifest, controllersPod.manifest, ...(needsEtcd ? [etcdPod.manifest] : [])];
+  const manifests = [
+    apiPod.manifest,
+    ...(keepsControllersOff(name, world, change) ? [] : [controllersPod.manifest]),
+    ...(needsEtcd ? [etcdPod.manifest] : []),
+  ];
   const missingItems = [
     ...manifests
       .filter((manifest) => ![...facts.pods, ...facts.disabledPods].includes(manifest))

@@ -83,13 +83,14 @@ function decideRetiredReturn(name: string, retirement: Removal, input: DecisionI
   const hadMember = retirement.hadMember === true || identity.member !== undefined;
   const wasOut = hasLeftCluster(name, world, change, hadMember) || hasRegisteredAgain(name, identity, input);
   if (wasOut && clusterTraceOf(name, world, change).node?.master === false) return undefined;
-  const { address, left: retiredAt = "0", marks, egress } = retirement;
+  const { address, left: retiredAt = "0", marks, egress, deviations } = retirement;
   const operation = {
     ...newReturn(name, address, hadMember, input),
     left: retiredAt,
     wasOut,
     ...(marks && { marks }),
     ...(egress && { egress }),
+    ...(deviations && { deviations }),
   };
   const hasLostMember = clusterTraceOf(name, world, change).members.some((id) => id === retirement.lostMember);
   if (hasLostMember || isFreshMachine(name, input)) return asArchiveRestore(name, operation, input);

@@ -123,7 +123,7 @@ export function decideNodes(input: DecisionInput): NodeDecision {
       ...replacedNodeNotes(declaredNodes, index),
     ],
     manualSteps: Object.entries(before).flatMap(([name, node]) =>
-      name in canceledRemovals ? manualUndoSteps(name, node, name in declaredNodes, index) : [],
+      name in canceledRemovals ? manualUndoSteps(name, node, name in declaredNodes, earlier[name], index) : [],
     ),
   };
 }
@@ -209,7 +209,13 @@ function otherRoleInInventory(name: string, { address }: NodeBinding, { inventor
 }
 
 /** Lists what to undo manually. Declaring a node again cancels its retirement, but does not undo any step. */
-function manualUndoSteps(name: string, storedNode: NodeBinding, isDeclared: boolean, index?: NodeIndex): string[] {
+function manualUndoSteps(
+  name: string,
+  storedNode: NodeBinding,
+  isDeclared: boolean,
+  removal?: Operation<"node">,
+  index?: NodeIndex,
+): string[] {
   const node = index?.byName.get(storedNode.node ?? name);
   if (index === undefined) return [];
   if (node === undefined)
@@ -221,7 +227,9 @@ function manualUndoSteps(name: string, storedNode: NodeBinding, isDeclared: bool
   if ((node.created ?? 0) !== storedNode.created) return [];
   const undoSteps = [
     ...(node.ready ? [] : [`Start the node service on ${name}, and also flanneld if the node uses flannel.`]),
-    ...(node.unschedulable ? [`Run \`${uncordonCommand(realNodeName(node))}\`.`] : []),
+    ...(node.unschedulable && !removal?.deviations?.cordoned
+      ? [`Run \`${uncordonCommand(realNodeName(node))}\`.`]
+      : []),
     "If the node ran a router, restore the node's haproxy server lines and the router's replica count.",
   ];
   return [

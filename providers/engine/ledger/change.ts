@@ -74,6 +74,11 @@ const openRemovalsOf = ({ operations = {} }: HostRecord): Removal[] =>
 const isWaitingAdoption = (operation: Operation | undefined): boolean =>
   operation?.state === "waiting" && operation.direction === "in" && operation.source === "scale-up";
 
+function currentDeviations(operation: Operation | undefined): ChangeHost["deviations"] {
+  if (isReturn(operation)) return operation.state === "ended" ? undefined : operation.deviations;
+  return operation?.direction === "out" && operation.state === "open" ? operation.deviations : undefined;
+}
+
 const lostRolesOf = ({ node, operations = {} }: HostRecord, isDeclaredMaster: boolean): LostRoles =>
   omitUndefined<LostRoles>({
     master: operations.master?.direction === "out" && !isDeclaredMaster ? operations.master.address : undefined,
@@ -118,6 +123,7 @@ export function changeOf(
       lost: { ...lostRolesOf(record, Object.hasOwn(masters, name)), ...(balancer === "deleted" && { balancer: true }) },
       sharedRoles: balancer === "declared" ? ["balancer"] : undefined,
       dependents: openRemovalsOf(record).find((removal) => removal.dependents)?.dependents,
+      deviations: currentDeviations(record.operations?.master),
       uncleaned: settings.etcHosts === "clean" && declaredHost === undefined ? uncleanedHostOf(record) : undefined,
       isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
       machine: operations.removal && !isDeclared ? record.identity?.machine : undefined,

@@ -72,15 +72,35 @@ const operationFields = {
   wasEtcdOff: z.literal(true).optional(),
 };
 
+/** How a host differed from a freshly installed one. The retirement did not cause this, so its undo keeps it. */
+const deviationsSchema = z.object({
+  cordoned: z.literal(true).optional(),
+  /** Set if the controllers' manifest was not in the static pod folder. */
+  controllersOff: z.literal(true).optional(),
+  /** Set if the node service was running, but not enabled. */
+  nodeServiceDisabled: z.literal(true).optional(),
+  /** Each list on a `host` that lacked the host `name`. `list` is a file's path, `pools` or `[etcd]`. */
+  gaps: z
+    .array(z.object({ list: z.string(), host: z.string(), name: z.string() }))
+    .readonly()
+    .optional(),
+});
+
+/** The host as it was when its retirement began. The retirement passes these fields on to its undo. */
+const originalFields = {
+  /** The labels and taints of the master's Node. */
+  marks: labelsAndTaintsSchema.optional(),
+  /** The egress settings of the master's HostSubnet, if it had any. */
+  egress: hostEgressSchema.optional(),
+  deviations: deviationsSchema.optional(),
+};
+
 const removalSchema = z.object({
   ...operationFields,
   direction: z.literal("out"),
   /** When a master's retirement began. Undefined in states that early releases wrote. */
   left: timeSchema.optional(),
-  /** The labels and taints of the master's Node when the retirement began. */
-  marks: labelsAndTaintsSchema.optional(),
-  /** The egress settings of the master's HostSubnet, if it had any. */
-  egress: hostEgressSchema.optional(),
+  ...originalFields,
   /** Descriptions of what depends on the host. They are stored because some cannot be found after the drain. */
   dependents: z.array(z.string()).readonly().optional(),
   /** Set once the host's entries have been deleted from every /etc/hosts file that this program may edit. */
@@ -100,10 +120,7 @@ export const returnSchema = z.object({
   wasOut: z.boolean(),
   /** The only machine on which the master may be restored. Its id is empty if it was never read. */
   machine: storedMachineSchema,
-  /** The labels and taints that the Node had before the retirement. */
-  marks: labelsAndTaintsSchema.optional(),
-  /** The egress settings that the HostSubnet had before the retirement. */
-  egress: hostEgressSchema.optional(),
+  ...originalFields,
   /** The id of the etcd member whose data was lost with the old machine, if etcd still listed that member. */
   lostMember: z.string().optional(),
 });
@@ -142,6 +159,7 @@ export const ledgerSchema = z.object({
 
 export type Identity = z.infer<typeof identitySchema>;
 export type NodeBinding = z.infer<typeof nodeBindingSchema>;
+export type Deviations = z.infer<typeof deviationsSchema>;
 export type Removal = z.infer<typeof removalSchema>;
 export type ReturnOperation = z.infer<typeof masterReturnSchema>;
 export type HostRecord = z.infer<typeof hostRecordSchema>;
@@ -229,7 +247,7 @@ export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R,
 
 /** New values for the fields of an operation. An undefined value removes the field. */
 export type OperationUpdate = Partial<
-  Pick<Operation, keyof typeof operationFields> & Pick<Removal, "dependents" | "hostsCleaned">
+  Pick<Operation, keyof typeof operationFields> & Pick<Removal, "dependents" | "deviations" | "hostsCleaned">
 >;
 
 export function updateOperations(

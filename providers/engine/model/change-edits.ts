@@ -86,6 +86,10 @@ export const onlyLeavingAs = <T extends KnownHosts>(change: T, role: Role): T =>
 
 /** Returns a change without any operation, in which only these hosts remain. */
 export function withOnlyStaying<T extends KnownHosts>(change: T, hosts: ClusterHosts): T {
-  const known = mapValues(change.hosts, ({ names, logIn }) => ({ ...(names && { names }), ...(logIn && { logIn }) }));
+  const known = mapValues(change.hosts, ({ names, logIn, deviations }) => ({
+    ...(names && { names }),
+    ...(logIn && { logIn }),
+    ...(deviations && { deviations }),
+  }));
   return withStaying({ ...change, hosts: known }, hosts);
 }

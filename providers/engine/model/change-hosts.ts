@@ -6,7 +6,7 @@ import type { HostAddresses } from "../../formats/facts.ts";
 import type { MachineIdentity } from "../../formats/machines.ts";
 import { type ClusterHost, type Role, addressesOf, hasRole, withRole } from "../../formats/roles.ts";
 import type { LogInSettings } from "../../formats/settings.ts";
-import type { NodeBinding } from "../ledger/ledger.ts";
+import type { Deviations, NodeBinding } from "../ledger/ledger.ts";
 
 export interface KnownHosts {
   /** The hosts by declared name. The staying hosts come first, in the order in which they are queried. */
@@ -26,6 +26,8 @@ export interface ChangeHost {
   readonly sharedRoles?: readonly SharedRole[];
   /** Descriptions of what depends on a host that is being retired, as recorded by Preflight. */
   readonly dependents?: readonly string[];
+  /** What an undo leaves as it was. Set while a master is being retired or restored. */
+  readonly deviations?: Deviations;
   /** Set if a retired or leaving host may still be listed in /etc/hosts files, and `etcHosts` is `clean`. */
   readonly uncleaned?: UncleanedHost;
   /** Set if the host's etcd member is acknowledged as down. The host then lacks the role `etcd`. */

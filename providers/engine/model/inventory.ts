@@ -13,6 +13,7 @@ import {
   stayingAs,
   stayingMasters,
 } from "./change-hosts.ts";
+import { etcdGroupList, wasUnlisted } from "./deviations.ts";
 import { identityOf } from "./identity.ts";
 import type { Change } from "./world.ts";
 
@@ -55,7 +56,7 @@ export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): Mi
     ...missingFrom("masters", [...stayingMasters(change), ...Object.keys(returningMasters(change))]),
     ...missingFrom(
       "etcd",
-      members.filter((name) => !wantsNoEtcdMember(name, change)),
+      members.filter((name) => !wantsNoEtcdMember(name, change) && !wasUnlisted(name, change, etcdGroupList)),
     ),
   ];
 }

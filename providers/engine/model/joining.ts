@@ -16,12 +16,12 @@ import {
   leavingAs,
   rejoiningMasters,
   returningHosts,
-  returningMasters,
   stayingAs,
   stayingHosts,
   staysAs,
 } from "./change-hosts.ts";
 import { capitalizeReason } from "./check-result.ts";
+import { wasUnlisted } from "./deviations.ts";
 import { identityOf, nodeNameOf, stayingEtcdHosts } from "./identity.ts";
 import { type ListEditor, editOfHostFile, fileEditStep, requireMasterFacts } from "./planner.ts";
 import type { Step } from "./step.ts";
@@ -167,25 +167,29 @@ export interface ReturnListEditor extends ListEditor {
   /** The name of the list, for the step's title. */
   readonly listName: string;
   readonly role: "master" | "etcd";
+  /** Another edit of the file, which is made even if no master is added. */
   readonly prepare?: (text: string) => string;
+  readonly prepareTitle?: string;
 }
 
 /** Plans the edit that adds the returning masters to another host's file. Undefined if none is needed. */
 export function planListRestore(
   host: string,
   file: FileFacts | undefined,
-  { listName, role, drop, add, prepare = (text) => text }: ReturnListEditor,
+  { listName, role, drop, add, prepare = (text) => text, prepareTitle = "" }: ReturnListEditor,
   world: World,
   change: Change,
 ): Step | undefined {
   if (file === undefined) return undefined;
-  const names = Object.keys(withRole(returningHosts(change), role));
+  const names = Object.keys(withRole(returningHosts(change), role)).filter(
+    (name) => !wasUnlisted(name, change, file.path, host),
+  );
   const removeHosts = (text: string): string => names.reduce((result, name) => drop(result, name).text, text);
   const copies = savedCopiesOf(host, file.path, world).flatMap((copy) => undefinedIfRefused(() => prepare(copy)) ?? []);
   const edit = editOfHostFile(host, file, (text) =>
     names.reduce((result, name) => add(result, name), restoreFromSavedCopy(prepare(text), copies, removeHosts)),
   );
-  const title = `add ${Object.keys(returningMasters(change)).join(", ")} back to ${listName}`;
+  const title = names.length === 0 ? prepareTitle : `add ${names.join(", ")} back to ${listName}`;
   return edit && fileEditStep(host, edit, title, []);
 }
 
@@ -202,7 +206,12 @@ export interface ListUpdateInput {
 const hostOfUrl = (url: string): string => hostAndPort(url)?.host ?? "";
 
 /** Compares a master's etcd URLs with another master's. Returns the URLs to add (`lacking`) and hosts to remove. */
-export function urlDifferences(own: readonly string[], peerUrls: readonly string[], { name, change }: ListUpdateInput) {
+export function urlDifferences(
+  path: string,
+  own: readonly string[],
+  peerUrls: readonly string[],
+  { name, change }: ListUpdateInput,
+) {
   const members = Object.keys(stayingEtcdHosts(change)).map((member) => identityOf(member, change));
   const memberAt = (url: string) => members.find((member) => isAddressOf(member, hostOfUrl(url)))?.name;
   // If either list has no URL of an etcd member, that master reaches etcd in another way, so nothing is compared.
@@ -211,8 +220,13 @@ export function urlDifferences(own: readonly string[], peerUrls: readonly string
   const isListed = (url: string): boolean => own.some((other) => memberAt(other) === memberAt(url));
   const isStale = (url: string): boolean =>
     memberAt(url) === undefined && !peerUrls.map(hostOfUrl).includes(hostOfUrl(url));
+  // A list that loses a member gets all current ones, so that it does not become too short.
+  const staysUnlisted = (url: string): boolean =>
+    !own.some(isStale) && wasUnlisted(memberAt(url) ?? "", change, path, name);
   return {
-    lacking: peerUrls.filter((url) => ![undefined, name].includes(memberAt(url)) && !isListed(url)),
+    lacking: peerUrls.filter(
+      (url) => ![undefined, name].includes(memberAt(url)) && !isListed(url) && !staysUnlisted(url),
+    ),
     stale: own.filter(isStale).map((url): HostIdentity => ({ name: hostOfUrl(url), addresses: [] })),
   };
 }

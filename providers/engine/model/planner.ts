@@ -22,6 +22,7 @@ import {
   retiredMasters,
 } from "./change-hosts.ts";
 import { capitalizeReason } from "./check-result.ts";
+import { wasUnlisted } from "./deviations.ts";
 import { hasMember } from "./members.ts";
 import type { Step } from "./step.ts";
 import { type Change, type World, isAcknowledgedGone } from "./world.ts";
@@ -74,6 +75,7 @@ export function editedList(
   const edit = editOfHostFile(host, file, (oldText) => {
     let text = oldText;
     for (const name of toAdd) {
+      if (wasUnlisted(name, change, file.path, host)) continue;
       const after = add(text, name);
       if (after !== text) added.push(name);
       text = after;

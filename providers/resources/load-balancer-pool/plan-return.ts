@@ -2,6 +2,7 @@
 import { balancersToDisableIn, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
 import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
 import { returningMasters } from "../../engine/model/change-hosts.ts";
+import { poolsList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { isNodeRestored, savedCopiesOf } from "../../engine/model/joining.ts";
 import { requireBalancerFacts } from "../../engine/model/planner.ts";
 import { identityAtBalancer, isOutOfPool } from "../../engine/model/pools.ts";
@@ -26,13 +27,14 @@ export const planPoolsReturn: Planner = (world, change) => {
     (facts) => (isReachable(facts) ? { ...facts, readiness: { ...facts.readiness, ready: true } } : facts),
   );
   return Object.keys(haproxiesIn(change.settings)).flatMap((balancer): Step[] => {
-    const haproxyLines = formerServerLines(balancer, world, change);
+    const listedNames = names.filter((name) => !wasUnlisted(name, change, poolsList, balancer));
+    const haproxyLines = formerServerLines(balancer, listedNames, world, change);
     const { step, missingHosts } = planBalancerReturn(
       { ...world, hosts },
       changeAfterReturn,
       balancer,
       haproxyLines,
-      names,
+      listedNames,
     );
     for (const [name, reason] of Object.entries(missingHosts))
       if (!isNodeRestored(name, world, change))
@@ -61,9 +63,9 @@ export const planPoolsReturn: Planner = (world, change) => {
 };
 
 /** Finds the returning masters' old haproxy server lines, in the newest file version that lists the most of them. */
-function formerServerLines(balancer: string, world: World, change: Change): RecordedLines {
+function formerServerLines(balancer: string, names: readonly string[], world: World, change: Change): RecordedLines {
   const facts = requireBalancerFacts(world, change, balancer);
-  const identities = Object.keys(returningMasters(change)).map((name) => identityAtBalancer(facts, name, change));
+  const identities = names.map((name) => identityAtBalancer(facts, name, change));
   const formerConfig = facts.config.withTexts(({ path, text }) => {
     const countMasters = (copy: string): number => {
       const config = facts.config.withTexts((file) => (file.path === path ? copy : file.text));

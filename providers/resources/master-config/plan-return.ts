@@ -22,8 +22,10 @@ export const planMasterConfigReturn: Planner = (world, change) => {
   const rejoinChange = asRejoining(change);
   const { add, drop } = clientUrlsEditor(world, rejoinChange, () => Object.keys(stayingHosts(change)));
   const masterCount = stayingMasters(rejoinChange).length;
+  const prepareTitle = `set masterCount to ${masterCount} (the API server is not restarted)`;
   const configEditor: ReturnListEditor = {
-    listName: `etcdClientInfo.urls, and set masterCount to ${masterCount} (the API server is not restarted)`,
+    listName: `etcdClientInfo.urls, and ${prepareTitle}`,
+    prepareTitle,
     role: "etcd",
     prepare: (text) => withMasterCount(text, masterCount),
     drop,

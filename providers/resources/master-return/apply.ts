@@ -22,11 +22,12 @@ const nodeReadySeconds = 300;
 /** Returns only when the kubelet is running, so that no etcd member is added whose pod would never be started. */
 export async function startNodeService(
   context: StepContext,
-  { host, unit, first, sdn }: Step<"start-node-service">,
+  { host, unit, staysDisabled, first, sdn }: Step<"start-node-service">,
 ): Promise<void> {
   if (first !== undefined) await prepareFirstStart(context, host, first);
   if (sdn !== undefined) await removeStaleCniFile(context, sdn);
-  const script = `${unitCommand("enable", unit)} 2>&1 && ${unitCommand("start", unit)} 2>&1`;
+  const start = `${unitCommand("start", unit)} 2>&1`;
+  const script = staysDisabled ? start : `${unitCommand("enable", unit)} 2>&1 && ${start}`;
   await remoteHostOf(context, host).run(script, { what: `starting ${unit}`, deadline: nodeReadySeconds + 30 });
 }
 
@@ -52,7 +53,7 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
   );
 }
 
-/** Restores a Node's taints (first, to keep pods off it), labels and egress IPs, then annotates it as restored. */
+/** Restores a Node's cordon and taints (first, to keep pods off it), labels and egress IPs, then annotates it as restored. */
 export async function restoreNode(context: StepContext, step: Step<"restore-node">): Promise<void> {
   const runOc = async (args: readonly string[]): Promise<void> => {
     await requireChangeAllowed(context);

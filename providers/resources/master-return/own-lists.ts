@@ -1,6 +1,7 @@
 /** Updates the lists of etcd members and masters in a returning master's own configuration files. */
 import { masterPaths } from "../../cluster/paths.ts";
 import { retiredMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { wasUnlisted } from "../../engine/model/deviations.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type ListUpdateInput, savedCopiesOf, urlDifferences } from "../../engine/model/joining.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
@@ -19,14 +20,24 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 export function withCurrentEndpoints(text: string, lists: ListUpdateInput): string {
   const peerSetting = parseFlannelEndpoints(requireMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
-  const { lacking: missingUrls, stale: staleHosts } = urlDifferences(parseFlannelEndpoints(text), peerSetting, lists);
+  const { lacking: missingUrls, stale: staleHosts } = urlDifferences(
+    masterPaths.flanneld,
+    parseFlannelEndpoints(text),
+    peerSetting,
+    lists,
+  );
   const longerText = missingUrls.reduce((current, url) => addEndpoint(current, () => url), text);
   return staleHosts.reduce((current, host) => dropEndpoint(current, host).text, longerText);
 }
 
 export function withCurrentClientUrls(text: string, lists: ListUpdateInput): string {
   const peerSetting = clientUrls(requireMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
-  const { lacking: missingUrls, stale: staleHosts } = urlDifferences(clientUrls(text), peerSetting, lists);
+  const { lacking: missingUrls, stale: staleHosts } = urlDifferences(
+    masterPaths.masterConfig,
+    clientUrls(text),
+    peerSetting,
+    lists,
+  );
   const count = stayingMasters(lists.change).length;
   const longerText = missingUrls.reduce((current, url) => addClientUrl(current, url), withMasterCount(text, count));
   return staleHosts.reduce((current, host) => dropMasterFromConfig(current, host, count).text, longerText);
@@ -36,13 +47,16 @@ export function withCurrentNoProxy(text: string, lists: ListUpdateInput): string
   const { peer, world, change } = lists;
   const peerSetting = requireMasterFacts(world, peer).files.masterEnv?.text ?? "";
   const masters = stayingMasters(change).map((master) => identityOf(master, change));
+  const unlisted = masters.filter(({ name }) => wasUnlisted(name, change, masterPaths.masterEnv, lists.name));
   const longerText = addNoProxy(text, (items, key) => {
     const masterItems = masters
       .filter((master) => !items.some((item) => isAddressOf(master, item)))
       .flatMap((master) => noProxyList(peerSetting, key).filter((item) => isAddressOf(master, item)));
     const listedItems = new Set(items.map(canonicalAddress));
     const wantedItems = new Set([...masterItems, ...newNoProxyItems(key, lists)]);
-    return [...wantedItems].filter((item) => !listedItems.has(canonicalAddress(item)));
+    return [...wantedItems].filter(
+      (item) => !listedItems.has(canonicalAddress(item)) && !unlisted.some((master) => isAddressOf(master, item)),
+    );
   });
   const isListedOnPeer = (host: HostIdentity): boolean => dropNoProxy(peerSetting, host).dropped.length > 0;
   return Object.entries(retiredMasters(change))

@@ -14,6 +14,7 @@ import type { ArchivedCredentials } from "../../cluster/master/return-facts.ts";
 import { apiPod, controllersPod, etcdPod, sdnCniFile } from "../../cluster/paths.ts";
 import { withRejoining } from "../../engine/model/change-edits.ts";
 import { type ReturningMaster, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { deviationsOf, keepsControllersOff } from "../../engine/model/deviations.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember } from "../../engine/model/members.ts";
@@ -39,7 +40,12 @@ declare module "../../engine/model/step.ts" {
   interface Steps {
     "restore-credentials": Pick<ArchivedCredentials, "archive" | "paths">;
     /** If `sdn` is set, the step first removes a stale CNI file. */
-    "start-node-service": { readonly unit: string; readonly first?: FirstStart; readonly sdn?: SdnHost };
+    "start-node-service": {
+      readonly unit: string;
+      readonly staysDisabled?: true;
+      readonly first?: FirstStart;
+      readonly sdn?: SdnHost;
+    };
     /** If `sdn` is set, the step first waits for the pod network. */
     "enable-manifest": { readonly manifest: string; readonly port: number; readonly sdn?: SdnHost };
     /** `first` has the `oc` commands to run once the Node is registered. `last` is run once the Node is Ready. */
@@ -64,7 +70,7 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
   const facts = requireMasterFacts(world, name);
   const first = planFirstStart(name, facts, world, change);
   const sdn = sdnHostOf(name, world, change);
-  const startSteps = startServiceSteps(name, facts, first, sdn);
+  const startSteps = startServiceSteps(name, facts, first, sdn, deviationsOf(name, change).nodeServiceDisabled);
   const needsFirstStart = first !== undefined && startSteps.length > 0;
   const fileSteps = master.wasOut ? planFileUpdates(name, world, change, needsFirstStart) : [];
   const isDisabled = (manifest: string): boolean =>
@@ -94,7 +100,7 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
     ...withSummaryLabel("etcd", [...removalSteps, ...joinSteps.filter((step) => !preJoinSteps.includes(step))]),
     ...withSummaryLabel("start pods", [
       ...(isDisabled(apiPod.manifest) ? [withNetworkWait(apiStep, sdn)] : facts.readiness.ready ? [] : [apiStep]),
-      ...(isDisabled(controllersPod.manifest) || !hasControllers
+      ...((isDisabled(controllersPod.manifest) || !hasControllers) && !keepsControllersOff(name, world, change)
         ? [manifestStep(name, controllersPod.manifest, controllersPod.port)]
         : []),
     ]),
@@ -162,22 +168,34 @@ function startServiceSteps(
   { nodeService }: MasterFacts,
   first: FirstStart | undefined,
   sdnHost: SdnHost | undefined,
+  staysDisabled: true | undefined,
 ): Step[] {
-  if (nodeService === undefined || (nodeService.active && nodeService.enabled)) return [];
+  if (nodeService === undefined || (nodeService.active && (nodeService.enabled || staysDisabled))) return [];
   const { unit, active } = nodeService;
   // The CNI file is kept if the kubelet is running: it has read the file, and its `sdn` pod would not write it again.
   const sdn = active ? undefined : sdnHost;
   const commands = [
     ...(first ? formatFirstStart(first) : []),
     ...(sdn ? [sh`rm -f ${sdnCniFile}   # skipped if this host still has an sdn pod`] : []),
-    unitCommand("enable", unit),
+    ...(staysDisabled ? [] : [unitCommand("enable", unit)]),
     unitCommand("start", unit),
   ];
   const titlePrefix = first
     ? `load the restored system settings, and restart the network services and the container runtime; verify that ${first.from} can reach ${host} on ${first.ports.length === 1 ? "port" : "ports"} ${first.ports.join(", ")}; then `
     : "";
-  const title = `${titlePrefix}enable and start ${unit}`;
-  return [{ do: "start-node-service", host, unit, title, commands, ...(first && { first }), ...(sdn && { sdn }) }];
+  const title = `${titlePrefix}${staysDisabled ? "" : "enable and "}start ${unit}`;
+  return [
+    {
+      do: "start-node-service",
+      host,
+      unit,
+      title,
+      commands,
+      ...(staysDisabled && { staysDisabled }),
+      ...(first && { first }),
+      ...(sdn && { sdn }),
+    },
+  ];
 }
 
 const manifestStep = (host: string, manifest: string, port: number): Step<"enable-manifest"> => ({
@@ -213,11 +231,16 @@ function restoreNodeStep(node: string, master: ReturningMaster, world: World, ch
   const nodeName = nodeNameOf(node, change);
   const egress = egressPatch(nodeName, master, world);
   const { labels = [], taints = [] } = marks ?? {};
+  const { cordoned } = deviationsOf(node, change);
   const first = [
+    ...(cordoned ? [["adm", "cordon", nodeName]] : []),
     ...(taints.length === 0 ? [] : [["adm", "taint", "node", nodeName, "--overwrite", ...taints]]),
     ...(labels.length === 0 ? [] : [["label", "node", nodeName, "--overwrite", ...labels]]),
   ];
-  const patch = { metadata: { annotations: { [returnedAnnotation]: left } }, spec: { unschedulable: null } };
+  const patch = {
+    metadata: { annotations: { [returnedAnnotation]: left } },
+    ...(!cordoned && { spec: { unschedulable: null } }),
+  };
   const finalPatchArgs = ["patch", "node", nodeName, "--type=merge", "-p", JSON.stringify(patch)];
   return {
     do: "restore-node",
@@ -233,7 +256,7 @@ function restoreNodeStep(node: string, master: ReturningMaster, world: World, ch
         `This step also checks that ports ${optionalPorts.map(({ port }) => port).join(", ")} of the new machine are reachable, and that the machine can resolve ${clusterDnsName}. A failed check does not stop the run.`,
       ],
     }),
-    title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}${marks ? ", restore its labels and taints" : ""}${egress ? ", restore its egress IPs" : ""}, and uncordon it`,
+    title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}${marks ? ", restore its labels and taints" : ""}${egress ? ", restore its egress IPs" : ""}, and ${cordoned ? "keep it cordoned" : "uncordon it"}`,
     commands: [...first, ...(egress ? [patchSubnetArgs(nodeName, egress)] : []), finalPatchArgs].map(ocCommand),
   };
 }

@@ -2,10 +2,12 @@
 import { summarizeFlannel } from "../../actions/plan-flannel.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import { returningHosts } from "../../engine/model/change-hosts.ts";
+import { deviationsOf } from "../../engine/model/deviations.ts";
 import type { RowSummary, Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
+import { groupBy } from "../../formats/collections.ts";
 import { planReturningHost } from "./plan-host.ts";
 
 const summaryLabelOrder = ["prepare host", "etcd", "start pods", "node"];
@@ -44,7 +46,12 @@ export function summarizeReturn(steps: readonly Step[], _world: World, change: C
     })}`,
     etcd: `${lostMemberIds.map((id) => `remove dead member ${id}; `).join("")}add ${formatStepHosts(joinSteps, change)} as a member; wait until it is in sync`,
     "start pods": `${hosts}: ${[...new Set(pods)].join(", then ")}`,
-    node: `${formatHosts(nodes, change)}: restore labels, uncordon when Ready`,
+    node: [...groupBy(nodes, (node) => deviationsOf(node, change).cordoned)]
+      .map(
+        ([cordoned, names]) =>
+          `${formatHosts(names, change)}: restore labels, ${cordoned ? "keep cordoned" : "uncordon when Ready"}`,
+      )
+      .join("; "),
     "config files": `add ${restoredHosts} back on ${hosts}; no restart`,
     flannel: summarizeFlannel(steps),
     "restart API": `${hosts}: restart the API server, so that it can fail over to any etcd member`,

@@ -8,6 +8,7 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { withLeaving, withStaying } from "../../engine/model/change-edits.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { deviationsOf, poolsList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { asMasters } from "../../formats/roles.ts";
@@ -78,7 +79,8 @@ async function returnToBalancer(
   rollback: DrainRollback,
 ): Promise<RollbackOutcome[]> {
   const { change, session } = context;
-  const names = Object.keys(rollback.hosts);
+  const names = Object.keys(rollback.hosts).filter((name) => !wasUnlisted(name, change, poolsList, balancer));
+  if (names.length === 0) return [];
   const revertedChange: Change = withLeaving(
     withStaying(change, { ...stayingHosts(change), ...asMasters(rollback.hosts) }),
     {},
@@ -126,6 +128,8 @@ async function returnToBalancer(
 }
 
 async function startControllers(context: StepContext, host: string): Promise<RollbackOutcome> {
+  if (deviationsOf(host, context.change).controllersOff)
+    return { message: `The controllers on ${host} stay disabled, as before its retirement.` };
   try {
     await requireChangeAllowed(context);
     await moveManifestBack(context, host, controllersPod.manifest);

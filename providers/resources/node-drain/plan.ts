@@ -6,6 +6,7 @@ import { cordonCommand, uncordonCommand } from "../../cluster/commands.ts";
 import { configCheckCommand } from "../../cluster/haproxy/server-state.ts";
 import { controllersPod } from "../../cluster/paths.ts";
 import { leavingAs, leavingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { deviationsOf, poolsList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { requireBalancerFacts, requireClusterFacts, noHostLeaves } from "../../engine/model/planner.ts";
@@ -123,6 +124,8 @@ function describeRollback(world: World, change: Change, node: string, back: Drai
       if (entry.kind === "command")
         return [`#   ${balancer}: not rolled back; use your own command to add ${names.join(", ")} back to the pool`];
       return names.flatMap((name) => {
+        if (wasUnlisted(name, change, poolsList, balancer))
+          return `#   ${balancer}: ${name} stays out of the pools, as before`;
         const haproxyLines = restorableServerLines(world, change, balancer, knownLines[balancer] ?? {}, name);
         if (typeof haproxyLines === "string")
           return `#   ${balancer} is not rolled back; add ${name} back to its pools manually. Cause: ${haproxyLines}`;
@@ -135,7 +138,11 @@ function describeRollback(world: World, change: Change, node: string, back: Drai
         ];
       });
     }),
-    ...names.map((name) => `#   ${name}: start the controllers (move ${controllersPod.manifest} back from disabled/)`),
+    ...names.map((name) =>
+      deviationsOf(name, change).controllersOff
+        ? `#   ${name}: the controllers stay disabled, as before`
+        : `#   ${name}: start the controllers (move ${controllersPod.manifest} back from disabled/)`,
+    ),
   ];
 }
 

@@ -2,6 +2,7 @@
 import { collectFitnessForSteps } from "../../actions/fitness/collect.ts";
 import { withSavedEgress } from "../../actions/remembered-egress.ts";
 import { resumedRetirements, withRecordedDependents } from "../../checks/dependents/check.ts";
+import { withDeviations } from "../../checks/deviations.ts";
 import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
 import { findQuorumRecovery, withManualStops } from "../../checks/etcd/lost-quorum.ts";
 import { identitiesToKeep } from "../../checks/host-identities.ts";
@@ -94,7 +95,7 @@ export const preflight = {
       acknowledgedRisks,
     });
     const withStops = withManualStops(withField(ledger, "identity", identities), oldLedger, world, change);
-    const updatedLedger = withSavedEgress(withStops, world, change);
+    const updatedLedger = withDeviations(withSavedEgress(withStops, world, change), oldLedger, world, change);
     return withRecordedDependents(updatedLedger, world, forRoles(everyRole, change), resumedRetirements(oldLedger));
   },
   notes: formerMemberNotes,

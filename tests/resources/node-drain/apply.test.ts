@@ -439,6 +439,17 @@ describe("a blocked drain with a rollback", () => {
     assert.match(message, /To keep master-3\.example\.com, add its entry back/);
     assert.doesNotMatch(message, /manual|do these steps/);
   });
+  it("leaves the controllers and a pool as they were before the retirement", async () => {
+    const deviations = { controllersOff: true, gaps: [{ list: "pools", host: lb0, name: node }] } as const;
+    const hosts = { ...of.hosts, [node]: { ...of.hosts[node], deviations } };
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, { ...of, hosts }));
+    assert.equal(fakeCluster.controllers.run, false);
+    assert.deepEqual(
+      [lb0, lb1].map((lb) => fakeCluster.files.get(lb)?.includes("master3 ")),
+      [false, true],
+    );
+    assert.match(message, /stay disabled, as before its retirement/);
+  });
   it("does not report controllers as running if they fail to start", async () => {
     fakeCluster.controllers.start = false;
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));

@@ -1,11 +1,13 @@
 /** Finds the credentials that a retired master is missing, and reads them from its newest intact archive. */
 import { join } from "node:path";
+import { manifestPaths } from "../cluster/archive/master-files.ts";
 import {
   credentialMatcher,
   hasCredentialContent,
   isHomeKubeconfig,
   isRestorable,
   isSearchedPath,
+  isStaticPodPath,
   maxCredentialBytes,
   maxSearchedFileBytes,
 } from "../cluster/credentials/paths.ts";
@@ -15,9 +17,10 @@ import {
   parseSelectedItems,
   usableHomesScript,
 } from "../cluster/credentials/restore-scripts.ts";
-import { destroyableCredentials } from "../cluster/credentials/table.ts";
+import { type Credential, destroyableCredentials } from "../cluster/credentials/table.ts";
+import { findConfiguredPaths } from "../cluster/master/configured-files.ts";
 import type { ArchivedCredentials } from "../cluster/master/return-facts.ts";
-import { masterPaths } from "../cluster/paths.ts";
+import { isInVolumeFolder, masterPaths, sdnCniFile } from "../cluster/paths.ts";
 import type { ProbeContext } from "../engine/lifecycle/probes.ts";
 import type { ReturningMaster } from "../engine/model/change-hosts.ts";
 import { type FileFacts, type Unknown, fileFromBytes } from "../formats/facts.ts";
@@ -27,8 +30,9 @@ import { messageOf } from "../formats/text/explained-error.ts";
 import { sh } from "../formats/text/quote.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import { type RemoteHost, queryOrThrow } from "../remote/host/host.ts";
-import { probeFiles, readBackup } from "./restore/apply.ts";
+import { type VerifiedBackup, probeFiles, readBackup } from "./restore/apply.ts";
 import { type FileDifference, compareFiles } from "./restore/compare.ts";
+import { isGeneratedFile } from "./restore/validate.ts";
 import { type ArchivedFile, archivesOfMaster, readVerifiedFiles } from "./store/master-archives.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
 
@@ -40,6 +44,14 @@ const essentialFiles = [
   ),
 ];
 
+/** The configuration may keep a credential anywhere. Files that are routinely missing are no reason to open an archive. */
+const mayBeCredential = (path: string): boolean =>
+  !isGeneratedFile(path.slice(1)) &&
+  !isStaticPodPath(path) &&
+  !isInVolumeFolder(path) &&
+  path !== sdnCniFile &&
+  !/[\0-\x1f\ufffd]|^\/var\/.*\.log$/.test(path);
+
 /** Finds the credentials to restore on a returning master, if any. Never throws. `root` is a path prefix for tests. */
 export async function collectCredentials(
   session: ProbeContext,
@@ -49,9 +61,6 @@ export async function collectCredentials(
 ): Promise<ArchivedCredentials | Unknown | undefined> {
   const host = session.host(name, address);
   const credentialTable = destroyableCredentials(name, session.settings.backup.directory);
-  const isCredentialPath = credentialMatcher(credentialTable);
-  // Match registry logins by suffix, as their archived path differs if /root or /var/lib/origin is a symbolic link.
-  const isKnownPath = (path: string): boolean => isCredentialPath(path) || path.endsWith("/.docker/config.json");
   const folder = join(session.archive, name);
   // The master's hardware may have changed since its retirement, so the newest archive shows which clone it was.
   const archives = (await archivesOfMaster(folder))
@@ -62,7 +71,7 @@ export async function collectCredentials(
     ...(roles.includes("etcd") ? ["peer.key", "server.key"].map((file) => `${masterPaths.etcdFolder}/${file}`) : []),
   ];
   const candidates = [...new Set([...requiredPaths, ...archives.flatMap(({ listed }) => listed)])].filter(
-    (path) => (isKnownPath(path) || isSearchedPath(credentialTable, path)) && !/[\0-\x1f\ufffd]/.test(path),
+    mayBeCredential,
   );
   const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
   const missingPaths = await selectOnHost(host, "credential files", missingFilesScript(root), candidates, stdin).catch(
@@ -74,7 +83,7 @@ export async function collectCredentials(
     const paths = listed.filter((path) => missingPaths.includes(path));
     if (paths.length === 0) break;
     try {
-      const files = await readCredentials(archive, paths, isKnownPath, session.settings);
+      const files = await readCredentials(archive, paths, credentialTable, session.settings);
       const restorableFiles = await planRestore(host, archive, files, root);
       if (restorableFiles.paths.length === 0) break;
       return restorableFiles;
@@ -109,19 +118,36 @@ function selectOnHost<T>(
   return queryOrThrow(host, script, options, (stdout) => parseSelectedItems(stdout, items));
 }
 
+/** Lists the keys and password files that the archived master-config.yaml refers to. */
+async function readConfiguredSecrets(backup: VerifiedBackup, settings: Settings): Promise<readonly string[]> {
+  const archivedManifests = manifestPaths.filter((manifest) =>
+    backup.entries.some(({ path, type }) => `/${path}` === manifest && (type === "file" || type === "link")),
+  );
+  const files = await readVerifiedFiles(backup, [masterPaths.masterConfig, ...archivedManifests], settings);
+  const [masterConfig = "", ...manifests] = files.map(({ bytes }) => bytes.toString());
+  return findConfiguredPaths(masterConfig, manifests).secrets;
+}
+
 /** Reads credential files from an archive. A file at an unknown path is included only if its content is a credential. */
 async function readCredentials(
   archive: string,
   paths: readonly string[],
-  isKnownPath: (path: string) => boolean,
+  table: readonly Credential[],
   settings: Settings,
 ): Promise<ArchivedFile[]> {
   const backup = await readBackup(archive, decryptionOptionsFor(settings.backup.identity));
   const entries = new Map(backup.entries.map((entry) => [`/${entry.path}`, entry]));
+  const secrets = await readConfiguredSecrets(backup, settings);
+  const isCredentialPath = credentialMatcher(table);
+  // Match registry logins by suffix, as their archived path differs if /root or /var/lib/origin is a symbolic link.
+  const isKnownPath = (path: string): boolean =>
+    isCredentialPath(path) || secrets.includes(path) || path.endsWith("/.docker/config.json");
   const wantedPaths = paths.filter((path) => {
     const entry = entries.get(path);
     const { size = Infinity } = (entry?.type === "link" ? entries.get(`/${entry.target ?? ""}`) : entry) ?? {};
-    return isRestorable(path, size) && (isKnownPath(path) || size <= maxSearchedFileBytes);
+    return (
+      isRestorable(path, size) && (isKnownPath(path) || (isSearchedPath(table, path) && size <= maxSearchedFileBytes))
+    );
   });
   const files = await readVerifiedFiles(backup, wantedPaths, settings, maxCredentialBytes);
   return files.filter(

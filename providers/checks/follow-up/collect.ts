@@ -1,5 +1,6 @@
 /** Checks the retired hosts again, and searches the declared hosts and the cluster for references to them. */
 import { mastersAwaitingRestart } from "../../actions/plan-master-config.ts";
+import { findCredentialPaths } from "../../cluster/credentials/configured.ts";
 import type { FoundCredential } from "../../cluster/credentials/facts.ts";
 import { credentialsOf, isUsedInNewRole } from "../../cluster/credentials/table.ts";
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
@@ -13,7 +14,7 @@ import { withObservedNames } from "../../engine/model/host-names.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { type RetirementRecord, credentialsToHandle } from "../../engine/pages/follow-up.ts";
 import { ownValue, splitIntoChunks } from "../../formats/collections.ts";
-import { hasAnswered, isReachable } from "../../formats/facts.ts";
+import { hasAnswered, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { whyNotSameMachine } from "../../formats/machines.ts";
 import { addressesOf } from "../../formats/roles.ts";
@@ -122,7 +123,7 @@ function stateOfReusedHost(probed: FormerHostState, why: string, list = ""): For
   if (probed.is === "replaced" || probed.is === "off") return { is: "reused", why };
   if (probed.is !== "checked") return probed;
   const found = probed.credentials.found
-    .filter(({ path }) => !isUsedInNewRole(path, list))
+    .filter(({ path, of }) => !isUsedInNewRole(path, of, list))
     .map((credential): FoundCredential => ({ ...credential, handling: "review", reason: why }));
   return { is: "checked", credentials: { ...probed.credentials, found } };
 }
@@ -136,7 +137,7 @@ export function needsNoCheck(name: string, { reports }: StoredRetirements, { ack
 
 async function probeFormerHost(
   name: string,
-  { address }: Removal,
+  { address, credentialPaths }: Removal,
   context: CheckContext,
   change: Change,
 ): Promise<FormerHostState> {
@@ -153,14 +154,18 @@ async function probeFormerHost(
   const doubt = machine && whyNotSameMachine(machineFacts, machine);
   if (doubt !== undefined && machineFacts.machineId !== machine?.machineId) return { is: "replaced", why: doubt };
   const role = retiredAs(name, change);
-  const credentials = await probes.credentials(host, credentialsOf(name, session.settings.backup.directory, role));
+  const hosts = { ...world.hosts, ...(role !== "node" && (await session.hosts({ [name]: address }))) };
+  const paths = findCredentialPaths(ifReachable(hosts[name]), credentialPaths);
+  const credentials = await probes.credentials(
+    host,
+    credentialsOf(name, session.settings.backup.directory, role, paths),
+  );
   if (!isReachable(credentials)) return { is: "unchecked", why: credentials.unreachable };
   // The same SSH host key and machine id mean a clone, or the retired host's disk with new hardware or a new name.
   if (doubt !== undefined)
     return stateOfReusedHost({ is: "checked", credentials }, `this may be another machine: ${doubt}`);
   if (role !== "master" || !credentials.found.some(({ handling }) => handling === "destroy"))
     return { is: "checked", credentials };
-  const hosts = { ...world.hosts, ...(await session.hosts({ [name]: address })) };
   // If no machine id was ever stored for the host, only its SSH host key confirms its identity.
   const identities = { ...fieldByHost(ledger, "identity"), [name]: { machine: machineFacts } };
   const keepReason = findReasonNotToDestroy(name, {

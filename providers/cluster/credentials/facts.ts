@@ -170,7 +170,10 @@ const reviewReasons: ReadonlyMap<string, string> = new Map([
 function parseDetails(path: string, credential: Credential, details: readonly string[]): FoundCredential {
   const findDetail = (word: string): string | undefined =>
     details.find((line) => line.startsWith(`${word} `))?.slice(word.length + 1, 410);
-  const [code, realPath] = [findDetail("review"), findDetail("real")];
+  const realPath = findDetail("real");
+  // A restore does not write through links, so it could not bring such a file back.
+  const isBehindLink = credential.isConfigured === true && !credential.neededForUndo && realPath !== undefined;
+  const code = findDetail("review") ?? (isBehindLink ? "link" : undefined);
   const reason =
     (code === undefined
       ? undefined

@@ -1,4 +1,5 @@
 /** The list of credentials that remain on a retired master. A test checks that docs/how-to/rotate-credentials.md has the same list. */
+import { defaultEtcdFolders } from "../etcd/folders.ts";
 import { masterPaths, extraCaFolders } from "../paths.ts";
 
 /** What must be rotated to invalidate a credential. The values are the headings of docs/how-to/rotate-credentials.md. */
@@ -32,6 +33,18 @@ export interface Credential {
   readonly neededForUndo?: true;
   /** If set, the credential is not destroyed automatically, and this is the reason shown to the administrator. */
   readonly review?: string;
+  /** Set if the paths come from the host's configuration. */
+  readonly isConfigured?: true;
+}
+
+/** The paths that a host's configuration adds to `credentialTable`. */
+export interface CredentialPaths {
+  /** The keys and password files that master-config.yaml refers to. */
+  readonly files: readonly string[];
+  /** The folders with etcd's data. The last path component may contain `*`. */
+  readonly folders: readonly string[];
+  /** Set if the folders could not be read from etcd.conf. */
+  readonly isEtcdUnknown?: true | undefined;
 }
 
 /** What to do with a credential: shred it, let the administrator decide, or keep it until the disks are wiped. */
@@ -39,6 +52,8 @@ export type CredentialHandling = "destroy" | "review" | "wipe";
 
 const clusterConfigFolders = ["/etc/origin", masterPaths.etcdFolder, "/etc/cni", "/etc/calico"];
 const userAndTempFolders = ["~", "/home", "/etc/ansible", "/tmp", "/var/tmp"];
+
+const etcdData = { what: "old etcd data (contains every Secret)", rotation: "All of it", neededForUndo: true } as const;
 
 /** Lists all known credentials. Kubernetes 1.11 cannot revoke client certificates, so they work until they expire. */
 export const credentialTable = (host: string, backupDirectory: string): readonly Credential[] => [
@@ -201,12 +216,7 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     folders: [`${backupDirectory.replace(/\/+$/, "")}/${host}`],
     neededForUndo: true,
   },
-  {
-    what: "old etcd data (contains every Secret)",
-    rotation: "All of it",
-    folders: [masterPaths.etcdHome],
-    neededForUndo: true,
-  },
+  { ...etcdData, folders: [defaultEtcdFolders.data] },
   {
     what: "other kubeconfig in the cluster's configuration folders",
     rotation: "OpenShift's CA",
@@ -243,6 +253,39 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
   },
 ];
 
+/** A user could replace such a file with a link while it is shredded, and a `*` would match other files too. */
+const isUnsafeToShred = (path: string): boolean => /^\/(?:var\/)?(?:home|tmp)\/|\*/.test(path);
+
+function configuredCredentials({ files, folders, isEtcdUnknown }: CredentialPaths): Credential[] {
+  const secret = { what: "key or password file that master-config.yaml refers to", rotation: "All of it" } as const;
+  const credentials: Credential[] = [
+    { ...secret, files: files.filter((path) => !isUnsafeToShred(path)) },
+    {
+      ...secret,
+      files: files.filter(isUnsafeToShred),
+      review: "users can change its folder, or its configured path has a `*`",
+    },
+    {
+      ...secret,
+      what: `copy of a ${secret.what}`,
+      files: files.flatMap((path) => [`${path}~`, `${path}.*`]),
+      review: "only its name suggests that it is a copy",
+    },
+    { ...etcdData, folders },
+    {
+      ...etcdData,
+      what: "etcd's configuration",
+      files: isEtcdUnknown ? [masterPaths.etcdConf] : [],
+      review:
+        "ETCD_DATA_DIR or ETCD_WAL_DIR is not a plain path, so etcd's data may not be listed. Write both as plain paths",
+    },
+  ];
+  return credentials.map((credential) => ({ ...credential, isConfigured: true }));
+}
+
+const hasPaths = ({ files = [], folders = [], searchFolders = [] }: Credential): boolean =>
+  files.length + folders.length + searchFolders.length > 0;
+
 /** The role that a host gives up. `staying master` means that a master only leaves etcd, and so keeps its keys. */
 export type RetiredRole = "master" | "etcd" | "node" | "staying master";
 
@@ -251,7 +294,8 @@ const controlPlanePathPattern = /^\/(?:etc\/origin\/master|etc\/etcd|var\/lib\/e
 const etcdPathPattern = /^\/(?:etc|var\/lib)\/etcd(?:\/|$)/;
 
 /** Checks whether a retired machine that is now listed under the configuration key `list` uses this credential again. */
-export function isUsedInNewRole(path: string, list: string): boolean {
+export function isUsedInNewRole(path: string, { isConfigured, neededForUndo }: Credential, list: string): boolean {
+  if (isConfigured) return list === "masters" || (list === "etcd.hosts" && neededForUndo === true);
   if (list === "etcd.hosts") return etcdPathPattern.test(path);
   if (list !== "nodes") return list === "masters";
   const isExtraCa = extraCaFolders.some((folder) => path.startsWith(folder));
@@ -265,13 +309,15 @@ export function credentialsOf(
   host: string,
   backupDirectory: string,
   role: RetiredRole = "master",
+  paths: CredentialPaths = { files: [], folders: [] },
 ): readonly Credential[] {
   if (role === "staying master") return [];
   const table = credentialTable(host, backupDirectory);
-  if (role === "master") return table;
+  const configured = configuredCredentials(paths).filter(hasPaths);
+  if (role === "master") return [...table, ...configured];
   const belongsToRole = (path: string): boolean =>
     role === "node" ? !controlPlanePathPattern.test(path) : etcdPathPattern.test(path);
-  return table
+  const standard = table
     .filter(({ neededForUndo }) => role === "etcd" || !neededForUndo)
     .map(({ files = [], folders = [], searchFolders = [], ...credential }) => ({
       ...credential,
@@ -279,18 +325,13 @@ export function credentialsOf(
       folders: credential.neededForUndo ? folders : folders.filter(belongsToRole),
       searchFolders: searchFolders.filter(belongsToRole),
     }))
-    .filter(({ files, folders, searchFolders }) => files.length + folders.length + searchFolders.length > 0);
+    .filter(hasPaths);
+  return [...standard, ...configured.filter(({ neededForUndo }) => role === "etcd" && neededForUndo)];
 }
 
 /** Lists the credentials that may be shredded. Backups, etcd's data and files that need a review are excluded. */
-export const destroyableCredentials = (
-  host: string,
-  backupDirectory: string,
-  role?: RetiredRole,
-): readonly Credential[] =>
-  credentialsOf(host, backupDirectory, role).filter(
-    (credential) => credential.neededForUndo !== true && credential.review === undefined,
-  );
+export const destroyableCredentials = (...host: Parameters<typeof credentialsOf>): readonly Credential[] =>
+  credentialsOf(...host).filter((credential) => credential.neededForUndo !== true && credential.review === undefined);
 
 /** Short instructions for invalidating credentials that may have been copied. docs/how-to/rotate-credentials.md has the details. */
 export const rotationAdvice: Readonly<Record<RotationTarget, string>> = {

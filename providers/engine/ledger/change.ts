@@ -123,6 +123,7 @@ export function changeOf(
       lost: { ...lostRolesOf(record, Object.hasOwn(masters, name)), ...(balancer === "deleted" && { balancer: true }) },
       sharedRoles: balancer === "declared" ? ["balancer"] : undefined,
       dependents: openRemovalsOf(record).find((removal) => removal.dependents)?.dependents,
+      credentialPaths: openRemovalsOf(record).find((removal) => removal.credentialPaths)?.credentialPaths,
       deviations: currentDeviations(record.operations?.master),
       uncleaned: settings.etcHosts === "clean" && declaredHost === undefined ? uncleanedHostOf(record) : undefined,
       isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,

@@ -95,6 +95,8 @@ const originalFields = {
   deviations: deviationsSchema.optional(),
 };
 
+const pathsSchema = z.array(z.string().startsWith("/")).readonly();
+
 const removalSchema = z.object({
   ...operationFields,
   direction: z.literal("out"),
@@ -103,6 +105,10 @@ const removalSchema = z.object({
   ...originalFields,
   /** Descriptions of what depends on the host. They are stored because some cannot be found after the drain. */
   dependents: z.array(z.string()).readonly().optional(),
+  /** Where the host's configuration keeps credentials. It is stored because that configuration may be destroyed first. */
+  credentialPaths: z
+    .object({ files: pathsSchema, folders: pathsSchema, isEtcdUnknown: z.literal(true).optional() })
+    .optional(),
   /** Set once the host's entries have been deleted from every /etc/hosts file that this program may edit. */
   hostsCleaned: z.literal(true).optional(),
   hadMember: z.literal(true).optional(),
@@ -247,7 +253,8 @@ export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R,
 
 /** New values for the fields of an operation. An undefined value removes the field. */
 export type OperationUpdate = Partial<
-  Pick<Operation, keyof typeof operationFields> & Pick<Removal, "dependents" | "deviations" | "hostsCleaned">
+  Pick<Operation, keyof typeof operationFields> &
+    Pick<Removal, "dependents" | "credentialPaths" | "deviations" | "hostsCleaned">
 >;
 
 export function updateOperations(

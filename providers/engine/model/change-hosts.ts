@@ -1,6 +1,7 @@
 /** What a Change records about each host, and the functions that planners use to read it. */
 import type { HostEgress } from "../../cluster/api/egress.ts";
 import type { LabelsAndTaints } from "../../cluster/api/node-labels.ts";
+import type { CredentialPaths } from "../../cluster/credentials/table.ts";
 import { mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import type { MachineIdentity } from "../../formats/machines.ts";
@@ -26,6 +27,8 @@ export interface ChangeHost {
   readonly sharedRoles?: readonly SharedRole[];
   /** Descriptions of what depends on a host that is being retired, as recorded by Preflight. */
   readonly dependents?: readonly string[];
+  /** The paths that the configuration of a host being retired adds to the list of credentials. */
+  readonly credentialPaths?: CredentialPaths;
   /** What an undo leaves as it was. Set while a master is being retired or restored. */
   readonly deviations?: Deviations;
   /** Set if a retired or leaving host may still be listed in /etc/hosts files, and `etcHosts` is `clean`. */

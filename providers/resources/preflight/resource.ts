@@ -1,6 +1,7 @@
 /** Runs first, checks the planned change, and reports all reasons to refuse it at once. Only a recovery changes a host. */
 import { collectFitnessForSteps } from "../../actions/fitness/collect.ts";
 import { withSavedEgress } from "../../actions/remembered-egress.ts";
+import { withCredentialPaths } from "../../checks/credential-paths.ts";
 import { resumedRetirements, withRecordedDependents } from "../../checks/dependents/check.ts";
 import { withDeviations } from "../../checks/deviations.ts";
 import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
@@ -94,7 +95,12 @@ export const preflight = {
       before,
       acknowledgedRisks,
     });
-    const withStops = withManualStops(withField(ledger, "identity", identities), oldLedger, world, change);
+    const withStops = withManualStops(
+      withCredentialPaths(withField(ledger, "identity", identities), world),
+      oldLedger,
+      world,
+      change,
+    );
     const updatedLedger = withDeviations(withSavedEgress(withStops, world, change), oldLedger, world, change);
     return withRecordedDependents(updatedLedger, world, forRoles(everyRole, change), resumedRetirements(oldLedger));
   },

@@ -37,7 +37,12 @@ export async function destroyCredentials(
   root = "",
 ): Promise<void> {
   const { session, change, log } = context;
-  const credentialKinds = destroyableCredentials(name, change.settings.backup.directory, retiredAs(name, change));
+  const credentialKinds = destroyableCredentials(
+    name,
+    change.settings.backup.directory,
+    retiredAs(name, change),
+    change.hosts[name]?.credentialPaths,
+  );
   const host = remoteHostOf(context, name);
   const foundFiles = await probeDestroyableFiles(host, credentialKinds, root);
   if (foundFiles.length === 0) {

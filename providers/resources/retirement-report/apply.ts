@@ -18,7 +18,8 @@ import { type Regression, emptyProgress, findRegressions, updateProgress } from 
 /** Builds and logs the report on a retired host. If the host is unreachable, the report says so instead of failing. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {
   const backupDirectory = context.change.settings.backup.directory;
-  const credentialKinds = credentialsOf(step.host, backupDirectory, step.as);
+  const paths = context.change.hosts[step.host]?.credentialPaths;
+  const credentialKinds = credentialsOf(step.host, backupDirectory, step.as, paths);
   const record = retirementRecord({
     name: step.host,
     reportedAt: new Date().toISOString(),
@@ -30,6 +31,7 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
         : { unreachable: step.gone },
     backupDirectory,
     as: step.as,
+    paths,
     dependents: ownValue(recordedDependents(context.change), step.host),
     destroyed: step.destroyed === true,
   });

@@ -5,7 +5,6 @@ import { unsearchedPlaces } from "../../checks/leftovers/format.ts";
 import { plannedShredCommands } from "../../cluster/credentials/destroy-script.ts";
 import { type RetiredRole, destroyableCredentials } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
-import { masterPaths } from "../../cluster/paths.ts";
 import { leavingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { hasNoOperations } from "../../engine/model/planner.ts";
 import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
@@ -75,9 +74,11 @@ function destroyStep(host: string, change: Change): Step {
     do: "destroy-credentials",
     host,
     title: `destroy the credential files on this host, but only those that have a verified backup in ${archive}/${host}/ on the local machine`,
-    commands: plannedShredCommands(destroyableCredentials(host, directory, retiredAs(host, change))),
+    commands: plannedShredCommands(
+      destroyableCredentials(host, directory, retiredAs(host, change), change.hosts[host]?.credentialPaths),
+    ),
     notes: [
-      `The step keeps the host's backups (${directory}/${host}), etcd data (${masterPaths.etcdHome}), SSH keys and all files on network mounts.`,
+      `The step keeps the host's backups (${directory}/${host}), etcd data, SSH keys and all files on network mounts.`,
       "The step first verifies that the host is the retired machine. Then it searches for the files.",
     ],
   };

@@ -3,7 +3,13 @@ import { needsManualFix } from "../../checks/leftovers/findings.ts";
 import { describeFindings } from "../../checks/leftovers/format.ts";
 import { shredCommands, unprobedShredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
 import { type CredentialFacts, describeUnfinishedSearch } from "../../cluster/credentials/facts.ts";
-import { type Credential, type RetiredRole, credentialsOf, rotationAdvice } from "../../cluster/credentials/table.ts";
+import {
+  type Credential,
+  type CredentialPaths,
+  type RetiredRole,
+  credentialsOf,
+  rotationAdvice,
+} from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import type { RetirementRecord, StoredCredential } from "../../engine/pages/follow-up.ts";
 import { groupBy } from "../../formats/collections.ts";
@@ -23,6 +29,7 @@ export interface RetiredHost {
   readonly destroyed?: boolean;
   readonly as?: RetiredRole | undefined;
   readonly dependents?: readonly string[] | undefined;
+  readonly paths?: CredentialPaths | undefined;
 }
 
 export function retirementRecord(host: RetiredHost): RetirementRecord {
@@ -36,7 +43,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
       findings.filter(({ outcome }) => needsManualFix(outcome) === isManual),
       describeOutcome,
     );
-  const credentialKinds = credentialsOf(name, backupDirectory, as);
+  const credentialKinds = credentialsOf(name, backupDirectory, as, host.paths);
   const commonFields = {
     at: reportedAt,
     stillNamed: describeReferences(true),

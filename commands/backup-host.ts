@@ -3,10 +3,10 @@ import { z } from "zod";
 import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import type { BackupRecord } from "../providers/backup/apply-archive.ts";
 import { readCaArchive } from "../providers/backup/store/archived-ca.ts";
-import { masterArchiveContent, savedHostProbe } from "../providers/cluster/archive/script.ts";
+import { configuredContentOf } from "../providers/cluster/archive/configured-content.ts";
+import { savedHostProbe } from "../providers/cluster/archive/script.ts";
 import { type Sections, parseFramedOutput, printedBy } from "../providers/cluster/host/sections.ts";
 import { factQueryOptions } from "../providers/cluster/master/collect.ts";
-import { mountsOf, pathsOutside } from "../providers/cluster/master/pod-mounts.ts";
 import { masterPaths } from "../providers/cluster/paths.ts";
 import { applyStep } from "../providers/engine/lifecycle/apply-steps.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
@@ -101,12 +101,15 @@ function refuseOtherHost({ masters, etcd }: Settings, { name, address }: HostToS
 
 function planHostBackups(host: string, sections: Sections): Step<"backup">[] {
   const mayHave = (name: string): boolean => "unknown" in sections.get(name) || sections.trimmed(name) !== "";
-  const { saved, leftOut } = mountsOf(sections.list("manifest").map(printedBy));
-  const mounted = pathsOutside(masterArchiveContent.paths, saved);
+  const file = (name: string) => ({ text: printedBy(sections.get(name)) });
+  const content = configuredContentOf({
+    files: { masterConfig: file("master-config"), etcdConf: file("etcd.conf") },
+    manifests: sections.list("manifest").map(printedBy),
+  });
   const step = { do: "backup", host, noHostCopy: "--host writes nothing to its disks", skipsUnreadable: true } as const;
   const steps: Step<"backup">[] = [];
   if (mayHave("etcd")) steps.push({ ...step, what: "etcd-config", title: `save ${masterPaths.etcdFolder}` });
-  if (mayHave("master")) steps.push({ ...step, what: "master", mounted, leftOut, title: "save the master's files" });
+  if (mayHave("master")) steps.push({ ...step, what: "master", ...content, title: "save the master's files" });
   if (steps.length > 0) return steps;
   throw new Refusal("usage", {
     summary: `${host} has neither ${masterPaths.masterConfig} nor ${masterPaths.etcdFolder}, so nothing was saved.`,

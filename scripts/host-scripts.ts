@@ -14,6 +14,7 @@ import { clusterProbe, endpointsProbe, leasesProbe, nodeListProbe, podsProbe } f
 import { sdnProbe } from "../providers/cluster/api/sdn.ts";
 import { storageServersProbe, volumeProbe } from "../providers/cluster/api/storage.ts";
 import { verificationProbe } from "../providers/cluster/api/verification.ts";
+import { auditLogsShell } from "../providers/cluster/archive/audit-logs-shell.ts";
 import {
   masterArchiveContent,
   prepareArchiveScript,
@@ -39,6 +40,7 @@ import { credentialTable } from "../providers/cluster/credentials/table.ts";
 import {
   apiStartScript,
   etcdStartScript,
+  linkMountedFilesScript,
   memoryUsedScript,
   programVersionScript,
   publishedCasScript,
@@ -50,6 +52,7 @@ import { objectCountsProbe } from "../providers/cluster/drill/objects.ts";
 import { programCopyScript, programProbe } from "../providers/cluster/drill/programs.ts";
 import { isolationProbe, sandboxScript } from "../providers/cluster/drill/sandbox-script.ts";
 import { etcdBinariesScript } from "../providers/cluster/etcd/binaries.ts";
+import { defaultEtcdFolders } from "../providers/cluster/etcd/folders.ts";
 import { queryMembersScript } from "../providers/cluster/etcd/member-survey.ts";
 import { renameEtcdDataScript } from "../providers/cluster/etcd/shell.ts";
 import { snapshotScript, v2BackupScript } from "../providers/cluster/etcd/snapshot-script.ts";
@@ -127,6 +130,7 @@ const bootedMember = {
 };
 const bootedMaster = {
   files: sampleFiles,
+  mountedFiles: {},
   server: `https://${api}`,
   addresses: [],
   serving: { certFile: "/a.crt", keyFile: "/a.key", clientCA: "/ca.crt" },
@@ -258,15 +262,14 @@ export const hostScripts = (): Record<string, string> => ({
   finalizeBackupScript: finalizeBackupScript(backupLocation("master", sampleHost, sampleRun)),
   listBackupsScript: listBackupsScript(`/backup/${sampleHost}`),
   removeBackupsScript: removeBackupsScript([backupLocation("master", sampleHost, sampleRun).path]),
-  renameEtcdDataScript: renameEtcdDataScript({
-    from: "/var/lib/etcd/member",
-    to: "/var/lib/etcd/old",
-    manifest: "/etc/etcd.yaml",
-  }),
+  renameEtcdDataScript: renameEtcdDataScript(["/ssd/wal", "/data/member"], ".old", "/etc/etcd.yaml"),
+  auditLogsShell: `${auditLogsShell(["/var/log/audit.log"])}; audit_logs`,
+  linkMountedFilesScript: linkMountedFilesScript({ "/site/key": "/opt/site/key" }),
   snapshotScript: snapshotScript(backupLocation("etcd-snapshot", sampleHost, sampleRun), {
     via: "host",
     endpoint,
     run: sampleRun.run,
+    folders: defaultEtcdFolders,
   }),
   savedHostProbe: savedHostProbe(),
   prepareReadableFiles: prepareArchiveScript(backupLocation("master", sampleHost, sampleRun), masterArchiveContent, {
@@ -286,7 +289,11 @@ export const hostScripts = (): Record<string, string> => ({
   takeLockScript: takeLockScript("an owner"),
   installSerialShell: installSerialShell({ ...sampleArchive, folder: "/etc/origin/master" }),
   runtimeCommandsScript: runtimeCommandsScript("/run/haproxy.sock", ["show info"]),
-  v2BackupScript: v2BackupScript(backupLocation("etcd-v2", sampleHost, sampleRun), { via: "host", run: sampleRun.run }),
+  v2BackupScript: v2BackupScript(backupLocation("etcd-v2", sampleHost, sampleRun), {
+    via: "host",
+    run: sampleRun.run,
+    folders: defaultEtcdFolders,
+  }),
   verifyBackupScript: verifyBackupScript(backupLocation("master", sampleHost, sampleRun)),
   capacityProbe: capacityProbe(),
   workloadProbe: workloadProbe(["default", "demo"]),

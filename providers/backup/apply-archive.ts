@@ -285,11 +285,12 @@ export const backupSetNameOf = ({ session }: StepContext, step: Step<"backup">):
 export async function contentOfBackup(context: StepContext, step: Step<"backup">, root = ""): Promise<ArchiveContent> {
   if (step.what !== "master") return etcdConfigContent;
   const paths = [...masterArchiveContent.paths, ...(step.mounted ?? [])];
-  if (!step.withCredentials) return { ...masterArchiveContent, paths };
+  const content = { ...masterArchiveContent, paths, auditLogs: step.auditLogs ?? [] };
+  if (!step.withCredentials) return content;
   const credentials = destroyableCredentials(step.host, context.change.settings.backup.directory);
   const files = await probeDestroyableFiles(remoteHostOf(context, step.host), credentials, root);
   const extraFiles = files.filter(({ path, listedAs = path }) => pathsOutside(paths, [listedAs]).length > 0);
-  return { ...masterArchiveContent, paths: [...paths, ...extraFiles.map(({ path }) => path)] };
+  return { ...content, paths: [...paths, ...extraFiles.map(({ path }) => path)] };
 }
 
 /** Reports a backup that the host could not store, in the run's summary or as a warning of the `backup` command. */

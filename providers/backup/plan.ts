@@ -1,7 +1,8 @@
+import { type ConfiguredContent, configuredContentOf } from "../cluster/archive/configured-content.ts";
 import { type ArchiveMode, masterArchiveContent, excludeVolumesOption } from "../cluster/archive/script.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import type { MasterFacts } from "../cluster/master/facts.ts";
-import { mountsOf, pathsOutside } from "../cluster/master/pod-mounts.ts";
+import { pathsOutside } from "../cluster/master/pod-mounts.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import {
   type KnownHosts,
@@ -19,26 +20,23 @@ import { leavingMasterFacts } from "../engine/model/planner.ts";
 import { lostMemberOf } from "../engine/model/returns.ts";
 import type { Step } from "../engine/model/step.ts";
 import type { Change, World } from "../engine/model/world.ts";
-import { ifReachable, isReachable } from "../formats/facts.ts";
+import { ifReachable } from "../formats/facts.ts";
 import { withRole } from "../formats/roles.ts";
 import { cliCommand } from "../formats/text/own-command.ts";
-import { quote } from "../formats/text/quote.ts";
+import { quote, sh } from "../formats/text/quote.ts";
 import { lacksMasterFiles } from "./in-service.ts";
 
 declare module "../engine/model/step.ts" {
   interface Steps {
     /** Consecutive `backup` steps in a plan run concurrently. */
-    backup: ArchiveMode & {
-      readonly what: "master" | "etcd-config";
-      /** Absolute paths that the host's static pods mount, in addition to the standard list of paths to back up. */
-      readonly mounted?: readonly string[];
-      /** Mounted paths that are not backed up, each with the reason. */
-      readonly leftOut?: readonly string[];
-      /** Whether to also back up the credentials that the retirement will destroy. They are found when the step runs. */
-      readonly withCredentials?: true;
-      /** True if the host took over a CA after this run's first backups. The archive then starts a new backup set. */
-      readonly afterHandOver?: true;
-    };
+    backup: ArchiveMode &
+      Partial<ConfiguredContent> & {
+        readonly what: "master" | "etcd-config";
+        /** Whether to also back up the credentials that the retirement will destroy. They are found when the step runs. */
+        readonly withCredentials?: true;
+        /** True if the host took over a CA after this run's first backups. The archive then starts a new backup set. */
+        readonly afterHandOver?: true;
+      };
   }
 }
 
@@ -101,14 +99,13 @@ export function etcdConfigBackupStep(host: string, world: World, change: Change)
 }
 
 export function masterBackupStep(host: string, world: World, change: Change): Step<"backup"> {
-  const facts = world.hosts[host];
-  const { saved: mountsToSave, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
+  const content = configuredContentOf(ifReachable(world.hosts[host]));
   const { directory, archive, encrypt } = change.settings.backup;
   // Credentials are destroyed only if an archive contains them, so this backup has to include them.
   const destroysCredentials = change.settings.credentials === "destroy" && leavesAs(host, change, "master");
   const files = destroysCredentials ? destroyableCredentials(host, directory).flatMap(({ files = [] }) => files) : [];
-  const mountedPaths = pathsOutside(masterArchiveContent.paths, mountsToSave);
-  const extraFiles = pathsOutside([...masterArchiveContent.paths, ...mountedPaths], files);
+  const paths = [...masterArchiveContent.paths, ...content.mounted];
+  const extraFiles = pathsOutside(paths, files);
   const encryptionNote = encrypt === undefined ? "" : ` (encrypted with the public key in ${encrypt})`;
   const mode = archiveModeOf(host, world, change);
   const localCopy = `${archive}/${host}/ on this machine${encryptionNote}`;
@@ -117,21 +114,20 @@ export function masterBackupStep(host: string, world: World, change: Change): St
     what: "master",
     host,
     ...mode,
-    mounted: mountedPaths,
-    leftOut,
+    ...content,
     ...(destroysCredentials && { withCredentials: true }),
     title:
       mode.noHostCopy === undefined
         ? `back up the master's files to ${directory}/${host}/ on the host and to ${localCopy}, then verify both copies`
         : `back up the master's files to ${localCopy}, then verify the archive; there is no second copy on the host`,
     commands: [
-      `tar -cf - ${excludeVolumesOption} -C / ${[...masterArchiveContent.paths, ...mountedPaths].map((path) => path.slice(1)).join(" ")}   # missing paths are skipped`,
+      `tar -cf - ${excludeVolumesOption} -C / ${sh`${paths.map((path) => path.slice(1))}`}   # missing paths are skipped`,
       ...(destroysCredentials
         ? [
             `# also back up the credentials that will be destroyed in ${extraFiles.join(" ")} (~ means every home folder)`,
           ]
         : []),
-      ...leftOut.map((path) => `# mounted by a static pod, but not backed up: ${path}`),
+      ...content.leftOut.map((path) => `# mounted by a static pod, but not backed up: ${path}`),
     ],
   };
 }

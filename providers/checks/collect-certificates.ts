@@ -36,8 +36,10 @@ async function listCertificatesOf(
   const facts = world.hosts[host.name] ?? world.nodes[host.name];
   // Connecting to an unreachable host again would only cause another timeout.
   if (facts !== undefined && "unreachable" in facts) return { unknown: facts.unreachable };
-  const config = ifReachable(world.hosts[host.name])?.files.masterConfig;
-  const configuredPaths = config === undefined ? [] : allConfiguredFiles(findConfiguredFiles(config.text)).certificates;
+  const { files, manifests } = ifReachable(world.hosts[host.name]) ?? {};
+  const config = files?.masterConfig;
+  const configuredPaths =
+    config === undefined ? [] : allConfiguredFiles(findConfiguredFiles(config.text, manifests)).certificates;
   return session.driver.probes.hostCertificates(host, configuredPaths);
 }
 

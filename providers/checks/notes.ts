@@ -52,7 +52,7 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
         "draining it",
         caStep,
         "disabling its static pods (controller.yaml, apiserver.yaml and etcd.yaml)",
-        ...(change.settings.etcd.purge ? [`renaming ${masterPaths.etcdData}`] : []),
+        ...(change.settings.etcd.purge ? ["renaming its etcd data folder"] : []),
         "stopping and disabling its node service",
       ];
       return formatNote(skippedSteps, describeGoneMasterStart());

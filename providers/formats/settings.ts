@@ -324,7 +324,7 @@ export const settingsSchema = z.strictObject({
         .boolean()
         .default(false)
         .describe(
-          "Whether to rename a removed etcd member's data folder to `/var/lib/etcd/member.removed-<run>`. The data is never deleted. etcd cannot start from a renamed folder.",
+          "Whether to rename a removed etcd member's data folder to `<ETCD_DATA_DIR>/member.removed-<run>`. The data is never deleted. etcd cannot start from a renamed folder.",
         ),
     })
     .prefault({})

@@ -1,9 +1,10 @@
 /** Simulates the steps that change etcd, including etcd's own errors. */
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import { memberOfHost } from "../../providers/engine/model/members.ts";
 import { ExplainedError } from "../../providers/formats/text/explained-error.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import type { Cluster } from "../model/cluster.ts";
-import { type Machine, isEtcdEnabled } from "../model/machine.ts";
+import { type Machine, isEtcdEnabled, textOf } from "../model/machine.ts";
 import { cureMachine } from "../model/sickness.ts";
 import { type SimulatedSteps, StepScope } from "./step-scope.ts";
 
@@ -42,13 +43,17 @@ export const etcdSteps: SimulatedSteps<
   "stop-etcd-service": (scope, { host }) => stopEtcd(scope, scope.connect(host)),
   "remove-member": removeFromCluster,
   "remove-lost-member": removeFromCluster,
-  "set-aside-data": (scope, { host }) => {
+  "set-aside-data": (scope, { host, folders }) => {
     const machine = scope.connect(host);
     if (memberOfHost(host, scope.context.change, scope.cluster.members) !== undefined || isEtcdEnabled(machine))
       throw new Refusal("member-not-removed", {
         summary: `The etcd data folder on ${host} was not renamed.`,
         details: `${host} is still an etcd member, or its etcd is still enabled.`,
       });
+    // Renaming any other folder leaves the old data in place.
+    const setting = (key: string): string | undefined =>
+      new RegExp(`^${key}=(.+?)/?$`, "m").exec(textOf(machine, masterPaths.etcdConf))?.[1];
+    if (folders.data !== setting("ETCD_DATA_DIR") || folders.wal !== setting("ETCD_WAL_DIR")) return;
     machine.etcdData = undefined;
     if (machine.sickness === "etcd-damaged") cureMachine(scope.cluster, machine);
   },

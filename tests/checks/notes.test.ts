@@ -70,10 +70,7 @@ describe("the note about a host that is gone", () => {
   it("mentions the skipped renaming of etcd's data if `etcd.purge` is set", () => {
     const change = acknowledged(3);
     const purging = { ...change, settings: { ...change.settings, etcd: { hosts: {}, purge: true } } };
-    assert.match(
-      notesOf(checkGoneHosts, without(3), purging)[0] ?? "",
-      /; renaming \/var\/lib\/etcd\/member; stopping/,
-    );
+    assert.match(notesOf(checkGoneHosts, without(3), purging)[0] ?? "", /; renaming its etcd data folder; stopping/);
   });
   it("does not appear if host-gone is not acknowledged, or if the host is reachable", () => {
     assert.deepEqual(notesOf(checkGoneHosts, without(3), removalPlanOf(4, [3]).change), []);

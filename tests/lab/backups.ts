@@ -20,6 +20,7 @@ import { type BackupOptions, takeArchive } from "../../providers/backup/apply-ar
 import { archiveState, manifestPath } from "../../providers/backup/store/local-archive.ts";
 import { etcdConfigContent, masterArchiveContent } from "../../providers/cluster/archive/script.ts";
 import { etcdctlCommand } from "../../providers/cluster/etcd/command.ts";
+import { defaultEtcdFolders } from "../../providers/cluster/etcd/folders.ts";
 import { parseEndpointStatus } from "../../providers/formats/etcd/etcdctl-output.ts";
 import { sh } from "../../providers/formats/text/quote.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
@@ -152,7 +153,16 @@ export function backupTests(): void {
         quick,
       );
       const liveRevision = parseEndpointStatus(stdout)[0]?.revision ?? "none";
-      return { ...optionsForRun(run), endpoint, via: "host", liveRevision, v2: false, rehearsal: "nowhere", ...over };
+      return {
+        ...optionsForRun(run),
+        endpoint,
+        via: "host",
+        folders: defaultEtcdFolders,
+        liveRevision,
+        v2: false,
+        rehearsal: "nowhere",
+        ...over,
+      };
     }
     const inEtcd = async () => (await second.run("ls -A /var/lib/etcd", quick)).stdout;
 

@@ -333,7 +333,8 @@ export const masterParts = (n: number, count: number, leader = 0): Record<string
   started: `2379 811 ${startedAt}\n8443 812 ${startedAt}\n8444 813 ${startedAt}\n`,
   "service:origin-node": runningService,
   "service:atomic-openshift-node": missingService,
-  free: "/dev/vda1 41152736 9000000 30000000 24% /\n900\t/etc/origin\n300\t/etc/etcd\n100\t/etc/sysconfig\n",
+  free: "/dev/vda1 41152736 9000000 30000000 24% /\n",
+  "backup-size": "900\t/etc/origin\n300\t/etc/etcd\n100\t/etc/sysconfig\n",
   authority:
     n === 0
       ? `/etc/origin/master/ca.serial.txt 1F ${ca.openshift} ${ca.openshift} key ${sha256OfText("1F")}\n/etc/etcd/ca/serial 0A ${ca.etcd} ${ca.etcd} key ${sha256OfText("the tree of 0A")}\n`

@@ -1,6 +1,7 @@
 /** Removes an etcd member, verifies that the other members are healthy, and renames the removed member's data folder. */
+import { memberFolders } from "../../cluster/etcd/folders.ts";
 import { renameEtcdDataScript } from "../../cluster/etcd/shell.ts";
-import { etcdManifest, masterPaths } from "../../cluster/paths.ts";
+import { etcdManifest } from "../../cluster/paths.ts";
 import { awaitNeeds, backoffSeconds } from "../../engine/lifecycle/needs.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
@@ -182,8 +183,8 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
       });
   }
   await requireChangeAllowed(context);
-  const renamedPath = `${masterPaths.etcdData}.removed-${context.session.run}`;
-  const script = renameEtcdDataScript({ from: masterPaths.etcdData, to: renamedPath, manifest: etcdManifest });
+  const suffix = `.removed-${context.session.run}`;
+  const script = renameEtcdDataScript(memberFolders(step.folders), suffix, etcdManifest);
   await remoteHostOf(context, host).run(script, { what: "renaming the etcd data folder", deadline: 30 });
-  context.log(`${host}: renamed the etcd data folder to ${renamedPath}`);
+  context.log(`${host}: renamed the etcd data folder to ${step.folders.member}${suffix}`);
 }

@@ -1,5 +1,6 @@
 /** Plans how a master rejoins etcd: prepare its files, add its member, and wait for the member to catch up. */
 import { enableManifestCommand } from "../../cluster/commands.ts";
+import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { rejoiningMasters } from "../../engine/model/change-hosts.ts";
 import { joiningMember } from "../../engine/model/joining.ts";
@@ -16,7 +17,7 @@ import { etcdConfOf, disableEtcdSteps, setAsideDataStep } from "./plan.ts";
 declare module "../../engine/model/step.ts" {
   interface Steps {
     /** Starts the host's etcd pod, adds the host as a member if necessary, and waits until the member has caught up. */
-    "join-member": { readonly joining: EtcdPeer; readonly through: string };
+    "join-member": { readonly joining: EtcdPeer; readonly through: string; readonly folders: EtcdFolders };
   }
 }
 
@@ -33,7 +34,7 @@ export const planJoiningHosts: Planner = (world, change) => {
     const facts = requireMasterFacts(world, host);
     const member = memberOfHost(host, change, view.etcd.members);
     if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes(etcdPod.manifest)) return [];
-    const memberStep = joinStep(host, joiningMember(host, world, change), view.host, member);
+    const memberStep = joinStep(host, joiningMember(host, world, change), view.host, member, etcdFoldersOf(facts));
     return member === undefined ? [...prepareJoinSteps(host, view.etcd.members, world), memberStep] : [memberStep];
   });
 };
@@ -47,11 +48,17 @@ function prepareJoinSteps(host: string, members: readonly ListedMember[], world:
   return [
     ...disableEtcdSteps(facts, host),
     ...(edit ? [fileEditStep(host, edit, title, [])] : []),
-    ...(facts.etcdData ? [setAsideDataStep(host)] : []),
+    ...(facts.etcdData ? [setAsideDataStep(host, facts)] : []),
   ];
 }
 
-function joinStep(host: string, joining: EtcdPeer, through: string, member: ListedMember | undefined): Step {
+function joinStep(
+  host: string,
+  joining: EtcdPeer,
+  through: string,
+  member: ListedMember | undefined,
+  folders: EtcdFolders,
+): Step {
   const peerUrls = joining.peerURLs.join();
   const startCommand = enableManifestCommand(etcdPod.manifest);
   const addCommands = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peerUrls}`}`] : [];
@@ -60,5 +67,5 @@ function joinStep(host: string, joining: EtcdPeer, through: string, member: List
       ? `repeat the safety checks, start the etcd pod, add the etcd member ${joining.name} (${peerUrls}) with etcdctl on ${through},`
       : `start etcd member ${member.id}`;
   const title = `${description} and wait until it is in sync with the other members`;
-  return { do: "join-member", host, joining, through, title, commands: [startCommand, ...addCommands] };
+  return { do: "join-member", host, joining, through, folders, title, commands: [startCommand, ...addCommands] };
 }

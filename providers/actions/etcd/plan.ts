@@ -1,5 +1,6 @@
 /** Steps and helpers for an etcd host that are used by the plans of several resources. */
 import { unitCommand } from "../../cluster/commands.ts";
+import { etcdFoldersOf, memberFolders } from "../../cluster/etcd/folders.ts";
 import { clientUrl } from "../../cluster/etcd/shell.ts";
 import { type MasterFacts, etcdConfReader, hasEtcdService } from "../../cluster/master/facts.ts";
 import { etcdManifest, etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
@@ -11,6 +12,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import type { ConfReader } from "../../formats/etcd/conf.ts";
 import { findOwnEndpoint } from "../../formats/etcd/manifest.ts";
 import type { FileFacts } from "../../formats/facts.ts";
+import { sh } from "../../formats/text/quote.ts";
 import { FactsUnavailable, withRefusalContext } from "../../formats/text/refusal.ts";
 import { disableManifestSteps } from "../static-pods/plan.ts";
 
@@ -23,12 +25,18 @@ export function disableEtcdSteps(facts: MasterFacts, host: string): Step[] {
   return [{ do: "stop-etcd-service", host, title, commands: disableEtcdCommands }];
 }
 
-export const setAsideDataStep = (host: string): Step => ({
-  do: "set-aside-data",
-  host,
-  title: `rename the etcd data folder ${masterPaths.etcdData} to member.removed-<run> (nothing is deleted)`,
-  commands: [`mv -T ${masterPaths.etcdData} ${masterPaths.etcdData}.removed-<run>`],
-});
+export function setAsideDataStep(host: string, facts: MasterFacts): Step {
+  const folders = etcdFoldersOf(facts);
+  const paths = memberFolders(folders);
+  const walNote = paths.length > 1 ? ", and its write-ahead log likewise" : "";
+  return {
+    do: "set-aside-data",
+    host,
+    folders,
+    title: `rename the etcd data folder ${folders.member} to member.removed-<run>${walNote} (nothing is deleted)`,
+    commands: paths.map((path) => sh`mv -T ${path} ${path}.removed-<run>`),
+  };
+}
 
 /** Returns the host's etcd.conf and which kind of program reads it. @throws FactsUnavailable if it is unreadable */
 export function etcdConfOf(world: World, host: string): { file: FileFacts; reader: ConfReader } {

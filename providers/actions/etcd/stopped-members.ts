@@ -1,5 +1,6 @@
 /** A leaving leader is stopped before its member is removed. If another member fails then, etcd can lose its quorum. */
 import { enableManifestCommand, unitCommand } from "../../cluster/commands.ts";
+import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
 import { type MasterFacts, etcdConfReader, hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
 import { allEtcdHosts, identityOf } from "../../engine/model/identity.ts";
@@ -18,7 +19,7 @@ import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 declare module "../../engine/model/step.ts" {
   interface Steps {
     /** Starts a stopped member with its own data. Unlike `join-member`, it needs no quorum and never adds a member. */
-    "start-member": { readonly isService: boolean };
+    "start-member": { readonly isService: boolean; readonly folders: EtcdFolders };
   }
 }
 
@@ -31,6 +32,7 @@ export const startMemberStep = (host: string, facts: MasterFacts): Step => ({
   do: "start-member",
   host,
   isService: !hasEtcdManifest(facts),
+  folders: etcdFoldersOf(facts),
   title: "start the etcd member that an earlier run stopped, and wait until it is healthy",
   commands: [startEtcdCommand(facts)],
 });

@@ -3,6 +3,7 @@ import { freemem } from "node:os";
 import {
   apiStartScript,
   etcdStartScript,
+  linkMountedFilesScript,
   memoryUsedScript,
   programVersionScript,
   publishedCasScript,
@@ -153,6 +154,10 @@ async function unpackArchives(
     });
   await unpack(master.backup);
   await unpack(member.backup, [masterPaths.etcdFolder]);
+  await runOrFail(sandbox, linkMountedFilesScript(master.mountedFiles), {
+    what: "linking the mounted files",
+    deadline: 60,
+  });
   await runOrFail(sandbox, writeHostsFileScript(hostsFile), { what: "writing /etc/hosts", deadline: 60 });
 }
 

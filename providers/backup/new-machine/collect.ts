@@ -11,6 +11,7 @@ import {
   predictRestoredFacts,
   settingsNotBackedUp,
 } from "../../cluster/archive/master-files.ts";
+import { probeConfiguredPaths } from "../../cluster/master/collect.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
 import type { NewMachineFacts } from "../../cluster/master/return-facts.ts";
@@ -44,6 +45,9 @@ export async function collectNewMachine(
     const problem = findArchiveProblem(entries, texts);
     if (problem !== undefined)
       return { archive: { unknown: `The newest backup archive of ${host.name}, ${archive}, ${problem}.` }, facts };
+    // etcd's own disk may have survived the reinstallation.
+    const restoredFacts = await probeConfiguredPaths(host, predictRestoredFacts(facts, entries, texts));
+    if ("unreachable" in restoredFacts) return { archive: { unknown: restoredFacts.unreachable }, facts };
     const all = pathsToRestore(entries, texts);
     const { differences } = await diffAgainstHost(host, entriesToRestore(entries, all));
     const keepsMultipath = differences.some(
@@ -65,7 +69,7 @@ export async function collectNewMachine(
       );
     return {
       archive: { archive, takenAt, paths, passedOver: skipReasons, lacks, notes },
-      facts: predictRestoredFacts(facts, entries, texts),
+      facts: restoredFacts,
     };
   } catch (error) {
     return { archive: { unknown: messageOf(error) }, facts };

@@ -1,6 +1,7 @@
 /** Decides which archive entries are restored, skipped or refused, and what restoring them changes on the host. */
 import { manifestPaths } from "../../cluster/archive/master-files.ts";
 import { isHomeKubeconfig } from "../../cluster/credentials/paths.ts";
+import { defaultEtcdFolders } from "../../cluster/etcd/folders.ts";
 import { pathsOutside } from "../../cluster/master/pod-mounts.ts";
 import { masterPaths, sdnStateFiles } from "../../cluster/paths.ts";
 import { type ArchiveEntry, withoutSelfLinks } from "../../formats/archive-entries.ts";
@@ -195,7 +196,7 @@ export function restoreFileNames(path: string, run: string): RestoreFileNames {
   };
 }
 
-const syntheticFolder = (path: string, mode = "0755"): ArchiveEntry => ({
+const syntheticFolder = (path: string, mode: string): ArchiveEntry => ({
   path,
   type: "folder",
   mode,
@@ -212,8 +213,15 @@ export interface EntriesToRestore {
   readonly links: readonly ArchiveEntry[];
 }
 
-/** Selects the entries to restore on a freshly installed machine. @throws Refusal if one cannot be restored */
-export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readonly string[]): EntriesToRestore {
+/**
+ * Selects the entries to restore on a freshly installed machine. @throws Refusal if one cannot be restored
+ * @param privateFolders folders that only root may enter, if they have to be created
+ */
+export function entriesToRestore(
+  entries: readonly ArchiveEntry[],
+  paths: readonly string[],
+  privateFolders: readonly string[] = [],
+): EntriesToRestore {
   const isWanted = ({ path }: ArchiveEntry): boolean => !manifestPaths.includes(`/${path}`);
   const files = chooseEntries(entries, { files: paths, skipLinks: true }).chosen.filter(isWanted);
   const links = withoutSelfLinks(entries).filter(
@@ -230,10 +238,13 @@ export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readon
       details: `In the backup archive, this link points to ${JSON.stringify(`/${danglingLink.target ?? ""}`)}, which this program does not restore on a new machine.`,
       fix: "To use an older archive instead, move the newest archive and its .json manifest out of the backup folder.",
     });
-  const parentFolders = [...paths, "/var/lib/origin/", `${masterPaths.disabled}/`].flatMap((path) => {
+  const closed = [defaultEtcdFolders.data, ...privateFolders].map((path) => `${path}/`);
+  const parentFolders = [...paths, "/var/lib/origin/", `${masterPaths.disabled}/`, ...closed].flatMap((path) => {
     const parts = path.split("/").slice(1, -1);
     return parts.map((_part, index) => parts.slice(0, index + 1).join("/"));
   });
-  const folders = [...new Set(parentFolders)].filter((path) => !chosen.has(path)).map((path) => syntheticFolder(path));
-  return { folders: [...folders, syntheticFolder("var/lib/etcd", "0700")], files, links };
+  const folders = [...new Set(parentFolders)]
+    .filter((path) => !chosen.has(path))
+    .map((path) => syntheticFolder(path, closed.includes(`/${path}/`) ? "0700" : "0755"));
+  return { folders, files, links };
 }

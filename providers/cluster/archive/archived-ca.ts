@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { type ArchiveEntry, caSerialFiles, withoutSelfLinks } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
+import { parentFolder } from "../../formats/host-paths.ts";
 import { maxCaBytes } from "../master/ca-shell.ts";
 import type { CaFacts } from "../master/facts.ts";
 
@@ -54,8 +55,6 @@ export function findArchivedCas(
     return { path: `/${path}`, serial, certificate: certHash === "" ? [] : [certHash], key: hasKey, ...contents };
   });
 }
-
-const parentFolder = (path: string): string => path.replace(/\/[^/]*$/, "");
 
 type EntriesByPath = ReadonlyMap<string, ManifestEntry>;
 

@@ -2,11 +2,14 @@
 import { type ArchiveEntry, caSerialFiles } from "../../formats/archive-entries.ts";
 import { mapValues } from "../../formats/collections.ts";
 import type { FileFacts } from "../../formats/facts.ts";
+import { isWithin } from "../../formats/host-paths.ts";
+import { linkResolver } from "../drill/archived-files.ts";
 import { certificateFactsOf, certificatePaths, trustedHashes } from "../master/certificates.ts";
 import type { MasterFacts } from "../master/facts.ts";
-import { mountsOf, pathsOutside } from "../master/pod-mounts.ts";
+import { pathsOutside } from "../master/pod-mounts.ts";
 import { masterPaths, nodeServiceUnits, staticPodManifests } from "../paths.ts";
 import { findArchivedCas } from "./archived-ca.ts";
+import { configuredContentOf, filesReadByPods, registryLoginFolder } from "./configured-content.ts";
 import { ansibleInstalledPaths, optionalSettingPaths } from "./script.ts";
 /** The possible paths of the API, controllers and etcd manifests in an archive. */
 export const manifestPaths = staticPodManifests.map((name) => `${masterPaths.pods}/${name}`);
@@ -34,8 +37,7 @@ const restorablePaths: readonly string[] = [
   // The sync pod reads the Node's name from this file.
   "/etc/sysconfig/KUBELET_HOSTNAME_OVERRIDE",
   "/etc/pki/ca-trust/source/anchors",
-  // The kubelet's credentials for image registries.
-  "/var/lib/origin/.docker",
+  registryLoginFolder,
   ...ansibleInstalledPaths,
 ];
 
@@ -53,10 +55,22 @@ export type ArchivedTexts = ReadonlyMap<string, FileFacts>;
 export const manifestsIn = (texts: ArchivedTexts): string[] =>
   manifestPaths.flatMap((path) => texts.get(path)?.text ?? []);
 
+/** `update-ca-trust` generates these bundles on each machine. */
+const generatedTrustFolder = "/etc/pki/ca-trust/extracted";
+
+/** A file that the configuration refers to is restored even from a machine-specific folder, such as /etc/pki. */
 export function pathsToRestore(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
   const archivedPaths = new Set(entries.map(({ path }) => `/${path}`));
-  const mountedPaths = mountsOf(manifestsIn(texts)).saved.filter((path) => !machineSpecificPaths.includes(path));
-  return [...restorablePaths, ...pathsOutside(restorablePaths, mountedPaths)].filter((path) => archivedPaths.has(path));
+  const files = { masterConfig: texts.get(masterPaths.masterConfig), etcdConf: texts.get(masterPaths.etcdConf) };
+  const master = { files, manifests: manifestsIn(texts) };
+  const resolve = linkResolver(entries);
+  const neededFiles = filesReadByPods(master).flatMap((path) => {
+    const target = resolve(path) ?? path;
+    return isWithin(generatedTrustFolder, target) ? [] : [path, target];
+  });
+  const mountedPaths = configuredContentOf(master).mounted.filter((path) => !machineSpecificPaths.includes(path));
+  const paths = [...restorablePaths, ...pathsOutside(restorablePaths, mountedPaths)];
+  return [...paths, ...new Set(pathsOutside(paths, neededFiles))].filter((path) => archivedPaths.has(path));
 }
 
 /** Lists the optional settings files that may have existed on the old machine, but that an older backup ignored. */

@@ -7,6 +7,7 @@ import { parseMachineLine } from "../host/facts.ts";
 import { existsShell, withFramedOutput } from "../host/framed-output.ts";
 import { machineLineShell } from "../host/probe.ts";
 import { masterPaths, nodeServiceUnits, staticPodManifests, volumeFolderName } from "../paths.ts";
+import { auditLogsShell } from "./audit-logs-shell.ts";
 import { beginBackupShell, resumeBackupShell, sha256Shell, tarAttributesShell } from "./shell.ts";
 
 /** What to put into an archive. Entries get relative paths such as `etc/origin/…`, as in Red Hat's procedure. */
@@ -14,6 +15,8 @@ export interface ArchiveContent {
   readonly paths: readonly string[];
   /** Important paths inside `paths`. Any that the host lacks are listed in the archive's absent.txt. */
   readonly notedIfMissing: readonly string[];
+  /** These files and their rotated copies are left out. */
+  readonly auditLogs?: readonly string[];
   /** Whether to include packages.txt, the list of installed packages. */
   readonly packages: boolean;
 }
@@ -78,6 +81,8 @@ export const savedHostProbe = (): string =>
   withFramedOutput(`part hostname uname -n
 part master if_present ls -d ${masterPaths.masterConfig} ${masterPaths.caSerial}
 part etcd if_present ls -d ${masterPaths.etcdFolder}
+file master-config ${masterPaths.masterConfig}
+file etcd.conf ${masterPaths.etcdConf}
 ${staticPodManifests.map((name) => `file manifest ${masterPaths.pods}/${name}`).join("\n")}`);
 
 export interface ArchiveMode {
@@ -92,10 +97,14 @@ const findUnreadableShell = String.raw`scan() { for file; do
   case $file in */${volumeFolderName}) continue ;; esac
   if [ -L "$file" ]; then readlink -- "$file" >/dev/null
   elif [ -d "$file" ]; then ls -A -- "$file" >/dev/null && (scan "$file"/* "$file"/.[!.]* "$file"/..?*)
-  elif [ -f "$file" ]; then timeout 60 cat -- "$file" >/dev/null
+  elif [ -f "$file" ]; then grep -qxF -e "$file" "$work/logs" || timeout 60 cat -- "$file" >/dev/null
   else exists "$file"; [ $? != 2 ]; fi || printf '%s\n' "$file"
 done; }
 scan "$@" 2>/dev/null >>"$work/unreadable" || die "could not write to $work"`;
+
+/** `unless_log` copies lines of the form `… /path`, except those of the audit logs, which are listed in $work/logs. */
+const skipLogsShell = String.raw`audit_logs | sed -n 's|^/||p' >"$work/logs" || die "could not write to $work"
+unless_log() { awk 'FILENAME == ARGV[1] { skip[$0]; next } /^[a-z0-9 ]+ \// && !(substr($0, index($0, "/") + 1) in skip)' "$work/logs" -; }`;
 
 /** The first step of a backup: lists the files and packages in a temporary folder, which `streamArchiveScript` uses. */
 export function prepareArchiveScript(
@@ -107,6 +116,8 @@ export function prepareArchiveScript(
   return [
     beginBackupShell(location),
     existsShell,
+    auditLogsShell(content.auditLogs ?? []),
+    skipLogsShell,
     mode.skipsUnreadable ? 'skip() { echo "$path" >>"$work/unreadable"; }' : "skip() { false; }",
     sh`cd / && : >"$work/absent.txt" && : >"$work/unreadable" || die "could not write to $work"
 for path in ${toRelativePaths([...content.paths, ...content.notedIfMissing])}; do
@@ -130,12 +141,12 @@ for path; do
 done
 printf '%s\n' "$@" >"$work/paths" || die "could not write to $work"
 ${mode.skipsUnreadable ? findUnreadableShell : ""}
-announced=$(find "$@" ${findSkipVolumesArgs} -printf '%y %s %b\n' 2>/dev/null | awk '{ n++; b += 1536; if ($1 == "f") { s = $2; if ($3 * 512 < s) s = $3 * 512; b += s + 512 } } END { printf "%d %.0f", n, b + 131072 }')
+announced=$(find "$@" ${findSkipVolumesArgs} -printf '%y %s %b /%p\n' 2>/dev/null | unless_log | awk '{ n++; b += 1536; if ($1 == "f") { s = $2; if ($3 * 512 < s) s = $3 * 512; b += s + 512 } } END { printf "%d %.0f", n, b + 131072 }')
 count=$(echo "$announced" | cut -d ' ' -f 1); need=$(echo "$announced" | cut -d ' ' -f 2)
 ${mode.noHostCopy === undefined ? 'room "$folder" "$((need / 1024))"' : ""}
 ending=tar.gz`,
     sh`if [ "$need" -gt ${alwaysCompressUpToMiB * 2 ** 20} ]; then`,
-    String.raw`  find "$@" ${findSkipVolumesArgs} -type f -printf '%s %p\n' 2>/dev/null | sort -nr | head -n 40 | cut -d ' ' -f 2- | while IFS= read -r file; do head -c 65536 -- "$file" 2>/dev/null; done >"$work/sample"
+    String.raw`  find "$@" ${findSkipVolumesArgs} -type f -printf '%s /%p\n' 2>/dev/null | unless_log | sort -nr | head -n 40 | cut -d / -f 2- | while IFS= read -r file; do head -c 65536 -- "$file" 2>/dev/null; done >"$work/sample"
   [ "$(gzip -1 <"$work/sample" | wc -c)" -gt "$(($(stat -c %s "$work/sample") / 2))" ] && ending=tar
   rm -f -- "$work/sample"
 fi`,
@@ -187,7 +198,7 @@ export function streamArchiveScript(
     keepsCopy ? ': >"$part" && chmod 600 -- "$part" || die "could not write to $part"' : hashOnlyShell,
     String.raw`cd / || exit 1
 pass() {
-  tar $kept --numeric-owner --sparse ${excludeVolumesOption} --anchored --no-wildcards -X "$work/unreadable" -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
+  tar $kept --numeric-owner --sparse ${excludeVolumesOption} --anchored --no-wildcards -X "$work/unreadable" -X "$work/logs" -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
   echo $? >"$work/code"
 }`,
     `pass | ${extension === "tar.gz" ? "gzip -1 | " : ""}copy || die "could not write $part. Check whether the disk is full."`,

@@ -10,17 +10,14 @@ export interface ArchivedFiles {
 /** The maximum number of symbolic links to follow, in case they form a loop. */
 export const maxLinkDepth = 20;
 
-export function archivedFilesOf(
-  host: string,
-  entries: readonly ArchiveEntry[],
-  textByPath: ReadonlyMap<string, string>,
-): ArchivedFiles {
+/** Returns a function that follows the archive's links in an absolute path. It gives undefined for a loop. */
+export function linkResolver(entries: readonly ArchiveEntry[]): (path: string) => string | undefined {
   const targetByLink = new Map(
     entries.flatMap(({ path, type, target }) =>
       target === undefined || target === path ? [] : [[path, type === "link" ? `/${target}` : target] as const],
     ),
   );
-  const read = (path: string): string | undefined => {
+  return (path) => {
     let [resolvedParts, linkCount]: [string[], number] = [[], 0];
     const remainingParts = path.split("/");
     for (
@@ -36,7 +33,15 @@ export function archivedFilesOf(
       } else if (part === "..") resolvedParts.pop();
       else if (part !== "" && part !== ".") resolvedParts.push(part);
     }
-    return linkCount > maxLinkDepth ? undefined : textByPath.get(resolvedParts.join("/"));
+    return linkCount > maxLinkDepth ? undefined : `/${resolvedParts.join("/")}`;
   };
-  return { host, read };
+}
+
+export function archivedFilesOf(
+  host: string,
+  entries: readonly ArchiveEntry[],
+  textByPath: ReadonlyMap<string, string>,
+): ArchivedFiles {
+  const resolve = linkResolver(entries);
+  return { host, read: (path) => textByPath.get(resolve(path)?.slice(1) ?? "") };
 }

@@ -32,6 +32,14 @@ head -c ${bytes} <&4 | { tar ${isCompressed ? "-xzf" : "-xf"} - -C / --exclude=$
 # their owner is not root here
 find / -xdev -user "$(id -u)" \\( -type d ! -perm -700 -o -type f ! -perm -600 \\) -exec chmod u+rwX {} \\; 2>/dev/null; :`;
 
+/** Links each file to the place where the API's pod mounts it. */
+export const linkMountedFilesScript = (files: ApiSettings["mountedFiles"]): string =>
+  sh`set -- ${Object.entries(files).flat()}
+while [ $# -gt 0 ]; do
+  [ "$(readlink -m "$1")" = "$(readlink -m "$2")" ] || { mkdir -p "$(dirname "$1")" && ln -sfT "$2" "$1"; } || exit
+  shift 2
+done`;
+
 /** Makes /etc/hosts the only source of host names. resolv.conf is written because the API's DNS server reads it. */
 export const writeHostsFileScript = (
   hostsText: string,

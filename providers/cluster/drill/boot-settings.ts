@@ -6,13 +6,18 @@ import { type ConfReader, hostAndPort, parseEtcdSettings } from "../../formats/e
 import { isAddress } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
+import { manifestPaths } from "../archive/master-files.ts";
 import { parsePemCertificates } from "../master/certificates.ts";
+import { filesNeededByApi, pathInApiPod } from "../master/configured-files.ts";
+import { pathOnHost } from "../master/pod-mounts.ts";
 import { masterPaths } from "../paths.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
 
 /** The settings for starting a master's API. All paths are absolute. */
 export interface ApiSettings {
   readonly files: ArchivedFiles;
+  /** Maps a file's path in the API's pod to its path in the archive, if the pod mounts it under another name. */
+  readonly mountedFiles: Readonly<Record<string, string>>;
   /** The URL that the API server uses to connect to itself. */
   readonly server: string;
   /** The master's IP addresses that appear in its configuration. */
@@ -36,8 +41,7 @@ export interface MemberSettings {
   readonly settings: Readonly<Record<string, string>>;
 }
 
-const { masterFolder } = masterPaths;
-const configPathSchema = z.string().transform((path) => (path.startsWith("/") ? path : `${masterFolder}/${path}`));
+const configPathSchema = z.string().transform((name) => pathInApiPod(name));
 const urlSchema = z.string().refine((text) => /^https?:\/\//.test(text) && isAddress(hostAndPort(text)?.host ?? ""));
 
 const masterConfigSchema = z.object({
@@ -129,13 +133,21 @@ const isInterfaceAddress = (host: string): boolean =>
   isIpLiteral(host) && isAddress(host) && !/^(?:0\.0\.0\.0|127\..*|(?:0:){7}[01])$/.test(host);
 
 /** @throws Refusal if an archived file is missing or lacks a required setting */
-export function readApiSettings(files: ArchivedFiles): ApiSettings {
+export function readApiSettings(archived: ArchivedFiles): ApiSettings {
+  const manifests = manifestPaths.flatMap((path) => archived.read(path) ?? []);
+  const mountedFiles = Object.fromEntries(
+    filesNeededByApi(requiredText(archived, masterPaths.masterConfig))
+      .map((path) => [path, pathOnHost(path, manifests, "api")] as const)
+      .filter(([inPod, onHost]) => inPod !== onHost),
+  );
+  const files = { ...archived, read: (path: string) => archived.read(mountedFiles[path] ?? path) };
   const config = readYaml(files, masterPaths.masterConfig, masterConfigSchema);
   const { server } = currentContextOf(files, config.masterClients.openshiftLoopbackKubeConfig);
   const bindHosts = [config.servingInfo.bindAddress, config.dnsConfig?.bindAddress, server].map(hostOfUrl);
   const prefix = config.etcdStorageConfig?.kubernetesStoragePrefix || "kubernetes.io";
   return {
     files,
+    mountedFiles,
     server,
     addresses: [...bindHosts, config.kubernetesMasterConfig?.masterIP ?? ""].filter(isInterfaceAddress),
     serving: config.servingInfo,

@@ -32,7 +32,7 @@ export const etcdPodName = (hostname: string): string => `master-etcd-${hostname
 
 /**
  * Builds a quoted etcdctl command. Check its output, since `master-exec` exits with 0 even if the pod is missing.
- * @param args the subcommand and its options, with paths inside the container (it mounts /etc/etcd and /var/lib/etcd)
+ * @param args the subcommand and its options, with paths inside the container
  * @throws Refusal if `oc-exec` has no valid pod name, or if `quote` rejects an argument
  */
 export function etcdctlCommand(

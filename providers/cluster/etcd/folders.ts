@@ -1,10 +1,10 @@
 /** Finds the folders in which an etcd member keeps its data, from etcd.conf and the mounts of etcd's pod. */
-import { posix } from "node:path";
-import { confReaders } from "../../formats/etcd/conf.ts";
+import { type ConfReader, confReaders } from "../../formats/etcd/conf.ts";
+import { parentFolder, resolveHostPath } from "../../formats/host-paths.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import { type MasterFacts, etcdConfReader } from "../master/facts.ts";
-import { pathOnHost } from "../master/pod-mounts.ts";
+import { pathOnHost, pathsOutside } from "../master/pod-mounts.ts";
 import { masterPaths } from "../paths.ts";
 
 interface DataAndWal {
@@ -27,10 +27,10 @@ const home = "/var/lib/etcd";
 
 export const defaultEtcdFolders: EtcdFolders = { data: home, member: `${home}/member`, inPod: { data: home } };
 
-function configuredFolder(facts: MasterFacts, key: string): string | undefined {
-  const value = confReaders[etcdConfReader(facts)](facts.files.etcdConf?.text ?? "", key)?.value;
+function configuredFolder(conf: string, reader: ConfReader, key: string): string | undefined {
+  const value = confReaders[reader](conf, key)?.value;
   if (!value) return undefined;
-  const folder = posix.resolve(home, value);
+  const folder = resolveHostPath(value, home);
   if (folder !== "/" && folder.length <= 1024 && folder === escapeControls(folder)) return folder;
   throw new Refusal("assignment-not-plain", {
     summary: `${key} is not a usable folder.`,
@@ -40,11 +40,9 @@ function configuredFolder(facts: MasterFacts, key: string): string | undefined {
 }
 
 /** @throws Refusal if etcd.conf does not have the folders as plain values */
-export function etcdFoldersOf(facts: MasterFacts): EtcdFolders {
-  const [data = home, wal] = withRefusalContext(`${facts.identity.hostname}: ${masterPaths.etcdConf}`, () =>
-    ["ETCD_DATA_DIR", "ETCD_WAL_DIR"].map((key) => configuredFolder(facts, key)),
-  );
-  const onHost = (path: string): string => pathOnHost(path, facts.manifests, "etcd");
+export function findEtcdFolders(conf: string, reader: ConfReader, manifests: readonly string[]): EtcdFolders {
+  const [data = home, wal] = ["ETCD_DATA_DIR", "ETCD_WAL_DIR"].map((key) => configuredFolder(conf, reader, key));
+  const onHost = (path: string): string => pathOnHost(path, manifests, "etcd");
   return {
     data: onHost(data),
     member: `${onHost(data)}/member`,
@@ -52,3 +50,20 @@ export function etcdFoldersOf(facts: MasterFacts): EtcdFolders {
     inPod: { data, ...(wal && { wal }) },
   };
 }
+
+/** @throws Refusal as `findEtcdFolders` does */
+export const etcdFoldersOf = (facts: MasterFacts): EtcdFolders =>
+  withRefusalContext(`${facts.identity.hostname}: ${masterPaths.etcdConf}`, () =>
+    findEtcdFolders(facts.files.etcdConf?.text ?? "", etcdConfReader(facts), facts.manifests),
+  );
+
+/** The folders that etcd creates for a new member. The log comes first, because it may be impossible to rename. */
+export const memberFolders = ({ member, wal = member }: EtcdFolders): string[] => [
+  ...pathsOutside([member], [wal]),
+  member,
+];
+
+/** The folders in which `memberFolders` are created and renamed. */
+export const parentsOfMemberFolders = (folders: EtcdFolders): string[] => [
+  ...new Set(memberFolders(folders).map(parentFolder)),
+];

@@ -38,11 +38,16 @@ etcd_query status e3 endpoint status -w json
 etcd_query alarms e3 alarm list
 etcd_query health e3 endpoint health`;
 
-/** Renames etcd's data folder, if it exists. Exits with 1 if etcd may be using it, or if the new name is taken. */
-export const renameEtcdDataScript = ({ from, to, manifest }: { from: string; to: string; manifest: string }): string =>
-  sh`[ -e ${from} ] || exit 0
+/** Appends `suffix` to the names of those `folders` that exist. Exits with 1 if etcd may be using them. */
+export const renameEtcdDataScript = (folders: readonly string[], suffix: string, manifest: string): string =>
+  sh`suffix=${suffix}; set --
+for from in ${folders}; do [ ! -e "$from" ] || set -- "$@" "$from"; done
+[ $# -gt 0 ] || exit 0
 if [ -e ${manifest} ]; then echo 'etcd may still be running: etcd.yaml is still in the static pod folder' >&2; exit 1; fi
 out=$(ss -ltn 'sport = :2379') || exit 1
 if printf '%s' "$out" | grep -q LISTEN; then echo 'etcd may still be running: port 2379 is still open' >&2; exit 1; fi
-if [ -e ${to} ]; then echo cannot rename the etcd data folder, because ${to} already exists >&2; exit 1; fi
-mv -T ${from} ${to} && [ ! -e ${from} ] && [ -e ${to} ]`;
+for from; do
+  if [ -e "$from$suffix" ]; then echo "cannot rename the etcd data folder, because $from$suffix already exists" >&2; exit 1; fi
+  mv -T "$from" "$from$suffix" || { echo "If $from is a mount point, set ETCD_WAL_DIR or ETCD_DATA_DIR in etcd.conf to a new folder below it." >&2; exit 1; }
+  [ ! -e "$from" ] && [ -e "$from$suffix" ] || exit 1
+done`;

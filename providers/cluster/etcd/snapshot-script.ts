@@ -1,12 +1,10 @@
-/** The scripts that back up etcd's v3 and v2 data on a member's host. They leave no files behind in /var/lib/etcd. */
+/** The scripts that back up etcd's v3 and v2 data on a member's host. They leave no files in etcd's folder. */
 import type { BackupLocation } from "../../formats/backup-names.ts";
+import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { beginBackupShell, printCountsShell, flushAndHashShell, packShell } from "../archive/shell.ts";
-import { masterPaths } from "../paths.ts";
 import { type EtcdctlVia, etcdctlCommand } from "./command.ts";
-
-/** Backups are written here first, because it is the only writable folder that the etcd pod shares with the host. */
-const etcdDataDir = masterPaths.etcdHome;
+import { type EtcdFolders, memberFolders } from "./folders.ts";
 
 export interface SnapshotSource {
   readonly via: EtcdctlVia;
@@ -14,32 +12,40 @@ export interface SnapshotSource {
   /** The client URL of the one member to back up, such as `https://ip:2379`. */
   readonly endpoint: string;
   readonly run: string;
+  /** Backups are first written to the data folder, because the etcd pod shares no other writable one with the host. */
+  readonly folders: EtcdFolders;
 }
 
+const foldersForEtcdctl = ({ via, folders }: Pick<SnapshotSource, "via" | "folders">): EtcdFolders["inPod"] =>
+  via === "host" ? folders : folders.inPod;
+
 /** Checks the disk space, after deleting temporary files older than an hour. Newer ones may still be in use. */
-const prepareDiskShell = sh`find ${etcdDataDir} -xdev -mindepth 1 -maxdepth 1 -name 'openshift-masters-*' -mmin +60 -exec rm -rf -- {} +
-need=$(du -skx -- ${etcdDataDir}/member | cut -f 1) && [ -n "$need" ] || die "no etcd data was found in ${etcdDataDir}/member"
-room ${etcdDataDir} "$need"; room "$folder" "$need"`;
+const prepareDiskShell = (folders: EtcdFolders): string => sh`data=${folders.data}
+[ -d "$data/member" ] || die "no etcd data was found in $data/member. Check that ETCD_DATA_DIR in etcd.conf is the folder that etcd uses."
+find "$data/" -xdev -mindepth 1 -maxdepth 1 -name 'openshift-masters-*' -mmin +60 -exec rm -rf -- {} +
+need=$(du -skxcD -- ${memberFolders(folders)} | tail -n 1 | cut -f 1) && [ -n "$need" ] || die "could not measure $data"
+room "$data" "$need"; room "$folder" "$need"`;
 
 /**
  * Saves the snapshot, reads its status while the container can still see it, and then moves it out of etcd's folder.
  * The temporary file is created first, because old etcdctl versions in a container would make it world-readable.
  */
 export function snapshotScript(location: BackupLocation, source: SnapshotSource): string {
-  const tempPath = `${etcdDataDir}/openshift-masters-${source.run}.db`;
-  const saveCommand = etcdctlCommand(source.via, 3, ["snapshot", "save", tempPath], source);
-  const statusCommand = etcdctlCommand(source.via, 3, ["snapshot", "status", "-w", "json", tempPath], {
+  const name = `openshift-masters-${source.run}.db`;
+  const [tempPath, target] = [`${source.folders.data}/${name}`, `${foldersForEtcdctl(source).data}/${name}`];
+  const saveCommand = etcdctlCommand(source.via, 3, ["snapshot", "save", target], source);
+  const statusCommand = etcdctlCommand(source.via, 3, ["snapshot", "status", "-w", "json", target], {
     pod: source.pod,
   });
   return [
     beginBackupShell(location, [tempPath, `${tempPath}.part`]),
-    prepareDiskShell,
+    prepareDiskShell(source.folders),
     sh`: >${tempPath}.part`,
     `${saveCommand} >"$work/said" 2>&1; code=$?`,
     sh`grep -q 'Snapshot saved' "$work/said" && [ -f ${tempPath} ] && [ ! -L ${tempPath} ] || {
   tail -n 6 "$work/said" >&2; die "etcdctl did not report a saved snapshot, or the snapshot file is missing (exit status $code)"; }`,
     `status=$(${statusCommand} 2>"$work/said") && [ -n "$status" ] || { tail -n 6 "$work/said" >&2; die "etcdctl snapshot status could not read the new snapshot"; }`,
-    sh`mv -fT -- ${tempPath} "$part" || die "could not move the snapshot out of ${etcdDataDir}"`,
+    sh`mv -fT -- ${tempPath} "$part" || die "could not move the snapshot out of $data"`,
     flushAndHashShell,
     String.raw`printf 'status %s\n' "$(printf %s "$status" | tr -d '\r\n')"`,
   ].join("\n");
@@ -50,14 +56,16 @@ export function snapshotScript(location: BackupLocation, source: SnapshotSource)
  * backs up only the v2 data. To start from it, add the database of a snapshot that is at least as recent.
  */
 export function v2BackupScript(location: BackupLocation, source: Omit<SnapshotSource, "endpoint">): string {
-  const tempPath = `${etcdDataDir}/openshift-masters-${source.run}-v2`;
-  const args = ["backup", "--data-dir", etcdDataDir, "--backup-dir", tempPath];
+  const name = `openshift-masters-${source.run}-v2`;
+  const tempPath = `${source.folders.data}/${name}`;
+  const { data, wal } = foldersForEtcdctl(source);
+  const args = ["backup", "--data-dir", data, ...(wal ? ["--wal-dir", wal] : []), "--backup-dir", `${data}/${name}`];
   const backupCommand = etcdctlCommand(source.via, 2, args, { pod: source.pod });
   return [
     beginBackupShell(location, [tempPath]),
     packShell,
-    prepareDiskShell,
-    sh`mkdir -- ${tempPath} || die "could not create ${tempPath}"`,
+    prepareDiskShell(source.folders),
+    sh`mkdir -- ${tempPath} || die "could not create a folder in $data"`,
     `{ ${backupCommand}; echo "exit $?"; } 2>&1 | tail -n 6 >"$work/backup"`,
     sh`grep -qx 'exit 0' "$work/backup" && [ -d ${tempPath}/member/snap ] && [ -n "$(find ${tempPath}/member/wal -name '*.wal' -size +0)" ] || {
   cat "$work/backup" >&2; die "etcdctl backup failed, or did not create a member folder with a write-ahead log"; }
@@ -67,15 +75,8 @@ pack -C ${tempPath} member`,
   ].join("\n");
 }
 
-/** Returns the commands for a manual restore: start one etcd member from the snapshot, and then add the others. */
-export function snapshotRestoreCommands(sha256: string): string[] {
-  return [
-    "# First stop etcd on every member, by moving its static pod manifest out of the pods folder.",
-    "# Choose one member. Run the next three commands only on the host of the chosen member.",
-    `sha256sum <file>   # must print ${sha256}`,
-    "mv /var/lib/etcd /var/lib/etcd.old   # keeps the old data",
-    "ETCDCTL_API=3 etcdctl snapshot restore <file> --data-dir /var/lib/etcd --name <member> --initial-cluster <member>=https://<ip>:2380 --initial-advertise-peer-urls https://<ip>:2380",
-    "# On the same host, list only the chosen member in ETCD_INITIAL_CLUSTER in /etc/etcd/etcd.conf. Then move the static pod manifest back.",
-    "# Add the other members one at a time with `etcdctl member add`. Each must start with an empty /var/lib/etcd.",
-  ];
-}
+/** Returns the restore instructions for a snapshot's manifest. The procedure has too many steps to repeat it there. */
+export const snapshotRestoreCommands = (sha256: string): string[] => [
+  `sha256sum <file>   # must print ${sha256}`,
+  `# Then follow "Restore etcd" in ${manualPathInProject("docs/how-to/restore-a-cluster.md")}.`,
+];

@@ -1,6 +1,6 @@
 /** Finds the keys, certificates and logs that master-config.yaml refers to, and lists those that masters must share. */
-import { posix } from "node:path";
 import { mapValues } from "../../formats/collections.ts";
+import { resolveHostPath } from "../../formats/host-paths.ts";
 import { parseMasterSettings } from "../../formats/master-config.ts";
 import { masterPaths } from "../paths.ts";
 import { pathOnHost } from "./pod-mounts.ts";
@@ -35,17 +35,19 @@ const identityProviderKeys = (keys: string): string[] =>
 /** The API resolves relative paths against the folder of its configuration. */
 const configFolder = masterPaths.masterFolder;
 
+export const pathInApiPod = (name: string, folder: string = configFolder): string => resolveHostPath(name, folder);
+
 const apiArgumentsKey = "kubernetesMasterConfig.apiServerArguments";
 
 /** With `manifests`, it finds paths on the host. Without them, it finds paths in the API's pod. */
-function fileFinder(settings: unknown, manifests: readonly string[] = [], folder: string = configFolder) {
+function fileFinder(settings: unknown, manifests: readonly string[] = [], folder?: string) {
   return (keys: string | readonly string[], ...defaults: readonly string[]): string[] => {
     const names = [keys]
       .flat()
       .flatMap((key) => valuesAt(settings, key.split(".")))
       .filter((name): name is string => typeof name === "string" && /^[^\0\n\p{Surrogate}]{1,1024}$/u.test(name));
     const all = (names.length > 0 ? names : defaults).map((name) =>
-      pathOnHost(posix.resolve(folder, name), manifests, "api"),
+      pathOnHost(pathInApiPod(name, folder), manifests, "api"),
     );
     return [...new Set(all)].slice(0, maxFilesPerSetting);
   };

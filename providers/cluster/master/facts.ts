@@ -88,7 +88,7 @@ export interface MasterFacts extends PartlyKnown {
   readonly unreadable: readonly string[];
   readonly pods: readonly string[];
   readonly disabledPods: readonly string[];
-  /** Whether /var/lib/etcd/member exists. */
+  /** Whether etcd's folders have a member's data or write-ahead log. */
   readonly etcdData: boolean;
   /** The ids of finished retirements and other operations, as recorded on this master. Undefined if there are none. */
   readonly finished?: readonly string[];
@@ -170,9 +170,9 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     unreadable.push(`${path} ${state === "large" ? "is larger than 4 MiB" : "is not a readable file"}`);
     return undefined;
   };
-  const [dfLine = "", ...duLines] = parts.optional("free", "the free space for its backup")?.split("\n") ?? [];
+  const dfLine = parts.optional("free", "the free space for its backup") ?? "";
   // The free space is the number before the percentage. The line is not split, as a device name may have spaces.
-  const [, freeKiB = dfLine === "unusable" ? "0" : undefined] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(dfLine) ?? [];
+  const [, freeKiB = dfLine.trim() === "unusable" ? "0" : undefined] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(dfLine) ?? [];
   const configFiles = {
     etcdConf: file("etcd.conf"),
     masterConfig: file("master-config"),
@@ -202,7 +202,7 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     manifests: staticPodManifests.map(manifestText).filter(Boolean),
     pods: parts.lines("pods"),
     disabledPods: parts.lines("disabled"),
-    etcdData: parts.trimmed("etcd-data") === "there",
+    ...parseStoredData(parts),
     ...(finishedIds.length > 0 && { finished: finishedIds }),
     configChanged: parts.number("config-mtime"),
     ...(apiEtcdUrls && { apiEtcdUrls }),
@@ -215,7 +215,6 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     ...(etcdService && { etcdService }),
     flanneld: parseServiceFacts(parts, "flanneld"),
     freeForBackup: freeKiB === undefined ? undefined : Number(freeKiB) * 1024,
-    backupBytes: sumOf(duLines, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
     authority: parts.lines("authority").flatMap(parseCaLine),
     signers: extraCaFolders.filter((folder) => parts.lines("signers").includes(folder)),
     trust: {
@@ -229,6 +228,14 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     etcd: etcd && { ...etcd, ...parseEtcdExtras(parts, etcd) },
     etcdOutput,
     ...parts.notChecked,
+  };
+}
+
+export function parseStoredData(parts: Sections): Pick<MasterFacts, "etcdData" | "backupBytes"> {
+  const duLines = parts.optional("backup-size", "the size of its backup")?.split("\n") ?? [];
+  return {
+    etcdData: parts.trimmed("etcd-data") === "there",
+    backupBytes: sumOf(duLines, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
   };
 }
 

@@ -1,8 +1,8 @@
 /** Finds the host paths and images that static pods use. Manifests are not trusted, so each path is validated. */
-import { posix } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { z } from "zod";
 import { memoizeRecent } from "../../formats/collections.ts";
+import { isWithin, resolveHostPath } from "../../formats/host-paths.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { isInVolumeFolder } from "../paths.ts";
 
@@ -15,7 +15,6 @@ export interface PodMounts {
 
 /** Mounted paths that are not backed up, each with the reason. The first match wins; "" means: back it up. */
 const skippedPathRules: readonly [prefix: RegExp, reason: string][] = [
-  [/^\/var\/lib\/etcd(\/|$)/, "not needed, because the etcd snapshot has the same data"],
   [/^\/usr\/(?:libexec\/kubernetes|local\/etc)(\/|$)/, ""],
   [/^\/(?:usr|bin|sbin|lib|lib64|opt|boot)(\/|$)/, "programs, which are installed from packages"],
   [/^\/(?:dev|proc|run|sys|tmp|var\/run|var\/tmp)(\/|$)/, "runtime or temporary files"],
@@ -24,20 +23,25 @@ const skippedPathRules: readonly [prefix: RegExp, reason: string][] = [
   [/^\/$/, "only selected folders are backed up, not the whole file system"],
 ];
 
-/** Splits the static pods' hostPath mounts into those to back up and those to skip. Invalid YAML is ignored. */
-export function mountsOf(manifests: readonly string[]): PodMounts {
+/**
+ * Splits the static pods' hostPath mounts into those to back up and those to skip. Invalid YAML is ignored.
+ * @param etcdFolders a mount that contains one of these, or is inside one, is skipped
+ */
+export function mountsOf(manifests: readonly string[], etcdFolders: readonly string[] = []): PodMounts {
   const paths = [...new Set(manifests.flatMap(hostPaths))].sort();
-  const skippedPaths = paths.filter((path) => reasonToSkip(path) !== "");
+  const reasonFor = (path: string): string => reasonToSkip(path, etcdFolders);
   return {
-    saved: paths.filter((path) => reasonToSkip(path) === ""),
-    leftOut: skippedPaths.map((path) => `${escapeControls(path)} (${reasonToSkip(path)})`),
+    saved: paths.filter((path) => reasonFor(path) === ""),
+    leftOut: paths.filter(reasonFor).map((path) => `${escapeControls(path)} (${reasonFor(path)})`),
   };
 }
 
-function reasonToSkip(path: string): string {
+function reasonToSkip(path: string, etcdFolders: readonly string[]): string {
   if (!/^\/[A-Za-z0-9@%+=:,._/-]*$/.test(path) || path.split("/").includes(".."))
     return "the path is relative, or contains `..` or unusual characters";
   if (isInVolumeFolder(path)) return "container data";
+  if (etcdFolders.some((folder) => isWithin(folder, path) || isWithin(path, folder)))
+    return "not needed, because the etcd snapshot has the same data";
   return skippedPathRules.find(([prefix]) => prefix.test(path))?.[1] ?? "";
 }
 
@@ -82,16 +86,16 @@ export function pathOnHost(path: string, manifests: readonly string[], container
       .flatMap((spec) => spec.containers.map((each) => ({ ...spec, ...each })))
       .find(({ name }) => name === container) ?? {};
   const [mount] = volumeMounts
-    .map((each) => ({ ...each, mountPath: posix.resolve("/", each.mountPath) }))
-    .filter(({ mountPath }) => pathsOutside([mountPath], [path]).length === 0)
+    .map((each) => ({ ...each, mountPath: resolveHostPath(each.mountPath) }))
+    .filter(({ mountPath }) => isWithin(mountPath, path))
     .sort((a, b) => b.mountPath.length - a.mountPath.length);
   const source = volumes.find(({ name }) => name === mount?.name)?.hostPath.path;
   if (mount === undefined || source === undefined) return path;
-  return escapeControls(posix.resolve("/", source, mount.subPath, posix.relative(mount.mountPath, path)));
+  return escapeControls(resolveHostPath(`${source}/${mount.subPath}/${path.slice(mount.mountPath.length)}`));
 }
 
 export const pathsOutside = (paths: readonly string[], candidates: readonly string[]): string[] =>
-  candidates.filter((path) => !paths.some((folder) => path === folder || path.startsWith(`${folder}/`)));
+  candidates.filter((path) => !paths.some((folder) => isWithin(folder, path)));
 
 export function imagesOf(manifests: readonly string[]): string[] {
   const imageMatches = manifests.flatMap((text) => [...text.matchAll(/^[ \t-]*image: *["']?([^\s"']{1,400})/gm)]);

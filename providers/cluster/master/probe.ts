@@ -7,6 +7,7 @@ import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
 import { etcdUnit, extraCaFolders, masterPaths, nodeServiceUnits, staticPodManifests } from "../paths.ts";
 import { caFactsShell } from "./ca-shell.ts";
 import { certificatesShell } from "./certificates.ts";
+import { storedDataShell } from "./stored-data.ts";
 
 /** Reads flannel's settings and service state. Prints `stale` if the settings changed after flanneld started. */
 const flannelProbe = `
@@ -39,13 +40,12 @@ since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3
     awk -v since="$since" -v modified="$(stat -Lc %.9Y $config)" '$1 >= since && ($2 "") == modified { print $3; exit }')
   [ -z "$copy" ] || head -c ${maxFileBytes + 1} -- "$copy"; }; }`;
 
-/** `free FOLDER` prints the folder's line of `df`, or `unusable`, and then the sizes of the files to back up. */
+/** `free FOLDER` prints the folder's line of `df`, or `unusable`. */
 const freeSpaceShell = String.raw`free() { answer=$(unless_hung 'd=$1; while [ ! -d "$d" ]; do d=$(dirname "$d") || exit; done
     inodes=$(stat -fc %c:%d "$d") || exit
     case $inodes in [1-9]*:[0-9]) echo unusable; exit ;; esac
     if [ -w "$d" ]; then df -Pk "$d"; else echo unusable; fi' "$1")
-  case $? in 0) printf '%s\n' "$answer" | tail -n 1 ;; 124) echo unusable ;; *) printf '%s\n' "$answer" >&2; return 1 ;; esac
-  if_present timed 10 du -sk /etc/origin /etc/etcd /etc/sysconfig; }`;
+  case $? in 0) printf '%s\n' "$answer" | tail -n 1 ;; 124) echo unusable ;; *) printf '%s\n' "$answer" >&2; return 1 ;; esac; }`;
 
 /** The maximum number of lines in the file `masterPaths.finished`, which lists finished retirements by id. */
 export const maxFinishedOperations = 1000;
@@ -66,8 +66,7 @@ part pods if_present ls -A ${masterPaths.pods}
 part disabled if_present ls -A ${masterPaths.disabled}
 changed() { if_present stat -Lc %Y ${masterPaths.masterConfig} ${masterPaths.masterEnv} | sort -n | tail -n 1; }
 part config-mtime changed
-data() { ! exists ${masterPaths.etcdData} || echo there; }
-part etcd-data data
+${storedDataShell()}
 finished() { ! exists ${masterPaths.finished} || tail -c 131072 ${masterPaths.finished}; }
 part finished finished
 port=$(api_port)

@@ -1,3 +1,4 @@
+import { parentFolder } from "../../formats/host-paths.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 
@@ -91,8 +92,6 @@ if command -v selinuxenabled >/dev/null && selinuxenabled && [ "$(stat -c %C -- 
 fi
 touch -- ${temporary} || exit ${exit}`;
 }
-
-const parentFolder = (path: string): string => path.replace(/\/[^/]*$/, "") || "/";
 
 /** Copies the old file to `backupPath`. If a different file is already there, that file gets a numbered suffix. */
 function backupShell(path: string, backupPath: string): string {

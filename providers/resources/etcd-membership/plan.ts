@@ -2,6 +2,7 @@
 import { disableEtcdCommands, disableEtcdSteps, etcdConfOf, setAsideDataStep } from "../../actions/etcd/plan.ts";
 import { disableManifestCommands } from "../../actions/static-pods/plan.ts";
 import { removeMemberCommand } from "../../cluster/commands.ts";
+import type { EtcdFolders } from "../../cluster/etcd/folders.ts";
 import { type MemberRemoval, type ObservedMember, decideRemovals, quorumState } from "../../cluster/etcd/quorum.ts";
 import { type MasterFacts, hasEtcdService, runsEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
@@ -43,7 +44,7 @@ declare module "../../engine/model/step.ts" {
     /** `of` is the leaving host that the member belongs to. */
     "remove-member": { readonly member: string; readonly of: string };
     /** Renames the etcd data folder on a host that has left the etcd cluster. */
-    "set-aside-data": object;
+    "set-aside-data": { readonly folders: EtcdFolders };
   }
 }
 
@@ -180,7 +181,7 @@ function planEtcdStop(world: World, change: Change, host: string, isStopped: boo
   if (facts === undefined) return [];
   return [
     ...(isStopped ? [] : disableEtcdSteps(facts, host)),
-    ...(change.settings.etcd.purge && facts.etcdData ? [setAsideDataStep(host)] : []),
+    ...(change.settings.etcd.purge && facts.etcdData ? [setAsideDataStep(host, facts)] : []),
   ];
 }
 

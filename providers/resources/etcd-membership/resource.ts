@@ -8,6 +8,7 @@ import { quorumSeconds, startMember } from "../../actions/etcd/apply-start.ts";
 import { stopEtcdService } from "../../actions/etcd/apply-stop.ts";
 import { memberNotRemoved, removeMember, setAsideData } from "../../actions/etcd/apply.ts";
 import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
+import { parentsOfMemberFolders } from "../../cluster/etcd/folders.ts";
 import { faultTolerance } from "../../cluster/etcd/quorum.ts";
 import { etcdPod, masterPaths, unitLinksFolder } from "../../cluster/paths.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
@@ -89,13 +90,13 @@ export const etcdMembership = {
     },
     "set-aside-data": {
       apply: setAsideData,
-      needs: ({ host }) => writeNeeds(host, masterPaths.etcdHome),
+      needs: ({ host, folders }) => writeNeeds(host, ...parentsOfMemberFolders(folders)),
       changes: "host",
     },
     "start-member": {
       apply: startMember,
-      needs: ({ host, isService }) => [
-        ...writeNeeds(host, isService ? unitLinksFolder : masterPaths.pods, masterPaths.etcdHome),
+      needs: ({ host, isService, folders }) => [
+        ...writeNeeds(host, isService ? unitLinksFolder : masterPaths.pods, ...parentsOfMemberFolders(folders)),
         { is: "pod can start", host, manifest: etcdPod.manifest },
       ],
       whyUnverified: ({ host }, world) =>
@@ -106,8 +107,8 @@ export const etcdMembership = {
     },
     "join-member": {
       apply: joinMember,
-      needs: ({ host }) => [
-        ...writeNeeds(host, masterPaths.pods, masterPaths.etcdHome),
+      needs: ({ host, folders }) => [
+        ...writeNeeds(host, masterPaths.pods, ...parentsOfMemberFolders(folders)),
         { is: "pod can start", host, manifest: etcdPod.manifest },
         { is: "etcd ready for member", host },
       ],

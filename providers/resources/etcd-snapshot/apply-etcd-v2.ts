@@ -7,6 +7,7 @@ import { readEntries } from "../../backup/store/tar-entries.ts";
 import { checkCounts, discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { parseArchiveCounts, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import type { EtcdctlVia } from "../../cluster/etcd/command.ts";
+import type { EtcdFolders } from "../../cluster/etcd/folders.ts";
 import { v2BackupScript } from "../../cluster/etcd/snapshot-script.ts";
 import { backupLocation } from "../../formats/backup-names.ts";
 import { manualPathInProject } from "../../formats/text/own-command.ts";
@@ -14,6 +15,7 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 
 export interface V2BackupOptions extends BackupOptions {
   via: EtcdctlVia;
+  folders: EtcdFolders;
   pod?: string;
 }
 

@@ -9,6 +9,7 @@ import { type ReceivedFile, formatMB } from "../../backup/store/receive.ts";
 import { discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { groupLinesByKey, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { type EtcdctlVia, etcdctlCommand } from "../../cluster/etcd/command.ts";
+import type { EtcdFolders } from "../../cluster/etcd/folders.ts";
 import { snapshotRestoreCommands, snapshotScript } from "../../cluster/etcd/snapshot-script.ts";
 import { etcdManifest } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
@@ -35,6 +36,7 @@ export interface SnapshotOptions extends BackupOptions {
   /** The single client URL of the etcd member on this host, such as `https://192.0.2.1:2379`. */
   endpoint: string;
   via: EtcdctlVia;
+  folders: EtcdFolders;
   /** The name of the etcd pod. Only used if `via` is `oc-exec`. */
   pod?: string;
   /** The cluster's revision in decimal, read before the snapshot is taken. */
@@ -49,7 +51,7 @@ const saveTimeoutSeconds = 1800;
 
 /**
  * Takes and verifies the snapshot, and copies it to this machine. A failure leaves no file under a final name, and
- * nothing in /var/lib/etcd. @throws RemoteError on failure; Refusal for invalid options
+ * nothing in etcd's folder. @throws RemoteError on failure; Refusal for invalid options
  */
 export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): Promise<SnapshotRecord> {
   const snapshotRefusal = (details: string, fix: string): Refusal =>
@@ -239,12 +241,13 @@ const diskErrorPattern =
   /not enough disk space|could not (?:create|write|move|flush)|no space left|read-only file system|quota exceeded/i;
 
 export async function applySnapshot(context: StepContext, step: Step<"snapshot">): Promise<SnapshotRecord> {
-  const { endpoint, via, pod, revision, v2 } = step;
+  const { endpoint, via, folders, pod, revision, v2 } = step;
   try {
     return await takeSnapshot(remoteHostOf(context, step.host), {
       ...(await backupOptions(context)),
       endpoint,
       via,
+      folders,
       ...(pod === undefined ? {} : { pod }),
       rehearsal: testRestoreTarget(context),
       liveRevision: revision,

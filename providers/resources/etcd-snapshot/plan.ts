@@ -4,7 +4,8 @@ import { lacksEtcdFiles, lacksMasterFiles } from "../../backup/in-service.ts";
 import { canStoreSnapshot, etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
 import { drillProgramNames, programCacheFolder } from "../../cluster/drill/programs.ts";
 import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
-import { etcdManifest, masterPaths } from "../../cluster/paths.ts";
+import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
+import { etcdManifest } from "../../cluster/paths.ts";
 import {
   leavesAs,
   leavingAs,
@@ -23,6 +24,7 @@ export interface SnapshotMember {
   readonly host: string;
   readonly endpoint: string;
   readonly via: EtcdctlVia;
+  readonly folders: EtcdFolders;
   /** The name of the etcd pod. Only set if `via` is `oc-exec`. */
   readonly pod?: string;
 }
@@ -97,7 +99,7 @@ export const planSnapshot: Planner = (world, change) => {
               `# ${etcdManifest} lists no endpoint, so the snapshot is taken from the host's address in the stack configuration`,
             ]
           : []),
-        `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/…   # ${describeWhereEtcdctlRuns(source)}`,
+        `etcdctl --endpoints ${endpoint} snapshot save ${source.folders.data}/…   # ${describeWhereEtcdctlRuns(source)}`,
       ],
     },
     ...planBackupDrill(world, change),
@@ -105,8 +107,10 @@ export const planSnapshot: Planner = (world, change) => {
 };
 
 function snapshotMember(host: string, via: EtcdctlVia, world: World, change: Change): SnapshotMember {
-  const pod = etcdPodName(requireMasterFacts(world, host).identity.hostname);
-  return { host, endpoint: snapshotEndpoint(host, world, change).endpoint, via, ...(via === "oc-exec" && { pod }) };
+  const facts = requireMasterFacts(world, host);
+  const { endpoint } = snapshotEndpoint(host, world, change);
+  const pod = etcdPodName(facts.identity.hostname);
+  return { host, endpoint, via, folders: etcdFoldersOf(facts), ...(via === "oc-exec" && { pod }) };
 }
 
 function describeWhereEtcdctlRuns({ via, pod = "" }: SnapshotMember): string {

@@ -8,11 +8,7 @@ for (const shell of shells)
     let host: FakeShellHost;
     const run = () =>
       host.run(
-        renameEtcdDataScript({
-          from: host.at("etcd of it/member"),
-          to: host.at("etcd of it/member.removed-run"),
-          manifest: host.at("pods/etcd.yaml"),
-        }),
+        renameEtcdDataScript([host.at("wal"), host.at("etcd of it/member")], ".removed-run", host.at("pods/etcd.yaml")),
         shell,
       );
     const ss = (lines: string) => host.fake("ss", `echo 'State Recv-Q Send-Q'; ${lines}`);
@@ -30,6 +26,14 @@ for (const shell of shells)
         assert.equal(host.read("etcd of it/member.removed-run/snap/db"), "data");
         assert.equal(host.read("etcd of it/member/snap/db"), "");
       }
+    });
+    it("also renames a separate write-ahead log", async () => {
+      host.file("wal/0.wal", "log");
+      assert.equal((await run()).code, 0);
+      assert.deepEqual(
+        [host.read("wal.removed-run/0.wal"), host.read("etcd of it/member.removed-run/snap/db")],
+        ["log", "data"],
+      );
     });
     const cases: [what: string, state: () => unknown, told: RegExp][] = [
       [

@@ -7,11 +7,14 @@ const pod = (...paths: readonly unknown[]): string =>
 
 describe("the mounts of static pods", () => {
   it("are saved if they are configuration, and otherwise listed with a reason", () => {
-    const { saved, leftOut } = mountsOf([
-      pod("/etc/origin/master/", "/etc/origin/cloudprovider", "/etc/pki"),
-      pod("/etc/etcd/", "/var/lib/etcd/", "/usr/libexec/kubernetes/kubelet-plugins", "/etc/pki"),
-      pod("/opt/lab/bin", "/var/lib/origin", "/var/run/docker.sock", "/", "/srv/keys"),
-    ]);
+    const { saved, leftOut } = mountsOf(
+      [
+        pod("/etc/origin/master/", "/etc/origin/cloudprovider", "/etc/pki"),
+        pod("/etc/etcd/", "/var/lib/etcd/", "/usr/libexec/kubernetes/kubelet-plugins", "/etc/pki"),
+        pod("/opt/lab/bin", "/var/lib/origin", "/var/run/docker.sock", "/", "/srv/keys"),
+      ],
+      ["/var/lib/etcd"],
+    );
     assert.deepEqual(saved, [
       "/etc/etcd",
       "/etc/origin/cloudprovider",

@@ -17,6 +17,7 @@ import { PassThrough } from "node:stream";
 import { after, before, describe, test } from "node:test";
 import { manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { hasSnapshotBetween } from "../../../providers/backup/store/stored-sets.ts";
+import { findEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
@@ -52,15 +53,15 @@ describe("a snapshot", { skip }, () => {
     mkdirSync(programFolder);
     writeFileSync(join(programFolder, "etcdctl"), compactingEtcdctl(live));
     chmodSync(join(programFolder, "etcdctl"), 0o755);
-    host = playedHere(live);
+    host = playedHere();
   });
   after(async () => {
     await live.remove();
     rmSync(folder, { recursive: true });
   });
 
-  function playedHere(etcd: Etcd): RemoteHost {
-    const here = (script: string) => `PATH=${programFolder}:$PATH; ${script.replaceAll("/var/lib/etcd", etcd.data)}`;
+  function playedHere(): RemoteHost {
+    const here = (script: string) => `PATH=${programFolder}:$PATH; ${script}`;
     const unused = () => Promise.reject(new Error("not played"));
     return {
       name: "master-1.example.com",
@@ -88,6 +89,7 @@ describe("a snapshot", { skip }, () => {
     log: () => undefined,
     endpoint: "https://192.0.2.1:2379",
     via: "host",
+    folders: findEtcdFolders(`ETCD_DATA_DIR=${live.data}`, "shell", []),
     liveRevision: "1",
     v2: false,
     rehearsal: "this machine",
@@ -141,7 +143,7 @@ describe("a snapshot", { skip }, () => {
       settings: { nodes: {}, loadBalancers: {}, backup: { directory, rehearsal: false } },
     };
     const context = { session, change, log: () => undefined } as unknown as StepContext;
-    const member = { host: host.name, endpoint: session.endpoint, via: session.via };
+    const member = { host: host.name, endpoint: session.endpoint, via: session.via, folders: session.folders };
     const record = await applySnapshot(context, {
       ...member,
       do: "snapshot",

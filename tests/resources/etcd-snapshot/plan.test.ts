@@ -1,6 +1,7 @@
 /** Tests EtcdSnapshot's plan: which member and endpoint it uses, and what its step shows. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { defaultEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
 import { withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
@@ -26,10 +27,12 @@ describe("retiring one of four masters", () => {
       revision: "9007199254741002",
       endpoint: "https://192.168.55.13:2379",
       via: "host",
+      folders: defaultEtcdFolders,
       fallbacks: [1, 0].map((n) => ({
         host: master(n),
         endpoint: `https://192.168.55.${n === 0 ? 8 : 12}:2379`,
         via: "host",
+        folders: defaultEtcdFolders,
       })),
     });
     assert.match(notes?.join() ?? "", /another remaining member takes it/);

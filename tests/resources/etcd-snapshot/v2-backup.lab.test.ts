@@ -14,6 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { findEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
 import { v2BackupScript } from "../../../providers/cluster/etcd/snapshot-script.ts";
 import { backupLocation } from "../../../providers/formats/backup-names.ts";
 import { type Etcd, hasEtcdPrograms, startEtcd } from "./etcd.ts";
@@ -78,8 +79,12 @@ esac\n`,
   ): Promise<{ ctl: Etcd["ctl"]; end: () => Promise<void> }> {
     const bin = etcdctl(run, backup);
     const place = backupLocation("etcd-v2", "m", { directory: join(folder, "backup"), run, date: "20261123" });
-    const script = v2BackupScript(place, { via: "host", run });
-    execFileSync("/bin/sh", ["-c", script.replaceAll("/var/lib/etcd", live.data)], {
+    const script = v2BackupScript(place, {
+      via: "host",
+      run,
+      folders: findEtcdFolders(`ETCD_DATA_DIR=${live.data}`, "shell", []),
+    });
+    execFileSync("/bin/sh", ["-c", script], {
       env: { PATH: `${bin}:${process.env["PATH"] ?? ""}` },
     });
     assert.deepEqual(readdirSync(live.data), ["member"], "nothing stays in etcd's folder");

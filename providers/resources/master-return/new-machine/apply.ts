@@ -36,7 +36,7 @@ interface UnpackOptions extends Pick<RestoreRequest, "run" | "root"> {
 /** Restores a master's archive. The API's manifest is written last, so that the next run repeats a partial restore. */
 export async function unpackMaster(
   host: RemoteHost,
-  { archive, paths }: Pick<Step<"restore-master">, "archive" | "paths">,
+  { archive, paths, privateFolders }: Pick<Step<"restore-master">, "archive" | "paths" | "privateFolders">,
   { settings, machine, run, root = "" }: UnpackOptions,
 ): Promise<void> {
   const { listed: listedPaths = [] } =
@@ -46,7 +46,7 @@ export async function unpackMaster(
     manifestPaths.filter((path) => listedPaths.includes(path)),
     settings,
   );
-  const entries = entriesToRestore(backup.entries, paths);
+  const entries = entriesToRestore(backup.entries, paths, privateFolders);
   const { machine: seen, differences } = await diffAgainstHost(host, entries, root);
   const doubt = whyNotSameMachine(seen, machine);
   if (doubt !== undefined)

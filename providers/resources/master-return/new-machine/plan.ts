@@ -1,6 +1,8 @@
 /** Plans to restore a freshly installed master's files, disable it in haproxy, and remove its old etcd member. */
 import { describePoolRemoval, balancersToDisableIn } from "../../../actions/pools/plan-out-of-service.ts";
 import { removeMemberCommand } from "../../../cluster/commands.ts";
+import { defaultEtcdFolders, etcdFoldersOf, parentsOfMemberFolders } from "../../../cluster/etcd/folders.ts";
+import { findConfiguredPaths } from "../../../cluster/master/configured-files.ts";
 import type { MasterFacts } from "../../../cluster/master/facts.ts";
 import { type FirstStart, firstStartCommands } from "../../../cluster/master/first-start.ts";
 import type { MasterArchive } from "../../../cluster/master/return-facts.ts";
@@ -8,21 +10,33 @@ import { etcdPod, masterPaths, sdnStateFiles, staticPodManifests } from "../../.
 import { returningHosts, stayingMasters } from "../../../engine/model/change-hosts.ts";
 import { identityOf } from "../../../engine/model/identity.ts";
 import { stayingEtcd } from "../../../engine/model/members.ts";
+import { requireMasterFacts } from "../../../engine/model/planner.ts";
 import { afterReturn, pendingArchive, lostMemberOf } from "../../../engine/model/returns.ts";
 import type { Step } from "../../../engine/model/step.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
 import { type HostIdentity, hostApiPort } from "../../../formats/addresses.ts";
 import { ifReachable } from "../../../formats/facts.ts";
+import { parentFolder } from "../../../formats/host-paths.ts";
 import { hasRole } from "../../../formats/roles.ts";
 import { sh } from "../../../formats/text/quote.ts";
+import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
 
 declare module "../../../engine/model/step.ts" {
   interface Steps {
-    "restore-master": Pick<MasterArchive, "archive" | "paths">;
+    "restore-master": Pick<MasterArchive, "archive" | "paths"> & { readonly privateFolders?: readonly string[] };
     "take-out": { readonly node: HostIdentity; readonly balancers: readonly string[] };
     /** `of` is the master whose etcd data was lost with its old machine. */
     "remove-lost-member": { readonly member: string; readonly of: string };
   }
+}
+
+/** The archive has neither etcd's folders, nor the folder of a key that was saved on its own. */
+function privateFoldersOf(facts: MasterFacts, paths: readonly string[]): string[] {
+  const { secrets } = findConfiguredPaths(facts.files.masterConfig?.text ?? "", facts.manifests);
+  return [
+    ...parentsOfMemberFolders(undefinedIfRefused(() => etcdFoldersOf(facts)) ?? defaultEtcdFolders),
+    ...secrets.filter((path) => paths.includes(path)).map(parentFolder),
+  ].filter((folder) => folder !== "/");
 }
 
 export function restoreSteps(host: string, world: World): Step[] {
@@ -36,6 +50,7 @@ export function restoreSteps(host: string, world: World): Step[] {
       host,
       archive,
       paths,
+      privateFolders: privateFoldersOf(requireMasterFacts(world, host), paths),
       title: `restore the master's files from ${archive} (taken ${takenAt}) to the new machine, and verify the files`,
       commands: [`tar -xpf - ${excludeFlags} -C / ${sh`${paths.map((path) => path.slice(1))}`}`],
       notes: [

@@ -1,0 +1,61 @@
+/** Decides what a master's configuration adds to its archive, and what it keeps out. */
+import { filesNeededByEtcd } from "../../formats/etcd/conf.ts";
+import { isWithin, resolveHostPath } from "../../formats/host-paths.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { defaultEtcdFolders, findEtcdFolders } from "../etcd/folders.ts";
+import { findConfiguredPaths } from "../master/configured-files.ts";
+import { mountsOf, pathOnHost, pathsOutside } from "../master/pod-mounts.ts";
+import { masterArchiveContent } from "./script.ts";
+
+/** The part of a master's facts that says where its other files are. */
+export interface MasterConfiguration {
+  readonly files: Readonly<Partial<Record<"masterConfig" | "etcdConf", { readonly text: string } | undefined>>>;
+  readonly manifests: readonly string[];
+}
+
+export interface ConfiguredContent {
+  /** The paths to save besides the standard ones: what the static pods mount, and the files that they read. */
+  readonly mounted: readonly string[];
+  /** These logs and their rotated copies are not saved. */
+  readonly auditLogs: readonly string[];
+  /** The paths that are not saved, each followed by the reason in parentheses. */
+  readonly leftOut: readonly string[];
+}
+
+const kubeletFolder = "/var/lib/origin";
+
+/** The kubelet's credentials for image registries. */
+export const registryLoginFolder = `${kubeletFolder}/.docker`;
+
+/** Lists the keys, certificates and other files that the API and etcd read, by their paths on the host. */
+export const filesReadByPods = ({ files, manifests }: MasterConfiguration): string[] => [
+  ...findConfiguredPaths(files.masterConfig?.text ?? "", manifests).files,
+  ...filesNeededByEtcd(files.etcdConf?.text ?? "", "shell").map((path) =>
+    pathOnHost(resolveHostPath(path), manifests, "etcd"),
+  ),
+];
+
+/** In its list of files, tar reads a leading dash as an option, and a backslash as an escape. */
+const canBeArchived = (path: string): boolean => !/^\/(?:$|-|(?:dev|proc|sys)(?:\/|$))|\\/.test(escapeControls(path));
+
+export function configuredContentOf(master: MasterConfiguration = { files: {}, manifests: [] }): ConfiguredContent {
+  const { files, manifests } = master;
+  const { data, wal = data } =
+    undefinedIfRefused(() => findEtcdFolders(files.etcdConf?.text ?? "", "shell", manifests)) ?? defaultEtcdFolders;
+  const { saved, leftOut } = mountsOf(manifests, [defaultEtcdFolders.data, data, wal]);
+  // A cluster that once had an embedded etcd may still keep the data in the kubelet's folder.
+  const logins = [data, wal].some((folder) => isWithin(kubeletFolder, folder)) ? [registryLoginFolder] : [];
+  const folders = pathsOutside(masterArchiveContent.paths, [...saved, ...logins]);
+  const otherFiles = pathsOutside([...masterArchiveContent.paths, ...folders], [...new Set(filesReadByPods(master))]);
+  const { auditLogs } = findConfiguredPaths(files.masterConfig?.text ?? "", manifests);
+  return {
+    mounted: [...folders, ...otherFiles.filter(canBeArchived)],
+    auditLogs,
+    leftOut: [
+      ...leftOut,
+      ...otherFiles.filter((path) => !canBeArchived(path)).map((path) => `${path} (not an ordinary file name)`),
+      ...auditLogs.map((path) => `${path} (an audit log, and its rotated copies)`),
+    ].map((line) => escapeControls(line)),
+  };
+}

@@ -202,6 +202,11 @@ describe("comparing entries with the host", () => {
   });
 });
 
+test("a replaced trust anchor is saved outside the folders that p11-kit loads", () => {
+  const { kept } = restoreFileNames("etc/pki/ca-trust/source/anchors/corp.crt", "1");
+  assert.equal(kept, "etc/pki/ca-trust/corp.crt.before-restore-1");
+});
+
 test("staged and saved files are next to their target, and hidden in folders whose files a daemon loads", () => {
   const run = "20261124-101500-abc123";
   assert.deepEqual(restoreFileNames("etc/etcd/etcd.conf", run), {

@@ -32,6 +32,7 @@ const [name, machine, change] = [master(3), "a".repeat(32), changeWithout(4, [3]
 const accounts = (uid: number): string =>
   `ops:x:${uid}:1000::/home/ops:/bin/bash\ndev:x:1001:1001::/home/dev:/bin/bash\nfar:x:1002:1002::/nfs/far:/bin/sh\n`;
 const [ops, dev, cloudKey] = ["/home/ops/.kube/config", "/home/dev/.kube/config", "AWS_SECRET_ACCESS_KEY=LABCANARY\n"];
+const htpasswd = "/var/auth/users";
 
 let tree: CredentialTree;
 const inTree = (script: string): string => execFileSync("sh", ["-c", script], { cwd: tree.root, encoding: "utf8" });
@@ -43,10 +44,18 @@ beforeEach(() => {
     "/proc/mounts": `${localMounts}nas:/homes /nfs nfs4 rw 0 0\n`,
     "/etc/machine-id": machine,
     "/etc/passwd": accounts(1000),
-    "/etc/origin/master/master-config.yaml": "bindPassword: LABCANARY\n",
+    "/etc/origin/master/master-config.yaml":
+      "oauthConfig: { identityProviders: [provider: { file: /auth/users, bindPassword: LABCANARY }] }\n",
     "/etc/origin/master/master.env": cloudKey,
     "/etc/origin/master/named_certificates/shop_key": privateKeyText,
     "/etc/origin/broker/client_key": privateKeyText,
+    "/etc/cni/net.d/calico-tls/etcd-key": privateKeyText,
+    "/etc/cni/net.d/calico-kubeconfig": kubeconfigText(["172.30.0.1"]),
+    "/etc/calico/certs/client": privateKeyText,
+    [htpasswd]: "me:LABCANARY\n",
+    "/etc/origin/node/pods/disabled/apiserver.yaml": `spec:
+  containers: [{ name: api, volumeMounts: [{ name: auth, mountPath: /auth }] }]
+  volumes: [{ name: auth, hostPath: { path: /var/auth } }]`,
     "/etc/origin/broker/notes": "not a key",
     "/etc/origin/master-cert-config-backup-1.tgz": "x".repeat(5 * 2 ** 20),
     "/etc/sysconfig/origin-node": cloudKey,
@@ -67,7 +76,14 @@ async function retire(shell = "dash") {
   const session = { settings: change.settings, archive: tree.at("archive"), set: "20260101-120000-abcdef" };
   const log = (line: string) => said.push(line);
   const context = { change, log, session: { ...session, host: () => host } } as unknown as StepContext;
-  const step = { do: "backup", what: "master", host: name, title: "", withCredentials: true } as const;
+  const step = {
+    do: "backup",
+    what: "master",
+    host: name,
+    title: "",
+    mounted: ["/var/auth"],
+    withCredentials: true,
+  } as const;
   const paths = (await contentOfBackup(context, step, tree.root)).paths.filter((path) => existsSync(tree.path(path)));
   const archive = tree.at("archive", name, "1.tar");
   mkdirSync(tree.at("archive", name), { recursive: true });
@@ -76,7 +92,8 @@ async function retire(shell = "dash") {
   await readEntries(await openTar(archive), { each: (entry) => entries.push(entry) });
   const about = { host: name, machineId: machine, takenAt: "2025-01-01T00:00:00.000Z", paths, entries };
   writeFileSync(manifestPath(archive), JSON.stringify({ ...about, sha256: await hashFile(archive) }));
-  const files = await probeDestroyableFiles(host, destroyableCredentials(name, "/backup"), tree.root);
+  const table = destroyableCredentials(name, "/backup", "master", { files: [htpasswd], folders: [] });
+  const files = await probeDestroyableFiles(host, table, tree.root);
   await tree.run(destroyFilesScript(machineOf(machine), files, tree.root), shell);
   const returning = {
     address: "10.0.0.1",
@@ -95,7 +112,12 @@ for (const shell of shells)
   test(`everything that was destroyed comes back with its owner and mode (${shell})`, async () => {
     const before = listFiles();
     const { paths, collectFacts, restore } = await retire(shell);
-    assert.deepEqual(paths.slice(2), ["/var/roothome/.kube/config", ops, "/var/roothome/.docker/config.json"]);
+    assert.deepEqual(paths.slice(4), [
+      "/var/roothome/.kube/config",
+      ops,
+      "/var/roothome/.docker/config.json",
+      "/etc/calico/certs/client",
+    ]);
     assert.equal(inTree("grep -rl LABCANARY . | sort"), `.${dev}\n./nfs/far/.kube/config\n`);
     const missing = await collectFacts();
     assert.equal(missing?.masterEnv?.text, cloudKey);
@@ -103,6 +125,12 @@ for (const shell of shells)
     assert.equal(listFiles(), before);
     assert.deepEqual([await collectFacts(), readdirSync(tree.path("/home/ops/.kube"))], [undefined, ["config"]]);
   });
+
+test("an interrupted restore still finds a file that only master-config.yaml marks as a credential", async () => {
+  const { collectFacts, restore } = await retire();
+  await restore((await collectFacts())?.paths.filter((path) => path !== htpasswd));
+  assert.deepEqual((await collectFacts())?.paths, [htpasswd]);
+});
 
 test("a file that was deleted and is not a credential stays deleted, and a deleted .kube is created again", async () => {
   const { collectFacts, restore } = await retire();

@@ -7,7 +7,7 @@ import {
   parseCredentialFacts,
   credentialsScript,
 } from "../../../providers/cluster/credentials/facts.ts";
-import { type RetiredRole, credentialsOf } from "../../../providers/cluster/credentials/table.ts";
+import { type CredentialPaths, type RetiredRole, credentialsOf } from "../../../providers/cluster/credentials/table.ts";
 import type { CommandOptions, RemoteHost } from "../../../providers/remote/host/host.ts";
 import { FakeShellHost, findTool } from "../../support/fake-host.ts";
 
@@ -53,8 +53,10 @@ export class CredentialTree extends FakeShellHost {
     for (const [path, text] of Object.entries(files)) this.file(this.path(path), text);
   }
 
-  async list(options: { shell?: string; as?: RetiredRole } = {}): Promise<CredentialFacts> {
-    const table = credentialsOf("master-3", "/backup", options.as);
+  async list(
+    options: { shell?: string; as?: RetiredRole; paths?: CredentialPaths | undefined } = {},
+  ): Promise<CredentialFacts> {
+    const table = credentialsOf("master-3", "/backup", options.as, options.paths);
     const { stdout } = await this.run(credentialsScript(table, this.root), options.shell);
     assert.doesNotMatch(Buffer.from(stdout, "base64").toString(), /LABCANARY/);
     return parseCredentialFacts(stdout, table);

@@ -1,4 +1,5 @@
 /** Allows destroying credentials only on the retired machine, once it has left the cluster and its services are off. */
+import { findCredentialPaths } from "../cluster/credentials/configured.ts";
 import type { RetiredRole } from "../cluster/credentials/table.ts";
 import { type MasterFacts, hasEtcdService } from "../cluster/master/facts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../cluster/paths.ts";
@@ -6,7 +7,7 @@ import { isLeaving, leavesAs, staysAs } from "../engine/model/change-hosts.ts";
 import { successorOf } from "../engine/model/declared-hosts.ts";
 import { clusterTraceOf, isTraceUnknown } from "../engine/model/foreign-machines.ts";
 import type { Change, KnownIdentities, Observation } from "../engine/model/world.ts";
-import { isReachable } from "../formats/facts.ts";
+import { ifReachable, isReachable } from "../formats/facts.ts";
 import { type MachineIdentity, isSameMachine, whyNotSameMachine } from "../formats/machines.ts";
 import { observedMachines } from "./host-identities.ts";
 
@@ -31,12 +32,18 @@ export function findReasonNotToDestroy(name: string, context: DestructionFacts):
 }
 
 /** A haproxy that keeps running on the host may use the master's certificates, and could not reload without them. */
-function balancerProblem(name: string, { world }: DestructionFacts): string | undefined {
+function balancerProblem(name: string, { world, change }: DestructionFacts): string | undefined {
   const facts = world.balancers[name];
   if (facts === undefined) return undefined;
   if (!isReachable(facts)) return `the load balancer on the host could not be checked. ${facts.unreachable}`;
   const file = facts.config.files.find(({ text }) => /^[^#\n]*\/etc\/(?:origin|etcd)\b/m.test(text));
-  return file && `haproxy on the host still uses files in /etc/origin or ${masterPaths.etcdFolder} (see ${file.path})`;
+  if (file)
+    return `haproxy on the host still uses files in /etc/origin or ${masterPaths.etcdFolder} (see ${file.path})`;
+  // `crt` and `crt-base` may name the folder of a key.
+  const words = facts.config.files.flatMap(({ text }) => text.replace(/#.*/g, "").split(/\/?[\s"']+/));
+  const { files = [] } = findCredentialPaths(ifReachable(world.hosts[name]), change.hosts[name]?.credentialPaths) ?? {};
+  const key = files.find((path) => words.some((word) => word !== "" && `${path}/`.startsWith(`${word}/`)));
+  return key && `haproxy on the host may still use ${key}. Give haproxy its own copy in another folder`;
 }
 
 function machineProblem(

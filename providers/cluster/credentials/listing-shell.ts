@@ -153,6 +153,7 @@ const skipFoldersExpression = skippedFolderNames.map((name) => sh`-name ${name}`
 /**
  * `search N FOLDER CONTENT REGEX REPORT` greps the small files below FOLDER, and calls `credential` for each new match.
  * If REPORT is not empty, skipped mounts are printed as items. `is_person` succeeds for root and for regular users.
+ * Variables in Ansible roles are skipped, because a checkout of openshift-ansible has many sample passwords.
  */
 const searchShell = String.raw`search() {
   if [ -n "$5" ]; then reach "$1" "$2" "$2/."; else resolve "$2/."; fi && [ -z "$linked" ] && [ -n "$real" ] || return
@@ -163,6 +164,7 @@ const searchShell = String.raw`search() {
   searching=yes
   for hit in $(walked | timeout $left xargs -rd '\n' grep -D skip -alE -e "$4" --; [ $? -lt 124 ] || echo cut); do
     [ "$hit" != cut ] || give_up seconds "$2" || break
+    case $3:$hit in secret:*/roles/*) continue ;; esac
     ! is_listed "${"${hit#.}"}" || continue
     [ $hits -lt ${listingLimits.hits} ] || give_up hits "$2" && in_time "$2" || break
     ! credential "$1" "$2${'${hit#".$top"}'}" "$3" || hits=$((hits + 1))

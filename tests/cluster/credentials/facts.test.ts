@@ -94,6 +94,7 @@ describe("the credential table", () => {
       tree.put({
         ...calico,
         ...ansible,
+        "/root/openshift-ansible/roles/a/defaults/main.yml": "openshift_management_password: sample\n",
         "/etc/cni/net.d/10-calico.conflist": '{ "etcd_key_file": "/etc/cni/net.d/calico-tls/etcd-key" }',
         "/etc/ansible/hosts.example": "#oreg_auth_password='my-pass'\noreg_auth_password=\"{{ vaulted }}\"\n",
         "/etc/ansible/group_vars/all.yml": "oreg_auth_password: !vault |\nbindPassword: ''\nhtpasswd_users: {}\n",

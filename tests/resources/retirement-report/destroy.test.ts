@@ -305,6 +305,8 @@ describe("nothing is destroyed", () => {
   const node = { unit: "origin-node", active: false, enabled: true, stale: false };
   const well = before.world.hosts[master(0)];
   const members = (isReachable(well) ? well.etcd?.members : undefined) ?? assert.fail();
+  const hostWithKey = { ...change.hosts[name], credentialPaths: { files: ["/srv/tls/key"], folders: [] } };
+  const withKey = { change: { ...change, hosts: { ...change.hosts, [name]: hostWithKey } } };
   const withOwnHaproxy = (line: string): World => {
     const facts = ifReachable(retiredChange.balancers["lb-0.example.com"]) ?? assert.fail();
     const config = new HaproxyConfig(facts.config.files.map((file) => ({ ...file, text: `${file.text}${line}\n` })));
@@ -317,6 +319,13 @@ describe("nothing is destroyed", () => {
     Partial<Parameters<typeof findReasonNotToDestroy>[1]>?,
   ])[] = [
     ["it has left", retiredChange, undefined],
+    [
+      "its haproxy uses a configured key",
+      withOwnHaproxy("  bind :443 ssl crt /srv/tls/"),
+      /use \/srv\/tls\/key/,
+      withKey,
+    ],
+    ["its haproxy has its own copy", withOwnHaproxy("  bind :443 ssl crt /srv/t # /srv/tls"), undefined, withKey],
     ["it cannot be reached", unreachable(retiredChange, name), /is unreachable\. .*Timed out/],
     ["its machine was never seen", retiredChange, /machine id was never recorded/, { lastUpIdentities: {} }],
     [
@@ -394,7 +403,10 @@ describe("the plan", () => {
     assert.match(commands, /^shred -u -- \/etc\/origin\/master\/admin\.kubeconfig /);
     assert.match(commands, /^find \/etc\/etcd\/generated_certs -xdev -type f -exec shred -u -- \{\} \+$/m);
     assert.match(commands, /^shred -u -- ~\/\.kube\/config\* +# .* in every home folder and shreds only kubeconfigs /m);
-    assert.match(commands, /^shred -u -- \/etc\/origin\/\*\* \/etc\/etcd\/\*\* +# .* shreds only private keys$/m);
+    assert.match(
+      commands,
+      /^shred -u -- \/etc\/origin\/\*\* \/etc\/etcd\/\*\* \/etc\/cni\/\*\* \/etc\/calico\/\*\* +# .* shreds only private keys$/m,
+    );
     assert.doesNotMatch(commands, /\.ssh|\/backup|\/tmp|\/var\/lib\/etcd/);
   });
   it("only reports with `credentials: keep`, or if the host is unreachable", () => {

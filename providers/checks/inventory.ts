@@ -17,7 +17,7 @@ import { type PreflightCheck, capitalizeReason, catchRefusals } from "../engine/
 import { identityOf } from "../engine/model/identity.ts";
 import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
-import { canonicalAddress } from "../formats/addresses.ts";
+import { canonicalAddress, withoutReusedAddresses } from "../formats/addresses.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../formats/inventory/files.ts";
 import { hostsWithTemplatedAddress } from "../formats/inventory/model/host-names.ts";
@@ -161,7 +161,7 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
   const hosts = allWithRole(change, "master");
   const files = after.files.map(({ path, text }) => ({ path, text, mayMention: mentionFilter(text) }));
   const mentions = fullyLeavingHosts(change).flatMap((name) => {
-    const { addresses } = identityOf(name, change);
+    const { addresses } = withoutReusedAddresses(identityOf(name, change));
     const { whole } = hostPatterns(name, addresses, hosts);
     return files.flatMap(({ path, text, mayMention }) => {
       if (![name, ...addresses].some(mayMention)) return [];

@@ -8,6 +8,26 @@ export interface HostIdentity {
   readonly addresses: readonly string[];
   /** The port of the host's API. The default is 8443. */
   readonly apiPort?: number;
+  readonly reused?: ReusedAddresses;
+}
+
+/**
+ * Those of a leaving host's `addresses` that another machine has now. They still mean the host in the control plane's
+ * own lists: etcd's URLs, the API's pools, and the inventory group of its role. Anywhere else they mean that machine.
+ */
+export interface ReusedAddresses {
+  readonly addresses: readonly string[];
+  /** The inventory group of a master or an etcd host. */
+  readonly group?: "masters" | "etcd";
+  /** For a master, the addresses of the remaining masters, which show the API's pools. */
+  readonly peers?: readonly string[];
+}
+
+/** Returns the host with only the names and addresses that mean it wherever they appear. */
+export function withoutReusedAddresses({ reused, ...host }: HostIdentity): HostIdentity {
+  return reused === undefined
+    ? host
+    : { ...host, addresses: host.addresses.filter((address) => !reused.addresses.includes(address)) };
 }
 
 const IPV6_GROUPS = 8;

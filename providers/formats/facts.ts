@@ -24,6 +24,8 @@ export interface Unreachable {
   readonly unreachable: string;
   /** Set if the host accepted the login, so it is not gone. `machine` is set if that much could be read. */
   readonly answered?: { readonly machine?: MachineIdentity };
+  /** Set if a different machine responds at the address, as its SSH host key or its identity shows. */
+  readonly isOtherMachine?: true;
 }
 
 /** Thrown by a parser if a host's response lacks a fact that it needs. The message is a clause that quotes the host. */

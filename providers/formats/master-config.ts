@@ -15,7 +15,7 @@ import {
   parseAllDocuments,
   parseDocument,
 } from "yaml";
-import { type HostIdentity, addressMatcher, isAddressOf } from "./addresses.ts";
+import { type HostIdentity, addressMatcher, isAddressOf, withoutReusedAddresses } from "./addresses.ts";
 import { memoizeRecent, sortedKeysJson } from "./collections.ts";
 import { hostAndPort } from "./etcd/conf.ts";
 import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-assignments.ts";
@@ -115,7 +115,7 @@ export function dropNoProxy(env: string, host: HostIdentity): EditResult<{ key: 
     if (refersToOtherKey(text, key)) return [];
     const assignment = effectiveAssignment(text, key);
     if (assignment === undefined) return [];
-    const editResult = dropItems(text, assignment, (item) => isAddressOf(host, item));
+    const editResult = dropItems(text, assignment, addressMatcher(withoutReusedAddresses(host)));
     text = editResult.text;
     return editResult.dropped.map((value) => ({ key, value }));
   });

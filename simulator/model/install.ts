@@ -6,7 +6,7 @@ import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { Cluster, masterRoleLabel } from "./cluster.ts";
 import { installKeys } from "./keys.ts";
-import { type Machine, components, isStarted, nodeUnit, peerUrlOf, textOf } from "./machine.ts";
+import { type Machine, components, isActive, isStarted, nodeUnit, peerUrlOf, textOf } from "./machine.ts";
 import * as texts from "./texts.ts";
 import { appPod, consolePod, routerReplica } from "./workloads.ts";
 
@@ -245,6 +245,21 @@ export function reinstall(cluster: Cluster, { name, address }: texts.NamedHost):
   if (cluster.usesFlannel) machine.services.flanneld = { enabled: false, since: undefined };
   cluster.settle();
   return machine;
+}
+
+/** Gives a machine a new address everywhere, as an administrator would, and restarts what has read the old one. */
+export function changeAddress(cluster: Cluster, machine: Machine, address: string): void {
+  const pattern = new RegExp(`\\b${machine.address.replaceAll(".", "\\.")}\\b`, "g");
+  const moved = (text: string): string => text.replace(pattern, address);
+  machine.address = cluster.node(machine.name).address = address;
+  cluster.members = JSON.parse(moved(JSON.stringify(cluster.members))) as Cluster["members"];
+  for (const host of cluster.machines) {
+    for (const [path, { text }] of Object.entries(host.files))
+      if (moved(text) !== text) cluster.edit(host, path, moved);
+    if (host.haproxy !== undefined) reloadHaproxy(host);
+    if (isStarted(host, "apiserver.yaml")) cluster.restart(host, "apiserver.yaml");
+    if (isActive(host, "flanneld")) cluster.startService(host, "flanneld");
+  }
 }
 
 /** Booting starts the enabled units, so the kubelet registers its Node again. */

@@ -1,5 +1,6 @@
 /** Verifies that a host's backup and CAs are safe before its member is removed, whatever the earlier steps reported. */
 import { lacksEtcdFiles, lacksMasterFiles } from "../../backup/in-service.ts";
+import { movedHostAdvice } from "../../checks/reaching-the-hosts/wrong-addresses.ts";
 import type { CaName } from "../../cluster/archive/archived-ca.ts";
 import { caDetails } from "../../cluster/master/ca-transfer.ts";
 import { leavesAs, membersDown, stayingMasters } from "../../engine/model/change-hosts.ts";
@@ -96,6 +97,7 @@ export function refuseGoneButRunning(name: string, world: World, change: Change)
         summary: `${name} is acknowledged as gone, but it is still running.`,
         details: `The host is unreachable over SSH, and \`host-gone:${name}\` is acknowledged. However, its API server is still an endpoint of the kubernetes service.`,
         fix: [
+          ...movedHostAdvice(name, world, change),
           `Repair SSH access to ${name}, and try again.`,
           "If you cannot repair SSH access, the machine must be powered off.",
           balancerWarning(name, change),

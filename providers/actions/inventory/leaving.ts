@@ -14,7 +14,7 @@ import {
 import { identityOf, stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import type { HostIdentity } from "../../formats/addresses.ts";
+import { type HostIdentity, withoutReusedAddresses } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
 import type { EditedInventories, GroupFirstHost, LeavingIdentity } from "../../formats/inventory/edit.ts";
 import { type Inventories, joinInventories, namesInInventory } from "../../formats/inventory/files.ts";
@@ -74,7 +74,13 @@ export const caHostsToPutFirst = (
 
 export function allInventoryNames(inventory: InventoryFacts, identities: readonly HostIdentity[]): Set<string> {
   const inventories = inventory.texts.read();
-  return new Set(identities.flatMap((host) => [host.name, ...host.addresses, ...namesInInventory(inventories, host)]));
+  return new Set(
+    identities.flatMap((host) => [
+      host.name,
+      ...withoutReusedAddresses(host).addresses,
+      ...namesInInventory(inventories, host),
+    ]),
+  );
 }
 
 /** Returns the leaving hosts' files and folders in `host_vars`, under every name that the inventory uses for them. */

@@ -142,7 +142,7 @@ function decideMemberRemovals(
       state: "open",
       direction: "out",
     } as const;
-    if (unfinished[name]?.roles.length === removal.roles.length) return { ...unfinished[name], state: "open" };
+    if (unfinished[name]?.roles.length === removal.roles.length) return { ...unfinished[name], address, state: "open" };
     return { id: newId("etcd", name), ...removal, ...(listsOnly && { listsOnly }) };
   });
 }

@@ -145,7 +145,7 @@ async function probeFormerHost(
   const { probes } = session.driver;
   const host = session.host(name, address);
   const machineFacts = await probes.machine(host);
-  if ("hasOtherHostKey" in machineFacts) return { is: "replaced", why: "the SSH host key at this address has changed" };
+  if ("isOtherMachine" in machineFacts) return { is: "replaced", why: "the SSH host key at this address has changed" };
   if (!isReachable(machineFacts))
     return !hasAnswered(machineFacts) && needsNoCheck(name, context, session.settings)
       ? { is: "off" }

@@ -1,36 +1,84 @@
-/** Refuses invalid edits to the list of masters: a changed address, or a retired master that cannot return. */
+/** Refuses invalid edits to the list of masters: an address that is wrong, or a retired master that cannot return. */
+import { bulletList } from "../../backup/restore/compare.ts";
 import { type Ledger, type Removal, removalsOn } from "../../engine/ledger/ledger.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
-import type { PreflightCheck } from "../../engine/model/check-result.ts";
-import { nodeNameOf } from "../../engine/model/identity.ts";
+import {
+  type PreflightCheck,
+  type PreflightResult,
+  mergeCheckResults,
+  trueUnlessRefused,
+} from "../../engine/model/check-result.ts";
+import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
+import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
 import { formatRetirementDate } from "../../engine/model/returns.ts";
-import type { Change, World } from "../../engine/model/world.ts";
+import type { Change, Observation, World } from "../../engine/model/world.ts";
+import { isAddressOf, stripSchemeAndPort } from "../../formats/addresses.ts";
+import { filterKeys } from "../../formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
+import { hostServerEntries, isApiLine } from "../../formats/haproxy/edit.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { listsEtcdHost } from "../etcd/members.ts";
 import { isNewMaster } from "../host-identities.ts";
 import { addMasterEntryAdvice, scaleUpAdvice, scaleUpAlternative } from "./advice.ts";
 
-export const checkListChange: PreflightCheck = (_world, change, previousMasters) => {
+/** Accepts a master's new address once the cluster uses it. `checkChangedHosts` verifies that it is the same machine. */
+export const checkListChange: PreflightCheck = (world, change, previousMasters) => {
   if (previousMasters === undefined) return {};
   const movedMasters = stayingMasters(change).filter(
     (name) => name in previousMasters && previousMasters[name] !== stayingHosts(change)[name]?.address,
   );
-  const refusals = movedMasters.map((name) => {
+  const results = movedMasters.map((name): Partial<PreflightResult> => {
     const [oldAddress = "", newAddress = ""] = [previousMasters[name], stayingHosts(change)[name]?.address];
-    return new Refusal(
-      "address-changed",
-      {
-        summary: `The address of ${name} was changed in the stack configuration.`,
-        details: `It was ${oldAddress} at the last run, and is now ${newAddress}. This program cannot change the address of a master.`,
-        fix: `Set the address back to ${oldAddress} in \`openshift-masters:masters\`.`,
-      },
-      { about: name, remedies: [{ do: "declare", host: name, list: "masters", address: oldAddress }] },
-    );
+    const doubts = doubtsAboutMove(name, oldAddress, newAddress, { world, change });
+    if (doubts.length === 0)
+      return { notes: [`${name} has moved from ${oldAddress} to ${newAddress}. This run records the new address.`] };
+    const explanation = {
+      summary: `The address of ${name} was changed in the stack configuration.`,
+      details: [
+        `It was ${oldAddress} at the last run, and is now ${newAddress}. The cluster does not confirm that:`,
+        ...bulletList(doubts),
+      ],
+      fix: [
+        `Set the address back to ${oldAddress} in \`openshift-masters:masters\`.`,
+        `If ${name} really has a new address, correct the places above instead. This program cannot change the address of a master, but only record it.`,
+      ],
+    };
+    const remedies = [{ do: "declare", host: name, list: "masters", address: oldAddress }] as const;
+    return { refusals: [new Refusal("address-changed", explanation, { about: name, remedies })] };
   });
-  return { refusals };
+  return mergeCheckResults(results);
 };
+
+/** No later run knows the old address, so etcd, the API servers and the pools must no longer use it. */
+function doubtsAboutMove(
+  name: string,
+  oldAddress: string,
+  newAddress: string,
+  { world, change }: Observation,
+): string[] {
+  if (!isReachable(world.hosts[name])) return [`${name} cannot be reached at its new address`];
+  const { node } = clusterTraceOf(name, world, change);
+  if (!isAddressOf({ name: node?.address ?? "", addresses: node?.addresses ?? [] }, newAddress))
+    return [`no Node of ${name} has the address ${newAddress}`];
+  // The master may have both addresses, or another master may have the old one by now.
+  if (stayingMasters(change).some((master) => isAddressOf(identityOf(master, change), oldAddress))) return [];
+  const old = { ...identityOf(name, change), name: oldAddress, addresses: [oldAddress] };
+  const peerUrls = (stayingEtcd(world, change)?.etcd.members ?? []).flatMap(({ peerURLs }) => peerURLs);
+  const isInPool = (facts: World["balancers"][string]): boolean =>
+    isReachable(facts) &&
+    trueUnlessRefused(() => hostServerEntries(facts.config, old).some((entry) => isApiLine(entry, old)));
+  return [
+    ...(peerUrls.some((url) => isAddressOf(old, stripSchemeAndPort(url))) ? ["the peer URL of an etcd member"] : []),
+    ...stayingMasters(change)
+      .filter((master) => listsEtcdHost(world.hosts[master], old))
+      .map((master) => `master-config.yaml on ${master}`),
+    ...Object.keys(filterKeys(world.balancers, (_name, facts) => isInPool(facts))).map(
+      (balancer) => `haproxy on ${balancer}`,
+    ),
+  ].map((place) => `${place} still has ${oldAddress}`);
+}
 
 /** Refuses the return of a retired master whose address or role has changed. Any other error would follow from this. */
 export function refuseInvalidReturn(

@@ -23,6 +23,7 @@ import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { noFactsReason } from "../list-of-masters/advice.ts";
 import { checkEmptiedPools, poolsLeftEmpty } from "../load-balancers.ts";
 import { refuseUnlessGone, refuseUnreadableHost } from "../reaching-the-hosts/unreachable.ts";
+import { movedHostAdvice } from "../reaching-the-hosts/wrong-addresses.ts";
 
 /** Each leaving node must be reachable. An etcd member on the node is reported. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {
@@ -74,6 +75,7 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
     summary: `The node ${name} is being retired, but is unreachable.`,
     details: capitalizeReason(reason),
     fix: [
+      ...movedHostAdvice(name, world, change),
       `Make ${name} reachable, then try again.`,
       `If ${name} is permanently gone, acknowledge \`host-gone:${name}\`. The run then skips every step that needs SSH access to ${name}. It also skips the drain, unless the Node is still Ready.`,
     ],

@@ -42,6 +42,7 @@ import {
 } from "../broken-hosts.ts";
 import { describeReadiness, refuseUnhealthyMember } from "../etcd/members.ts";
 import { noFactsReason } from "../list-of-masters/advice.ts";
+import { movedHostAdvice } from "./wrong-addresses.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [
@@ -156,6 +157,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before, plans) 
         summary: `${name} is being retired, but it is unreachable.`,
         details: reason,
         fix: [
+          ...movedHostAdvice(name, world, change),
           `Make ${name} reachable and try again.`,
           `If ${name} is permanently down, acknowledge \`host-gone:${name}\` instead. The retirement then continues without a backup of ${name}, and skips the steps that run on that host.`,
         ],

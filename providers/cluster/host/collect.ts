@@ -3,18 +3,10 @@ import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import type { MachineIdentity } from "../../formats/machines.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
-import {
-  type RemoteHost,
-  type ScriptRunner,
-  asUnreachable,
-  queryHost,
-  queryOrThrow,
-  queryOrUnknown,
-} from "../../remote/host/host.ts";
+import { type RemoteHost, type ScriptRunner, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
 import { readLocalMachine } from "../../remote/machine/local-host.ts";
 import { readJournalScript } from "../../remote/record/journal-script.ts";
 import { parseRecordEntry } from "../../remote/record/read.ts";
-import { HostKeyMismatch } from "../../remote/ssh/connect.ts";
 import type { CopyTexts } from "../master/return-facts.ts";
 import {
   type CertificateList,
@@ -40,20 +32,10 @@ import {
 import { identityProbe } from "./probe.ts";
 import { parseFramedOutput } from "./sections.ts";
 
-export async function probeMachine(host: RemoteHost): Promise<MachineProbeResult> {
-  try {
-    const options = { what: "identifying the machine", deadline: 30, limit: 2 ** 16 };
-    return await queryOrThrow(host, withFramedOutput(identityProbe), options, (stdout) =>
-      parseMachine(parseFramedOutput(stdout)),
-    );
-  } catch (error) {
-    const hasOtherHostKey = error instanceof Error && error.cause instanceof HostKeyMismatch;
-    return hasOtherHostKey ? { hasOtherHostKey } : asUnreachable(error);
-  }
+export function probeMachine(host: RemoteHost): Promise<MachineIdentity | Unreachable> {
+  const options = { what: "identifying the machine", deadline: 30, limit: 2 ** 16 };
+  return queryHost(host, withFramedOutput(identityProbe), options, (stdout) => parseMachine(parseFramedOutput(stdout)));
 }
-
-/** The machine at an address. If its SSH host key has changed, it is not queried. */
-export type MachineProbeResult = MachineIdentity | { readonly hasOtherHostKey: true } | Unreachable;
 
 const listingOptions = (what: string) => ({ what: `listing ${what}`, deadline: 90, limit: 2 ** 25 });
 

@@ -125,6 +125,7 @@ export function changeOf(
       dependents: openRemovalsOf(record).find((removal) => removal.dependents)?.dependents,
       credentialPaths: openRemovalsOf(record).find((removal) => removal.credentialPaths)?.credentialPaths,
       deviations: currentDeviations(record.operations?.master),
+      reusedAddresses: openRemovalsOf(record).find((removal) => removal.reusedAddresses)?.reusedAddresses,
       uncleaned: settings.etcHosts === "clean" && declaredHost === undefined ? uncleanedHostOf(record) : undefined,
       isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
       machine: operations.removal && !isDeclared ? record.identity?.machine : undefined,
@@ -154,11 +155,14 @@ export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger 
     })),
   });
 
-/** Stores the aliases and SSH settings of the change's hosts. Retired hosts keep the values stored earlier. */
+/** Stores the aliases, reused addresses and SSH settings of the change's hosts. Retired hosts keep the values stored earlier. */
 export function withRecordedNames(ledger: Ledger, change: Change): Ledger {
   const left = { ...retiredMasters(change), ...removedMembers(change) };
   const keepRetired = <T>(byHost: Record<string, T>): Record<string, T> => filterKeys(byHost, (name) => name in left);
-  const updatedLedger = withField(ledger, "names", {
+  const withReused = updateOperations(ledger, ({ name, operation: { direction, state } }) =>
+    direction === "out" && state === "open" ? { reusedAddresses: change.hosts[name]?.reusedAddresses } : undefined,
+  );
+  const updatedLedger = withField(withReused, "names", {
     ...keepRetired(fieldByHost(ledger, "names")),
     ...aliasesByHost(change),
   });

@@ -109,6 +109,8 @@ const removalSchema = z.object({
   credentialPaths: z
     .object({ files: pathsSchema, folders: pathsSchema, isEtcdUnknown: z.literal(true).optional() })
     .optional(),
+  /** The host's addresses at which another machine was seen. They are stored because it may be off in the next run. */
+  reusedAddresses: z.array(z.string()).readonly().optional(),
   /** Set once the host's entries have been deleted from every /etc/hosts file that this program may edit. */
   hostsCleaned: z.literal(true).optional(),
   hadMember: z.literal(true).optional(),
@@ -254,7 +256,7 @@ export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R,
 /** New values for the fields of an operation. An undefined value removes the field. */
 export type OperationUpdate = Partial<
   Pick<Operation, keyof typeof operationFields> &
-    Pick<Removal, "dependents" | "credentialPaths" | "deviations" | "hostsCleaned">
+    Pick<Removal, "dependents" | "reusedAddresses" | "credentialPaths" | "deviations" | "hostsCleaned">
 >;
 
 export function updateOperations(

@@ -31,7 +31,7 @@ import {
   stayingAs,
   stayingHosts,
 } from "../model/change-hosts.ts";
-import { withoutForeignMachines } from "../model/foreign-machines.ts";
+import { withObservedReuse, withoutForeignMachines } from "../model/foreign-machines.ts";
 import { withDeclaredNames, withObservedNames } from "../model/host-names.ts";
 import { identityOf, nodeNameOf } from "../model/identity.ts";
 import { missingMasters } from "../model/inventory.ts";
@@ -151,8 +151,9 @@ export class FactCache {
       ...initialWorld,
       hosts: { ...initialWorld.hosts, ...(await this.hosts(addressesOf(referenced))) },
     };
-    const known = withObservedNames(answered, change);
-    const { hosts } = knownIds === undefined ? answered : withoutForeignMachines(answered, known, knownIds);
+    const named = withObservedNames(answered, change);
+    const { hosts } = knownIds === undefined ? answered : withoutForeignMachines(answered, named, knownIds);
+    const known = knownIds === undefined ? named : withObservedReuse({ ...answered, hosts }, named);
     const goneHosts = filterKeys(leavingHosts(change), (name) => name in hosts && !isReachable(hosts[name]));
     const unreachableNames = Object.keys(hosts)
       .filter((name) => !isReachable(hosts[name]))

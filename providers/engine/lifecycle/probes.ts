@@ -12,7 +12,6 @@ import type { MemberAddress, MemberSurvey } from "../../cluster/etcd/member-surv
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { BalancerProbeOptions } from "../../cluster/haproxy/probe.ts";
 import type { CertificateList, PendingRequests } from "../../cluster/host/certificates.ts";
-import type { MachineProbeResult } from "../../cluster/host/collect.ts";
 import type { FitnessFacts, FitnessQuery } from "../../cluster/host/fitness.ts";
 import type { HostsFileFacts } from "../../cluster/host/hosts-file.ts";
 import type { FileCopy } from "../../cluster/host/kept-copies.ts";
@@ -57,7 +56,7 @@ export interface HostProbes {
   /** Finds the files on `host` that still refer to the hosts being retired. */
   hostLeftovers(host: RemoteHost, targets: readonly SearchTarget[]): Promise<HostLeftovers | Unreachable>;
   fitness(host: ScriptRunner, query: FitnessQuery): Promise<FitnessFacts | Unknown>;
-  machine(host: RemoteHost): Promise<MachineProbeResult>;
+  machine(host: RemoteHost): Promise<MachineIdentity | Unreachable>;
   credentials(host: RemoteHost, credentialTable: readonly Credential[]): Promise<CredentialFacts | Unreachable>;
   hostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable>;
   /** Finds the credential files that a retired master no longer has, and the backup archive that contains them. */

@@ -64,6 +64,7 @@ export const withAdopted = withSameValue(editOperation("adoption"), { after: "sc
 export const withRetired = editLostRole("master");
 export const withRetiredNodes = editLostRole("node");
 export const withHostNames = editField("names");
+export const withReusedAddresses = editField("reusedAddresses");
 export const withLogIns = editField("logIn");
 
 const dropEtcdRole = <T extends KnownHosts>(change: T, names: readonly string[]): T =>

@@ -38,6 +38,8 @@ export interface ChangeHost {
   readonly isAdoptedLater?: true;
   /** The stored machine of a host that is being retired, used to detect a different machine at its address. */
   readonly machine?: MachineIdentity;
+  /** The addresses of a host that is being retired which are known to belong to another machine. */
+  readonly reusedAddresses?: readonly string[];
   readonly names?: HostNames;
   readonly logIn?: LogInSettings;
 }

@@ -3,11 +3,14 @@ import type { ClusterNode } from "../../cluster/api/facts.ts";
 import { type IdentityFacts, hasHostName } from "../../cluster/host/facts.ts";
 import { type MasterFacts, isFreshInstall } from "../../cluster/master/facts.ts";
 import { apiPod } from "../../cluster/paths.ts";
-import { canonicalAddress } from "../../formats/addresses.ts";
+import { addressMatcher, canonicalAddress, isIpLiteral } from "../../formats/addresses.ts";
+import { groupBy } from "../../formats/collections.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { describeMachineChange } from "../../formats/machines.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
+import { withReusedAddresses } from "./change-edits.ts";
 import { leavesAs, leavingHosts, leavingNodes, retiredNodeBindings, retiringHosts } from "./change-hosts.ts";
+import { identityOf } from "./identity.ts";
 import { hasMember, matchingMembers, stayingEtcd } from "./members.ts";
 import { isLeavingNode, leavingNodeNames } from "./nodes.ts";
 import type { Change, KnownIdentities, World } from "./world.ts";
@@ -16,11 +19,39 @@ import type { Change, KnownIdentities, World } from "./world.ts";
 export function withoutForeignMachines(world: World, change: Change, knownIds: KnownIdentities): World {
   const foreignHosts = [...retiringHosts(change), ...leavingNodeNames(change)].flatMap((name) => {
     const unreachable = whyForeignMachine(name, world, change, knownIds);
-    return unreachable === undefined ? [] : [[name, { unreachable }] as const];
+    return unreachable === undefined ? [] : [[name, { unreachable, isOtherMachine: true }] as const];
   });
   return foreignHosts.length === 0
     ? world
     : { ...world, hosts: { ...world.hosts, ...Object.fromEntries(foreignHosts) } };
+}
+
+/** Adds the leaving hosts' addresses that other machines have. @param world the result of `withoutForeignMachines` */
+export function withObservedReuse(world: World, change: Change): Change {
+  const names = [...retiringHosts(change), ...leavingNodeNames(change)];
+  if (names.length === 0) return change;
+  const readyNodes = (ifReachable(world.cluster)?.nodes ?? []).filter(({ ready }) => ready);
+  const nodesByAddress = groupBy(
+    readyNodes.flatMap(({ name, address = "", addresses = [] }) =>
+      [address, ...addresses].map((each) => ({ name, each })),
+    ),
+    ({ each }) => canonicalAddress(each),
+  );
+  const entries = names.flatMap((name) => {
+    const facts = world.hosts[name];
+    const { addresses, reused } = identityOf(name, change);
+    const isOnOtherNode = (address: string): boolean =>
+      nodesByAddress.get(canonicalAddress(address))?.some((node) => node.name !== name) === true;
+    const found = addresses
+      .filter(isIpLiteral)
+      .filter((address) =>
+        isReachable(facts)
+          ? address !== addresses[0] && facts.identity.addresses?.includes(address) !== true && isOnOtherNode(address)
+          : facts?.isOtherMachine === true || reused?.addresses.includes(address) === true || isOnOtherNode(address),
+      );
+    return found.length === 0 ? [] : [[name, found] as const];
+  });
+  return withReusedAddresses(change, Object.fromEntries(entries));
 }
 
 function whyForeignMachine(name: string, world: World, change: Change, knownIds: KnownIdentities): string | undefined {
@@ -83,12 +114,17 @@ export interface ClusterTrace {
 export function clusterTraceOf(name: string, world: World, change: Change): ClusterTrace {
   const { cluster } = world;
   const etcdMembers = stayingEtcd(world, change)?.etcd.members ?? [];
-  const address = canonicalAddress(leavingHosts(change)[name]?.address ?? name);
+  const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
+  // A master that was given a new address serves at that of its Node.
+  const nodeAddresses = node?.ready === true ? [node.address ?? "", ...(node.addresses ?? [])] : [];
+  const isOwnAddress = addressMatcher({
+    name,
+    addresses: [leavingHosts(change)[name]?.address ?? name, ...nodeAddresses],
+  });
   return {
     members: matchingMembers(name, change, etcdMembers).map(({ id }) => id),
-    node: isReachable(cluster) ? cluster.nodes.find((node) => node.name === name) : undefined,
-    isApiEndpoint:
-      isReachable(cluster) && cluster.endpoints.addresses.some((endpoint) => canonicalAddress(endpoint) === address),
+    node,
+    isApiEndpoint: isReachable(cluster) && cluster.endpoints.addresses.some(isOwnAddress),
   };
 }
 

@@ -2,13 +2,25 @@ import type { HostIdentity } from "../../formats/addresses.ts";
 import { mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
-import { type KnownHosts, addressInChange, allWithRole, leavingAs, returningHosts, stayingAs } from "./change-hosts.ts";
+import {
+  type KnownHosts,
+  addressInChange,
+  allWithRole,
+  leavesAs,
+  leavingAs,
+  returningHosts,
+  stayingAs,
+} from "./change-hosts.ts";
 
 export function identityOf(name: string, change: KnownHosts): HostIdentity {
   const { node = name, others = [], apiPort } = ownValue(change.hosts, name)?.names ?? {};
   const address = addressInChange(name, change) ?? name;
   const addresses = [address, ...(node === name ? [] : [node]), ...others];
-  return { name, addresses: [...new Set(addresses)], ...(apiPort !== undefined && { apiPort }) };
+  const identity = { name, addresses: [...new Set(addresses)], ...(apiPort !== undefined && { apiPort }) };
+  const reused = ownValue(change.hosts, name)?.reusedAddresses;
+  if (reused === undefined) return identity;
+  const group = leavesAs(name, change, "master") ? "masters" : leavesAs(name, change, "etcd") ? "etcd" : undefined;
+  return { ...identity, reused: { addresses: reused, ...(group && { group }) } };
 }
 
 /** Returns the hosts whose etcd member is down or about to join, so they do not have the role `etcd` for now. */

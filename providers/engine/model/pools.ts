@@ -11,7 +11,14 @@ import {
   sectionsServedOnlyBy,
   toggleableApiLines,
 } from "../../cluster/haproxy/server-state.ts";
-import { type HostIdentity, canonicalAddress, isIpLiteral } from "../../formats/addresses.ts";
+import {
+  type HostIdentity,
+  addressMatcher,
+  canonicalAddress,
+  isIpLiteral,
+  mayBeSameHost,
+  withoutReusedAddresses,
+} from "../../formats/addresses.ts";
 import { type ServerFileEntry, hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../../formats/haproxy/refusals.ts";
 import { addressesOf } from "../../formats/roles.ts";
@@ -21,6 +28,7 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import {
   type KnownHosts,
   allWithRole,
+  leavesAs,
   leavingAs,
   leavingMasters,
   leavingNodes,
@@ -38,7 +46,18 @@ export function identityAtBalancer(facts: BalancerFacts, name: string, change: K
   const names = Object.entries(facts.aliases).flatMap(([alias, ips]) =>
     ips.length > 0 && ips.every((address) => hostAddresses.has(canonicalAddress(address))) ? [alias] : [],
   );
-  return { ...identity, addresses: [...new Set([...addresses, ...hostAddresses, ...names])] };
+  const resolved = { ...identity, addresses: [...new Set([...addresses, ...hostAddresses, ...names])] };
+  if (identity.reused === undefined) return resolved;
+  const isOwn = addressMatcher(withoutReusedAddresses({ ...identity, addresses }));
+  const peers =
+    identity.reused.group === "masters"
+      ? stayingMasters(change).filter((other) => !leavesAs(other, change, "master"))
+      : [];
+  const reused = {
+    addresses: resolved.addresses.filter((address) => !isOwn(address) && !mayBeSameHost(address, name)),
+    peers: peers.flatMap((other) => [other, ...identityAtBalancer(facts, other, change).addresses]),
+  };
+  return { ...resolved, reused };
 }
 
 /** Returns the haproxy sections where this host is the only server, and that risk (`lone-server`) is acknowledged. */

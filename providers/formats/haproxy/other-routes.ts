@@ -1,5 +1,5 @@
 /** Finds lines, other than a host's server lines, that send traffic to the host. */
-import { type HostIdentity, addressMatcher } from "../addresses.ts";
+import { type HostIdentity, addressMatcher, withoutReusedAddresses } from "../addresses.ts";
 import type { HaproxyConfig } from "./config.ts";
 import type { ConfigLine } from "./lines.ts";
 import { type ServerLine, addressPart, lineRefusal, quotedLine } from "./servers.ts";
@@ -10,7 +10,7 @@ export function refuseRoutesToHost(
   leavingServers: readonly ServerLine[],
   host: HostIdentity,
 ): void {
-  const isHost = addressMatcher(host);
+  const isHost = addressMatcher(withoutReusedAddresses(host));
   const removedLines = new Set(leavingServers.map(({ line }) => line));
   for (const line of lines) {
     const route = removedLines.has(line) ? undefined : routeOf(line);

@@ -1,4 +1,11 @@
-import { type HostIdentity, addressMatcher, hostApiPort, isIpLiteral } from "../addresses.ts";
+import {
+  type HostIdentity,
+  addressMatcher,
+  hostApiPort,
+  isIpLiteral,
+  mayBeSameHost,
+  withoutReusedAddresses,
+} from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import { type Explanation, verbatim } from "../text/explained-error.ts";
 import { maskLine } from "../text/mask.ts";
@@ -133,7 +140,11 @@ export function portPart(addressText: string): number | undefined {
  */
 export function serversOfHost(servers: readonly ServerLine[], host: HostIdentity): ServerLine[] {
   const isHost = addressMatcher(host);
-  const addressMatches = servers.filter(({ bareHost }) => isHost(bareHost));
+  const addressMatches = withoutForeignServers(
+    servers.filter(({ bareHost }) => isHost(bareHost)),
+    servers,
+    host,
+  );
   const nameMatches = servers.filter((server) => server.name === host.name && !isHost(server.bareHost));
   const misnamedServers = new Set(
     nameMatches.filter(({ bareHost }) => isIpLiteral(bareHost) && host.addresses.some(isIpLiteral)),
@@ -143,6 +154,25 @@ export function serversOfHost(servers: readonly ServerLine[], host: HostIdentity
   const hostServers = new Set([...addressMatches, ...nameOnlyMatches]);
   refuseEnvAddresses(servers, hostServers, host);
   return servers.filter((server) => hostServers.has(server));
+}
+
+/** A line with a reused address is the host's only if it has the host's name, or is in a pool of the masters' APIs. */
+function withoutForeignServers(
+  matches: ServerLine[],
+  servers: readonly ServerLine[],
+  host: HostIdentity,
+): ServerLine[] {
+  if (host.reused === undefined) return matches;
+  const isOwn = addressMatcher(withoutReusedAddresses(host));
+  const isPeer = addressMatcher({ name: "", addresses: host.reused.peers ?? [] });
+  const isApi = ({ address }: ServerLine): boolean => (portPart(address) ?? hostApiPort(host)) === hostApiPort(host);
+  const apiPools = groupBySection(servers.filter((server) => isPeer(server.bareHost) && isApi(server)));
+  return matches.filter(
+    (server) =>
+      isOwn(server.bareHost) ||
+      mayBeSameHost(server.name, host.name) ||
+      (isApi(server) && apiPools.has(sectionKey(server.section))),
+  );
 }
 
 function refuseContradictions(

@@ -2,6 +2,7 @@ import type { Readable } from "node:stream";
 import { QueryFailed, type Unknown, type Unreachable } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { lastLines } from "../../formats/text/quote.ts";
+import { HostKeyMismatch } from "../ssh/connect.ts";
 import { RemoteError, redact } from "./errors.ts";
 
 export interface CommandOptions {
@@ -113,6 +114,7 @@ export async function queryOrThrow<T>(
 export const asUnreachable = (error: unknown): Unreachable => ({
   unreachable: messageOf(error),
   ...(error instanceof RemoteError && error.hostAnswered && { answered: {} }),
+  ...(error instanceof Error && error.cause instanceof HostKeyMismatch && { isOtherMachine: true }),
 });
 
 /** Like `queryOrThrow`, but returns the reason for a failure. */

@@ -38,6 +38,7 @@ import {
   refuseAllUnreachable,
 } from "../../checks/reaching-the-hosts/unreachable.ts";
 import {
+  checkReusedAddresses,
   refuseAmbiguousNodes,
   refuseMixedUpAddresses,
   refuseUnknownAddresses,
@@ -95,6 +96,7 @@ const checks: readonly (readonly [PreflightCheck, RetiredRoles])[] = [
   [checkControllersLease, controlPlaneRoles],
   [checkDegradedMasters, everyRole],
   [checkCordonedMasters, controlPlaneRoles],
+  [checkReusedAddresses, everyRole],
   [checkGoneHosts, controlPlaneRoles],
   [checkWaitingRestarts, controlPlaneRoles],
   [checkEarlyAcknowledgements, controlPlaneRoles],

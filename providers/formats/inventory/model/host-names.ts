@@ -1,4 +1,4 @@
-import { type HostIdentity, addressMatcher, canonicalAddress } from "../../addresses.ts";
+import { type HostIdentity, addressMatcher, canonicalAddress, withoutReusedAddresses } from "../../addresses.ts";
 import { groupBy } from "../../collections.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { HostDeclaration, Inventory, Variables } from "./inventory.ts";
@@ -86,7 +86,12 @@ function findMatchingHosts(resolved: ResolvedInventory, host: HostIdentity): Ind
       ({ word }) => canonicalAddress(word),
     );
   hostIndexes.set(resolved, index);
-  const matches = [host.name, ...host.addresses].flatMap((word) => index.get(canonicalAddress(word)) ?? []);
+  const lookUp = ({ name, addresses }: HostIdentity) =>
+    [name, ...addresses].flatMap((word) => index.get(canonicalAddress(word)) ?? []);
+  const matches = [
+    ...lookUp(withoutReusedAddresses(host)),
+    ...lookUp(host).filter(({ listed }) => listed.each.groups.includes(host.reused?.group ?? "")),
+  ];
   return [...new Set(matches.map(({ listed }) => listed))].sort((a, b) => a.at - b.at);
 }
 
@@ -99,7 +104,10 @@ export function declarationsOfName({ hosts }: Pick<Inventory, "hosts">, name: st
 
 /** Returns a function that checks whether an address belongs to any of the hosts. */
 export const anyHostMatcher = (hosts: readonly HostIdentity[]): ((address: string) => boolean) =>
-  addressMatcher({ name: "", addresses: hosts.flatMap(({ name, addresses }) => [name, ...addresses]) });
+  addressMatcher({
+    name: "",
+    addresses: hosts.map(withoutReusedAddresses).flatMap(({ name, addresses }) => [name, ...addresses]),
+  });
 
 /** Returns the value of `ansible_host` or `ansible_ssh_host`, or "" if neither is set. */
 export const ansibleHostValue = (variables: Variables): string =>

@@ -17,7 +17,6 @@ export const masterPaths = {
   etcdFolder,
   etcdConf: `${etcdFolder}/etcd.conf`,
   etcdCa: `${etcdFolder}/ca.crt`,
-  etcdHome: "/var/lib/etcd",
   flanneld: "/etc/sysconfig/flanneld",
   /** The file that records the ids of finished retirements and other operations. It is not included in any backup. */
   finished: "/var/lib/openshift-masters/finished",

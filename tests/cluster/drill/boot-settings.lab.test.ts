@@ -81,6 +81,19 @@ const memberWith = (texts: Texts = {}) =>
     "systemd",
   );
 
+it("a file that the API's pod mounts under another name is read from its path on the host", () => {
+  const { host, read } = masterWith().files;
+  const key = "/etc/origin/master/master.server.key";
+  const texts: Texts = {
+    "/opt/api.key": "the key",
+    "/etc/origin/node/pods/apiserver.yaml": `spec:
+  containers: [{ name: api, volumeMounts: [{ name: key, mountPath: ${key} }] }]
+  volumes: [{ name: key, hostPath: { path: /opt/api.key } }]`,
+  };
+  const { files, mountedFiles } = readApiSettings({ host, read: (path) => texts[path] ?? read(path) });
+  assert.deepEqual([files.read(key), mountedFiles], ["the key", { [key]: "/opt/api.key" }]);
+});
+
 describe("names and addresses", () => {
   const networkOf = (master = masterWith(), member = memberWith()) =>
     planSandboxNetwork(master, member, urlOfMember(master, member) ?? "");

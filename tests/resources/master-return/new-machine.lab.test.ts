@@ -91,7 +91,14 @@ function collectEmptyMachine(name: string, hasMultipathConf = false): Promise<Ne
     Promise.resolve({
       stdout: stdin
         ? files(stdin as Buffer)
-        : probeOutput({ packages: "bash-4.2-1.x86_64\n", images: "", runtime: "docker", sandbox: "" }),
+        : probeOutput({
+            "etcd-data": "there\n",
+            "backup-size": "",
+            packages: "bash-4.2-1.x86_64\n",
+            images: "",
+            runtime: "docker",
+            sandbox: "",
+          }),
     });
   const peer = {
     ask: () =>
@@ -114,6 +121,11 @@ async function archiveFor(name: string, hasMultipathConf = false): Promise<Maste
 }
 
 describe("the archive", () => {
+  it("says where to look for etcd data that survived the reinstallation", async () => {
+    await archived("g", 2025);
+    assert.equal((await collectEmptyMachine("g")).facts.etcdData, true);
+  });
+
   it("is the newest intact one, and the machine's facts are computed as if it were restored", async () => {
     await archived("a", 2023);
     const newest = await archived("a", 2024);
@@ -188,7 +200,8 @@ describe("the archive", () => {
 });
 
 describe("restoring the archive", () => {
-  const listing = "find . ! -type d -printf '%p %m %n %l\\n' | LC_ALL=C sort; stat -c '%n %a' etc/origin var/lib/etcd";
+  const listing =
+    "find . ! -type d -printf '%p %m %n %l\\n' | LC_ALL=C sort; stat -c '%n %a' etc/origin var/lib/etcd data data/etcd";
 
   async function emptyMachine(name: string) {
     await archived(name, 2025);
@@ -200,7 +213,12 @@ describe("restoring the archive", () => {
     const host = connections.host({ name, address: "127.0.0.1" });
     return {
       root,
-      unpack: (id: string) => unpackMaster(host, due, { settings, machine: { machineId: id }, run: "1-a", root }),
+      unpack: (id: string) =>
+        unpackMaster(
+          host,
+          { ...due, privateFolders: ["/data/etcd"] },
+          { settings, machine: { machineId: id }, run: "1-a", root },
+        ),
     };
   }
 
@@ -232,6 +250,8 @@ describe("restoring the archive", () => {
         "./usr/local/bin/master-restart 500 1",
         "etc/origin 700",
         "var/lib/etcd 700",
+        "data 755",
+        "data/etcd 700",
       ],
     );
     await unpack(machine);

@@ -120,7 +120,7 @@ describe("no further command is run at an address", () => {
 
   it("with another host key", async () => {
     const stack = await afterRetirement({ etcHosts: "clean" });
-    const machine = () => Promise.resolve({ hasOtherHostKey: true } as const);
+    const machine = () => Promise.resolve({ unreachable: "the host key has changed", isOtherMachine: true } as const);
     const { hosts } = await stack.report([], (probes) => ({ ...probesForbiddenAt(address)?.(probes), machine }));
     assert.equal(hosts[0]?.reason, "the SSH host key at this address has changed");
   });

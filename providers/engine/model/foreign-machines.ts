@@ -40,15 +40,14 @@ export function withObservedReuse(world: World, change: Change): Change {
   const entries = names.flatMap((name) => {
     const facts = world.hosts[name];
     const { addresses, reused } = identityOf(name, change);
-    const isOnOtherNode = (address: string): boolean =>
-      nodesByAddress.get(canonicalAddress(address))?.some((node) => node.name !== name) === true;
-    const found = addresses
-      .filter(isIpLiteral)
-      .filter((address) =>
-        isReachable(facts)
-          ? address !== addresses[0] && facts.identity.addresses?.includes(address) !== true && isOnOtherNode(address)
-          : facts?.isOtherMachine === true || reused?.addresses.includes(address) === true || isOnOtherNode(address),
-      );
+    const found = addresses.filter(isIpLiteral).filter((address) => {
+      const nodes = nodesByAddress.get(canonicalAddress(address)) ?? [];
+      const isOnOtherNode = nodes.some((node) => node.name !== name);
+      if (isReachable(facts))
+        return isOnOtherNode && address !== addresses[0] && !facts.identity.addresses?.includes(address);
+      // While the host's own Node is Ready at the address, only the SSH connection goes astray.
+      return nodes.length > 0 ? isOnOtherNode : (facts?.isOtherMachine ?? reused?.addresses.includes(address));
+    });
     return found.length === 0 ? [] : [[name, found] as const];
   });
   return withReusedAddresses(change, Object.fromEntries(entries));

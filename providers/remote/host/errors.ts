@@ -119,3 +119,17 @@ export function errorCode(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
   return "code" in cause && typeof cause.code === "string" ? cause.code : cause.message;
 }
+
+/** The connection could not be opened. Each command that was waiting for it converts this to a RemoteError. */
+export class NoConnection extends Error {
+  override readonly name = "NoConnection";
+  readonly remedy: string | undefined;
+
+  constructor(message: string, remedy?: string, cause?: unknown) {
+    super(message, cause === undefined ? {} : { cause });
+    this.remedy = remedy;
+  }
+}
+
+/** The host's key differs from its key in known_hosts, or is revoked. */
+export class HostKeyMismatch extends NoConnection {}

@@ -2,8 +2,7 @@ import type { Readable } from "node:stream";
 import { QueryFailed, type Unknown, type Unreachable } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { lastLines } from "../../formats/text/quote.ts";
-import { HostKeyMismatch } from "../ssh/connect.ts";
-import { RemoteError, redact } from "./errors.ts";
+import { HostKeyMismatch, RemoteError, redact } from "./errors.ts";
 
 export interface CommandOptions {
   /** The purpose of the command in its -ing form, for error messages: `reading haproxy.cfg`. */

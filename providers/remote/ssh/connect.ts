@@ -5,7 +5,7 @@ import ssh2, {
   type AuthenticationType,
   type ConnectConfig,
 } from "ssh2";
-import { errorCode } from "../host/errors.ts";
+import { HostKeyMismatch, NoConnection, errorCode } from "../host/errors.ts";
 import { SshConnection } from "./connection.ts";
 import type { HostKeyCheck } from "./host-key.ts";
 import type { SshIdentity } from "./private-key.ts";
@@ -26,20 +26,6 @@ export interface Endpoint {
   /** A stream through a bastion or a ProxyCommand, used instead of a direct TCP connection. */
   readonly sock?: Duplex;
 }
-
-/** The connection could not be opened. Each command that was waiting for it converts this to a RemoteError. */
-export class NoConnection extends Error {
-  override readonly name = "NoConnection";
-  readonly remedy: string | undefined;
-
-  constructor(message: string, remedy?: string, cause?: unknown) {
-    super(message, cause === undefined ? {} : { cause });
-    this.remedy = remedy;
-  }
-}
-
-/** The host's key differs from its key in known_hosts, or is revoked. */
-export class HostKeyMismatch extends NoConnection {}
 
 /** The host offers only Diffie-Hellman group exchange, which is slow. */
 export class NeedsGroupExchange extends NoConnection {}

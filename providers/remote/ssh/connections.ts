@@ -5,10 +5,11 @@
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { faultAfterSend } from "../fault-injection/inject.ts";
+import { HostKeyMismatch, NoConnection } from "../host/errors.ts";
 import type { RemoteHost } from "../host/host.ts";
 import { createLimiter, runConcurrently } from "../machine/concurrently.ts";
 import { Journal } from "../record/journal.ts";
-import { HostKeyMismatch, NeedsGroupExchange, NoConnection, openConnection, openTunnel } from "./connect.ts";
+import { NeedsGroupExchange, openConnection, openTunnel } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
 import { type HostKeyCheck, loadHostKeyCheck } from "./host-key.ts";
 import { type SshIdentity, loadIdentity } from "./private-key.ts";

@@ -3,8 +3,8 @@
  * on a connection starts by printing a marker, so any text before the marker came from the login shell.
  */
 import { escapeControls } from "../../formats/text/quote.ts";
+import { NoConnection } from "../host/errors.ts";
 import { sshCommandLine } from "./command-line.ts";
-import { NoConnection } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
 import { type RunningCommand, isChannelRefused, startCommand } from "./exec.ts";
 import { type CollectOptions, type CollectedOutput, collectOutput } from "./output.ts";

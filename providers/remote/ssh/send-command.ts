@@ -1,11 +1,10 @@
 import { performance } from "node:perf_hooks";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import type { FaultKind } from "../fault-injection/faults.ts";
-import { RemoteError, type RemoteFailure } from "../host/errors.ts";
+import { type RemoteFailure, NoConnection, RemoteError } from "../host/errors.ts";
 import { type Moment, currentMoment, waitSeconds } from "../machine/clock.ts";
 import type { Journal } from "../record/journal.ts";
 import { parseSudoError } from "./command-line.ts";
-import { NoConnection } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
 import { type CommandExit, type RunningCommand, StartTimeout, isChannelRefused, startCommand } from "./exec.ts";
 import { NoisyLogin, collectMarkedOutput, printMarkerShell, requireSilentShell } from "./login-noise.ts";

@@ -110,7 +110,7 @@ describe("host keys", () => {
       const { host, connections } = connect({ knownHosts: sshd.knownHosts(line) });
       return [Object.keys(await probeMachine(host)), connections.stats.commands];
     };
-    assert.deepEqual(await probe(`${place()} ${earlier}`), [["hasOtherHostKey"], 0]);
+    assert.deepEqual(await probe(`${place()} ${earlier}`), [["unreachable", "isOtherMachine"], 0]);
     assert.deepEqual(await probe("# nothing"), [["unreachable"], 0]);
     assert.deepEqual(await probe(`${place()} ${sshd.hostKey("ed25519")}`), [["machineId"], 1]);
   });

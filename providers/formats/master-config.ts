@@ -365,7 +365,7 @@ export function differingSettings(firstMaster: HostAndConfig, secondMaster: Host
 /** Parses master-config.yaml. Returns undefined if the text is not a YAML mapping. */
 export function parseMasterSettings(text: string): Record<string, unknown> | undefined {
   try {
-    const document = parseDocument(text, { uniqueKeys: false, logLevel: "silent" });
+    const document = parseDocument(text.replaceAll(/\r\n?/g, "\n"), { uniqueKeys: false, logLevel: "silent" });
     const settings: unknown = document.errors.length > 0 ? null : document.toJS();
     return typeof settings === "object" && settings !== null ? { ...settings } : undefined;
   } catch {

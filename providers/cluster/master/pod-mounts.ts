@@ -65,8 +65,9 @@ const podsSchema = validItems(
 
 const podSpecsIn = memoizeRecent(32, (manifest) => {
   try {
-    const documents = parseAllDocuments(manifest).map((document): unknown => document.toJS({ maxAliasCount: 10 }));
-    return podsSchema.parse(documents).map(({ spec }) => spec);
+    const documents = parseAllDocuments(manifest.replaceAll(/\r\n?/g, "\n"), { logLevel: "silent" });
+    const pods = documents.map((document): unknown => document.toJS({ maxAliasCount: 10 }));
+    return podsSchema.parse(pods).map(({ spec }) => spec);
   } catch {
     return [];
   }

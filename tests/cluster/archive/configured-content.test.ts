@@ -31,7 +31,8 @@ it("a configured file is saved even from a skipped mount, and audit logs are lis
     "/etc/origin/master/audit.log (an audit log, and its rotated copies)",
     "/opt/site/api.log (an audit log, and its rotated copies)",
   ]);
-  assert.deepEqual(contentWith(`\uFEFF${config.replaceAll("\n", "\r\n")}`), contentWith(config));
+  for (const ending of ["\r\n", "\r"])
+    assert.deepEqual(contentWith(`\uFEFF${config.replaceAll("\n", ending)}`), contentWith(config));
 });
 
 it("a mount with etcd's data is skipped, except for the files that a master needs", () => {

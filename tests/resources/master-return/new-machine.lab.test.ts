@@ -201,7 +201,7 @@ describe("the archive", () => {
 
 describe("restoring the archive", () => {
   const listing =
-    "find . ! -type d -printf '%p %m %n %l\\n' | LC_ALL=C sort; stat -c '%n %a' etc/origin var/lib/etcd data data/etcd";
+    "find . ! -type d -printf '%p %m %n %l\\n' | LC_ALL=C sort; stat -c '%n %a' etc/origin var/lib/etcd srv/data srv/data/etcd";
 
   async function emptyMachine(name: string) {
     await archived(name, 2025);
@@ -216,7 +216,7 @@ describe("restoring the archive", () => {
       unpack: (id: string) =>
         unpackMaster(
           host,
-          { ...due, privateFolders: ["/data/etcd"] },
+          { ...due, privateFolders: ["/srv/data/etcd"] },
           { settings, machine: { machineId: id }, run: "1-a", root },
         ),
     };
@@ -250,8 +250,8 @@ describe("restoring the archive", () => {
         "./usr/local/bin/master-restart 500 1",
         "etc/origin 700",
         "var/lib/etcd 700",
-        "data 755",
-        "data/etcd 700",
+        "srv/data 755",
+        "srv/data/etcd 700",
       ],
     );
     await unpack(machine);
@@ -260,7 +260,7 @@ describe("restoring the archive", () => {
 
   it("writes nothing to a machine with a different id", async () => {
     const { root, unpack } = await emptyMachine("c");
-    await assert.rejects(unpack("f".repeat(32)), /Its machine id is 0123.* No files were restored/);
+    await assert.rejects(unpack("f".repeat(32)), /No files were restored, because its machine id is 0123/);
     assert.equal(shell("ls etc", root), "machine-id\nsysconfig\n");
   });
 });

@@ -45,6 +45,8 @@ export function cachedFactProbes(session: Session, masters: readonly string[]): 
     members: (host, members) => fromCluster("members", host.name, () => probes.members(host, members)),
     fitness: (host, query) =>
       queryOnce(`fitness ${host.name} ${JSON.stringify(query)}`, () => probes.fitness(host, query)),
+    profile: (context, host, query) =>
+      queryOnce(`profile ${host.name} ${JSON.stringify(query)}`, () => probes.profile(context, host, query)),
     hostsFile: (host) => queryOnce(`hosts file ${host.name}`, () => probes.hostsFile(host)),
   };
 }

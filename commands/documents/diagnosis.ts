@@ -4,6 +4,7 @@ import { lastDrillsSchema } from "../../providers/backup/drill/collect-last-dril
 import { isServerUp, toggleableApiLines } from "../../providers/cluster/haproxy/server-state.ts";
 import { changeOf, withRetirements } from "../../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../../providers/engine/ledger/ledger.ts";
+import { withSharedBalancers } from "../../providers/engine/ledger/shared-balancers.ts";
 import { declaredResources } from "../../providers/engine/lifecycle/declared-resources.ts";
 import { aliasesByHost, allWithRole } from "../../providers/engine/model/change-hosts.ts";
 import { formatFault, healthComponents } from "../../providers/engine/model/check-result.ts";
@@ -85,7 +86,10 @@ export const noChangeOf = (settings: Settings): Change => changeOf(emptyLedger, 
 export function retirementOf(name: string, settings: Settings): Change {
   const masters = filterKeys(settings.masters, (other) => other !== name);
   const leaving = filterKeys(addressesOf(settings.masters), (other) => other === name);
-  return changeOf(withRetirements(emptyLedger, leaving), { ...settings, masters });
+  return changeOf(withRetirements(withSharedBalancers(emptyLedger, settings, false), leaving), {
+    ...settings,
+    masters,
+  });
 }
 
 /** Checks whether this master could be retired. Refusals that remain after accepting all risks need a repair. */
@@ -100,9 +104,9 @@ export function checkRetirement(
   const against = [...result.refusals, ...result.transient];
   const { acknowledge } = change.settings;
   // Never suggest accepting the risk of an unreachable host (it may still be running), of a member that is down (it
-  // needs repair), or of a check that could not run.
+  // needs repair), of a lost encryption key, or of a check that could not run.
   const risks = missingRisks(against.filter(({ code }) => !code.endsWith("-query-failed"))).filter(
-    (risk) => !/^(?:host-gone|member-down):/.test(risk),
+    (risk) => !/^(?:host-gone|member-down|key-lost):/.test(risk),
   );
   const accepted = {
     ...change,

@@ -2,7 +2,6 @@
 import { posix } from "node:path";
 import { maxLinkDepth } from "../cluster/drill/archived-files.ts";
 import { summarizeCertificates } from "../cluster/master/certificate-summary.ts";
-import type { CertsAndSecrets } from "../cluster/master/configured-files.ts";
 import { pathsOutside } from "../cluster/master/pod-mounts.ts";
 import {
   type ComparisonQuery,
@@ -12,9 +11,10 @@ import {
   parseProfile,
   profileProbe,
 } from "../cluster/master/profile.ts";
+import { maskKeys, parseMaskedKeys } from "../cluster/master/secret-entries.ts";
 import type { ProbeContext } from "../engine/lifecycle/probes.ts";
 import type { ArchiveEntry } from "../formats/archive-entries.ts";
-import { mapValues } from "../formats/collections.ts";
+import { filterKeys, mapValues } from "../formats/collections.ts";
 import type { Unknown } from "../formats/facts.ts";
 import type { Settings } from "../formats/settings.ts";
 import { messageOf } from "../formats/text/explained-error.ts";
@@ -37,7 +37,7 @@ function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, 
 
 /** Reads certificates and hashes secret files in an archive. @throws Refusal if it is altered or cannot be decrypted */
 async function readArchivedContents(
-  wantedFiles: CertsAndSecrets,
+  wantedFiles: ComparisonQuery,
   { archive, paths }: NonNullable<ComparisonQuery["restored"]>,
   settings: Settings,
 ): Promise<FileContents> {
@@ -58,6 +58,9 @@ async function readArchivedContents(
   return {
     certificates: mapValues(certificates, (source) => summarizeCertificates(bytesOf(source).toString("latin1"))),
     hashes: mapValues(secrets, (source) => hashOfSecret(bytesOf(source))),
+    entries: mapValues(archivePathsOf(wantedFiles.keyFiles ?? []), (source) =>
+      parseMaskedKeys(maskKeys(bytesOf(source).toString())),
+    ),
   };
 }
 
@@ -71,10 +74,11 @@ export async function probeProfile(
   const facts = await queryOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
   if ("unknown" in facts || query.restored === undefined) return facts;
   return readArchivedContents(query, query.restored, settings).then(
-    ({ certificates, hashes }) => ({
+    ({ certificates, hashes, entries }) => ({
       ...facts,
       certificates: { ...facts.certificates, ...certificates },
       hashes: { ...facts.hashes, ...hashes },
+      entries: { ...filterKeys(facts.entries ?? {}, (path) => !(path in hashes)), ...entries },
     }),
     (error: unknown) => ({ unknown: messageOf(error) }),
   );

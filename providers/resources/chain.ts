@@ -7,7 +7,7 @@ import { collectStorage } from "../checks/dependents/collect.ts";
 import { collectHostsCleanup, collectRestorableFiles } from "../checks/hosts-file/collect.ts";
 import { collectLeftovers } from "../checks/leftovers/collect.ts";
 import { collectUndeclared } from "../checks/list-of-masters/undeclared/collect.ts";
-import { collectReturnProfiles } from "../checks/master-comparison/collect.ts";
+import { collectReturnProfiles, collectSiteFiles } from "../checks/master-comparison/collect.ts";
 import type { FactCollectors } from "../engine/lifecycle/fact-access.ts";
 import type { ResourceKind } from "../engine/lifecycle/resource-definition.ts";
 import type { Chain, StepAction, StepActions } from "../engine/lifecycle/session.ts";
@@ -79,6 +79,7 @@ const collectors: FactCollectors = {
   undeclared: collectUndeclared,
   returnFacts: collectReturnFacts,
   profiles: collectReturnProfiles,
+  siteFiles: collectSiteFiles,
   fitness: (...args): Promise<Partial<World>> => collectFitness(retirementChain, ...args),
   holderArchives: collectCaHolderArchives,
   // These two collectors return nothing. Requesting them tells the fact cache which nodes to query, and how often.

@@ -37,6 +37,7 @@ import {
   profileFactsOf,
   sdnFactsOf,
 } from "../model/facts.ts";
+import { apiNameFacts, withKeepalivedFacts } from "../model/floating-address.ts";
 import { type Machine, idsOf, isStarted, textOf } from "../model/machine.ts";
 import { fileFacts } from "../model/parsed.ts";
 import { fitnessFactsOf } from "../model/sickness.ts";
@@ -92,7 +93,8 @@ export function credentialFactsOn({ files }: Machine, table: readonly Credential
 }
 
 const hostProbes = (cluster: Cluster): HostProbes => ({
-  master: (host) => onHost(cluster, host, (machine) => masterFactsOf(cluster, machine)),
+  master: (host) =>
+    onHost(cluster, host, (machine) => withKeepalivedFacts(cluster, machine, masterFactsOf(cluster, machine))),
   node: (host) => onHost(cluster, host, (machine) => nodeFactsOf(cluster, machine)),
   searchNode: (host, retiring) =>
     onHost(cluster, host, (machine) => ({
@@ -122,7 +124,12 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
       }),
     ),
   hostLeftovers: (host, retiring) =>
-    onHost(cluster, host, (machine) => ({ named: mentionsOn(machine, retiring), unread: [], cut: "" })),
+    onHost(cluster, host, (machine) => ({
+      named: mentionsOn(machine, retiring),
+      unread: [],
+      cut: "",
+      ...apiNameFacts(cluster),
+    })),
   fitness: (host, query) =>
     "address" in host
       ? orUnknown(onHost(cluster, host as Host, (machine) => fitnessFactsOf(machine, query)))

@@ -2,6 +2,8 @@
 import { type Refusal, type Remedy, missingRisks } from "../../providers/formats/text/refusal.ts";
 import { type StackConfig, hostEntriesOf, hostLists } from "../config.ts";
 import { reachableAt } from "../driver/probes.ts";
+import { mergeEncryptionKeys } from "../model/encryption.ts";
+import { releaseAddress } from "../model/floating-address.ts";
 import { setPower } from "../model/install.ts";
 import type { Machine } from "../model/machine.ts";
 import { cureMachine, disarmAlarms } from "../model/sickness.ts";
@@ -53,6 +55,9 @@ const hostActions: Record<Extract<Remedy, { hosts: unknown }>["do"], HostEffect>
   "repair-etcd": changeMachine({ etcdFault: undefined }),
   save: (stack, host) => stack.saveHost(host),
   "remove-member": ({ cluster }, host) => cluster.removeMember(cluster.memberOn(cluster.machine(host))?.id ?? ""),
+  "release-address": ({ cluster, config }, host) =>
+    releaseAddress(cluster, cluster.machine(host), Object.keys(config.masters)),
+  "merge-keys": ({ cluster }, host) => mergeEncryptionKeys(cluster, cluster.machine(host)),
   "power-off": changeMachine({ powered: false }),
 };
 
@@ -98,6 +103,7 @@ function fingerprint({ config, state, cluster }: Stack): string {
     config.acknowledge.toSorted(),
     config.restart,
     machines,
+    cluster.machines.map(({ keepalived, loadedKeys, keys }) => [keepalived, loadedKeys, keys.entries]),
     cluster.alarms,
     state.settings === undefined,
   ]);

@@ -1,5 +1,5 @@
 /**
- * Checks invariants 1 to 3, 7, 8 and the second half of 5 (see violation.ts). It takes the administrator's intent only
+ * Checks invariants 1 to 3, 7 to 9 and the second half of 5 (see violation.ts). It takes the administrator's intent only
  * from the configuration, and the outcome only from the model. It never reads the product's state or decisions.
  */
 import type { Step } from "../../providers/engine/model/step.ts";
@@ -10,6 +10,7 @@ import type { Machine } from "../model/machine.ts";
 import { shortName } from "../model/texts.ts";
 import { type Exceptions, allowedGains, allowedLosses, isQuorumRiskAccepted, isReportedMissing } from "./exceptions.ts";
 import { brokenGuarantees } from "./guarantees.ts";
+import { onlyCopiesOn } from "./only-copies.ts";
 import { type Part, type PartKind, balancerOfPart, kindOfPart, partsOf } from "./parts.ts";
 import type { Violation } from "./violation.ts";
 
@@ -59,6 +60,8 @@ class WatchedMachine {
   readonly machine: Machine;
   readonly declared: readonly DeclaredRole[];
   readonly history: History;
+  /** What only this machine had when the run began. */
+  readonly onlyCopies: readonly string[];
   parts: ReadonlySet<Part>;
   partsBeforeStep: ReadonlySet<Part> = new Set();
 
@@ -66,6 +69,7 @@ class WatchedMachine {
     this.machine = machine;
     this.declared = declaredRoles(cluster, config, machine);
     this.parts = partsOf(cluster, machine);
+    this.onlyCopies = onlyCopiesOn(cluster, config, machine);
     const history = (histories[machine.installation] ??= {
       everDeclared: [],
       settled: [],
@@ -164,6 +168,8 @@ export class Auditor {
     if ((kind === "member" || kind === "Node") && !watched.needs("member"))
       for (const broken of brokenGuarantees(this.#cluster, this.#config, watched.machine))
         this.#report(broken.invariant, broken.kind, watched, step);
+    if (kind === "API" && !watched.needs(kind))
+      for (const what of watched.onlyCopies) this.#report(9, `a master leaves with ${what}`, watched, step);
     if (watched.mayLose(kind, this.#config.retireNodes === true)) return;
     if (this.#isException(allowedLosses, watched, part, step)) return;
     const subject = watched.needs(kind) ? "a declared host" : "somebody else's host";

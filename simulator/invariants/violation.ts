@@ -8,6 +8,7 @@ export const invariants = {
   6: "Following a refusal's advice leads out, never in a circle.",
   7: "A host lost its member or its Node only after it was backed up.",
   8: "A host lost its member or its Node only after each of its CAs was on a remaining host.",
+  9: "No master left with the only copy of an encryption key, or with the API's only address.",
 } as const;
 
 export interface Violation {

@@ -20,6 +20,7 @@ import {
   type Unit,
   componentPorts,
   components,
+  encryptionKeysOn,
   hasWorkingKubelet,
   isActive,
   isStarted,
@@ -311,7 +312,10 @@ export class Cluster {
     if (!isWanted || !canRun()) machine.running[component] = undefined;
     else if (!isStarted(machine, component)) {
       machine.running[component] = this.tick();
-      if (component === "apiserver.yaml") machine.apiEndpoints = etcdEndpointsIn(config);
+      if (component === "apiserver.yaml") {
+        machine.apiEndpoints = etcdEndpointsIn(config);
+        machine.loadedKeys = encryptionKeysOn(machine);
+      }
     }
   }
 

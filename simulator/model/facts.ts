@@ -249,6 +249,8 @@ export function profileFactsOf(
   return {
     certificates: read(machine.keys.certificates, archived?.certificates),
     hashes: read(machine.keys.hashes, archived?.hashes),
+    entries: read(machine.keys.entries ?? {}, archived?.entries),
+    keysChanged: machine.keysChanged ?? 0,
     images: Object.fromEntries(images.slice(0, 1).map((image) => [image, imageId])),
     nodePackage,
   };

@@ -28,10 +28,11 @@ function frontProxyFiles(created: number): FileContents["certificates"] {
   };
 }
 
-export function replaceKeyFiles(machine: Machine, { certificates, hashes }: Partial<FileContents>): void {
+export function replaceKeyFiles(machine: Machine, { certificates, hashes, entries }: Partial<FileContents>): void {
   machine.keys = {
     certificates: { ...machine.keys.certificates, ...certificates },
     hashes: { ...machine.keys.hashes, ...hashes },
+    entries: { ...machine.keys.entries, ...entries },
   };
 }
 

@@ -3,6 +3,7 @@ import type { Sickness } from "../../lab/sicknesses.ts";
 import type { MasterFacts } from "../../providers/cluster/master/facts.ts";
 import type { MissingPrerequisites } from "../../providers/cluster/master/prerequisites.ts";
 import type { FileContents } from "../../providers/cluster/master/profile.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import { type MachineIdentity, machineOf } from "../../providers/formats/machines.ts";
 
 export const componentPorts = { "etcd.yaml": 2379, "apiserver.yaml": 8443, "controller.yaml": 8444 } as const;
@@ -88,6 +89,12 @@ export interface Machine extends MachineFiles {
   /** The ports of programs that are unrelated to the cluster. */
   otherPorts: number[];
   haproxy?: Haproxy;
+  /** Set with `installKeepalived`. */
+  keepalived?: { readonly port: number; isRunning: boolean };
+  /** The names of the encryption keys that the API read when it started. */
+  loadedKeys?: readonly string[];
+  /** When the encryption configuration was last written. */
+  keysChanged?: number;
   /** Overrides the image id and the node package version, which default to those of the original installation. */
   versions?: { readonly imageId?: string; readonly nodePackage?: string };
   /** The packages and images that are missing for restoring a master on this machine. */
@@ -126,3 +133,11 @@ export const peerUrlOf = ({ address }: Pick<Machine, "address">): string => `htt
 export const textOf = (machine: MachineFiles, path: string): string => machine.files[path]?.text ?? "";
 
 export const idsOf = ({ id, uuid }: Machine): MachineIdentity => machineOf(id, uuid);
+
+export const encryptionFile = "/etc/origin/master/encryption-config.yaml";
+
+/** Returns the names of the keys that the API would read if it started now. */
+export const encryptionKeysOn = (machine: MachineFiles): string[] =>
+  textOf(machine, masterPaths.masterConfig).includes(encryptionFile)
+    ? (machine.keys.entries?.[encryptionFile] ?? []).map(({ name }) => name)
+    : [];

@@ -11,6 +11,8 @@ import { type Unknown, isReachable } from "../../providers/formats/facts.ts";
 import { settingsSchema } from "../../providers/formats/settings.ts";
 import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
 import { killAt } from "../../simulator/interruption.ts";
+import { addEncryptionKeys } from "../../simulator/model/encryption.ts";
+import { installKeepalived } from "../../simulator/model/floating-address.ts";
 import { addMaster, editHaproxies, installCluster, reinstall, site } from "../../simulator/model/install.ts";
 import { type NamedHost, backendText } from "../../simulator/model/texts.ts";
 import { appPod, nfsVolume } from "../../simulator/model/workloads.ts";
@@ -51,6 +53,12 @@ function withNewMachineId(stack: Stack, name: string): Stack {
 function withBarePod(stack: Stack, name: string): Stack {
   stack.cluster.pods.push(appPod("debug", name, { owner: "", controller: "" }));
   return stack;
+}
+
+async function withOnlyKey(): Promise<Stack> {
+  const stack = await adoptedStack();
+  addEncryptionKeys(stack.cluster, stack.cluster.machine(m0), ["key1"]);
+  return stack.deleteLine(m0);
 }
 
 const denied = (): Promise<Unknown> => Promise.resolve({ unknown: "denied" });
@@ -264,6 +272,21 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       return stack.deleteLine(m3);
     },
   },
+  "a master has the API's only address, and the only copy of a key": {
+    codes: ["api-address-held", "encryption-key-lost"],
+    risks: ["address-lost", "key-lost"],
+    provoke: async () => {
+      const stack = await withOnlyKey();
+      installKeepalived(stack.cluster);
+      return stack;
+    },
+  },
+  "the encryption keys cannot be read": {
+    codes: ["key-query-failed"],
+    risks: ["key-lost"],
+    provoke: withOnlyKey,
+    probes: () => ({ profile: denied }),
+  },
   "volumes and egress IPs cannot be listed": {
     codes: ["volume-query-failed", "egress-query-failed"],
     risks: ["lost-replicas", "egress-lost"],
@@ -322,6 +345,9 @@ const computedCodes: Readonly<Record<string, readonly RefusalCode[]>> = {
   "checks/dependents/check.ts": [
     "host-stores-data",
     "volume-query-failed",
+    "api-address-held",
+    "encryption-key-lost",
+    "key-query-failed",
     "egress-lost",
     "egress-query-failed",
     "no-host-left",

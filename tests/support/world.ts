@@ -322,6 +322,7 @@ export const masterParts = (n: number, count: number, leader = 0): Record<string
   disabled: "",
   "full-name": `${master(n)}\n`,
   addresses: `${masterAddress(n)} \n`,
+  keepalived: "",
   finished: "",
   "api-port": "8443",
   "config-at-start": "",

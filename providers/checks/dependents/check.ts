@@ -19,6 +19,7 @@ import { type Change, type World, cannotBeDrained } from "../../engine/model/wor
 import { groupBy } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
+import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findDependents, hostsLeavingCluster } from "./dependents.ts";
 
@@ -56,12 +57,16 @@ const formatDependents = (name: string, { found, unchecked }: Dependents): strin
     escapeAsOneLine(line),
   );
 
+/** Refused in a half-finished retirement too, because an address can move at any time, and keys are destroyed last. */
+const lateLosses: readonly RefusalCode[] = ["api-address-held", "encryption-key-lost", "key-query-failed"];
+
 function checkHost(name: string, world: World, change: Change, isResumed: boolean): Partial<PreflightResult> {
   const { found, unchecked } = findDependents(name, world, change);
   const isUndrainable = cannotBeDrained(name, world, change);
   const hasBegun = hasRetirementBegun(name, world, change, isResumed);
   // A half-drained node can safely stay as it is, whereas finishing its drain would stop the last router.
-  const isAlwaysBlocking = ({ code }: Loss): boolean => code === "no-host-left" && isLeavingNode(name, change);
+  const isAlwaysBlocking = ({ code }: Loss): boolean =>
+    lateLosses.includes(code) || (code === "no-host-left" && isLeavingNode(name, change));
   const isRefused = <T extends { readonly loss?: Loss }>(item: T): item is T & { readonly loss: Loss } =>
     item.loss !== undefined &&
     !change.settings.acknowledge.includes(item.loss.risk) &&
@@ -91,14 +96,18 @@ function checkHost(name: string, world: World, change: Change, isResumed: boolea
 function refuseLoss(
   { summary, details }: { readonly summary: string; readonly details: readonly string[] },
   subject: string,
-  { code, risk, remedy }: Loss,
+  { code, risk, remedy, action }: Loss,
 ): Refusal {
   const explanation = {
     summary,
     details: details.map(escapeAsOneLine),
     fix: [remedy, `To retire the host anyway, acknowledge \`${risk}\`.`].map((paragraph) => escapeControls(paragraph)),
   };
-  return new Refusal(code, explanation, { about: `${risk} ${subject}`, risks: [risk] });
+  return new Refusal(code, explanation, {
+    about: `${risk} ${subject}`,
+    risks: [risk],
+    remedies: action ? [action] : [],
+  });
 }
 
 /** A master must show two of three signs, since a run that failed early or an administrator could cause any one sign. */

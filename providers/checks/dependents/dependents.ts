@@ -1,9 +1,11 @@
-/** Finds what depends on a host that is being retired: data, egress IPs, workloads, and the clients of its haproxy. */
+/** Finds what depends on a host that is being retired: keys, addresses, data, egress IPs, workloads, haproxy clients. */
 import { fullyLeavingHosts, leavingHosts, sharesRole } from "../../engine/model/change-hosts.ts";
 import { type Dependents, joinDependents } from "../../engine/model/dependent.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { findSharedAddresses } from "./addresses.ts";
 import { findStoredData } from "./data.ts";
 import { findEgressProjects } from "./egress.ts";
+import { findOnlyCopies } from "./only-copies.ts";
 import { findStrandedWorkloads } from "./workloads.ts";
 
 /** Returns the hosts whose Node or whole machine leaves. `change` must list the leaving nodes among its leaving hosts. */
@@ -22,7 +24,12 @@ const findBalancerClients = (name: string, _world: World, change: Change): Parti
 
 export const findDependents = (name: string, world: World, change: Change): Dependents =>
   joinDependents(
-    [findBalancerClients, findStoredData, findEgressProjects, findStrandedWorkloads].map((find) =>
-      find(name, world, change),
-    ),
+    [
+      findBalancerClients,
+      findOnlyCopies,
+      findSharedAddresses,
+      findStoredData,
+      findEgressProjects,
+      findStrandedWorkloads,
+    ].map((find) => find(name, world, change)),
   );

@@ -3,6 +3,7 @@ import { mastersAwaitingRestart } from "../../actions/plan-master-config.ts";
 import { findCredentialPaths } from "../../cluster/credentials/configured.ts";
 import type { FoundCredential } from "../../cluster/credentials/facts.ts";
 import { credentialsOf, isUsedInNewRole } from "../../cluster/credentials/table.ts";
+import { claimedAddresses } from "../../cluster/host/keepalived.ts";
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
 import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
 import { type Ledger, type Removal, fieldByHost } from "../../engine/ledger/ledger.ts";
@@ -107,6 +108,8 @@ async function checkFormerHost(
         isAddressDeclared ? successorOf(name, change)?.role : undefined,
       )
     : (clusterState ?? (await probe()));
+  const isIdleMaster = state.is === "checked" && !isReused && !keepsRole && retiredAs(name, change) === "master";
+  const facts = isIdleMaster ? await context.session.hosts({ [name]: removal.address }) : {};
   return {
     name,
     retiredRole: retiredAs(name, change),
@@ -115,6 +118,7 @@ async function checkFormerHost(
     keepsRole: isReused ? state.is === "checked" : keepsRole,
     isReused,
     dataDescriptions: storedData.map(({ relation }) => relation),
+    floatingAddresses: claimedAddresses(ifReachable(facts[name])?.keepalived),
   };
 }
 

@@ -30,6 +30,8 @@ export interface FormerHost {
   /** A host of the cluster has its name or address, so references to them are not leftovers. */
   readonly isReused: boolean;
   readonly dataDescriptions: readonly string[];
+  /** The addresses that keepalived can still move to a retired master. */
+  readonly floatingAddresses?: readonly string[];
 }
 
 export interface ReferenceSearch {

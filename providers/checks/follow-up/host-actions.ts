@@ -5,6 +5,7 @@ import {
   type FoundCredential,
   describeUnfinishedSearch,
 } from "../../cluster/credentials/facts.ts";
+import { disableKeepalivedCommand } from "../../cluster/host/keepalived.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
@@ -29,9 +30,19 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
     ...(dataDescriptions.length === 0
       ? []
       : [newAction("move-data", "Move the data to another host", { retired, details })]),
+    ...keepalivedActions(host),
     ...(state.is === "checked" ? credentialActions(name, state.credentials, state.keepReason) : []),
     ...(state.is === "unchecked" ? [] : wipeActions(host)),
   ];
+}
+
+function keepalivedActions({ name, floatingAddresses = [] }: FormerHost): FollowUpAction[] {
+  if (floatingAddresses.length === 0) return [];
+  const details = [
+    `${name} holds or could take ${floatingAddresses.join(", ")}. First check that keepalived runs on a remaining host.`,
+  ];
+  const fields = { retired: [name], on: [name], details, commands: [disableKeepalivedCommand] };
+  return [newAction("remove-references", "Disable keepalived on the retired host", fields)];
 }
 
 export const upCommand = cliCommand("pulumi", "up");

@@ -1,6 +1,6 @@
 /**
- * Chooses the API URL to recommend in place of a leaving master's URL. A kubelet accepts only names that are in the
- * API's certificate, and openshift-ansible never adds a load balancer's own address to that certificate.
+ * Lists the API's URLs, and chooses the one to recommend in place of a leaving master's URL. A kubelet accepts only
+ * names that are in the API's certificate, to which openshift-ansible never adds a load balancer's own address.
  */
 import { parse } from "yaml";
 import { z } from "zod";
@@ -12,7 +12,7 @@ import { masterPaths } from "../../cluster/paths.ts";
 import { leavingMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { bracketIpv6, canonicalAddress, defaultApiPort } from "../../formats/addresses.ts";
+import { bracketIpv6, canonicalAddress, defaultApiPort, isIpLiteral } from "../../formats/addresses.ts";
 import { isReachable } from "../../formats/facts.ts";
 
 interface ApiServer {
@@ -20,6 +20,44 @@ interface ApiServer {
   readonly facts: MasterFacts;
   readonly settings: z.infer<typeof masterConfigSchema>;
 }
+
+/** A URL at which clients reach the API. */
+export interface ApiRoute {
+  readonly url: string;
+  readonly host: string;
+  readonly port: number;
+  /** What `host` resolves to. Undefined if no host could resolve it. */
+  readonly addresses: readonly string[] | undefined;
+  readonly isInKubeconfig: boolean;
+}
+
+/** Lists the internal and public URLs that the remaining hosts use, once for each different answer of their resolvers. */
+export function apiRoutes({ hosts, leftovers }: World, change: Change): ApiRoute[] {
+  const searches = Object.values(leftovers?.hosts ?? {}).flatMap((facts) => (isReachable(facts) ? facts : []));
+  const normalize = (url = ""): string[] =>
+    url.startsWith("https:") && URL.canParse(url) ? [urlWithPort(new URL(url))] : [];
+  const inKubeconfigs = searches
+    .flatMap(({ kubeconfigs = [] }) => kubeconfigs)
+    .filter(({ path }) => path.startsWith(`${masterPaths.nodeFolder}/`) || masterKubeconfigs.includes(path))
+    .flatMap(({ server }) => normalize(server));
+  const configured = stayingMasters(change).flatMap((name) => {
+    const facts = hosts[name];
+    if (!isReachable(facts)) return [];
+    const { masterPublicURL, oauthConfig } = apiSettings(facts);
+    return [masterPublicURL, oauthConfig.masterPublicURL, oauthConfig.masterURL].flatMap((url) => normalize(url));
+  });
+  const records = searches.flatMap(({ api = [] }) => api);
+  return [...new Set([...inKubeconfigs, ...configured])].flatMap((url) => {
+    const [host, port] = [hostOfUrl(new URL(url)), Number(new URL(url).port || 443)];
+    const answers = isIpLiteral(host)
+      ? [host]
+      : records.flatMap(({ name, addresses }) => (name.toLowerCase() === host ? addresses.join() : []));
+    const lists = answers.length === 0 ? [undefined] : [...new Set(answers)].map((answer) => answer.split(","));
+    return lists.map((addresses) => ({ url, host, port, addresses, isInKubeconfig: inKubeconfigs.includes(url) }));
+  });
+}
+
+const masterKubeconfigs: readonly string[] = [masterPaths.adminKubeconfig, masterPaths.controllersKubeconfig];
 
 /** Returns a function that picks a host's API URL: a shared URL, else the host's own API, else a placeholder. */
 export function apiUrlChooser(world: World, change: Change): (host: string) => ApiUrl {
@@ -116,6 +154,7 @@ const certNameCovers = (name: string, host: string): boolean =>
 const optionalText = z.string().optional().catch(undefined);
 const noNamedCertificates: { names: string[] }[] = [];
 const masterConfigSchema = z.object({
+  masterPublicURL: optionalText,
   oauthConfig: z
     .object({ masterURL: optionalText, masterPublicURL: optionalText })
     .catch({ masterURL: undefined, masterPublicURL: undefined }),

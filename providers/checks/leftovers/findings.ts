@@ -1,9 +1,10 @@
 /** Pairs each reference to a leaving host with the resource whose planned edit removes it, or else with manual advice. */
 import { deleteNodeCommand } from "../../cluster/commands.ts";
+import { keepalivedFolder } from "../../cluster/host/keepalived.ts";
 import { type HostPatterns, findMatchingLines } from "../../cluster/host/patterns.ts";
 import type { ObjectMention } from "../../cluster/leftovers/cluster.ts";
 import type { ApiClientKind, Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
-import type { HostLeftovers, Leftovers } from "../../cluster/leftovers/host-files.ts";
+import type { FileMention, HostLeftovers, Leftovers } from "../../cluster/leftovers/host-files.ts";
 import { type AdviceContext, adviceFor, isKubeconfig } from "../../cluster/leftovers/known-files.ts";
 import { objectAdvice, objectArgs } from "../../cluster/leftovers/object-advice.ts";
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
@@ -15,8 +16,8 @@ import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import { leavingPatterns } from "../../engine/model/search-patterns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { canonicalAddress, hostApiPort } from "../../formats/addresses.ts";
-import { type Unreachable, isReachable } from "../../formats/facts.ts";
+import { addressMatcher, canonicalAddress, hostApiPort } from "../../formats/addresses.ts";
+import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { classifyHostsEntries, deletableLines } from "../hosts-file/verdicts.ts";
 import { apiUrlChooser } from "./api-url.ts";
@@ -37,7 +38,7 @@ export function leftoverFindings(world: World, change: Change, plans: ResourcePl
     const others = facts.named.flatMap((mention): Finding[] => {
       const { leaving, path, lines } = mention;
       // References in the leaving host's own etcd.conf and manifest are kept, in case the host returns.
-      if (leaving === hostName) return [];
+      if (leaving === hostName || isRemainingPeer(mention, hostName, world, change)) return [];
       const place = { leaving, on: hostName, what: path };
       const pattern = patterns.get(leaving);
       const removal =
@@ -95,6 +96,13 @@ const pointsToHaproxy = (url: string, name: string, change: Change): boolean =>
   sharesRole(name, change, "balancer") &&
   URL.canParse(url) &&
   Number(new URL(url).port || 443) !== hostApiPort(identityOf(name, change));
+
+/** Checks whether all of the lines are `unicast_peer` entries of a host that stays a load balancer, and so a peer. */
+function isRemainingPeer({ leaving, path, lines }: FileMention, on: string, world: World, change: Change): boolean {
+  if (!path.startsWith(`${keepalivedFolder}/`) || !sharesRole(leaving, change, "balancer")) return false;
+  const { peers = [] } = ifReachable(world.hosts[on])?.keepalived ?? {};
+  return peers.filter(addressMatcher(identityOf(leaving, change))).length === lines.length;
+}
 
 /** Returns the program that depends on this kubeconfig, or undefined if only administrators use it. */
 function clientOf(path: string, hostName: string, change: Change): ApiClientKind | undefined {

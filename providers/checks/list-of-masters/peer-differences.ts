@@ -51,6 +51,11 @@ export function checkAgainstPeers(
   const blockingDiffs = differences.filter(({ isHarmful }) => isHarmful && willStartApi);
   return {
     refusals: blockingDiffs.map((difference) => {
+      const isEncryption = difference.item === "encryption-config" && !isFromArchive;
+      const ifUnused =
+        isEncryption && difference.hasOwnContent
+          ? ` If the other masters have stopped using the keys of ${name}, and \`oc get secrets --all-namespaces\` works, you can instead keep its file under another name, and give it their configuration.`
+          : "";
       const explanation = {
         summary: `${name} cannot be restored, because it differs from the other masters.`,
         details: [
@@ -61,9 +66,12 @@ export function checkAgainstPeers(
               ]
             : []),
         ],
-        fix: isFromArchive ? scaleUpAdvice(name) : `To fix this, ${formatDifferenceFix(difference)}.`,
+        fix: isFromArchive ? scaleUpAdvice(name) : `To fix this, ${formatDifferenceFix(difference)}.${ifUnused}`,
       };
-      return new Refusal("restore-keys-differ", explanation, { about: `${name} ${difference.item}` });
+      return new Refusal("restore-keys-differ", explanation, {
+        about: `${name} ${difference.item}`,
+        remedies: isEncryption ? [{ do: "merge-keys", hosts: [name] }] : [],
+      });
     }),
     notes: differences
       .filter((difference) => !blockingDiffs.includes(difference))

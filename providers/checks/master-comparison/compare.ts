@@ -1,5 +1,11 @@
-/** Compares the masters' certificates, secrets and versions. The majority is taken to be correct. */
-import { type FileItemName, type ComparedItemName, comparedItems } from "../../cluster/master/configured-files.ts";
+/** Compares the masters' certificates, secrets and versions. The majority counts as correct, but nothing is discarded. */
+import {
+  type ComparedItemName,
+  type FileItemName,
+  comparedItems,
+  findConfiguredFiles,
+} from "../../cluster/master/configured-files.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
@@ -17,10 +23,14 @@ export interface MasterDifference {
   /** All the files to copy together from a peer to fix the difference. Empty for images and packages. */
   readonly files: readonly string[];
   readonly isHarmful: boolean;
+  /** Whether `masters` have something that `peers` lack, which a copy from a peer would overwrite. */
+  readonly hasOwnContent: boolean;
 }
 
-/** A file, a certificate in a bundle, or a version. Entries are compared only by `value`. */
-interface ComparedValue {
+/** A file, a certificate, key or user in a file, or a version. Entries are compared only by `value`. */
+export interface ComparedValue {
+  /** The name of a key or a user. */
+  readonly name?: string;
   readonly label: string;
   readonly value: string;
   readonly expires?: number;
@@ -32,13 +42,25 @@ interface Comparison {
   readonly entriesOf: (profile: MasterProfile) => ComparedValue[] | undefined;
 }
 
-function fileEntries(item: FileItemName, profile: MasterProfile): ComparedValue[] {
+/** The items that administrators add to after the installation, often on one master only. */
+export const siteItems = ["encryption-config", "identity-files", "named-certificates"] as const;
+
+export function configuredSiteItems(facts: MasterFacts | undefined): FileItemName[] {
+  if (facts?.files.masterConfig === undefined) return [];
+  const { items } = findConfiguredFiles(facts.files.masterConfig.text, facts.manifests);
+  return siteItems.filter((item) => items[item].certificates.length + items[item].secrets.length > 0);
+}
+
+export function fileEntries(item: FileItemName, profile: MasterProfile): ComparedValue[] {
   const { certificates, secrets } = profile.files.items[item];
   return [
     ...certificates.flatMap((label) =>
       (profile.certificates[label] ?? []).map(({ fingerprint, expires }) => ({ label, value: fingerprint, expires })),
     ),
-    ...secrets.flatMap((label) => (profile.hashes[label] === undefined ? [] : { label, value: profile.hashes[label] })),
+    ...secrets.flatMap((label) => {
+      const value = profile.hashes[label];
+      return value === undefined ? [] : (profile.entries?.[label] ?? [{ value }]).map((entry) => ({ ...entry, label }));
+    }),
     ...(item === "front-proxy-ca" ? staleProxyCerts(profile) : []),
   ];
 }
@@ -106,7 +128,7 @@ function differenceBetween({ item }: Comparison, own: MasterGroup, peers: Master
   const labels = (entries: readonly ComparedValue[]): string[] => [
     ...new Set(entries.map(({ label }) => escapeControls(label))),
   ];
-  const commonFields = { item, masters: own.masters, peers: peers.masters };
+  const commonFields = { item, masters: own.masters, peers: peers.masters, hasOwnContent: extraEntries.length > 0 };
   if (!isFileItem(item)) {
     const versionOf = ({ masters: [name = ""], entries }: MasterGroup): string =>
       `${name} has ${labels(entries).join(", ")}`;
@@ -156,12 +178,20 @@ export function formatDifference(difference: MasterDifference): string {
   return `${masters.join(", ")} ${verb} from ${peers.join(", ")} in ${itemInfo.title}. Details: ${truncatedList(details, 3)}${harmText}`;
 }
 
-export function formatDifferenceFix({ item, masters, peers: [peer = ""], files }: MasterDifference): string {
-  const hosts = masters.join(", ");
+export const mergeKeysAdvice =
+  "Keep every existing key, and append each missing key to the `keys` of the provider of the same type. If a master has no such file, give it a copy whose providers include `identity: {}`, and add the setting `experimental-encryption-provider-config` to its master-config.yaml";
+
+export function formatDifferenceFix({ item, masters, peers, files, details, hasOwnContent }: MasterDifference): string {
+  const [hosts, [peer = ""]] = [masters.join(", "), peers];
+  const merge = `merge ${details.join(", ")} of ${hosts} and of ${peer}, so that all masters have`;
+  if (hasOwnContent && item === "encryption-config")
+    return `${merge} the same keys. ${mergeKeysAdvice}. Then run \`master-restart api\` on each running master that you changed, one at a time`;
+  if (hasOwnContent && (item === "identity-files" || item === "named-certificates"))
+    return `${merge} the same files and settings. Keep every ${item === "identity-files" ? "user and credential" : "certificate and key"} that is still needed, because either side may have the only copy`;
   if (item === "image")
     return `look up the image's digest on ${peer}, for example with \`docker images --digests\`, and pull the image by that digest on ${hosts}`;
   if (item === "node-package") return `on ${hosts}, install the same package version as on ${peer}`;
   if (files.length === 0)
     return `compare master-config.yaml on ${hosts} with the one on ${peer}, and remove the setting for ${comparedItems[item].title} that ${peer} does not have`;
-  return `copy ${files.join(", ")} from ${peer} to ${hosts}, and check that master-config.yaml on ${hosts} refers to the copied ${files.length === 1 ? "file" : "files"}`;
+  return `copy ${files.join(", ")} from ${peer} to ${hosts}, and check that master-config.yaml on ${hosts} refers to the copied ${files.length === 1 ? "file" : "files"}${hasOwnContent ? ". Keep each replaced file under another name" : ""}`;
 }

@@ -32,7 +32,7 @@ export interface HostLeftovers extends PartlyKnown {
   readonly unread: readonly string[];
   /** Why the search stopped early, or empty if it finished. */
   readonly cut: string;
-  /** The API host names in the kubeconfigs of the kubelet and `oc`. Undefined if none of them resolves. */
+  /** The API's host names in the kubeconfigs and in master-config.yaml. Undefined if none of them resolves. */
   readonly api?: readonly ApiName[];
   /** The servers in the host's kubeconfigs. Undefined if it has no kubeconfig that can be parsed. */
   readonly kubeconfigs?: readonly KubeconfigFacts[];
@@ -98,8 +98,14 @@ $f
   done
   echo end
 }
-api_names() { if_present cat "$root"/etc/origin/node/*.kubeconfig "$root"${masterPaths.adminKubeconfig} | grep -oE 'server: *["'\\'']?https://[A-Za-z][A-Za-z0-9._-]*' | sed 's|.*//||' | sort -u | head -n 5 | while read -r name; do
-  echo "api $name" $(timed 3 getent ahosts "$name" | awk '{ print $1 }' | sort -u | head -n 20); done; }
+url_hosts() { key=$1; shift; if_present cat "$@" | sed 's/#.*//' | grep -oE "$key"'"?: *["'\\'']?https://[A-Za-z][A-Za-z0-9._-]*' | sed 's|.*//||' | sort -u | head -n 5; }
+resolve() { echo "api $2" $("$1" 3 getent ahosts "$2" | awk '{ print $1 }' | sort -u | head -n 20); }
+api_names() { known=' '
+  for name in $(url_hosts server "$root"/etc/origin/node/*.kubeconfig "$root"${masterPaths.adminKubeconfig} "$root"${masterPaths.controllersKubeconfig}); do
+    resolve timed "$name"; known="$known$name "; done
+  # a public name need not resolve inside the cluster, so its timeout is not an error
+  for name in $(url_hosts 'master(Public)?URL' "$root"${masterPaths.masterConfig}); do
+    case $known in *" $name "*) ;; *) resolve timeout "$name" ;; esac; done; }
 ${kubeconfigsShell}
 leading() { set --; for f in ${kubeconfigGlobs.map((glob) => `"$root"${glob}`).join(" ")}; do
   case $f in *[![:print:]]*) continue ;; esac; if [ -f "$f" ] && [ -r "$f" ]; then set -- "$@" "$f"; fi; done; kubeconfigs "$@"; }
@@ -109,7 +115,7 @@ part kubeconfigs leading`);
 }
 
 function parseApiNames(text: string): ApiName[] {
-  return text.split("\n", 5).flatMap((line) => {
+  return text.split("\n", 10).flatMap((line) => {
     const [, name = "", addresses = ""] = /^api ([\w.-]{1,253})((?: [\da-f.:]{2,45}){1,20})$/i.exec(line) ?? [];
     return name === "" ? [] : [{ name, addresses: addresses.trim().split(" ") }];
   });

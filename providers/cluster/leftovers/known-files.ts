@@ -1,5 +1,6 @@
 /** The files that may refer to a master, each with instructions for removing such a reference manually. */
 import { globToRegExp, sh } from "../../formats/text/quote.ts";
+import { disableKeepalivedCommand } from "../host/keepalived.ts";
 import { masterPaths } from "../paths.ts";
 
 /** The API URL to suggest as a replacement for a URL that refers to a leaving host. */
@@ -141,8 +142,8 @@ const knownFiles: readonly KnownFile[] = [
   },
   {
     globs: ["/etc/keepalived/*"],
-    advice: () =>
-      "On every keepalived peer, remove the retired host from unicast_peer (or from the virtual_server) manually. Then run `systemctl reload keepalived`.",
+    advice: ({ leaving }) =>
+      `If keepalived runs on ${leaving}, first run \`${disableKeepalivedCommand}\` there, because a host that no longer hears its peers takes the floating address. On every keepalived peer, remove the retired host from unicast_peer (or from the virtual_server) manually. Then run \`systemctl reload keepalived\`.`,
   },
   {
     globs: ["/etc/ansible/hosts"],

@@ -16,6 +16,8 @@ export interface ConfiguredFiles {
   readonly items: Readonly<Record<FileItemName, CertsAndSecrets>>;
   /** The certificate and key that the API uses to call aggregated APIs. The front-proxy CA must have issued it. */
   readonly proxyClient: CertsAndSecrets;
+  /** The htpasswd files among the identity provider files. */
+  readonly userFiles: readonly string[];
 }
 
 const maxFilesPerSetting = 100;
@@ -161,6 +163,7 @@ export function findConfiguredFiles(masterConfig: string, manifests: readonly st
   };
   return {
     items: mapValues(items, (files) => ({ certificates: [], secrets: [], ...files })) as ConfiguredFiles["items"],
+    userFiles: filesAtKey(identityProviderKeys("file")),
     proxyClient: {
       certificates: filesAtKey("aggregatorConfig.proxyClientInfo.certFile", "aggregator-front-proxy.crt"),
       secrets: filesAtKey("aggregatorConfig.proxyClientInfo.keyFile", "aggregator-front-proxy.key"),

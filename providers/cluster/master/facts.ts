@@ -25,6 +25,7 @@ import {
   parseReadiness,
   parseServiceFacts,
 } from "../host/facts.ts";
+import { type KeepalivedFacts, parseKeepalived } from "../host/keepalived.ts";
 import { type OnUnknown, type Sections, parseFramedOutput, printedBy, summarizeSection } from "../host/sections.ts";
 import {
   apiPod,
@@ -101,6 +102,7 @@ export interface MasterFacts extends PartlyKnown {
   readonly nodeService: ServiceFacts | undefined;
   /** The state of etcd's systemd unit. Undefined if the host has no such unit. */
   readonly etcdService?: ServiceFacts;
+  readonly keepalived?: KeepalivedFacts;
   readonly flanneld: ServiceFacts | undefined;
   /** The free space in the backup folder, in bytes; 0 if it is read-only, hangs or has no inodes. Undefined if unknown. */
   readonly freeForBackup: number | undefined;
@@ -187,6 +189,7 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
   const manifestText = (name: string): string =>
     parts.file(`mounts:${name}`, `${masterPaths.pods}/${name}`)?.text ?? "";
   const etcdService = parseServiceFacts(parts, etcdUnit);
+  const keepalived = parseKeepalived(parts);
   const finishedIds = parts.text("finished").split(/\s+/).filter(Boolean);
   const loadedConfig = parts.text("config-at-start");
   const apiEtcdUrls = loadedConfig !== "" && undefinedIfRefused(() => clientUrls(loadedConfig));
@@ -213,6 +216,7 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     })),
     nodeService: nodeServiceUnits.map((unit) => parseServiceFacts(parts, unit)).find(Boolean),
     ...(etcdService && { etcdService }),
+    ...(keepalived && { keepalived }),
     flanneld: parseServiceFacts(parts, "flanneld"),
     freeForBackup: freeKiB === undefined ? undefined : Number(freeKiB) * 1024,
     authority: parts.lines("authority").flatMap(parseCaLine),

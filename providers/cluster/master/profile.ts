@@ -8,9 +8,13 @@ import { parseFramedOutput } from "../host/sections.ts";
 import { type CertificateSummary, onlyCertificatesShell, summarizeCertificates } from "./certificate-summary.ts";
 import type { CertsAndSecrets, ConfiguredFiles } from "./configured-files.ts";
 import { inspectImageShell } from "./images.ts";
+import { type SecretEntry, parseMaskedKeys, parseMaskedUsers, secretEntriesShell } from "./secret-entries.ts";
 
 export interface ComparisonQuery extends CertsAndSecrets {
   readonly images: readonly string[];
+  /** The encryption configurations and the htpasswd files among `secrets` whose entries are listed. */
+  readonly keyFiles?: readonly string[];
+  readonly userFiles?: readonly string[];
   /** Paths that will be restored from an archive. They are read from that archive instead of from the host. */
   readonly restored?: { readonly archive: string; readonly paths: readonly string[] };
 }
@@ -19,6 +23,8 @@ export interface ComparisonQuery extends CertsAndSecrets {
 export interface FileContents {
   readonly certificates: Readonly<Record<string, readonly CertificateSummary[]>>;
   readonly hashes: Readonly<Record<string, string>>;
+  /** The keys or users in a file. A file that could not be parsed has only its hash. */
+  readonly entries?: Readonly<Record<string, readonly SecretEntry[]>>;
 }
 
 export interface ProfileFacts extends FileContents, PartlyKnown {
@@ -26,6 +32,8 @@ export interface ProfileFacts extends FileContents, PartlyKnown {
   readonly images: Readonly<Record<string, string>>;
   /** The name and version of the node package. Empty if rpm does not list it. */
   readonly nodePackage: string;
+  /** When the encryption configuration was last written or moved into place, in seconds since the epoch. */
+  readonly keysChanged?: number;
 }
 
 export interface MasterProfile extends ProfileFacts {
@@ -45,14 +53,25 @@ export function hashOfSecret(bytes: Buffer): string {
   return sha256Hex(Buffer.from(uncommentedText.replace(/[ \t\r]/g, ""), "latin1"));
 }
 
-export function profileProbe({ certificates, secrets, images }: ComparisonQuery): string {
+export function profileProbe({
+  certificates,
+  secrets,
+  images,
+  keyFiles = [],
+  userFiles = [],
+}: ComparisonQuery): string {
   return withFramedOutput(`${secretHashShell}
 ${onlyCertificatesShell}
+${secretEntriesShell}
+changed() { { stat -c %Z -- "$1"; stat -Lc %Z -- "$1"; } | sort -n | tail -n 1; }
 certificates_of() { only_certificates <"$1"; }
 each_file() { kind=$1 read=$2 n=0; shift 2; for path; do
   if exists "$path" && [ -f "$path" ]; then part "$kind:$n" "$read" "$path"; else frame "$kind:$n" absent; fi; n=$((n + 1)); done; }
 ${sh`each_file certificate certificates_of ${certificates}
-each_file secret hash_of ${secrets}`}
+each_file secret hash_of ${secrets}
+each_file keys masked_keys ${keyFiles}
+each_file changed changed ${keyFiles}
+each_file users masked_users ${userFiles}`}
 ${inspectImageShell}
 image_id() { inspect "$1" | grep -io '"id": *"[^"]*"' | head -n 1; }
 each_image() { n=0; for image; do part "image:$n" image_id "$image"; n=$((n + 1)); done; }
@@ -69,6 +88,7 @@ export function parseProfile(stdout: string, query: ComparisonQuery): ProfileFac
   ): Record<string, T> =>
     mapValues(Object.fromEntries(names.map((name, index) => [name, index])), (index, name) => read(name, index));
   const firstHash = (text = ""): string | undefined => /[0-9a-f]{64}/.exec(text)?.[0];
+  const { keyFiles = [], userFiles = [] } = query;
   const packages = parts.optional("package", "the version of the node package") ?? "";
   return {
     certificates: byName(query.certificates, (path, index) => {
@@ -76,6 +96,11 @@ export function parseProfile(stdout: string, query: ComparisonQuery): ProfileFac
       return file && summarizeCertificates(file.text);
     }),
     hashes: byName(query.secrets, (path, index) => firstHash(parts.file(`secret:${index}`, path)?.text)),
+    entries: {
+      ...byName(keyFiles, (_path, index) => parseMaskedKeys(parts.text(`keys:${index}`))),
+      ...byName(userFiles, (_path, index) => parseMaskedUsers(parts.lines(`users:${index}`, /^\d+ /))),
+    },
+    keysChanged: Math.max(0, ...keyFiles.map((_path, index) => parts.number(`changed:${index}`))),
     images: byName(query.images, (image, index) => firstHash(parts.optional(`image:${index}`, `the image ${image}`))),
     nodePackage: /^(?:atomic-openshift|origin)-node-\d[\w.+~-]{0,100}$/m.exec(packages)?.[0] ?? "",
     ...parts.notChecked,

@@ -1,5 +1,6 @@
 /** Describes things that depend on a host, such as volumes, and what happens to them if the host is retired. */
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
+import type { Remedy } from "../../formats/text/refusal.ts";
 
 export interface Dependent {
   /** How the host is used, as text that follows its name, such as `serves the NFS volume pv-1 (demo/data)`. */
@@ -16,6 +17,8 @@ export interface Loss {
   readonly risk: string;
   /** How to avoid the loss, in full sentences. */
   readonly remedy: string;
+  /** The same remedy as data. */
+  readonly action?: Remedy;
 }
 
 export interface SkippedCheck {

@@ -8,7 +8,7 @@ import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.
 import { describeMachineChange } from "../../formats/machines.ts";
 import { type ClusterHost, type ClusterHosts, hasRole, withoutEtcdRole } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
-import { withMembersMarkedDown, withStaying } from "./change-edits.ts";
+import { withHostNames, withMembersMarkedDown, withStaying } from "./change-edits.ts";
 import {
   type HostNames,
   type KnownHosts,
@@ -57,7 +57,24 @@ export function withObservedNames(world: HostsAndCluster, change: Change): Chang
     return hasOtherNames ? [[name, { ...(isDifferent && { node }), others: extraAliases, ...port }]] : [];
   });
   const changeWithRoles = withStaying(change, withEtcdRoles(world, change));
-  return withMembersDown(world, withNamesOfNodes(changeWithRoles, Object.fromEntries(namesByHost)));
+  return withMembersDown(
+    world,
+    withoutFloatingAddresses(world, withNamesOfNodes(changeWithRoles, Object.fromEntries(namesByHost))),
+  );
+}
+
+/** With a cloud provider, a Node lists every address of its host. A floating one does not identify the host. */
+function withoutFloatingAddresses({ hosts }: HostsAndCluster, change: Change): Change {
+  const addresses = Object.values(hosts).flatMap((facts) => ifReachable(facts)?.keepalived?.addresses ?? []);
+  if (addresses.length === 0) return change;
+  const isFloating = addressMatcher({ name: "", addresses });
+  return withHostNames(
+    change,
+    mapValues(aliasesByHost(change), (names) => ({
+      ...names,
+      others: names.others.filter((alias) => !isFloating(alias)),
+    })),
+  );
 }
 
 function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {

@@ -61,6 +61,8 @@ export interface World {
   readonly returnFacts?: ReturnFacts;
   /** For each master, the properties that are compared to find how a returning master differs from the others. */
   readonly profiles?: Readonly<Record<string, MasterProfile | Unknown>>;
+  /** The masters' encryption keys, identity provider files and named certificates, if a leaving master has any. */
+  readonly siteFiles?: Readonly<Record<string, MasterProfile | Unknown>>;
   /** For each host that the plan needs something of, whether the host can do it. */
   readonly fitness?: Readonly<Record<string, HostFitness>>;
   readonly local: LocalFacts;
@@ -101,6 +103,7 @@ export type ExtraFacts =
   | "undeclared"
   | "returnFacts"
   | "profiles"
+  | "siteFiles"
   | "fitness";
 
 /** Lets one collector request the optional facts of another collector. The result may come from the cache. */

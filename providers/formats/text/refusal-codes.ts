@@ -165,6 +165,9 @@ const codesBySection = {
   Dependents: [
     "host-stores-data",
     "volume-query-failed",
+    "api-address-held",
+    "encryption-key-lost",
+    "key-query-failed",
     "egress-lost",
     "egress-query-failed",
     "no-host-left",

@@ -12,6 +12,8 @@ type HostAction =
   | "repair-etcd"
   | "save"
   | "remove-member"
+  | "release-address"
+  | "merge-keys"
   | "power-off";
 
 /** One of the alternatives in a refusal's `fix`, up to the next run. `manual` is work that only the text describes. */

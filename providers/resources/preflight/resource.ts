@@ -58,6 +58,7 @@ export const preflight = {
     "git",
     "returnFacts",
     "profiles",
+    "siteFiles",
     "fitness",
   ],
   plan: () => [],

@@ -7,6 +7,7 @@ import { checkBackupSpace } from "../../checks/backups.ts";
 import { checkCapacity } from "../../checks/capacity.ts";
 import { checkCaHandOver } from "../../checks/certificate-authorities.ts";
 import { checkCordonedMasters, checkDegradedMasters } from "../../checks/degraded-masters.ts";
+import { checkReturningKeepalived } from "../../checks/dependents/addresses.ts";
 import { checkDependents, checkReturningEgress } from "../../checks/dependents/check.ts";
 import { checkDrains } from "../../checks/drain.ts";
 import { checkEtcdRejoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";
@@ -69,6 +70,7 @@ const checks: readonly (readonly [PreflightCheck, RetiredRoles])[] = [
   [checkEtcdRejoins, controlPlaneRoles],
   [checkReturns, controlPlaneRoles],
   [checkReturningEgress, controlPlaneRoles],
+  [checkReturningKeepalived, controlPlaneRoles],
   [checkMembersDown, controlPlaneRoles],
   [checkAdoption, controlPlaneRoles],
   [checkNodeNames, controlPlaneRoles],

@@ -1,0 +1,113 @@
+/** Finds the encryption keys, users and certificates of a leaving master that no remaining master has. */
+import { comparedItems } from "../../cluster/master/configured-files.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import type { MasterProfile } from "../../cluster/master/profile.ts";
+import { leavesAs, stayingMasters } from "../../engine/model/change-hosts.ts";
+import type { Dependent, Dependents, Loss } from "../../engine/model/dependent.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { ifKnown, ifReachable } from "../../formats/facts.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
+import { type ComparedValue, configuredSiteItems, fileEntries, mergeKeysAdvice } from "../master-comparison/compare.ts";
+
+interface ComparedMaster {
+  readonly name: string;
+  readonly facts: MasterFacts;
+  readonly profile: MasterProfile;
+}
+
+export function findOnlyCopies(name: string, world: World, change: Change): Partial<Dependents> {
+  if (!leavesAs(name, change, "master")) return {};
+  const { hosts, siteFiles } = world;
+  const [facts, remaining] = [ifReachable(hosts[name]), stayingMasters(change)];
+  if (facts === undefined) {
+    const text = `${name} could not be checked for encryption keys, users or certificates that only it has. Keep its backups until logins and \`oc get secrets --all-namespaces\` work without it`;
+    return remaining.some((peer) => configuredSiteItems(ifReachable(hosts[peer])).length > 0)
+      ? { unchecked: [{ text }] }
+      : {};
+  }
+  const items = configuredSiteItems(facts);
+  if (siteFiles === undefined || items.length === 0) return {};
+  const compared = (host: string): ComparedMaster[] => {
+    const [hostFacts, profile] = [ifReachable(hosts[host]), ifKnown(siteFiles[host])];
+    return hostFacts && profile ? [{ name: host, facts: hostFacts, profile }] : [];
+  };
+  const [[own], peers] = [compared(name), remaining.flatMap(compared)];
+  const found = own ? [...findKeys(own, peers), ...findLoginFiles(own, peers)] : [];
+  if (own && (peers.length === remaining.length || found.length === 0)) return { found };
+  // A master that could not be read may have what seems to be missing.
+  const causes = Object.entries(siteFiles).flatMap(([host, profile]) =>
+    "unknown" in profile ? `${host}: ${profile.unknown}` : [],
+  );
+  const text = `${name} could not be compared with the remaining masters in ${items.map((item) => comparedItems[item].title).join(" and ")}. Cause: ${truncatedList(causes, 2)}`;
+  const mayLoseKey = own ? found.some(({ loss }) => loss) : items.includes("encryption-config");
+  const loss: Loss = { code: "key-query-failed", risk: `key-lost:${name}`, remedy: "Fix the cause and try again." };
+  return { unchecked: [{ text, ...(mayLoseKey && { loss }) }] };
+}
+
+/** Undefined if the API server does not run, and 0 if its start time is unknown. */
+const apiStartOf = ({ listeners, apiPort }: MasterFacts): number | undefined =>
+  listeners.find(({ port }) => port === apiPort)?.since;
+
+const namesOf = (items: readonly { readonly name?: string }[], limit = 5): string =>
+  truncatedList([...new Set(items.flatMap(({ name }) => name ?? []))], limit);
+
+function findKeys(own: ComparedMaster, peers: readonly ComparedMaster[]): Dependent[] {
+  const keysOf = ({ profile }: ComparedMaster) =>
+    fileEntries("encryption-config", profile).filter(({ name }) => name !== "");
+  const has = (peer: ComparedMaster, key: ComparedValue): boolean =>
+    keysOf(peer).some(({ value }) => value === key.value);
+  // An edit of master-config.yaml may have added the setting, unless the leaving master waits for a restart too. Once
+  // that master's API server has stopped, the edit is this program's own.
+  const countsConfig = own.facts.configChanged <= (apiStartOf(own.facts) ?? -1);
+  const isLoaded = ({ facts, profile }: ComparedMaster): boolean =>
+    Math.max(profile.keysChanged ?? 0, countsConfig ? facts.configChanged : 0) <= (apiStartOf(facts) ?? -1);
+  const keys = keysOf(own);
+  const behind = peers.filter((peer) => keys.some((key) => !has(peer, key) || !isLoaded(peer)));
+  const lacking = behind.filter((peer) => keys.some((key) => !has(peer, key)));
+  const lost = keys.filter((key) => !peers.some((peer) => has(peer, key) && isLoaded(peer)));
+  if (lost.length === 0 && lacking.length === 0) return [];
+  const path = keys[0]?.label ?? "";
+  const remedy = [
+    ...(lacking.length === 0
+      ? []
+      : [
+          `Merge ${path} of ${own.name} into the encryption configuration of ${namesOf(lacking, Infinity)}. ${mergeKeysAdvice}.`,
+        ]),
+    `Run \`master-restart api\` on ${namesOf(behind, Infinity)}, one at a time, and wait until each is ready.`,
+  ].join(" ");
+  if (lost.length === 0)
+    return [{ relation: `has an encryption key that is missing on ${namesOf(lacking)}`, followUp: remedy }];
+  const what =
+    namesOf(lost) === "" ? `an encryption configuration (${path})` : `encryption keys (${namesOf(lost)} in ${path})`;
+  const isCopied = lost.every((key) => peers.some((peer) => has(peer, key)));
+  const relation = isCopied
+    ? `has ${what} that the remaining API servers may not have loaded, because their files changed after they started`
+    : `has ${what} that no remaining master has, so Secrets that it has written may become unreadable`;
+  if (isCopied && apiStartOf(own.facts) === undefined) return [{ relation, followUp: remedy }];
+  const action = { do: "merge-keys", hosts: [own.name] } as const;
+  return [{ relation, loss: { code: "encryption-key-lost", risk: `key-lost:${own.name}`, remedy, action } }];
+}
+
+function findLoginFiles({ name, profile }: ComparedMaster, peers: readonly ComparedMaster[]): Dependent[] {
+  return (["identity-files", "named-certificates"] as const).flatMap((item) => {
+    const elsewhere = peers.flatMap((peer) => fileEntries(item, peer.profile));
+    const [values, users] = [
+      new Set(elsewhere.map(({ value }) => value)),
+      new Set(elsewhere.map((entry) => entry.name)),
+    ];
+    const unique = fileEntries(item, profile).filter(({ value }) => !values.has(value));
+    if (unique.length === 0) return [];
+    const files = [...groupBy(unique, ({ label }) => label)];
+    const parts = files.map(([path, entries]) => {
+      const kinds = groupBy(entries, (entry) => (users.has(entry.name) ? "passwords of" : "users"));
+      const lists = [...kinds].map(([kind, group]) => `${kind} ${namesOf(group)}`);
+      return namesOf(entries) === "" ? path : `${path} (${lists.join("; ")})`;
+    });
+    const paths = files.map(([path]) => path);
+    return {
+      relation: `has the only copy of ${truncatedList(parts, 4)}`,
+      followUp: `Before the retirement, add what is still needed from ${truncatedList(paths, 4)} on ${name} to the remaining masters, and keep what they have. Afterwards, the master's backup has these files.`,
+    };
+  });
+}

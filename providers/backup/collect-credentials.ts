@@ -1,6 +1,7 @@
 /** Finds the credentials that a retired master is missing, and reads them from its newest intact archive. */
 import { join } from "node:path";
-import { manifestPaths } from "../cluster/archive/master-files.ts";
+import { filesReadByPods } from "../cluster/archive/configured-content.ts";
+import { manifestPaths, manifestsIn } from "../cluster/archive/master-files.ts";
 import {
   credentialMatcher,
   hasCredentialContent,
@@ -18,7 +19,6 @@ import {
   usableHomesScript,
 } from "../cluster/credentials/restore-scripts.ts";
 import { type Credential, destroyableCredentials } from "../cluster/credentials/table.ts";
-import { findConfiguredPaths } from "../cluster/master/configured-files.ts";
 import type { ArchivedCredentials } from "../cluster/master/return-facts.ts";
 import { isInVolumeFolder, masterPaths, sdnCniFile } from "../cluster/paths.ts";
 import type { ProbeContext } from "../engine/lifecycle/probes.ts";
@@ -118,14 +118,18 @@ function selectOnHost<T>(
   return queryOrThrow(host, script, options, (stdout) => parseSelectedItems(stdout, items));
 }
 
-/** Lists the keys and password files that the archived master-config.yaml refers to. */
+/** Lists the keys and password files that the archived configuration refers to. */
 async function readConfiguredSecrets(backup: VerifiedBackup, settings: Settings): Promise<readonly string[]> {
-  const archivedManifests = manifestPaths.filter((manifest) =>
-    backup.entries.some(({ path, type }) => `/${path}` === manifest && (type === "file" || type === "link")),
+  const { masterConfig, etcdConf } = masterPaths;
+  const archivedPaths = [masterConfig, etcdConf, ...manifestPaths].filter((wanted) =>
+    backup.entries.some(({ path, type }) => `/${path}` === wanted && (type === "file" || type === "link")),
   );
-  const files = await readVerifiedFiles(backup, [masterPaths.masterConfig, ...archivedManifests], settings);
-  const [masterConfig = "", ...manifests] = files.map(({ bytes }) => bytes.toString());
-  return findConfiguredPaths(masterConfig, manifests).secrets;
+  const archivedFiles = await readVerifiedFiles(backup, archivedPaths, settings);
+  const texts = new Map(
+    archivedFiles.map(({ entry: { path }, bytes }) => [`/${path}`, fileFromBytes(`/${path}`, bytes)]),
+  );
+  const files = { masterConfig: texts.get(masterConfig), etcdConf: texts.get(etcdConf) };
+  return filesReadByPods({ files, manifests: manifestsIn(texts) }, "secrets");
 }
 
 /** Reads credential files from an archive. A file at an unknown path is included only if its content is a credential. */

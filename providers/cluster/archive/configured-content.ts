@@ -29,9 +29,12 @@ const kubeletFolder = "/var/lib/origin";
 export const registryLoginFolder = `${kubeletFolder}/.docker`;
 
 /** Lists the keys, certificates and other files that the API and etcd read, by their paths on the host. */
-export const filesReadByPods = ({ files, manifests }: MasterConfiguration): string[] => [
-  ...findConfiguredPaths(files.masterConfig?.text ?? "", manifests).files,
-  ...filesNeededByEtcd(files.etcdConf?.text ?? "", "shell").map((path) =>
+export const filesReadByPods = (
+  { files, manifests }: MasterConfiguration,
+  kind: "files" | "secrets" = "files",
+): string[] => [
+  ...findConfiguredPaths(files.masterConfig?.text ?? "", manifests)[kind],
+  ...filesNeededByEtcd(files.etcdConf?.text ?? "", "shell", kind === "secrets" ? ["KEY"] : undefined).map((path) =>
     pathOnHost(resolveHostPath(path), manifests, "etcd"),
   ),
 ];

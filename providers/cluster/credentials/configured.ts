@@ -1,8 +1,8 @@
 /** Finds the credentials that a host's configuration keeps outside the standard paths. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { filesReadByPods } from "../archive/configured-content.ts";
 import { type EtcdFolders, defaultEtcdFolders, etcdFoldersOf } from "../etcd/folders.ts";
-import { findConfiguredPaths } from "../master/configured-files.ts";
 import type { MasterFacts } from "../master/facts.ts";
 import { credentialMatcher } from "./paths.ts";
 import { type CredentialPaths, credentialTable } from "./table.ts";
@@ -26,7 +26,7 @@ export function findCredentialPaths(
   earlier: CredentialPaths | undefined,
 ): CredentialPaths | undefined {
   if (facts === undefined) return earlier;
-  const { secrets } = findConfiguredPaths(facts.files.masterConfig?.text ?? "", facts.manifests);
+  const secrets = filesReadByPods(facts, "secrets");
   const etcd = undefinedIfRefused(() => etcdFoldersOf(facts));
   const newFiles = secrets.filter((path) => !isStandardPath(path)).map((path) => escapeControls(path));
   const files = [...new Set([...(earlier?.files ?? []), ...newFiles])];

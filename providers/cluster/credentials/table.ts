@@ -39,7 +39,7 @@ export interface Credential {
 
 /** The paths that a host's configuration adds to `credentialTable`. */
 export interface CredentialPaths {
-  /** The keys and password files that master-config.yaml refers to. */
+  /** The keys and password files that master-config.yaml and etcd.conf refer to. */
   readonly files: readonly string[];
   /** The folders with etcd's data. The last path component may contain `*`. */
   readonly folders: readonly string[];
@@ -257,7 +257,10 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
 const isUnsafeToShred = (path: string): boolean => /^\/(?:var\/)?(?:home|tmp)\/|\*/.test(path);
 
 function configuredCredentials({ files, folders, isEtcdUnknown }: CredentialPaths): Credential[] {
-  const secret = { what: "key or password file that master-config.yaml refers to", rotation: "All of it" } as const;
+  const secret = {
+    what: "key or password file that master-config.yaml or etcd.conf refers to",
+    rotation: "All of it",
+  } as const;
   const credentials: Credential[] = [
     { ...secret, files: files.filter((path) => !isUnsafeToShred(path)) },
     {
@@ -326,7 +329,7 @@ export function credentialsOf(
       searchFolders: searchFolders.filter(belongsToRole),
     }))
     .filter(hasPaths);
-  return [...standard, ...configured.filter(({ neededForUndo }) => role === "etcd" && neededForUndo)];
+  return role === "etcd" ? [...standard, ...configured] : standard;
 }
 
 /** Lists the credentials that may be shredded. Backups, etcd's data and files that need a review are excluded. */

@@ -106,9 +106,13 @@ export const forcesNewCluster = (conf: string, reader: ConfReader): boolean =>
   !/^(?:0|f|false)?$/i.test(undefinedIfRefused(() => confReaders[reader](conf, FORCE_KEY)?.value ?? "") ?? "true");
 
 /** Lists the certificates and keys that etcd reads when it starts, as far as their paths are plain text. */
-export const filesNeededByEtcd = (conf: string, reader: ConfReader): string[] =>
+export const filesNeededByEtcd = (
+  conf: string,
+  reader: ConfReader,
+  kinds = ["CA", "TRUSTED_CA", "CERT", "KEY"],
+): string[] =>
   ["ETCD_", "ETCD_PEER_"]
-    .flatMap((prefix) => ["CA", "TRUSTED_CA", "CERT", "KEY"].map((kind) => `${prefix}${kind}_FILE`))
+    .flatMap((prefix) => kinds.map((kind) => `${prefix}${kind}_FILE`))
     .flatMap((key) => undefinedIfRefused(() => confReaders[reader](conf, key)?.value) ?? [])
     .filter((path) => /^\/[^\0\n]{1,1024}$/.test(path));
 

@@ -51,6 +51,12 @@ for (const role of ["master", "etcd"] as const)
     );
   });
 
+it("lists the keys that etcd.conf refers to, but not its certificates", async () => {
+  put("/srv/peer-key", "/srv/peer-cert");
+  const conf = "ETCD_PEER_KEY_FILE=/srv/peer-key\nETCD_PEER_CERT_FILE=/srv/peer-cert\n";
+  assert.deepEqual(await handlingWith("etcdConf", conf, "etcd"), { "/srv/peer-key": "destroy" });
+});
+
 it("lists etcd.conf for review if it does not show where the data is", async () => {
   put(masterPaths.etcdConf);
   assert.deepEqual(await handlingWith("etcdConf", "ETCD_DATA_DIR=$(disk)\n"), { [masterPaths.etcdConf]: "review" });

@@ -52,6 +52,8 @@ beforeEach(() => {
     "/etc/cni/net.d/calico-tls/etcd-key": privateKeyText,
     "/etc/cni/net.d/calico-kubeconfig": kubeconfigText(["172.30.0.1"]),
     "/etc/calico/certs/client": privateKeyText,
+    "/etc/etcd/etcd.conf": "ETCD_KEY_FILE=/var/auth/etcd\n",
+    "/var/auth/etcd": privateKeyText,
     [htpasswd]: "me:LABCANARY\n",
     "/etc/origin/node/pods/disabled/apiserver.yaml": `spec:
   containers: [{ name: api, volumeMounts: [{ name: auth, mountPath: /auth }] }]
@@ -92,7 +94,7 @@ async function retire(shell = "dash") {
   await readEntries(await openTar(archive), { each: (entry) => entries.push(entry) });
   const about = { host: name, machineId: machine, takenAt: "2025-01-01T00:00:00.000Z", paths, entries };
   writeFileSync(manifestPath(archive), JSON.stringify({ ...about, sha256: await hashFile(archive) }));
-  const table = destroyableCredentials(name, "/backup", "master", { files: [htpasswd], folders: [] });
+  const table = destroyableCredentials(name, "/backup", "master", { files: [htpasswd, "/var/auth/etcd"], folders: [] });
   const files = await probeDestroyableFiles(host, table, tree.root);
   await tree.run(destroyFilesScript(machineOf(machine), files, tree.root), shell);
   const returning = {
@@ -112,7 +114,7 @@ for (const shell of shells)
   test(`everything that was destroyed comes back with its owner and mode (${shell})`, async () => {
     const before = listFiles();
     const { paths, collectFacts, restore } = await retire(shell);
-    assert.deepEqual(paths.slice(4), [
+    assert.deepEqual(paths.slice(5), [
       "/var/roothome/.kube/config",
       ops,
       "/var/roothome/.docker/config.json",

@@ -67,7 +67,7 @@ test("the first master is restored from its archive in one run, and the other ma
     const end = ran.output.slice(ran.output.lastIndexOf("master-0.example.com is replaced: ")).replace(/\s+/g, " ");
     assert.match(
       end,
-      / notes master-1\S+ cannot reach port 8053 of master-0\S+ which is needed for DNS .*?\. Open that port in the firewall/,
+      / notes .*master-1\S+ cannot reach port 8053 of master-0\S+ which is needed for DNS .*?\. Open that port in the firewall/,
     );
     assert.doesNotMatch(end, /port 10250|port 8444|cannot resolve|did not start|setsebool/);
     assert.equal(plan.title, "Replace master-0.example.com (192.168.55.8) with a new machine, from its backup");

@@ -21,8 +21,7 @@ import {
 import { type Credential, destroyableCredentials } from "../cluster/credentials/table.ts";
 import type { ArchivedCredentials } from "../cluster/master/return-facts.ts";
 import { isInVolumeFolder, masterPaths, sdnCniFile } from "../cluster/paths.ts";
-import type { ProbeContext } from "../engine/lifecycle/probes.ts";
-import type { ReturningMaster } from "../engine/model/change-hosts.ts";
+import type { ProbeContext, Probes } from "../engine/lifecycle/probes.ts";
 import { type FileFacts, type Unknown, fileFromBytes } from "../formats/facts.ts";
 import { type MachineIdentity, isCloneOf } from "../formats/machines.ts";
 import type { Settings } from "../formats/settings.ts";
@@ -56,7 +55,7 @@ const mayBeCredential = (path: string): boolean =>
 export async function collectCredentials(
   session: ProbeContext,
   name: string,
-  { address, machine, roles }: ReturningMaster,
+  { address, machine, roles, facts }: Parameters<Probes["missingCredentials"]>[2],
   root = "",
 ): Promise<ArchivedCredentials | Unknown | undefined> {
   const host = session.host(name, address);
@@ -66,10 +65,12 @@ export async function collectCredentials(
   const archives = (await archivesOfMaster(folder))
     .filter((archive) => archive.machine.machineId === machine.machineId)
     .filter((archive, _index, [newest]) => !isCloneOf(archive.machine, newest?.machine));
+  // A standard file is not required if the configuration uses another file instead.
+  const usedPaths = facts?.files.masterConfig && [masterPaths.masterConfig, ...filesReadByPods(facts)];
   const requiredPaths = [
     ...essentialFiles,
     ...(roles.includes("etcd") ? ["peer.key", "server.key"].map((file) => `${masterPaths.etcdFolder}/${file}`) : []),
-  ];
+  ].filter((path) => usedPaths?.includes(path) ?? true);
   const candidates = [...new Set([...requiredPaths, ...archives.flatMap(({ listed }) => listed)])].filter(
     mayBeCredential,
   );

@@ -6,6 +6,7 @@ import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { SdnFacts } from "../../cluster/api/sdn.ts";
 import type { StorageFacts } from "../../cluster/api/storage.ts";
 import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
+import type { MasterConfiguration } from "../../cluster/archive/configured-content.ts";
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import type { Credential } from "../../cluster/credentials/table.ts";
 import type { MemberAddress, MemberSurvey } from "../../cluster/etcd/member-survey.ts";
@@ -63,7 +64,7 @@ export interface HostProbes {
   missingCredentials(
     context: ProbeContext,
     name: string,
-    master: ReturningMaster,
+    master: ReturningMaster & { readonly facts?: MasterConfiguration | undefined },
   ): Promise<ArchivedCredentials | Unknown | undefined>;
   /** Finds the backup to restore on a reinstalled master, and computes what `facts` will be after that restore. */
   newMachine(

@@ -34,7 +34,9 @@ export async function collectReturnFacts(session: FactSource, world: World, chan
   const otherMasters = reachableMasters(world, change).map((master) => session.host(...master));
   const [savedCopies, credentials, machines] = await Promise.all([
     collectBackupTexts(session, world, change),
-    mapValuesAsync(retiredHosts, (master, name) => probes.missingCredentials(session, name, master)),
+    mapValuesAsync(retiredHosts, (master, name) =>
+      probes.missingCredentials(session, name, { ...master, facts: ifReachable(world.hosts[name]) }),
+    ),
     mapValuesAsync(newMachines, ({ host, facts }) => probes.newMachine(session, host, facts, otherMasters)),
   ]);
   return {

@@ -82,6 +82,25 @@ test("reports the reason if the archive is missing or altered", async () => {
   assert.match(JSON.stringify(await missingOn(name)), /2025\.tar is damaged or was modified/);
 });
 
+test("a standard key is required only if the configuration refers to it", async (t) => {
+  const tree = new CredentialTree({ [config]: "present", "/srv/key": "secret" });
+  t.after(() => tree.remove());
+  const session = { settings, archive: folder, host: () => tree.remote() } as unknown as FactSource;
+  const returning = {
+    address: "10.0.0.1",
+    roles: ["master"],
+    left: "1",
+    wasOut: true,
+    machine: { machineId: "ab" },
+  } as const;
+  const missingWith = (keyFile: string) => {
+    const facts = { files: { masterConfig: { text: `servingInfo: { keyFile: ${keyFile} }` } }, manifests: [] };
+    return collectCredentials(session, master(6), { ...returning, facts }, tree.root);
+  };
+  assert.equal(await missingWith("/srv/key"), undefined);
+  assert.match(JSON.stringify(await missingWith("master.server.key")), /is missing \S+master\.server\.key\. /);
+});
+
 test("a file that cannot be restored in its place is refused in the preview", async () => {
   await archived(master(5), 2025);
   assert.match(

@@ -1,5 +1,3 @@
-import type { HostAddresses } from "./facts.ts";
-
 /** The names and addresses by which a host is recognized in configuration files. */
 export interface HostIdentity {
   /** The declared name, e.g. `master-3.example.com`. */
@@ -59,7 +57,7 @@ export function addressMatcher({ name, addresses }: HostIdentity): (address: str
 export const bracketIpv6 = (address: string): string => (address.includes(":") ? `[${address}]` : address);
 
 /** Maps each host name to the host's `address:port`. */
-export const endpointsAtPort = (hosts: HostAddresses, port: number): Record<string, string> =>
+export const endpointsAtPort = (hosts: Readonly<Record<string, string>>, port: number): Record<string, string> =>
   Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, `${bracketIpv6(address)}:${port}`]));
 
 export function isIpLiteral(address: string): boolean {

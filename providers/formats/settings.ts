@@ -363,7 +363,7 @@ export const settingsSchema = z.strictObject({
       z
         .string()
         .regex(
-          /^(below-three-masters|even-members|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|lost-replicas|egress-lost|address-lost|key-lost|no-host-left|balancer-forgotten|resume):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64})?|machine-changed:[a-z0-9.-]+:[0-9a-f]{8,64}:[0-9A-Fa-f-]{36})$/,
+          /^(below-three-masters|even-members|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|lost-replicas|egress-lost|address-lost|key-lost|no-host-left|balancer-forgotten|resume):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64}(:[0-9A-Fa-f-]{36})?)?)$/,
           { error: ({ input }) => describeExpectedRisk(input) },
         ),
     )

@@ -81,7 +81,7 @@ describe("the output of the backup scripts", () => {
       count: 3,
       ending: "tar",
       packages: 7,
-      machineId: "5f0d",
+      machine: { machineId: "5f0d" },
       tools: ["tar: tar (GNU tar) 1.26"],
       absent: ["/etc/cni", "/etc/etcd/ca"],
       unreadable: [],

@@ -25,7 +25,9 @@ import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, KnownIdentities, World } from "../../../providers/engine/model/world.ts";
 import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
-import { machineOf } from "../../../providers/formats/machines.ts";
+import { parentFolder } from "../../../providers/formats/host-paths.ts";
+import { machineOf, systemUuidPath } from "../../../providers/formats/machines.ts";
+import { sh } from "../../../providers/formats/text/quote.ts";
 import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
@@ -205,8 +207,14 @@ describe("on the host", () => {
       const other = await host.run(destroyFilesScript(machineOf("0".repeat(32)), files, root()), shell);
       assert.deepEqual(
         [other.code, other.stderr],
-        [3, "the machine ID has changed, so this is a different machine and no file was destroyed\n"],
+        [3, "the machine ID or system UUID has changed, so this is a different machine and no file was destroyed\n"],
       );
+      const uuid = "4C4C4544-0042-3510-8054-B4C04F4E3332";
+      const onMachine = async (expected: string, toDestroy: typeof files) =>
+        (await host.run(destroyFilesScript(machineOf(machine, expected), toDestroy, root()), shell)).code;
+      assert.equal(await onMachine(uuid, files), 3);
+      await host.run(sh`mkdir -p ${parentFolder(root() + systemUuidPath)} && echo ${uuid} >${root() + systemUuidPath}`);
+      assert.deepEqual([await onMachine(uuid.replace("3332", "3333"), files), await onMachine(uuid, [])], [3, 0]);
       const changed = files.map(({ path }) => ({ path, sha256: sha256("before") }));
       assert.deepEqual(await host.run(destroyFilesScript(machineOf(machine), changed, root()), shell), {
         code: 0,

@@ -31,22 +31,23 @@ import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { entryOwnerFinder } from "./hosts-file/verdicts.ts";
 
 /** A list of masters or of etcd members, from which a retirement removes its host. */
-interface HostList {
+interface ObservedList {
   readonly list: string;
   readonly host: string;
   readonly role: "master" | "etcd";
   readonly has: (name: string) => boolean;
 }
 
-function* readableLists(world: World, change: Change): Generator<HostList> {
+function* readableLists(world: World, change: Change): Generator<ObservedList> {
   const identity = (name: string) => identityOf(name, change);
   const ownerOf = entryOwnerFinder(world, change);
   for (const host of Object.keys(change.hosts)) {
     const inFile = (
       file: FileFacts | undefined,
-      role: HostList["role"],
+      role: ObservedList["role"],
       find: (text: string, name: string) => readonly unknown[],
-    ): HostList[] => (file ? [{ list: file.path, host, role, has: (name) => find(file.text, name).length > 0 }] : []);
+    ): ObservedList[] =>
+      file ? [{ list: file.path, host, role, has: (name) => find(file.text, name).length > 0 }] : [];
     const facts = ifReachable(world.hosts[host]);
     const {
       masterConfig,

@@ -42,7 +42,7 @@ async function aged(deviations = Object.values(masterDeviations)): Promise<Stack
   return stack;
 }
 
-const retired = (): Promise<Stack> =>
+const agedAndRetired = (): Promise<Stack> =>
   preparedOnce("a retired master with all deviations", async () => {
     const stack = await aged();
     await quickUp(stack.deleteLine(m0));
@@ -65,7 +65,7 @@ describe("an undo keeps", () => {
     });
 
   it("all deviations, and its plan says so", async () => {
-    const run = await (await retired()).putLine(m0).mustUp();
+    const run = await (await agedAndRetired()).putLine(m0).mustUp();
     const plan = oneLineOf([run.plan, ...run.notes].join(" "));
     for (const text of [
       "restore labels, keep cordoned",
@@ -87,7 +87,7 @@ describe("an undo keeps", () => {
   });
 
   it("all deviations after a killed restore, whether that is finished or cancelled first", async () => {
-    await afterEachKill((await retired()).putLine(m0), async (stack) => {
+    await afterEachKill((await agedAndRetired()).putLine(m0), async (stack) => {
       await assertRestoredTo(await aged(), stack.copy());
       await quickUp(stack.deleteLine(m0));
       await assertRestoredTo(await aged(), stack);
@@ -103,7 +103,7 @@ describe("an undo keeps", () => {
   });
 
   it("the gaps if another retirement finishes the restore", async () => {
-    const stack = await retired();
+    const stack = await agedAndRetired();
     await quickUp(stack.putLine(m0), killAt("restore-node", "after"));
     await quickUp(stack.deleteLine(m2));
     const listsMaster = (host: string) => textOf(stack.cluster.machine(host), masterPaths.masterConfig).includes(m0);
@@ -144,7 +144,7 @@ it("a restore reports what it keeps of a retirement that an imported state does 
 
 describe("an undo does not keep", () => {
   it("disabled controllers, if no other master runs them", async () => {
-    const stack = await retired();
+    const stack = await agedAndRetired();
     const { cluster } = stack;
     for (const name of [m1, m2, m3]) cluster.setManifest(cluster.machine(name), "controller.yaml", "disabled");
     await quickUp(stack.putLine(m0));
@@ -160,7 +160,7 @@ describe("an undo does not keep", () => {
   });
 
   it("a deviation that was removed after an earlier restore", async () => {
-    const stack = await retired();
+    const stack = await agedAndRetired();
     await quickUp(stack.putLine(m0));
     stack.cluster.node(m0).unschedulable = false;
     const original = stack.copy();

@@ -2,8 +2,8 @@
 import { Failed, runCommand } from "../tools/command.ts";
 import { buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluster.ts";
 import { waitHealthy } from "./health.ts";
-import { runInHost, waitForBalancerState, waitForLab } from "./hosts.ts";
-import { addressOfMaster, waitForNodeState } from "./new-machine.ts";
+import { runInHost, waitForLab } from "./hosts.ts";
+import { addressOfMaster, waitForBalancerState, waitForNodeState } from "./new-machine.ts";
 import type { Sickness } from "./sicknesses.ts";
 import { labHostsSoFar, savedOptions } from "./stack.ts";
 
@@ -85,7 +85,7 @@ const scriptsBySickness: Readonly<Record<Sickness, SicknessScripts>> = {
   ),
   "disk-read-only": failingDisk("mount -o remount,ro $disk", "Read-only file system"),
   "etcd-damaged": {
-    args: () => ["/var/lib/etcd/member/snap/db"],
+    args: () => [`/var/lib/etcd${savedOptions().shape?.includes("aged") ? "/restored" : ""}/member/snap/db`],
     // The running etcd keeps writing to the file that was moved, so the cure loses nothing.
     cause: "mv $1 $saved/db; head -c 1M /dev/urandom >$1; master-restart etcd",
     symptom: "crash_loops etcd",

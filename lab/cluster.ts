@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { cacheFolder } from "../tools/requirements.ts";
-import { type Shape, etcdHostsFor } from "./shapes.ts";
+import { type Shape, etcdHostsFor, labBalancerPort } from "./shapes.ts";
 
 export const domain = "example.com";
 export const labNetwork = { name: "openshift-masters-lab", subnet: "192.168.55.0/24", gateway: "192.168.55.1" };
@@ -15,6 +15,8 @@ export const sshAddress = (address: string, shape: readonly Shape[]): string =>
 const masterAddresses = [8, 12, 13, 21, 22, 23, 24];
 const etcdOnlyHosts: LabHosts = Object.fromEntries([0, 1, 2, 3].map((n) => [`etcd-${n}`, `192.168.55.${41 + n}`]));
 const otherHosts = { "lb-0": "192.168.55.5", "lb-1": "192.168.55.6", "node-0": "192.168.55.31" };
+/** In the `aged` shape, keepalived on the masters has taken over the name and the address of lb-0. */
+export const floatingAddress: string = otherHosts["lb-0"];
 
 /** Maps short host names to addresses. The first four masters match the example in the vendor's documentation. */
 export type LabHosts = Readonly<Record<string, string>>;
@@ -24,7 +26,8 @@ export function labHosts(masters: number, shape: readonly Shape[] = []): LabHost
   for (const [n, last] of masterAddresses.slice(0, masters).entries()) chosen[`master-${n}`] = `192.168.55.${last}`;
   const members = etcdHostsFor(Object.keys(chosen), shape);
   const dedicated = Object.entries(etcdOnlyHosts).filter(([name]) => members.includes(name));
-  return { ...otherHosts, ...chosen, ...Object.fromEntries(dedicated) };
+  const others = shape.includes("aged") ? { "node-0": otherHosts["node-0"] } : otherHosts;
+  return { ...others, ...chosen, ...Object.fromEntries(dedicated) };
 }
 
 /** The nodes with a real kubelet, which `addNodes` starts. */
@@ -52,6 +55,14 @@ export const runsKubelet = (host: string): boolean => isMasterName(host) || host
 /** Returns the hosts that run an etcd member. */
 export const etcdHostsIn = (hosts: LabHosts, shape: readonly Shape[]): string[] =>
   etcdHostsFor(Object.keys(hosts).filter(isMasterName), shape);
+/** Returns the hosts that run haproxy. */
+export const balancerHostsIn = (hosts: LabHosts, shape: readonly Shape[]): string[] =>
+  Object.keys(hosts).filter((host) => (shape.includes("aged") ? isMasterName(host) : host.startsWith("lb-")));
+/** Returns the `address:port` pairs at which clients reach the API through haproxy. */
+export const labFrontends = (shape: readonly Shape[]): string[] =>
+  (shape.includes("aged") ? [floatingAddress] : [otherHosts["lb-0"], otherHosts["lb-1"]]).map(
+    (address) => `${address}:${labBalancerPort(shape)}`,
+  );
 export const qualifiedName = (host: string): string => `${host}.${domain}`;
 
 const labFolder = import.meta.dirname;
@@ -71,7 +82,7 @@ const podFiles = ["files/openshift", "files/pause.c", "pod-image.sh"];
 /** cluster.ts is included because it lists the hosts that get keys. */
 const pkiFiles = ["pki.sh", "cluster.ts"];
 const openshiftSources = filesIn("openshift");
-const hostFiles = ["hosts.sh", "master-config.sh", ...filesIn("files")];
+const hostFiles = ["hosts.sh", "aged.sh", "master-config.sh", ...filesIn("files")];
 
 /** The paths of everything that is built once per machine. Each path contains a hash of its sources. */
 export const buildOutputs = {

@@ -6,9 +6,9 @@ import { Failed, runCommand } from "../tools/command.ts";
 import { withProgress } from "../tools/progress.ts";
 import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluster.ts";
 import { labKubectl, waitHealthy } from "./health.ts";
-import { containerName, podman, removeHosts, saveEtcd, startHosts, writeTrees } from "./hosts.ts";
+import { containerName, podman, removeHosts, runInHost, saveEtcd, startHosts, writeTrees } from "./hosts.ts";
 import { type Programs, programsKey } from "./programs.ts";
-import { type Shape, labApiPort } from "./shapes.ts";
+import { type Shape, labBalancerPort } from "./shapes.ts";
 
 /**
  * Defines pods that a drain must evict, and a DaemonSet. The namespace needs an empty node selector, because 3.11 would
@@ -111,13 +111,13 @@ export async function makeInitialState(hosts: LabHosts, kind: LabKind): Promise<
   mkdirSync(join(part, "etcd"), { recursive: true });
   await writeTrees(join(part, "trees"), hosts, kind);
   await removeHosts();
-  await withProgress(`first boot of ${masters.length} masters, two load balancers and a node`, async () => {
+  await withProgress(`first boot of ${masters.length} masters and the other hosts`, async () => {
     await startHosts(hosts, programs, join(part, "trees"), { shape });
     await waitHealthy(hosts, shape);
   });
   await withProgress("giving the cluster some life", () => fillCluster(masters, members, part, shape));
   await podman("stop", "--time", "20", ...new Set([...masters, ...members].map(containerName)));
-  for (const member of members) await saveEtcd(member, join(part, "etcd"));
+  for (const member of members) await saveEtcd(member, join(part, "etcd"), shape);
   await removeHosts();
   renameSync(part, folder);
   return folder;
@@ -129,7 +129,7 @@ async function fillCluster(
   folder: string,
   shape: readonly Shape[],
 ): Promise<void> {
-  const port = labApiPort(shape);
+  const port = labBalancerPort(shape);
   const node = shape.includes("short-names") ? (name: string) => name : qualifiedName;
   const first = masters[0] ?? "master-0";
   const manifest = join(folder, "life.yaml");
@@ -171,6 +171,7 @@ async function fillCluster(
     const count = (state: RegExp) => pods.filter((line) => state.test(line)).length;
     return count(/ Running /) >= 4 + masters.length && count(/ Completed /) >= 2 * masters.length;
   });
+  if (shape.includes("aged")) await runInHost(first, 'oc adm cordon "$1"', node(first));
 }
 
 async function untilTrue(what: string, seconds: number, condition: () => Promise<boolean>): Promise<void> {

@@ -4,15 +4,16 @@ import { availableParallelism, loadavg } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Failed } from "../tools/command.ts";
-import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName } from "./cluster.ts";
+import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName, labFrontends } from "./cluster.ts";
 import { runInHost } from "./hosts.ts";
 import { kubernetesFolder } from "./kubernetes.ts";
 import { type Shape, labApiPort } from "./shapes.ts";
 
-/** The counts from one check. `apis` and `endpoints` should equal `masters`, and `etcds` should equal `members`. */
+/** The counts from one check: the first three are what the lab has, and the others are what responds. */
 export interface LabHealth {
   masters: number;
   members: number;
+  frontends: number;
   apis: number;
   etcds: number;
   endpoints: number;
@@ -57,11 +58,7 @@ export async function checkLabHealth(hosts: LabHosts, shape: readonly Shape[]): 
   const [apis, etcds, balancers, endpoints] = await Promise.all([
     Promise.all(masters.map(([, address]) => curl(`https://${address}:${port}/healthz/ready`))),
     Promise.all(members.map((address) => curl(`https://${address}:2379/health`, ...client))),
-    Promise.all(
-      Object.entries(hosts)
-        .filter(([name]) => name.startsWith("lb-"))
-        .map(([, address]) => curl(`https://${address}:${port}/healthz/ready`)),
-    ),
+    Promise.all(labFrontends(shape).map((frontend) => curl(`https://${frontend}/healthz/ready`))),
     labKubectl(
       ["get", "endpoints", "kubernetes", "-o", "jsonpath={.subsets[0].addresses[*].ip}"],
       port,
@@ -71,6 +68,7 @@ export async function checkLabHealth(hosts: LabHosts, shape: readonly Shape[]): 
   return {
     masters: masters.length,
     members: members.length,
+    frontends: balancers.length,
     apis: count(apis, /^ok$/),
     etcds: count(etcds, /"health":\s*"?true/),
     balancers: count(balancers, /^ok$/),
@@ -79,7 +77,7 @@ export async function checkLabHealth(hosts: LabHosts, shape: readonly Shape[]): 
 }
 
 export const isHealthy = (h: LabHealth): boolean =>
-  [h.apis, h.endpoints].every((n) => n === h.masters) && h.etcds === h.members && h.balancers === 2;
+  [h.apis, h.endpoints].every((n) => n === h.masters) && h.etcds === h.members && h.balancers === h.frontends;
 
 /** Runs on one master. The kubelet names a container's log file after its restart count. */
 const apiReportScript = `cd /var/log/pods/*master-api*/api

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The file tree of each host, put into its image before its first start: what openshift-ansible 3.11 leaves behind.
-# usage: hosts.sh TARGET PKI HOST=ADDRESS…   (LAB_GRACE: seconds an ending API has; LAB_ETCD: its version; LAB_SHAPE: what shapes.ts has; LAB_MEMBERS: who runs etcd; LAB_KUBELETS: who runs a kubelet; LAB_PROGRAMS: what it was brought)
+# usage: hosts.sh TARGET PKI HOST=ADDRESS…   (LAB_GRACE: seconds an ending API has; LAB_ETCD: its version; LAB_SHAPE: what shapes.ts has; LAB_MEMBERS: who runs etcd; LAB_KUBELETS: who runs a kubelet; LAB_FLOATING: the address that keepalived holds; LAB_PROGRAMS: what it was brought)
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 target=$1 pki=$2
@@ -568,6 +568,7 @@ X
   enable "$d" /lib/systemd/system/containerd.service
 }
 
+source "$here/aged.sh"
 for h in "${hosts[@]}"; do
   common "$h"
   case $h in
@@ -576,4 +577,5 @@ for h in "${hosts[@]}"; do
     lb-*) balancer "$h" ;;
     node-* | infra-*) worker "$h" ;;
   esac
+  ! has aged || aged "$h"
 done

@@ -1,5 +1,5 @@
 /** Starts, stops and queries the lab's hosts, which are system containers with their own systemd, sshd and address. */
-import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Failed, runCommand } from "../tools/command.ts";
@@ -8,6 +8,7 @@ import {
   buildOutputs,
   etcdHostsIn,
   everyHost,
+  floatingAddress,
   hostImage,
   hostPairs,
   isMasterName,
@@ -37,6 +38,7 @@ export const writeTrees = (
       LAB_ETCD: programs.etcd,
       LAB_PROGRAMS: suppliedPrograms(programs).join(),
       LAB_SHAPE: shape.join(),
+      LAB_FLOATING: floatingAddress,
       LAB_MEMBERS: etcdHostsIn(hosts, shape).join(" "),
       LAB_KUBELETS: Object.keys(hosts).filter(runsKubelet).join(" "),
     },
@@ -67,7 +69,7 @@ export async function removeOneHost(host: string): Promise<void> {
 }
 
 interface HostContents {
-  /** A folder that may contain `<host>.etcd.tar`, the initial etcd data of a host. */
+  /** A folder that may contain the initial etcd data of a host, from `saveEtcd`. */
   readonly data?: string;
   /** Whether a master starts with the pod image already imported. The default is true. */
   readonly hasPodImage?: boolean;
@@ -156,30 +158,28 @@ async function startHost(
     hostImage,
     "/sbin/init",
   );
-  const etcd = data === undefined ? "" : join(data, `${host}.etcd.tar`);
+  const etcd = data === undefined ? [] : globSync(`${host}.*.tar`, { cwd: data }).map((name) => join(data, name));
   // Copy the tree as one tar stream, with root as the owner of every file.
   await runCommand("bash", [
     "-c",
     `set -o pipefail
     tar -C "$1" --owner=0 --group=0 -cf - . | podman cp - "$2":/
-    if [ -n "$3" ] && [ -e "$3" ]; then podman cp - "$2":/var/lib/ <"$3"; fi`,
+    for data in "\${@:3}"; do podman cp - "$2":/var/lib/ <"$data" || exit; done`,
     "copy",
     join(trees, host),
     containerName(host),
-    etcd,
+    ...etcd,
   ]);
   await podman("start", containerName(host));
 }
 
-/** Copies a stopped host's etcd data out of its container, to `<host>.etcd.tar` in `folder`. */
-export const saveEtcd = (host: string, folder: string): Promise<string> =>
-  runCommand("bash", [
-    "-c",
-    'podman cp "$1":/var/lib/etcd - >"$2"',
-    "save",
-    containerName(host),
-    join(folder, `${host}.etcd.tar`),
-  ]);
+/** Copies a stopped host's etcd data out of its container, to `<host>.<name in /var/lib>.tar` in `folder`. */
+export async function saveEtcd(host: string, folder: string, shape: readonly Shape[]): Promise<void> {
+  for (const name of shape.includes("aged") ? ["etcd", "etcd-wal"] : ["etcd"]) {
+    const [from, to] = [`${containerName(host)}:/var/lib/${name}`, join(folder, `${host}.${name}.tar`)];
+    await runCommand("bash", ["-c", 'podman cp "$1" - >"$2"', "save", from, to]);
+  }
+}
 
 export const hostExists = async (host: string): Promise<boolean> =>
   (await runCommand("bash", ["-c", `podman ps --quiet --filter name=^${containerName(host)}$`])).trim() !== "";
@@ -203,16 +203,4 @@ export async function waitForLab(what: string, condition: () => Promise<boolean>
     if (Date.now() > end) throw new Failed(`${what}: not so after ${seconds} s.${failure}`);
     await sleep(500);
   }
-}
-
-/** Waits until every load balancer that has a server for the master reports it in this state. */
-export function waitForBalancerState(host: string, state: "UP" | "DOWN"): Promise<void> {
-  const script = `name=$(awk -v at="$1:" '$1 == "server" && index($3, at) == 1 { print $2 }' /etc/haproxy/haproxy.cfg)
-    [ -n "$name" ] || exit 0
-    echo "show stat" | socat - /var/lib/haproxy/stats | cut -d, -f2,18 | grep -qFx "$name,$2"`;
-  const balancers = Object.keys(everyHost).filter((name) => name.startsWith("lb-"));
-  return waitForLab(`the load balancers have ${host} ${state}`, async () => {
-    for (const balancer of balancers) await runInHost(balancer, script, everyHost[host] ?? "", state);
-    return true;
-  });
 }

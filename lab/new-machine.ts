@@ -1,11 +1,11 @@
 /** Simulates the loss of a master's machine, and its replacement by a new one with the same name and address. */
-import { randomBytes } from "node:crypto";
+import { randomBytes, randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Failed, runCommand } from "../tools/command.ts";
-import { isMasterName, qualifiedName, sshAddress, stateFolder } from "./cluster.ts";
+import { balancerHostsIn, everyHost, isMasterName, qualifiedName, sshAddress, stateFolder } from "./cluster.ts";
 import { labKubectl } from "./health.ts";
-import { removeOneHost, runInHost, startHosts, waitForBalancerState, waitForLab, writeTrees } from "./hosts.ts";
+import { removeOneHost, runInHost, startHosts, waitForLab, writeTrees } from "./hosts.ts";
 import { labApiPort } from "./shapes.ts";
 import { knownHostLine, labHostsSoFar, labKindOf, savedOptions, stackFiles } from "./stack.ts";
 
@@ -15,10 +15,14 @@ export interface FreshLabMachine {
   readonly trustHostKey: () => void;
 }
 
-/** Paths that only openshift-ansible creates. */
+/** Paths that only openshift-ansible or an administrator creates. */
 const absentPaths = [
   "etc/origin",
   "etc/etcd",
+  "etc/ansible",
+  "opt/site",
+  "var/lib/etcd-wal",
+  "var/lib/origin/audit",
   "root/.kube",
   "etc/profile.d/etcdctl.sh",
   "usr/local/bin/master-restart",
@@ -69,6 +73,18 @@ export function waitForNodeState(host: string, state: "ready" | "not ready"): Pr
   });
 }
 
+/** Waits until every load balancer that has a server for the master reports it in this state. */
+export function waitForBalancerState(host: string, state: "UP" | "DOWN"): Promise<void> {
+  const script = `name=$(awk -v at="$1:" '$1 == "server" && index($3, at) == 1 { print $2 }' /etc/haproxy/haproxy.cfg)
+    [ -n "$name" ] || exit 0
+    echo "show stat" | socat - /var/lib/haproxy/stats | cut -d, -f2,18 | grep -qFx "$name,$2"`;
+  const balancers = balancerHostsIn(labHostsSoFar(), savedOptions().shape ?? []).filter((name) => name !== host);
+  return waitForLab(`the load balancers have ${host} ${state}`, async () => {
+    for (const balancer of balancers) await runInHost(balancer, script, everyHost[host] ?? "", state);
+    return true;
+  });
+}
+
 /** Powers the master off permanently. Returns when the load balancers report it DOWN and its Node is not ready. */
 export async function loseMachine(host: string): Promise<void> {
   addressOfMaster(host);
@@ -99,8 +115,10 @@ export async function newMachineFor(host: string): Promise<FreshLabMachine> {
   await writeTrees(trees, labHostsSoFar(), kind);
   const tree = join(trees, host);
   keepOnlyPackages(tree);
-  const machineId = randomBytes(16).toString("hex");
-  writeFileSync(join(tree, "etc/machine-id"), `${machineId}\n`);
+  // A clone keeps the template's machine id.
+  if (kind.shape.includes("aged")) writeFileSync(join(tree, "var/lib/lab/product_uuid"), `${randomUUID()}\n`);
+  else writeFileSync(join(tree, "etc/machine-id"), `${randomBytes(16).toString("hex")}\n`);
+  const machineId = readFileSync(join(tree, "etc/machine-id"), "utf8").trim();
   const key = join(tree, "etc/ssh/ssh_host_ed25519_key");
   rmSync(key);
   await runCommand("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-C", `root@${host}`, "-f", key]);

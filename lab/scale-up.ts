@@ -3,7 +3,8 @@ import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Failed } from "../tools/command.ts";
 import { type LabHosts, everyHost, isMasterName, labHosts, qualifiedName, stateFolder } from "./cluster.ts";
-import { hostExists, runInHost, startHosts, waitForBalancerState, waitForLab, writeTrees } from "./hosts.ts";
+import { hostExists, runInHost, startHosts, waitForLab, writeTrees } from "./hosts.ts";
+import { waitForBalancerState } from "./new-machine.ts";
 import {
   editLabFile,
   knownHostsText,

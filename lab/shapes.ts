@@ -1,4 +1,4 @@
-/** A shape is a variation of the default cluster. It changes what `hosts.sh` writes. Shapes can be combined. */
+/** A shape is a variation of the default cluster. It changes what `hosts.sh` writes. All but `aged` can be combined. */
 import { Failed } from "../tools/command.ts";
 
 export const labShapes = [
@@ -9,6 +9,7 @@ export const labShapes = [
   "etcd-mixed",
   "no-balancer",
   "two-networks",
+  "aged",
 ] as const;
 export type Shape = (typeof labShapes)[number];
 
@@ -21,6 +22,7 @@ export const parseShapes = (text: string): Shape[] =>
       const found = labShapes.find((shape) => shape === part);
       if (found === undefined)
         throw new Failed(`--shape takes ${labShapes.join(", ")}, or several with commas, not ${part}.`);
+      if (found === "aged" && text !== found) throw new Failed("The shape aged cannot be combined with another.");
       return found;
     })
     .toSorted();
@@ -31,5 +33,9 @@ export const etcdHostsFor = (masters: readonly string[], shapes: readonly Shape[
   return shapes.includes("etcd-mixed") ? [...masters.slice(0, 2), "etcd-2"] : [...masters];
 };
 
-/** Returns the API's port on the masters and the load balancers. */
+/** Returns the API's port on the masters. */
 export const labApiPort = (shapes: readonly Shape[]): number => (shapes.includes("port-443") ? 443 : 8443);
+
+/** Returns the API's port on the load balancers. On a master, haproxy cannot have the API server's port. */
+export const labBalancerPort = (shapes: readonly Shape[]): number =>
+  shapes.includes("aged") ? 443 : labApiPort(shapes);

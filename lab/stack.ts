@@ -13,6 +13,7 @@ import { join, resolve } from "node:path";
 import { Failed } from "../tools/command.ts";
 import {
   type LabHosts,
+  balancerHostsIn,
   buildOutputs,
   domain,
   etcdHostsIn,
@@ -136,7 +137,7 @@ export function stackConfig(hosts: LabHosts, shape: readonly Shape[] = []): stri
     const ssh = sshAddress(address, shape);
     return `    ${qualifiedName(host)}: { address: ${address}${ssh === address ? "" : `, sshAddress: ${ssh}`}${more} }\n`;
   };
-  const balancers = shape.includes("no-balancer") ? [] : hostNamesWhere(hosts, (host) => host.startsWith("lb-"));
+  const balancers = shape.includes("no-balancer") ? [] : balancerHostsIn(hosts, shape);
   return `# The lab's stack: delete a line of masters, then \`pulumi preview --diff\`.
 config:
   openshift-masters:ssh:
@@ -185,7 +186,8 @@ export function labInventory(hosts: LabHosts, shape: readonly Shape[] = []): str
     members.length === masters.length && members.every((host) => isMasterName(host))
       ? `master-[0:${masters.length - 1}].${domain}`
       : members.map(qualifiedName).join("\n");
-  const balancers = shape.includes("no-balancer") ? "" : `\n# Specify load balancer hosts\n[lb]\nlb-[0:1].${domain}\n`;
+  const ofBalancers = shape.includes("aged") ? masters.map(qualifiedName).join("\n") : `lb-[0:1].${domain}`;
+  const balancers = shape.includes("no-balancer") ? "" : `\n# Specify load balancer hosts\n[lb]\n${ofBalancers}\n`;
   const each = (more: (host: string) => string) =>
     masters.map((host) => `${qualifiedName(host)}${more(host)}\n`).join("");
   return `# Create an OSEv3 group that contains the masters, nodes, and etcd groups

@@ -182,11 +182,8 @@ export function shellIn(where: string) {
   };
 }
 
-/**
- * Asserts that the project which `init` writes for the lab's inventory can be previewed without edits. Only this
- * machine's route to the hosts is added to that inventory.
- */
-export async function assertInitPreviews(): Promise<void> {
+/** Returns the project that `init` writes for the lab's inventory, plus this machine's route to the hosts. */
+export async function projectFromInit(): Promise<string> {
   const { masters, shape = [] } = savedOptions();
   const where = await folderWithPackage("init");
   const original = readFileSync(stackFiles.inventory, "utf8")
@@ -198,6 +195,12 @@ export async function assertInitPreviews(): Promise<void> {
   const isNamed = shape.includes("short-names") ? reached.filter((line) => !isMasterName(line)) : reached;
   writeFileSync(join(where, "hosts"), `${original}\n[reached]\n${isNamed.join("")}`);
   await runInFolder(where, "npx", "openshift-masters", "init", "--inventory", "hosts", "--yes");
-  const preview = await runInFolder(where, "npx", "openshift-masters", "preview");
+  return where;
+}
+
+/** Asserts that the project which `init` writes can be previewed without edits. */
+export async function assertInitPreviews(): Promise<void> {
+  const { masters } = savedOptions();
+  const preview = await runInFolder(await projectFromInit(), "npx", "openshift-masters", "preview");
   assert.ok(preview.includes(`Adopt ${masters} masters: only backups are taken`), preview);
 }

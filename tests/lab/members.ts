@@ -2,9 +2,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { everyHost, isMasterName, qualifiedName, workFolder } from "../../lab/cluster.ts";
+import { everyHost, isMasterName, labFrontends, qualifiedName, workFolder } from "../../lab/cluster.ts";
 import { describeLoad, startLoad } from "../../lab/load.ts";
-import { labApiPort } from "../../lab/shapes.ts";
 import { savedOptions, stackFiles } from "../../lab/stack.ts";
 import { describeWrites, startWriter } from "../../lab/writer.ts";
 import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
@@ -20,7 +19,7 @@ const loadRates = { fresh: 1000, kept: 800, reads: 4000 };
 const writePauseMs = 250;
 
 /**
- * Runs the work under load. No request through either load balancer may fail, and no acknowledged write to these
+ * Runs the work under load. No request through a load balancer may fail, and no acknowledged write to these
  * members may be lost. The writes are read back from the first member.
  */
 export async function underClientLoad(
@@ -29,8 +28,7 @@ export async function underClientLoad(
   work: () => Promise<unknown>,
 ): Promise<{ requests: number; acknowledged: number }> {
   const addresses = members.map((host) => everyHost[host] ?? "");
-  const port = labApiPort(savedOptions().shape ?? []);
-  const load = await startLoad([`192.168.55.5:${port}`, `192.168.55.6:${port}`], loadRates);
+  const load = await startLoad(labFrontends(savedOptions().shape ?? []), loadRates);
   const writer = startWriter(addresses, 2, writePauseMs);
   const started = Date.now();
   const [done] = await Promise.allSettled([work()]);

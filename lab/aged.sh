@@ -1,11 +1,20 @@
 # Sourced by hosts.sh for the shape `aged`: what years of manual work have changed in a freshly installed host's tree.
 
 aged() {
-  local d=$target/$1
+  local d=$target/$1 o=$target/$1/etc/origin/master pods=$target/$1/etc/origin/node/pods
   echo template | md5sum | cut -d' ' -f1 >"$d/etc/machine-id"
   echo "$LAB_FLOATING lb-0.$domain" >>"$d/etc/hosts"
-  case $1 in master-*) ;; *) return ;; esac
-  local o=$d/etc/origin/master pods=$d/etc/origin/node/pods
+  case $1 in master-*) aged_master "$1" ;; esac
+  # Repairs of the first master that nobody has undone.
+  case $1 in
+    master-0) mkdir "$pods/disabled"; mv "$pods/controller.yaml" "$pods/disabled/" ;;
+    master-2) sed -i "\|- https://master-0.$domain:2379|d" "$o/master-config.yaml" ;;
+    master-3) sed -i '/server  *master0 /s/$/ disabled/' "$d/etc/haproxy/haproxy.cfg" ;;
+    node-0) sed -i "s|https://master-0.$domain:2379,||" "$d/etc/sysconfig/flanneld" ;;
+  esac
+}
+
+aged_master() {
   firmware "$1"
   floating_address "$1"
   etcd_folders

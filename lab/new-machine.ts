@@ -73,9 +73,9 @@ export function waitForNodeState(host: string, state: "ready" | "not ready"): Pr
   });
 }
 
-/** Waits until every load balancer that has a server for the master reports it in this state. */
+/** Waits until every load balancer that has an enabled server for the master reports it in this state. */
 export function waitForBalancerState(host: string, state: "UP" | "DOWN"): Promise<void> {
-  const script = `name=$(awk -v at="$1:" '$1 == "server" && index($3, at) == 1 { print $2 }' /etc/haproxy/haproxy.cfg)
+  const script = `name=$(awk -v at="$1:" '$1 == "server" && index($3, at) == 1 && $NF != "disabled" { print $2 }' /etc/haproxy/haproxy.cfg)
     [ -n "$name" ] || exit 0
     echo "show stat" | socat - /var/lib/haproxy/stats | cut -d, -f2,18 | grep -qFx "$name,$2"`;
   const balancers = balancerHostsIn(labHostsSoFar(), savedOptions().shape ?? []).filter((name) => name !== host);

@@ -140,6 +140,15 @@ describe("haproxy on a master", () => {
     await stack.deleteLine(other).acknowledge("below-three-masters", "even-members").mustUp();
   });
 
+  it("a master whose two lines were deleted returns with both", async () => {
+    const stack = await adopted();
+    await stack.deleteLine(first).acknowledge(`balancer-forgotten:${first}`).mustUp();
+    await stack.putLine(first).putLine(first, {}, "loadBalancers").acknowledge().mustUp();
+    assert.deepEqual(groupsOf(stack, first), ["masters", "etcd", "nodes", "lb"]);
+    assert.deepEqual(poolsWith(stack, first), [first, shared, infra]);
+    await assertNoAction(stack);
+  });
+
   it("deleting only the load balancer's line changes nothing, and is remembered for the next retirement", async () => {
     const stack = (await adopted()).deleteLine(shared, "loadBalancers");
     await assertNoAction(stack);

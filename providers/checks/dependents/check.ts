@@ -66,7 +66,7 @@ function checkHost(name: string, world: World, change: Change, isResumed: boolea
   const hasBegun = hasRetirementBegun(name, world, change, isResumed);
   // A half-drained node can safely stay as it is, whereas finishing its drain would stop the last router.
   const isAlwaysBlocking = ({ code }: Loss): boolean =>
-    lateLosses.includes(code) || (code === "no-host-left" && isLeavingNode(name, change));
+    (lateLosses.includes(code) && !isUndrainable) || (code === "no-host-left" && isLeavingNode(name, change));
   const isRefused = <T extends { readonly loss?: Loss }>(item: T): item is T & { readonly loss: Loss } =>
     item.loss !== undefined &&
     !change.settings.acknowledge.includes(item.loss.risk) &&

@@ -23,7 +23,7 @@ export const claimedAddresses = (facts: KeepalivedFacts | undefined): readonly s
   facts && (facts.active || facts.enabled) ? facts.addresses : [];
 
 /** Prints the unit's state, then `address IP` and `peer IP` lines. An `include` is relative to the including file. */
-export const keepalivedProbe = (config = `${keepalivedFolder}/keepalived.conf`): string => String.raw`
+export const keepalivedShell = (config = `${keepalivedFolder}/keepalived.conf`): string => String.raw`
 with_includes() ( [ "$2" -lt 8 ] || { echo "$1: too many nested includes" >&2; exit 1; }
   sed -e '1s/^\xEF\xBB\xBF//' -e 's/[#!].*//' -e 's/["\r]//g' -- "$1" | { cd -- "$(dirname -- "$1")" || exit
     while read -r word rest || [ -n "$word" ]; do case $word in

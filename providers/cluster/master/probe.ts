@@ -3,7 +3,7 @@ import { quote } from "../../formats/text/quote.ts";
 import { etcdQueries, etcdShell } from "../etcd/shell.ts";
 import { maxFileBytes, withFramedOutput } from "../host/framed-output.ts";
 import { unlessHungShell } from "../host/hanging-parts.ts";
-import { keepalivedProbe } from "../host/keepalived.ts";
+import { keepalivedShell } from "../host/keepalived.ts";
 import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
 import { etcdUnit, extraCaFolders, masterPaths, nodeServiceUnits, staticPodManifests } from "../paths.ts";
 import { caFactsShell } from "./ca-shell.ts";
@@ -57,7 +57,7 @@ export function masterProbe(options: { address: string; backupDirectory: string 
 # a name server that is away must not hold up everything else
 part full-name timeout 2 hostname -f
 part addresses hostname -I
-${keepalivedProbe()}
+${keepalivedShell()}
 file etcd.conf ${masterPaths.etcdConf}
 file master-config ${masterPaths.masterConfig}
 file master.env ${masterPaths.masterEnv}

@@ -140,6 +140,17 @@ describe("a retired master that remains a load balancer", () => {
       assert.deepEqual([clientsAt(9443), clientsAt(8443)], [[], ["kubelet"]]);
     });
 
+  it("it stays a keepalived peer, but another line in that file is reported", () => {
+    const keepalived = { addresses: ["192.168.55.100"], peers: ["192.168.55.21"], active: true, enabled: true };
+    const hosts = { ...world.hosts, [m0]: { ...(world.hosts[m0] ?? assert.fail()), keepalived } };
+    const isReported = (lines: number[]): boolean => {
+      const mention = { leaving: m3, path: "/etc/keepalived/keepalived.conf", lines };
+      const searched = withLeftovers({ ...world, hosts }, change, { [m0]: [mention] });
+      return leftoverFindings(searched, change, resourceChain).some(({ what }) => what === mention.path);
+    };
+    assert.deepEqual([isReported([5]), isReported([5, 20])], [false, true]);
+  });
+
   it("other references get the advice that they may still be valid", () =>
     assert.match(
       adviceOf(findingsOf({ named: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] }), "/etc/hosts"),

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
 import { withFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
-import { keepalivedProbe, parseKeepalived } from "../../../providers/cluster/host/keepalived.ts";
+import { keepalivedShell, parseKeepalived } from "../../../providers/cluster/host/keepalived.ts";
 import { framesOf, parseFramedOutput } from "../../../providers/cluster/host/sections.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
 
@@ -25,7 +25,7 @@ const instance = `vrrp_instance api {
 
 for (const shell of shells) {
   const probe = async (path: string) => {
-    const { stdout } = await host.run(withFramedOutput(keepalivedProbe(path)), shell);
+    const { stdout } = await host.run(withFramedOutput(keepalivedShell(path)), shell);
     assert.doesNotMatch(framesOf(stdout).join(), /12\.34/);
     const sections = parseFramedOutput(stdout);
     return { ...parseKeepalived(sections), ...sections.notChecked };

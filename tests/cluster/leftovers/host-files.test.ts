@@ -92,6 +92,16 @@ describe("the search of a host's files", () => {
     assert.doesNotMatch(decodeProbeOutput(stdout), new RegExp(secret));
   });
 
+  it("resolves the URLs in master-config.yaml, even if one lookup times out", async () => {
+    host.fake("getent", 'case $2 in slow.*) exit 124 ;; esac; echo "192.168.55.100 STREAM"');
+    const config = `# masterURL: https://old.example.com\r\nmasterPublicURL: "https://console.example.com"\r\noauthConfig:\r\n  masterURL: https://slow.example.com\r\n`;
+    host.file("public/etc/origin/master/master-config.yaml", config);
+    const { stdout } = await host.run(hostLeftoversScript(patterns, host.at("public")));
+    assert.deepEqual(parseHostLeftovers(stdout, [m3, m4]).api, [
+      { name: "console.example.com", addresses: ["192.168.55.100"] },
+    ]);
+  });
+
   it("finds nothing on a host that has none of the files", async () => {
     const { stdout } = await host.run(hostLeftoversScript(patterns, host.at("nothing")));
     assert.deepEqual(parseHostLeftovers(stdout, [m3, m4]), { named: [], unread: [], cut: "" });

@@ -111,6 +111,8 @@ it("reads files that will be restored from the archive, following its links, and
   const [inArchive, onHost] = ["/etc/origin/master", fakeHost.file("own.key", "the host's")];
   fakeHost.file("tree/etc/origin/real/dated.pem", first.key + first.certificate);
   fakeHost.file("tree/etc/origin/master/a.key", "archived\r\n");
+  const keys = "resources: [{ resources: [secrets], providers: [aescbc: { keys: [{ name: k, secret: c2U= }] }] }]";
+  const keyFiles = [`${inArchive}/keys.yaml`, fakeHost.file(`tree${inArchive}/keys.yaml`, keys)];
   const archive = fakeHost.at("m-20260101-000000-abcdef.tar.gz");
   const pack = `ln a.key b.key; ln -s ../real linked; ln -s linked/dated.pem current.pem; ln -s loop loop
 cd ../../..; tar --sort=name -czf ${archive} etc/origin`;
@@ -131,6 +133,14 @@ cd ../../..; tar --sort=name -czf ${archive} etc/origin`;
   const [archived, own] = ["archived", "the host's"].map((text) => hashOfSecret(Buffer.from(text)));
   assert.deepEqual(whole.hashes, { [a]: archived, [b]: archived, [onHost]: own });
   assert.equal(whole.certificates[current]?.[0]?.subject, "CN=one");
+  const { entries: found = {} } = await profileOf({
+    secrets: keyFiles,
+    keyFiles,
+    restored: { archive, paths: ["/etc/origin"] },
+  });
+  const [fromArchive, fromHost] = keyFiles.map((path) => found[path]);
+  assert.equal(fromArchive?.[0]?.name, "k");
+  assert.deepEqual(fromArchive, fromHost);
   const partial = await profileOf({ ...query, restored: { archive, paths: [b] } });
   assert.deepEqual(partial.hashes, { [b]: archived, [onHost]: own });
 });

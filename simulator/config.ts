@@ -2,7 +2,7 @@
 import { machineConfirmation } from "../providers/formats/machines.ts";
 import type { SettingsInput } from "../providers/formats/settings.ts";
 import type { Cluster } from "./model/cluster.ts";
-import { type Machine, idsOf } from "./model/machine.ts";
+import { type Machine, machineIdsOf } from "./model/machine.ts";
 
 export interface HostEntry {
   address: string;
@@ -58,7 +58,7 @@ export function configFor(cluster: Cluster): StackConfig {
 
 /** Returns the risk that must be acknowledged to restore a master on this new machine. */
 export const newMachineRisk = (machine: Machine): string =>
-  `machine-changed:${machine.name}:${machineConfirmation(idsOf(machine))}`;
+  `machine-changed:${machine.name}:${machineConfirmation(machineIdsOf(machine))}`;
 
 /** The risks of going below three etcd members, or to an even number of members. */
 export const smallClusterRisks: readonly string[] = ["below-three-masters", "even-members"];

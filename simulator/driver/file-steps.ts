@@ -14,7 +14,7 @@ import { retirementRecord } from "../../providers/resources/retirement-report/re
 import { backupRecordOf, completeArchivesOf, pruneArchives, restoreArchive, takeBackup } from "../model/archives.ts";
 import type { Archive } from "../model/cluster.ts";
 import { authorityOf } from "../model/install.ts";
-import { idsOf, textOf } from "../model/machine.ts";
+import { machineIdsOf, textOf } from "../model/machine.ts";
 import { credentialFactsOn, reachableAt, sshTimeoutMessage } from "./probes.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
 
@@ -79,7 +79,9 @@ export const fileSteps: SimulatedSteps<
   // master-config.yaml represents all credentials. It is destroyed only if an archive contains it.
   "destroy-credentials": (scope, { host }) => {
     const machine = scope.connect(host);
-    if (completeArchivesOf(scope.cluster, host).some((archive) => isSameMachine(idsOf(machine), archive.machine)))
+    if (
+      completeArchivesOf(scope.cluster, host).some((archive) => isSameMachine(machineIdsOf(machine), archive.machine))
+    )
       machine.files = filterKeys(machine.files, (path) => path !== masterPaths.masterConfig);
   },
   "restore-credentials": (scope, { host, archive, paths }) => {
@@ -88,7 +90,7 @@ export const fileSteps: SimulatedSteps<
   },
   "restore-master": (scope, { host, archive }) => {
     const machine = scope.connect(host);
-    if (!isSameMachine(idsOf(machine), returningHosts(scope.context.change)[host]?.machine))
+    if (!isSameMachine(machineIdsOf(machine), returningHosts(scope.context.change)[host]?.machine))
       throw new Refusal("restore-other-machine", {
         summary: `${host} is a different machine now, so no files were restored.`,
         details: `Its machine id is ${machine.id}.`,

@@ -38,7 +38,7 @@ import {
   sdnFactsOf,
 } from "../model/facts.ts";
 import { apiNameFacts, withKeepalivedFacts } from "../model/floating-address.ts";
-import { type Machine, idsOf, isStarted, textOf } from "../model/machine.ts";
+import { type Machine, machineIdsOf, isStarted, textOf } from "../model/machine.ts";
 import { fileFacts } from "../model/parsed.ts";
 import { fitnessFactsOf } from "../model/sickness.ts";
 import { nodeLabels, podsOn } from "../model/workloads.ts";
@@ -134,7 +134,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
     "address" in host
       ? orUnknown(onHost(cluster, host as Host, (machine) => fitnessFactsOf(machine, query)))
       : Promise.resolve(fitnessFactsOf(undefined, query)),
-  machine: (host) => onHost(cluster, host, (machine) => ({ ...idsOf(machine), hostname: machine.name })),
+  machine: (host) => onHost(cluster, host, (machine) => ({ ...machineIdsOf(machine), hostname: machine.name })),
   credentials: (host, table) => onHost(cluster, host, (machine) => credentialFactsOn(machine, table)),
   hostsFile: (host) =>
     onHost(cluster, host, (machine) => {

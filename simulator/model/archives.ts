@@ -6,7 +6,7 @@ import { masterPaths } from "../../providers/cluster/paths.ts";
 import { type BackupKind, backupLocation } from "../../providers/formats/backup-names.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import type { Archive, Cluster } from "./cluster.ts";
-import { type Machine, copyFiles, idsOf, nodeUnit } from "./machine.ts";
+import { type Machine, copyFiles, machineIdsOf, nodeUnit } from "./machine.ts";
 
 export interface BackupRequest {
   readonly kind: BackupKind;
@@ -22,7 +22,7 @@ export function takeBackup(cluster: Cluster, machine: Machine, { kind, host, fol
   const { path } = backupLocation(kind, host, { directory: folder, date: set.slice(0, 8), run: set.slice(9) });
   const takenAt = new Date(cluster.tick() * 1000).toISOString();
   const content = copyFiles(machine);
-  const archive = { kind, host, set, archive: path, verified: true, takenAt, machine: idsOf(machine), content };
+  const archive = { kind, host, set, archive: path, verified: true, takenAt, machine: machineIdsOf(machine), content };
   cluster.archives = [archive, ...cluster.archives.filter((other) => other.archive !== path)];
   return archive;
 }

@@ -132,7 +132,7 @@ export const peerUrlOf = ({ address }: Pick<Machine, "address">): string => `htt
 
 export const textOf = (machine: MachineFiles, path: string): string => machine.files[path]?.text ?? "";
 
-export const idsOf = ({ id, uuid }: Machine): MachineIdentity => machineOf(id, uuid);
+export const machineIdsOf = ({ id, uuid }: Machine): MachineIdentity => machineOf(id, uuid);
 
 export const encryptionFile = "/etc/origin/master/encryption-config.yaml";
 

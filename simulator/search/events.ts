@@ -223,6 +223,14 @@ export const storyEvents = {
       stack.deleteLine(name);
     }),
   ],
+  "a master dies, another machine gets its address, and its line is deleted": [
+    1,
+    hostEvent(spareMasters, ({ stack }, name) => {
+      stack.cluster.addMachine(`wiki-${stack.cluster.serial}.example.com`, stack.cluster.machine(name).address);
+      stack.cluster.settle();
+      stack.deleteLine(name);
+    }),
+  ],
   "a master gets sick": [5, hostEvent(spareMasters, pickSickness)],
   "a master gets sick, and its line is deleted": [
     5,

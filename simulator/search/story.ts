@@ -7,10 +7,11 @@ import type { Stop } from "../interruption.ts";
 import { followAdvice } from "../invariants/advice.ts";
 import { announcesSecondRun, checkNothingLeft, checkRetryHelps } from "../invariants/second-run.ts";
 import { type Violation, describeViolation } from "../invariants/violation.ts";
+import { ageCluster } from "../model/aged.ts";
 import { type ClusterShape, site } from "../model/install.ts";
 import { shortName } from "../model/texts.ts";
-import { adoptedStack } from "../prepared-stacks.ts";
-import type { Run, Stack, UpOptions } from "../stack.ts";
+import { preparedOnce } from "../prepared-stacks.ts";
+import { type Run, Stack, type UpOptions } from "../stack.ts";
 import { type EventContext, type EventName, storyEvents } from "./events.ts";
 import { type HostFailure, hostFailures } from "./failures.ts";
 
@@ -21,6 +22,7 @@ export const storyShapes = {
   "4 masters with /etc/hosts": { hostsFiles: true },
   "4 masters, etcd on 3 hosts of its own": { members: [0, 1, 2].map(site.etcd) },
   "4 masters, etcd on 2 of them and 1 other host": { members: [site.master(0), site.master(1), site.etcd(2)] },
+  "4 aged masters": { clones: true },
 } as const satisfies Record<string, ClusterShape>;
 
 export interface StoryEvent {
@@ -55,14 +57,21 @@ export interface StoryResult {
 }
 
 const startingStack = (shape: Story["shape"]): Promise<Stack> =>
-  adoptedStack(
-    { ...storyShapes[shape], nodes: 2 },
-    {
-      retireNodes: true,
-      acknowledge: [...smallClusterRisks],
-      ...("hostsFiles" in storyShapes[shape] && { etcHosts: "clean" }),
-    },
-  );
+  preparedOnce(`a story on ${shape}`, async () => {
+    const stack = await Stack.adopt(
+      { ...storyShapes[shape], nodes: 2 },
+      {
+        retireNodes: true,
+        acknowledge: [...smallClusterRisks],
+        ...("hostsFiles" in storyShapes[shape] && { etcHosts: "clean" }),
+      },
+    );
+    if (shape === "4 aged masters") {
+      ageCluster(stack.cluster);
+      stack.nightlyBackup();
+    }
+    return stack;
+  });
 
 function describeRun({ refusal, error, plan, stoppedAt }: Run, { stop, targets }: UpOptions): string {
   const command = targets === undefined ? "up" : `up --target ${targets.join()}`;

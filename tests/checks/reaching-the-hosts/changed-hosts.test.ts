@@ -33,7 +33,7 @@ const known = identitiesToKeep(world, noChange, lastUpWith({}));
 const other = "0123456789abcdef0123456789abcdef";
 /** The creation time of every Node in the test cluster. */
 const node = "1698832800";
-const machineOf = (state: World, n: number): string => {
+const machineIdOf = (state: World, n: number): string => {
   const facts = state.hosts[master(n)];
   return isReachable(facts) ? facts.identity.machineId : "";
 };
@@ -50,7 +50,7 @@ const refusals = (state: World, requested: Change, was: KnownIdentities = known)
 
 describe("the stored identities", () => {
   it("have the machine ids of masters and load balancers, and the members and Nodes of masters", () => {
-    assert.deepEqual(known[master(1)], { machine: machineOf(world, 1), member: memberIdOf(1), node });
+    assert.deepEqual(known[master(1)], { machine: machineIdOf(world, 1), member: memberIdOf(1), node });
     assert.match(known[lb0]?.machine?.machineId ?? "", /^[0-9a-f]{32}$/);
     assert.deepEqual(Object.keys(known).length, 6);
   });
@@ -127,7 +127,7 @@ describe("a different host at a known address", () => {
   ] as const)
     it(`another machine is refused: ${what}`, () =>
       assert.deepEqual(refusals(reinstalled(1), requested), [
-        `master-1.example.com (192.168.55.12) is a different machine now. Its machine id is ${other}, but the last run saw ${machineOf(world, 1)}. ` +
+        `master-1.example.com (192.168.55.12) is a different machine now. Its machine id is ${other}, but the last run saw ${machineIdOf(world, 1)}. ` +
           "If its address in the stack configuration is wrong, correct it. If you reinstalled the host, acknowledge `machine-changed:master-1.example.com`. You can remove the acknowledgement after the next successful run.",
       ]));
   it("another machine is also refused for the leaving master and for a load balancer", () => {

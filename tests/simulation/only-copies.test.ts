@@ -49,6 +49,11 @@ describe("a floating address", () => {
     assert.match(oneLineOf((await stack.mustUp()).plan), /keepalived standby.*systemctl stop keepalived/);
     const action = (await stack.report()).actions.find(({ title }) => title.includes("keepalived"));
     assert.deepEqual(action?.on, [m3]);
+    const unread = await stack.report([], (simulated) => ({
+      master: (host, ...rest) =>
+        host.name === m3 ? Promise.resolve({ unreachable: "denied" }) : simulated.master(host, ...rest),
+    }));
+    assert.match(JSON.stringify(unread), /Could not check whether keepalived runs/);
   });
 
   it("is refused if it arrives in the middle of the retirement", async () => {

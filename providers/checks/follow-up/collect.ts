@@ -109,7 +109,7 @@ async function checkFormerHost(
       )
     : (clusterState ?? (await probe()));
   const isIdleMaster = state.is === "checked" && !isReused && !keepsRole && retiredAs(name, change) === "master";
-  const facts = isIdleMaster ? await context.session.hosts({ [name]: removal.address }) : {};
+  const facts = isIdleMaster ? (await context.session.hosts({ [name]: removal.address }))[name] : undefined;
   return {
     name,
     retiredRole: retiredAs(name, change),
@@ -118,7 +118,7 @@ async function checkFormerHost(
     keepsRole: isReused ? state.is === "checked" : keepsRole,
     isReused,
     dataDescriptions: storedData.map(({ relation }) => relation),
-    floatingAddresses: claimedAddresses(ifReachable(facts[name])?.keepalived),
+    floatingAddresses: isReachable(facts) ? claimedAddresses(facts.keepalived) : (facts ?? []),
   };
 }
 

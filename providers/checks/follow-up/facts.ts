@@ -3,6 +3,7 @@ import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import type { RetiredRole } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import type { Removal } from "../../engine/ledger/ledger.ts";
+import type { Unreachable } from "../../formats/facts.ts";
 import type { FileVerdicts } from "../hosts-file/verdicts.ts";
 
 export type FormerHostState =
@@ -31,7 +32,7 @@ export interface FormerHost {
   readonly isReused: boolean;
   readonly dataDescriptions: readonly string[];
   /** The addresses that keepalived can still move to a retired master. */
-  readonly floatingAddresses?: readonly string[];
+  readonly floatingAddresses?: readonly string[] | Unreachable;
 }
 
 export interface ReferenceSearch {

@@ -37,6 +37,10 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
 }
 
 function keepalivedActions({ name, floatingAddresses = [] }: FormerHost): FollowUpAction[] {
+  if ("unreachable" in floatingAddresses) {
+    const cause = `Could not check whether keepalived runs on ${name}. Cause: ${escapeAsOneLine(floatingAddresses.unreachable)}`;
+    return [newAction("check-again", "Check the retired host again", { retired: [name], details: [cause] })];
+  }
   if (floatingAddresses.length === 0) return [];
   const details = [
     `${name} holds or could take ${floatingAddresses.join(", ")}. First check that keepalived runs on a remaining host.`,

@@ -52,7 +52,7 @@ export const etcdSteps: SimulatedSteps<
       });
     // Renaming any other folder leaves the old data in place.
     const setting = (key: string): string | undefined =>
-      new RegExp(`^${key}=(.+?)/?$`, "m").exec(textOf(machine, masterPaths.etcdConf))?.[1];
+      [...textOf(machine, masterPaths.etcdConf).matchAll(new RegExp(`^${key}=(.+?)/?$`, "gm"))].at(-1)?.[1];
     if (folders.data !== setting("ETCD_DATA_DIR") || folders.wal !== setting("ETCD_WAL_DIR")) return;
     machine.etcdData = undefined;
     if (machine.sickness === "etcd-damaged") cureMachine(scope.cluster, machine);

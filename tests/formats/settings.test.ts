@@ -427,7 +427,7 @@ describe("the refusal", () => {
 
   it("truncates a long value", () => {
     const [line = ""] = problemsOf(withKey("acknowledge", ["x".repeat(1000)]));
-    assert.ok(line.length < 600, line);
+    assert.doesNotMatch(line, /x{100}/);
     assert.match(line, /…$/);
   });
 });

@@ -201,6 +201,16 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       return stack;
     },
   },
+  "a returning master has new hardware": {
+    codes: ["restore-other-machine"],
+    risks: ["machine-changed"],
+    provoke: async () => {
+      const [stack, { name, address }] = [await adoptedStack({ clones: true }), site.master(3)];
+      await quickUp(stack.deleteLine(name));
+      stack.cluster.machine(name).uuid = "4c4c4544-0042-3510-8054-b4c04f4e3332";
+      return stack.putLine(name, { address });
+    },
+  },
   "an earlier release was killed in a return": {
     codes: ["operation-unclear"],
     risks: ["resume"],

@@ -5,7 +5,7 @@ import { masterPaths } from "../../providers/cluster/paths.ts";
 import type { Cluster } from "./cluster.ts";
 import { type Machine, componentPorts } from "./machine.ts";
 
-export const floatingAddress = "192.168.55.250";
+export const virtualAddress = "192.168.55.250";
 const apiName = "api.example.com";
 
 /** @param port the port in the API's URL: that of the API servers, or that of a haproxy on the masters */
@@ -28,11 +28,11 @@ export function releaseAddress(cluster: Cluster, { keepalived }: Machine, remain
 export function withKeepalivedFacts(cluster: Cluster, machine: Machine, facts: MasterFacts): MasterFacts {
   if (machine.keepalived === undefined) return facts;
   const { isRunning } = machine.keepalived;
-  const addresses = [machine.address, ...(addressHolder(cluster) === machine ? [floatingAddress] : [])];
+  const addresses = [machine.address, ...(addressHolder(cluster) === machine ? [virtualAddress] : [])];
   return {
     ...facts,
     identity: { ...facts.identity, addresses },
-    keepalived: { addresses: [floatingAddress], peers: [], active: isRunning, enabled: isRunning },
+    keepalived: { addresses: [virtualAddress], peers: [], active: isRunning, enabled: isRunning },
   };
 }
 
@@ -40,7 +40,7 @@ export function apiNameFacts({ machines }: Cluster): Pick<HostLeftovers, "api" |
   const port = machines.find(({ keepalived }) => keepalived)?.keepalived?.port;
   if (port === undefined) return {};
   return {
-    api: [{ name: apiName, addresses: [floatingAddress] }],
+    api: [{ name: apiName, addresses: [virtualAddress] }],
     kubeconfigs: [
       { path: masterPaths.nodeKubeconfig, cluster: "api", server: `https://${apiName}:${port}`, lines: [5] },
     ],

@@ -13,7 +13,7 @@ import { assertSucceeded, eventually, memberIdsByHost, outputOn, runScriptOn } f
 
 const first = "master-0";
 const remaining = ["master-1", "master-2", "master-3"];
-const masters = [first, ...remaining];
+const allMasters = [first, ...remaining];
 const keysFile = "/etc/origin/master/encryption-config.yaml";
 const credentials = [
   keysFile,
@@ -92,7 +92,7 @@ test("the clones are adopted as `init` declares them", async () => {
 
 test("a backup has the configured files but no audit log, and passes its drill", async () => {
   await runTool("backup");
-  for (const host of masters) {
+  for (const host of allMasters) {
     const archives = globSync(join(project, "backups", qualifiedName(host), "**/*.tar.gz"));
     const paths = (await Promise.all(archives.map((path) => runInFolder(project, "tar", "-tf", path)))).join("");
     assert.match(paths, /opt\/site\/ldap-password/);
@@ -151,7 +151,7 @@ test("the restore returns it to how it was", async () => {
   await underClientLoad("the first master is restored", remaining, async () => (output = await runTool("up --yes")));
   assert.match(output, /master-0\.example\.com is restored/);
   assert.deepEqual(await clusterState(), original.state);
-  assert.deepEqual([...(await memberIdsByHost(first)).keys()], masters);
+  assert.deepEqual([...(await memberIdsByHost(first)).keys()], allMasters);
   const openFiles = await runAsRoot(first, "ls -l /proc/$(pidof etcd)/fd");
   assert.match(openFiles, / \/var\/lib\/etcd\/restored\/member\/snap\/db$/m);
   assert.match(openFiles, / \/var\/lib\/etcd-wal\/wal\/\S+\.wal$/m);

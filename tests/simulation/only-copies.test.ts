@@ -8,7 +8,7 @@ import { killAt } from "../../simulator/interruption.ts";
 import { applyRemedy } from "../../simulator/invariants/advice.ts";
 import { classOf } from "../../simulator/invariants/violation.ts";
 import { addEncryptionKeys, addUser } from "../../simulator/model/encryption.ts";
-import { addressHolder, floatingAddress, installKeepalived } from "../../simulator/model/floating-address.ts";
+import { addressHolder, virtualAddress, installKeepalived } from "../../simulator/model/floating-address.ts";
 import { installCluster, installHaproxy } from "../../simulator/model/install.ts";
 import { haproxyCfg } from "../../simulator/model/texts.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
@@ -64,10 +64,10 @@ describe("a floating address", () => {
   });
 
   for (const [title, host, addresses, expected] of [
-    ["is the only one of the public name", "Console.example.com", [floatingAddress], "with a risk"],
-    ["is the public URL itself", floatingAddress, [], "with a risk"],
+    ["is the only one of the public name", "Console.example.com", [virtualAddress], "with a risk"],
+    ["is the public URL itself", virtualAddress, [], "with a risk"],
     ["may be that of a name that does not resolve", "unknown.example.com", [], "with a risk"],
-    ["is one of several", "console.example.com", [floatingAddress, "192.168.55.251"], "yes"],
+    ["is one of several", "console.example.com", [virtualAddress, "192.168.55.251"], "yes"],
     ["is not the API's", "console.example.com", ["192.168.55.251"], "yes"],
   ] as const)
     it(`that ${title} can retire: ${expected}`, async () => {
@@ -113,13 +113,13 @@ describe("a floating address", () => {
         cluster: async (...query) => {
           const facts = await simulated.cluster(...query);
           if (!isReachable(facts)) return facts;
-          const addresses = [floatingAddress, "10.9.9.9"];
+          const addresses = [virtualAddress, "10.9.9.9"];
           return { ...facts, nodes: facts.nodes.map((node) => (node.name === m0 ? { ...node, addresses } : node)) };
         },
       }),
     });
     const state = JSON.stringify(stack.state);
-    assert.deepEqual([state.includes("10.9.9.9"), state.includes(floatingAddress)], [true, false]);
+    assert.deepEqual([state.includes("10.9.9.9"), state.includes(virtualAddress)], [true, false]);
   });
 });
 

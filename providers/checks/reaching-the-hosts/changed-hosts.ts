@@ -10,7 +10,7 @@ import {
   returningHosts,
   stayingHosts,
 } from "../../engine/model/change-hosts.ts";
-import type { PreflightCheck, PreflightResult } from "../../engine/model/check-result.ts";
+import { type PreflightCheck, type PreflightResult, capitalizeReason } from "../../engine/model/check-result.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isCloneOf, machineConfirmation } from "../../formats/machines.ts";
 import { hasRole } from "../../formats/roles.ts";
@@ -110,7 +110,7 @@ function compareIdentity(compared: ComparedIdentity, change: Change, { acknowled
   const { name, what: idKind, seen } = compared;
   const difference = describeIdChange(compared);
   if (difference === undefined) return [];
-  const details = `Since the last run, ${difference}.`;
+  const details = `${capitalizeReason(difference)}, which the last run saw.`;
   // A master that only leaves etcd stays in the cluster, so a change of its machine id can be acknowledged.
   const isHostLeaving =
     idKind === "machine" ? retiringHosts(change).includes(name) : leavesAs(name, change, "master", "etcd");

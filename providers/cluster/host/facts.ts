@@ -3,7 +3,7 @@ import { mayBeSameHost } from "../../formats/addresses.ts";
 import { type MachineIdentity, machineOf } from "../../formats/machines.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { type UnitProperties, parseUnitProperties } from "../../formats/unit-properties.ts";
-import { type Sections, printedBy } from "./sections.ts";
+import type { Sections } from "./sections.ts";
 
 export interface IdentityFacts extends MachineIdentity {
   readonly hostname: string;
@@ -36,11 +36,11 @@ export interface Readiness {
   readonly seen: string;
 }
 
-/** A system UUID that cannot be read stays unknown, so the machine is not confirmed as one that had a UUID. */
-export const parseMachine = (sections: Sections): Omit<IdentityFacts, "time"> => ({
-  ...machineOf(sections.text("machine-id"), printedBy(sections.get("system-uuid"))),
-  hostname: sections.trimmed("hostname"),
-});
+/** Only the machine id is required. `whyNotSameMachine` decides what it means that another fact is unknown. */
+export function parseMachine(sections: Sections): MachineIdentity {
+  const ifRead = (name: string) => (sections.get(name).state === "present" ? sections.trimmed(name) : undefined);
+  return { ...machineOf(sections.text("machine-id"), ifRead("system-uuid")), hostname: ifRead("hostname") };
+}
 
 export function parseMachineLine(stdout: string): MachineIdentity {
   const [, machineId = "", uuid] = /^machine ([0-9a-f]{0,64})\r?(?: (.*))?$/m.exec(stdout) ?? [];
@@ -49,6 +49,7 @@ export function parseMachineLine(stdout: string): MachineIdentity {
 
 export const parseIdentity = (sections: Sections): IdentityFacts => ({
   ...parseMachine(sections),
+  hostname: sections.trimmed("hostname"),
   time: sections.number("time"),
 });
 

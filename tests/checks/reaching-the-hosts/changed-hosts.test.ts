@@ -50,7 +50,7 @@ const refusals = (state: World, requested: Change, was: KnownIdentities = known)
 
 describe("the stored identities", () => {
   it("have the machine ids of masters and load balancers, and the members and Nodes of masters", () => {
-    assert.deepEqual(known[master(1)], { machine: machineIdOf(world, 1), member: memberIdOf(1), node });
+    assert.deepEqual(known[master(1)], { machine: { machineId: machineIdOf(world, 1) }, member: memberIdOf(1), node });
     assert.match(known[lb0]?.machine?.machineId ?? "", /^[0-9a-f]{32}$/);
     assert.deepEqual(Object.keys(known).length, 6);
   });
@@ -66,7 +66,7 @@ describe("the stored identities", () => {
     assert.deepEqual(identitiesToKeep(reinstalled(1), noChange, lastUpWith(known)), known);
     const risk = withRisks(noChange, `machine-changed:${master(1)}`);
     assert.deepEqual(identitiesToKeep(reinstalled(1), risk, lastUpWith(known))[master(1)], {
-      machine: other,
+      machine: { machineId: other },
       member: memberIdOf(1),
       node,
     });
@@ -127,7 +127,7 @@ describe("a different host at a known address", () => {
   ] as const)
     it(`another machine is refused: ${what}`, () =>
       assert.deepEqual(refusals(reinstalled(1), requested), [
-        `master-1.example.com (192.168.55.12) is a different machine now. Its machine id is ${other}, but the last run saw ${machineIdOf(world, 1)}. ` +
+        `master-1.example.com (192.168.55.12) is a different machine now. Its machine id is ${other} instead of ${machineIdOf(world, 1)}, which the last run saw. ` +
           "If its address in the stack configuration is wrong, correct it. If you reinstalled the host, acknowledge `machine-changed:master-1.example.com`. You can remove the acknowledgement after the next successful run.",
       ]));
   it("another machine is also refused for the leaving master and for a load balancer", () => {
@@ -149,7 +149,7 @@ describe("a different host at a known address", () => {
 
   it("another etcd member is refused if a master leaves", () =>
     assert.deepEqual(refusals(replaced(1), change), [
-      `The etcd member on master-1.example.com (192.168.55.12) has been replaced. Its member id is 1122334455667788, but the last run saw ${memberIdOf(1)}. ` +
+      `The etcd member on master-1.example.com (192.168.55.12) has been replaced. Its member id is 1122334455667788 instead of ${memberIdOf(1)}, which the last run saw. ` +
         "If you did not expect this, find out who replaced the member. If it was replaced on purpose, acknowledge `member-changed:master-1.example.com`. You can remove the acknowledgement after the next successful run.",
     ]));
   it("another etcd member gets a note in every run in which no host leaves", () => {
@@ -209,7 +209,7 @@ describe("an acknowledgement left from the last `up`", () => {
   it("keeps accepting a machine if it includes that machine's id", () => {
     const accepting = withRisks(noChange, risk, `${risk}:01234567`);
     assert.deepEqual(refusalsWith(reinstalled(1), risk, `${risk}:01234567`), []);
-    assert.equal(identitiesToKeep(reinstalled(1), accepting, lastUp)[master(1)]?.machine, other);
+    assert.equal(identitiesToKeep(reinstalled(1), accepting, lastUp)[master(1)]?.machine?.machineId, other);
     assert.equal(refusalsWith(reinstalled(1), `${risk}:76543210`).length, 1);
   });
   it("has no effect for a leaving master", () => {
@@ -222,7 +222,10 @@ describe("an acknowledgement left from the last `up`", () => {
   it("is not needed for a master that is declared again, because the stored identity is the retired one's", () => {
     const before = mastersOf(3);
     assert.deepEqual(checkChangedHosts(reinstalled(3), noChange, { ...lastUpWith(known), before }).refusals, []);
-    assert.equal(identitiesToKeep(reinstalled(3), noChange, { ...lastUpWith(known), before })[m3]?.machine, other);
+    assert.equal(
+      identitiesToKeep(reinstalled(3), noChange, { ...lastUpWith(known), before })[m3]?.machine?.machineId,
+      other,
+    );
   });
 });
 

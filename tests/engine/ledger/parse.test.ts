@@ -114,16 +114,16 @@ describe("the keys of an older state", () => {
     const identity = { machine: "cc", member: "c1", node: "100" };
     const node = { address: "10.0.1.1", node: "ip-10-0-1-1", created: 200, machine: "dd" };
     const { hosts } = parse({ known: { c: { ...identity, left: "300" } }, retired, knownNodes: { n: node } });
-    assert.deepEqual(hosts["c"]?.identity, identity);
+    assert.deepEqual(hosts["c"]?.identity, { ...identity, machine: { machineId: "cc" } });
     assert.equal(hosts["c"].operations?.master?.direction === "out" && hosts["c"].operations.master.left, "300");
-    assert.deepEqual(hosts["n"], { node });
+    assert.deepEqual(hosts["n"], { node: { ...node, machine: { machineId: "dd" } } });
   });
 
   it("drop the member id of a master that is being replaced, because it may be the old machine's", () => {
     const known = { b: { machine: "bb", member: "b1" } };
     const identityWith = (more: object) => parse({ known, begunReturns: { b: { ...returning, ...more } } }).hosts["b"];
-    assert.deepEqual(identityWith({ anew: true })?.identity, { machine: "bb" });
-    assert.deepEqual(identityWith({})?.identity, known.b);
+    assert.deepEqual(identityWith({ anew: true })?.identity, { machine: { machineId: "bb" } });
+    assert.deepEqual(identityWith({})?.identity, { machine: { machineId: "bb" }, member: "b1" });
   });
 
   const damaged = {

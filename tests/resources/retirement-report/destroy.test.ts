@@ -339,7 +339,7 @@ describe("nothing is destroyed", () => {
     [
       "it is another machine",
       retiredChange,
-      /a different machine now answers at the address of master-3/,
+      /a different machine may now answer at the address of master-3/,
       { lastUpIdentities: { [name]: { machine: machineOf("ab") } } },
     ],
     [

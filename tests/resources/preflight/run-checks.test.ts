@@ -420,7 +420,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     const identity = { hostname: "x", machineId: "feed", time: 0 };
     const state = withMaster(withMaster(world, master(1), { identity }), master(2), { identity });
     assertRefusals(refusals(state, change), [
-      /^master-1\.example\.com and master-2\.example\.com are the same machine\. Both report the machine id feed, so one of the two addresses is wrong/,
+      /^master-1\.example\.com and master-2\.example\.com are the same machine\. Both report the machine id feed, .* Correct the wrong address/,
     ]);
   });
   it("refuses if a remaining host and the leaving host are the same machine", () => {
@@ -596,11 +596,9 @@ describe("changes to the list of masters", () => {
     const { world, change } = removalPlanOf(4, [0]);
     assert.deepEqual(refusals(withMaster(world, master(1), { authority: holdsAll }), change, mastersOf(3)), []);
   });
-  it("refuses to change the address of a master", () => {
+  it("accepts a master's new address that the cluster confirms", () => {
     const { world, change } = removalPlanOf(4, []);
-    assertRefusals(refusals(world, change, { ...four, [master(1)]: "192.168.55.99" }), [
-      /^The address of master-1\.example\.com was changed .* It was 192\.168\.55\.99 at the last run, and is now 192\.168\.55\.12\./,
-    ]);
+    assertRefusals(refusals(world, change, { ...four, [master(1)]: "192.168.55.99" }), []);
   });
   it("for an address that the cluster does not know, only the list of masters is checked", () => {
     const { world, change } = removalPlanOf(4, []);

@@ -25,9 +25,7 @@ import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, KnownIdentities, World } from "../../../providers/engine/model/world.ts";
 import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
-import { parentFolder } from "../../../providers/formats/host-paths.ts";
 import { machineOf, systemUuidPath } from "../../../providers/formats/machines.ts";
-import { sh } from "../../../providers/formats/text/quote.ts";
 import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
@@ -213,7 +211,7 @@ describe("on the host", () => {
       const onMachine = async (expected: string, toDestroy: typeof files) =>
         (await host.run(destroyFilesScript(machineOf(machine, expected), toDestroy, root()), shell)).code;
       assert.equal(await onMachine(uuid, files), 3);
-      await host.run(sh`mkdir -p ${parentFolder(root() + systemUuidPath)} && echo ${uuid} >${root() + systemUuidPath}`);
+      host.file(root() + systemUuidPath, `${uuid}\n`);
       assert.deepEqual([await onMachine(uuid.replace("3332", "3333"), files), await onMachine(uuid, [])], [3, 0]);
       const changed = files.map(({ path }) => ({ path, sha256: sha256("before") }));
       assert.deepEqual(await host.run(destroyFilesScript(machineOf(machine), changed, root()), shell), {

@@ -1,11 +1,10 @@
 /** Verifies that a host's backup and CAs are safe before its member is removed, whatever the earlier steps reported. */
 import { lacksEtcdFiles, lacksMasterFiles } from "../../backup/in-service.ts";
-import { movedHostAdvice } from "../../checks/reaching-the-hosts/wrong-addresses.ts";
 import type { CaName } from "../../cluster/archive/archived-ca.ts";
 import { caDetails } from "../../cluster/master/ca-transfer.ts";
 import { leavesAs, membersDown, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { balancerWarning } from "../../engine/model/declared-hosts.ts";
-import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
+import { clusterTraceOf, movedHostAdvice } from "../../engine/model/foreign-machines.ts";
 import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
 import type { BackupKind } from "../../formats/backup-names.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";

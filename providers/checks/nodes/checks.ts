@@ -10,7 +10,7 @@ import {
   mergeCheckResults,
   trueUnlessRefused,
 } from "../../engine/model/check-result.ts";
-import { nodesMatchingHostName, realNodeName } from "../../engine/model/foreign-machines.ts";
+import { movedHostAdvice, nodesMatchingHostName, realNodeName } from "../../engine/model/foreign-machines.ts";
 import { nodeNameOf, stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { identityAtBalancer, poolsOfLeavingNodes } from "../../engine/model/pools.ts";
 import { type Change, type World, cannotBeDrained, isAcknowledgedGone } from "../../engine/model/world.ts";
@@ -23,7 +23,6 @@ import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { noFactsReason } from "../list-of-masters/advice.ts";
 import { checkEmptiedPools, poolsLeftEmpty } from "../load-balancers.ts";
 import { refuseUnlessGone, refuseUnreadableHost } from "../reaching-the-hosts/unreachable.ts";
-import { movedHostAdvice } from "../reaching-the-hosts/wrong-addresses.ts";
 
 /** Each leaving node must be reachable. An etcd member on the node is reported. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {

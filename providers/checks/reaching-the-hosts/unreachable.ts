@@ -14,6 +14,7 @@ import {
   staysAs,
 } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
+import { movedHostAdvice } from "../../engine/model/foreign-machines.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isStillReferenced } from "../../engine/model/resource-plans.ts";
 import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
@@ -42,7 +43,6 @@ import {
 } from "../broken-hosts.ts";
 import { describeReadiness, refuseUnhealthyMember } from "../etcd/members.ts";
 import { noFactsReason } from "../list-of-masters/advice.ts";
-import { movedHostAdvice } from "./wrong-addresses.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [

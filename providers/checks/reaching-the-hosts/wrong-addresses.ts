@@ -2,7 +2,6 @@
 import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import { hasHostName } from "../../cluster/host/facts.ts";
 import {
-  addressInChange,
   allWithRole,
   leavingHosts,
   loginsOf,
@@ -14,14 +13,13 @@ import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { possibleNodes } from "../../engine/model/host-names.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { canonicalAddress, isIpLiteral } from "../../formats/addresses.ts";
-import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
+import { canonicalAddress } from "../../formats/addresses.ts";
+import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { verbatim } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { hostEntryYaml } from "../list-of-masters/advice.ts";
 
 const isSameAddress = (a: string, b: string): boolean => canonicalAddress(a) === canonicalAddress(b);
 
@@ -150,25 +148,3 @@ export const checkReusedAddresses: PreflightCheck = (_world, { hosts }) => ({
     ),
   ),
 });
-
-/** If a leaving host's Node is Ready at another address, says how to retire the host there. */
-export function movedHostAdvice(name: string, { cluster }: World, change: Change): string[] {
-  const {
-    ready = false,
-    address = "",
-    addresses = [],
-  } = ifReachable(cluster)?.nodes.find((node) => node.name === name) ?? {};
-  const stored = addressInChange(name, change) ?? name;
-  if (
-    !ready ||
-    !isIpLiteral(address) ||
-    !isIpLiteral(stored) ||
-    [address, ...addresses].some((each) => isSameAddress(each, stored))
-  )
-    return [];
-  return [
-    `The Node of ${name} is Ready at ${address}, not at ${stored}. If the host has a new address, put its entry back with that address:`,
-    hostEntryYaml(name, address),
-    `Then run \`${pulumiCli("up")}\`, and delete the entry again.`,
-  ];
-}

@@ -66,7 +66,7 @@ const podsSchema = validItems(
 const podSpecsIn = memoizeRecent(32, (manifest) => {
   try {
     const documents = parseAllDocuments(manifest.replaceAll(/\r\n?/g, "\n"), { logLevel: "silent" });
-    const pods = documents.map((document): unknown => document.toJS({ maxAliasCount: 10 }));
+    const pods = documents.map((document) => document.toJS({ maxAliasCount: 10 }) as unknown);
     return podsSchema.parse(pods).map(({ spec }) => spec);
   } catch {
     return [];

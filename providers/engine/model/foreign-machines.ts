@@ -3,13 +3,21 @@ import type { ClusterNode } from "../../cluster/api/facts.ts";
 import { type IdentityFacts, hasHostName } from "../../cluster/host/facts.ts";
 import { type MasterFacts, isFreshInstall } from "../../cluster/master/facts.ts";
 import { apiPod } from "../../cluster/paths.ts";
-import { addressMatcher, canonicalAddress, isIpLiteral } from "../../formats/addresses.ts";
+import { addressMatcher, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { describeMachineChange } from "../../formats/machines.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { withReusedAddresses } from "./change-edits.ts";
-import { leavesAs, leavingHosts, leavingNodes, retiredNodeBindings, retiringHosts } from "./change-hosts.ts";
+import {
+  addressInChange,
+  leavesAs,
+  leavingHosts,
+  leavingNodes,
+  retiredNodeBindings,
+  retiringHosts,
+} from "./change-hosts.ts";
 import { identityOf } from "./identity.ts";
 import { hasMember, matchingMembers, stayingEtcd } from "./members.ts";
 import { isLeavingNode, leavingNodeNames } from "./nodes.ts";
@@ -135,3 +143,13 @@ export const realNodeName = ({ called, name }: ClusterNode): string => called ??
 
 export const nodesMatchingHostName = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
   (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, realNodeName(node)));
+
+/** If a leaving host's Node is Ready at another address, says how to retire the host there. */
+export function movedHostAdvice(name: string, world: World, change: Change): string[] {
+  const { ready = false, address = "", addresses = [] } = clusterTraceOf(name, world, change).node ?? {};
+  const stored = addressInChange(name, change) ?? name;
+  if (!ready || ![address, stored].every(isIpLiteral) || isAddressOf({ name: address, addresses }, stored)) return [];
+  return [
+    `The Node of ${name} is Ready at ${address}, not at ${stored}. If the host has a new address, put its entry back with \`address: ${address}\`. Then run \`${pulumiCli("up")}\`, and delete the entry again.`,
+  ];
+}

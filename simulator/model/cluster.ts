@@ -252,7 +252,8 @@ export class Cluster {
   }
 
   restart(machine: Machine, component: Component): void {
-    if (!hasWorkingKubelet(machine)) throw new Error(`${machine.name}: the pod of ${component} does not restart`);
+    if (component in machine.manifests && !hasWorkingKubelet(machine))
+      throw new Error(`${machine.name}: the pod of ${component} does not restart`);
     machine.running[component] = undefined;
     this.settle();
   }

@@ -45,7 +45,7 @@ const nodes = [
           { type: "DiskPressure", status: "False", message: "no" },
           { type: "Ready", status: "True", lastHeartbeatTime: heartbeatTime, message: "a|b & c=d." },
         ],
-        nodeInfo: { machineID: "4be1" },
+        nodeInfo: { machineID: "4be1", systemUUID: "4C4C4544-0042-3510-8054-B4C04F4E3332" },
       },
     },
     {

@@ -39,7 +39,7 @@ for (const hosts of [few, many])
           addresses: ["m1", "10.0.0.1", "fd00::1"],
           master: true,
           created: 1_698_832_800,
-          machine: "4be1",
+          machine: { machineId: "4be1", systemUuid: "4c4c4544-0042-3510-8054-b4c04f4e3332" },
           marks: {
             labels: ["node-role.kubernetes.io/master=", "zone=a"],
             taints: ["own=yes:NoSchedule", "bare=:NoExecute"],

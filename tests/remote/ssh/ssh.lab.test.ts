@@ -108,11 +108,11 @@ describe("host keys", () => {
     const earlier = readFileSync(join(sshd.folder, "earlier.pub"), "utf8").trim();
     const probe = async (line: string) => {
       const { host, connections } = connect({ knownHosts: sshd.knownHosts(line) });
-      return [Object.keys(await probeMachine(host)), connections.stats.commands];
+      return [Object.keys(await probeMachine(host)).filter((key) => key !== "systemUuid"), connections.stats.commands];
     };
     assert.deepEqual(await probe(`${place()} ${earlier}`), [["unreachable", "isOtherMachine"], 0]);
     assert.deepEqual(await probe("# nothing"), [["unreachable"], 0]);
-    assert.deepEqual(await probe(`${place()} ${sshd.hostKey("ed25519")}`), [["machineId"], 1]);
+    assert.deepEqual(await probe(`${place()} ${sshd.hostKey("ed25519")}`), [["machineId", "hostname"], 1]);
   });
 
   test("if the key belongs to another host, the error blames the address and not known_hosts", async () => {

@@ -45,7 +45,7 @@ test("a new machine gets nothing until its host key and its id are confirmed, an
   assert.match(await refusedPreview(stack), /master-0\S+ is unreachable\..* the host key does not match /);
   trustHostKey();
   const risk = machineRisk("master-0", machineId);
-  assert.match(await refusedPreview(stack), new RegExp(`is an empty machine.* acknowledge \`${risk}\``));
+  assert.match(await refusedPreview(stack), new RegExp(`is an empty machine.* acknowledge \`${risk}[\`:]`));
   const refusal = await refusedPreview(stack.acknowledge(risk));
   const pulls = [...new Set(refusal.match(/docker pull \S+@sha256:\w{64} && docker tag \S+ \S+/g))];
   assert.deepEqual(

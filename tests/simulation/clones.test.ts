@@ -90,7 +90,7 @@ test("a state of format 3 learns the system UUIDs without an update", async () =
   assert.match(await refusalOfUp(withoutBalancer), /balancer-forgotten:lb-1/);
   await assertNoUpdate(stack);
   stack.cluster.machine(name).uuid = "4c4c4544-0042-3510-8054-b4c04f4e3332";
-  assert.match(await refusalOfUp(stack), /its system UUID is 4c4c4544/);
+  assert.match(await refusalOfUp(stack), /Its system UUID is 4c4c4544/);
 });
 
 test("a system UUID is the same in either byte order, and is required once it is known", () => {

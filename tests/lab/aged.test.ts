@@ -129,7 +129,7 @@ test("the refusals lead to a cluster that needs neither the first master's addre
 
 test("the first master is retired without a failed request, and its credentials are destroyed", async () => {
   await underClientLoad("the first master is retired", remaining, async () => {
-    const output = await runTool("up --yes");
+    const output = await runTool("up --yes --diff");
     assert.match(output, /htpasswd \(users alice(?:,| and) bob\)/);
     assert.match(output, /master-0\.example\.com is retired/);
   });
@@ -148,7 +148,11 @@ test("the first master is retired without a failed request, and its credentials 
 test("the restore returns it to how it was", async () => {
   editLabFile(configFile(), () => original.config);
   let output = "";
-  await underClientLoad("the first master is restored", remaining, async () => (output = await runTool("up --yes")));
+  await underClientLoad(
+    "the first master is restored",
+    remaining,
+    async () => (output = await runTool("up --yes --diff")),
+  );
   assert.match(output, /master-0\.example\.com is restored/);
   assert.deepEqual(await clusterState(), original.state);
   assert.deepEqual([...(await memberIdsByHost(first)).keys()], allMasters);

@@ -141,6 +141,7 @@ function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescrip
       ? []
       : [
           `Wiping the disk also destroys the backups and the etcd data on ${name}, which contain every Secret of the cluster.`,
+          `If the host has several disks, wipe each one that holds any of these: ${escapeAsOneLine(filesToWipe.map(({ path }) => path).join(", "))}.`,
         ]),
     ...pastDependents.map(
       (line) => `Before you wipe the disk, check whether this finding from the retirement still applies: ${line}`,

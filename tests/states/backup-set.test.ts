@@ -63,6 +63,7 @@ test("an archive counts as a host's verified backup only if it is intact and fro
   const [{ archive, machine } = assert.fail(host)] = await archivesOfMaster(join(copy, host));
   assert.deepEqual((await verifiedArchiveKinds(copy, host, machine)).sort(), ["etcd-config", "master"]);
   assert.deepEqual(await verifiedArchiveKinds(copy, host, { machineId: "0123" }), []);
+  assert.deepEqual(await verifiedArchiveKinds(copy, host, { machineId: "" }), []);
   truncateSync(archive, 100);
   assert.deepEqual(await verifiedArchiveKinds(copy, host, machine), ["etcd-config"]);
 });

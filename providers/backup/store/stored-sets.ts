@@ -5,7 +5,7 @@ import { z } from "zod";
 import type { StoredSnapshot } from "../../engine/lifecycle/probes.ts";
 import type { LocalBackup } from "../../formats/archive-entries.ts";
 import { type BackupKind, parseBackupSetId } from "../../formats/backup-names.ts";
-import { type MachineIdentity, describeMachineChange, machineSchema } from "../../formats/machines.ts";
+import { type MachineIdentity, isCloneOf, machineSchema } from "../../formats/machines.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { type ListedBackup, backupFilesIn, backupSetTime, backupSetsOf, isCompleteSet, newestFirst } from "../sets.ts";
 import type { SnapshotRecord, TestRestore } from "../snapshot-record.ts";
@@ -79,7 +79,7 @@ export async function verifiedArchiveKinds(
   for (const file of backupFilesIn(await listFolder(folder), folder, host).toReversed()) {
     if (kinds.has(file.kind)) continue;
     const { data } = archiveSchema.safeParse(await readManifest(file.archive));
-    if (data === undefined || describeMachineChange(data, machine) !== undefined) continue;
+    if (data === undefined || data.machineId !== (machine ?? data).machineId || isCloneOf(data, machine)) continue;
     if (await isUnaltered({ ...data, archive: file.archive })) kinds.add(file.kind);
   }
   return [...kinds];

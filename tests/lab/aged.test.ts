@@ -148,11 +148,7 @@ test("the first master is retired without a failed request, and its credentials 
 test("the restore returns it to how it was", async () => {
   editLabFile(configFile(), () => original.config);
   let output = "";
-  await underClientLoad(
-    "the first master is restored",
-    remaining,
-    async () => (output = await runTool("up --yes --diff")),
-  );
+  await underClientLoad("the first master is restored", remaining, async () => (output = await runTool("up --yes")));
   assert.match(output, /master-0\.example\.com is restored/);
   assert.deepEqual(await clusterState(), original.state);
   assert.deepEqual([...(await memberIdsByHost(first)).keys()], allMasters);

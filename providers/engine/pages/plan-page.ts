@@ -12,7 +12,23 @@ const timeWidth = 8;
 const wrapWithIndent = (text: string): string[] =>
   wrapText(text, pageColumns - 1).map((line, index) => (index === 0 ? line : `  ${line}`));
 
-/** Renders the plan summary in at most 40 lines of 80 columns. */
+/** Even on a full page, this many notes are shown. */
+const minNotes = 4;
+
+function shortenNotes(notes: readonly string[], spareLines: number): string[] {
+  const firstNotes = truncateItems(
+    notes,
+    Math.max(minNotes, spareLines - 1),
+    `see \`${cliCommand("plan", "--json")}\``,
+  );
+  return (
+    [Infinity, 4, 3, 2]
+      .map((limit) => labelledItems("notes", notes, limit))
+      .find(({ length }) => length <= spareLines) ?? labelledItems("notes", firstNotes, 1)
+  );
+}
+
+/** Renders the plan summary in 80 columns. Notes are shortened to fit 40 lines; risks and manual steps never are. */
 export function renderPlan(plan: Plan, footer?: string): string {
   const { title, warnings, standing, parts, seconds, goingBack, accepted } = outlineOf(plan);
   const { notes, left, degraded = [] } = plan;
@@ -20,7 +36,7 @@ export function renderPlan(plan: Plan, footer?: string): string {
     return [
       ...wrapWithIndent(`${title}: ${standing}.`),
       ...degradedLines(degraded),
-      ...labelledItems("manual steps", left.slice(0, 4), 4),
+      ...labelledItems("manual steps", left),
       ...labelledItems("notes", notes.slice(0, 4), 4),
     ].join("\n");
   const renderRows = (maxLines: number): string[] =>
@@ -33,11 +49,6 @@ export function renderPlan(plan: Plan, footer?: string): string {
           : `${" ".repeat(numberWidth + actionWidth)}${text}`,
       );
     });
-  const optionalItems = (maxLines: number): string[] => [
-    ...labelledItems("risks", accepted.length === 0 ? [] : [`acknowledged: ${accepted.join(", ")}`], maxLines),
-    ...labelledItems("manual steps", left, maxLines),
-    ...labelledItems("notes", notes, maxLines),
-  ];
   const requiredItems = [
     ...labelledItems("warning", goneMasterWarnings(plan)),
     ...degradedLines(degraded),
@@ -47,6 +58,10 @@ export function renderPlan(plan: Plan, footer?: string): string {
       3,
     ),
     ...labelledItems("capacity", plan.room ?? [], 4),
+  ];
+  const tasks = [
+    ...labelledItems("risks", accepted.length === 0 ? [] : [`acknowledged: ${accepted.join(", ")}`]),
+    ...labelledItems("manual steps", left),
   ];
   const header = [
     ...wrapWithIndent(title),
@@ -60,15 +75,7 @@ export function renderPlan(plan: Plan, footer?: string): string {
   const spareLinesAfter = (lines: readonly string[]): number =>
     35 - header.length - lines.length - requiredItems.length;
   const table = spareLinesAfter(renderRows(2)) < -1 ? renderRows(1) : renderRows(2);
-  const spareLineCount = spareLinesAfter(table);
-  // Shorten each optional item (such as a note) until the whole plan fits on one screen.
-  const optionalLines =
-    [Infinity, 4, 3, 2].map(optionalItems).find((lines) => lines.length <= spareLineCount) ?? optionalItems(1);
-  const fittingLines =
-    optionalLines.length > spareLineCount
-      ? [...optionalLines.slice(0, Math.max(0, spareLineCount - 1)), "                  …"]
-      : optionalLines;
-  const itemLines = [...requiredItems, ...fittingLines];
+  const itemLines = [...requiredItems, ...tasks, ...shortenNotes(notes, spareLinesAfter([...table, ...tasks]))];
   return [
     ...header,
     ...table,

@@ -156,11 +156,18 @@ describe("the plan", () => {
   it("fits on one screen, however many notes there are", () => {
     const { world, change } = removalPlanOf(6, [3, 4, 5], ["below-three-masters", "even-members"]);
     const many = Array.from({ length: 50 }, (_, n) => `${n} ${"a long sentence about a host ".repeat(10)}`);
-    const page = renderPlan(planOf(world, change, mastersOf(6), { notes: many, left: many }), "more");
+    const page = renderPlan(planOf(world, change, mastersOf(6), { notes: many }), "more");
     fits(page);
     assert.match(page, /^Retire master-3\.example\.com .*\n/);
-    assert.match(page, / {18}…\n/);
+    assert.match(page, / {18}and \d+ more: see `.* --json`\n/);
   });
+  for (const leaving of [[3], []])
+    it(`prints every manual step whole, with ${leaving.length} masters leaving`, () => {
+      const { world, change } = removalPlanOf(4, leaving);
+      const left = Array.from({ length: 9 }, (_, n) => `${"A sentence about a host. ".repeat(10)}Run \`step ${n}\`.`);
+      const page = renderPlan(planOf(world, change, mastersOf(4), { left }));
+      assert.ok(page.replace(/\s+/g, " ").includes(left.join(" ")), page);
+    });
 });
 
 describe("a refusal", () => {

@@ -8,7 +8,8 @@ import { successorOf } from "../engine/model/declared-hosts.ts";
 import { clusterTraceOf, isTraceUnknown } from "../engine/model/foreign-machines.ts";
 import type { Change, KnownIdentities, Observation } from "../engine/model/world.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
-import { type MachineIdentity, isSameMachine, whyNotSameMachine } from "../formats/machines.ts";
+import { isWithin } from "../formats/host-paths.ts";
+import { type MachineIdentity, mayBeSameMachine, whyNotSameMachine } from "../formats/machines.ts";
 import { observedMachines } from "./host-identities.ts";
 
 export interface DestructionFacts extends Observation {
@@ -42,7 +43,7 @@ function balancerProblem(name: string, { world, change }: DestructionFacts): str
   // `crt` and `crt-base` may name the folder of a key.
   const words = facts.config.files.flatMap(({ text }) => text.replace(/#.*/g, "").split(/\/?[\s"']+/));
   const { files = [] } = findCredentialPaths(ifReachable(world.hosts[name]), change.hosts[name]?.credentialPaths) ?? {};
-  const key = files.find((path) => words.some((word) => word !== "" && `${path}/`.startsWith(`${word}/`)));
+  const key = files.find((path) => words.some((word) => word !== "" && isWithin(word, path)));
   return key && `haproxy on the host may still use ${key}. Give haproxy its own copy in another folder`;
 }
 
@@ -56,13 +57,13 @@ function machineProblem(
     return "the host's machine id was never recorded. Without that id, this program cannot recognize the retired machine. This cause cannot be fixed";
   const doubt = whyNotSameMachine(identity, stored);
   if (doubt !== undefined) return `a different machine may now answer at the address of ${name}: ${doubt}`;
-  if (isSameMachine(identity, localMachine))
+  if (localMachine !== undefined && mayBeSameMachine(identity, localMachine))
     return "pulumi is running on the retired host itself. The backup of the credentials must be on another machine. Copy the backup folder to another machine, and run pulumi there";
   const successor = successorOf(name, change);
   if (successor !== undefined)
     return `${successor.sharedText} now belongs to ${successor.name}, which is listed in \`openshift-masters:${successor.role}\``;
   const hostWithSameId = Object.entries(observedMachines(world)).find(
-    ([other, seen]) => !isLeaving(other, change) && isSameMachine(seen, stored),
+    ([other, seen]) => !isLeaving(other, change) && mayBeSameMachine(seen, stored),
   );
   return hostWithSameId === undefined
     ? undefined

@@ -76,6 +76,12 @@ export function whyNotSameMachine(
 export const isSameMachine = (seen: MachineIdentity | undefined, known: MachineIdentity | undefined): boolean =>
   whyNotSameMachine(seen, known) === undefined;
 
+/** For guards that must hold when in doubt. If a machine id is unknown, the host names decide. */
+export const mayBeSameMachine = (a: MachineIdentity, b: MachineIdentity): boolean =>
+  a.machineId === "" || b.machineId === ""
+    ? mayBeSameHost(a.hostname ?? "", b.hostname ?? "")
+    : a.machineId === b.machineId && describeMachineChange(a, b) === undefined;
+
 export const isCloneOf = (machine: MachineIdentity, other: MachineIdentity | undefined): boolean =>
   machine.machineId === other?.machineId && describeMachineChange(machine, other) !== undefined;
 

@@ -1,6 +1,6 @@
 /** Parses the facts that are common to all hosts from a probe's output. */
 import { mayBeSameHost } from "../../formats/addresses.ts";
-import { type MachineIdentity, machineOf } from "../../formats/machines.ts";
+import { type MachineIdentity, machineOf, systemUuidPath } from "../../formats/machines.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { type UnitProperties, parseUnitProperties } from "../../formats/unit-properties.ts";
 import type { Sections } from "./sections.ts";
@@ -36,8 +36,10 @@ export interface Readiness {
   readonly seen: string;
 }
 
-/** Only the machine id is required. `whyNotSameMachine` decides what it means that another fact is unknown. */
+/** Some platforms have no system UUID, or do not let root read it. A read that fails otherwise must not look like that. */
 export function parseMachine(sections: Sections): MachineIdentity {
+  const uuid = sections.get("system-uuid");
+  if (uuid.state === "failed") sections.reject(systemUuidPath, uuid.unknown);
   const ifRead = (name: string) => (sections.get(name).state === "present" ? sections.trimmed(name) : undefined);
   return { ...machineOf(sections.text("machine-id"), ifRead("system-uuid")), hostname: ifRead("hostname") };
 }

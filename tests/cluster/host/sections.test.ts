@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { promisify } from "node:util";
 import fc from "fast-check";
+import { parseMachine } from "../../../providers/cluster/host/facts.ts";
 import { maxFileBytes, withFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
 import {
   type Section,
@@ -19,7 +20,7 @@ import { sh } from "../../../providers/formats/text/quote.ts";
 import { queryHost } from "../../../providers/remote/host/host.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
-import { decodeProbeOutput, probeOutput } from "../../support/world.ts";
+import { type FakePart, decodeProbeOutput, probeOutput } from "../../support/world.ts";
 
 const exitOrState = (section: Section): unknown =>
   "exit" in section ? section.exit : section.state === "present" ? 0 : section.state;
@@ -220,4 +221,12 @@ it("does not quote a response that was cut off, because it may hold secrets", as
     unreachable: "Reading on this machine failed: the host's response was empty or cut off.",
     answered: {},
   });
+});
+
+it("a machine may lack a system UUID, but a failed read of it is an error", () => {
+  const machineWith = (uuid: FakePart) =>
+    parseMachine(parseFramedOutput(probeOutput({ "machine-id": "ab\n", hostname: "m\n", "system-uuid": uuid })));
+  for (const state of ["absent", "unreadable"])
+    assert.deepEqual(machineWith({ state }), { machineId: "ab", hostname: "m" });
+  assert.throws(() => machineWith(["Cannot allocate memory", 1]), /product_uuid.*Cannot allocate memory/);
 });

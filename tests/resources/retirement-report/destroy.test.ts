@@ -347,6 +347,19 @@ describe("nothing is destroyed", () => {
       { localMachine: machineOf(machine) },
     ],
     [
+      "pulumi runs on it, and only pulumi can read the system UUID",
+      retiredChange,
+      /pulumi is running on the retired host itself/,
+      { localMachine: machineOf(machine, "4c4c4544-0042-3510-8054-b4c04f4e3332") },
+    ],
+    [
+      "pulumi runs on it, and cannot read the machine id",
+      retiredChange,
+      /pulumi is running on the retired host itself/,
+      { localMachine: { machineId: "", hostname: name } },
+    ],
+    ["pulumi's machine has no id", retiredChange, undefined, { localMachine: { machineId: "", hostname: "laptop" } }],
+    [
       "its address is a declared node's",
       retiredChange,
       /belongs to node-9, which is listed in `openshift-masters:nodes`/,

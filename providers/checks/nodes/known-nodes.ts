@@ -2,11 +2,10 @@
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import type { NodeBinding } from "../../engine/ledger/ledger.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
-import { realNodeName } from "../../engine/model/foreign-machines.ts";
+import { addressesOfNode, nodeFinder, realNodeName } from "../../engine/model/foreign-machines.ts";
 import type { NodeBindings } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { canonicalAddress } from "../../formats/addresses.ts";
-import { groupBy, mapValues } from "../../formats/collections.ts";
+import { mapValues } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { wellFormedMachine } from "../../formats/machines.ts";
 import { isAddress, hostLoginSettings } from "../../formats/settings.ts";
@@ -16,17 +15,12 @@ export interface NodeIndex {
   readonly nodesAtAddress: (address: string) => readonly ClusterNode[];
 }
 
-const addressesOfNode = ({ address = "", addresses = [] }: ClusterNode): string[] =>
-  [...new Set([address, ...addresses])].filter((alias) => alias !== "");
-
 /** Indexes the Nodes by name and by address. Returns undefined if the cluster could not be queried. */
 export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | undefined {
   if (!isReachable(cluster) || cluster.unknown.length > 0) return undefined;
-  const entries = cluster.nodes.flatMap((node) => addressesOfNode(node).map((alias) => ({ node, word: alias })));
-  const nodesByAddress = groupBy(entries, ({ word: alias }) => canonicalAddress(alias));
   return {
     byName: new Map(cluster.nodes.map((node) => [realNodeName(node), node])),
-    nodesAtAddress: (address) => [...new Set(nodesByAddress.get(canonicalAddress(address))?.map(({ node }) => node))],
+    nodesAtAddress: nodeFinder(cluster.nodes),
   };
 }
 

@@ -38,18 +38,12 @@ export function withoutForeignMachines(world: World, change: Change, knownIds: K
 export function withObservedReuse(world: World, change: Change): Change {
   const names = [...retiringHosts(change), ...leavingNodeNames(change)];
   if (names.length === 0) return change;
-  const readyNodes = (ifReachable(world.cluster)?.nodes ?? []).filter(({ ready }) => ready);
-  const nodesByAddress = groupBy(
-    readyNodes.flatMap(({ name, address = "", addresses = [] }) =>
-      [address, ...addresses].map((each) => ({ name, each })),
-    ),
-    ({ each }) => canonicalAddress(each),
-  );
+  const readyNodesAt = nodeFinder((ifReachable(world.cluster)?.nodes ?? []).filter(({ ready }) => ready));
   const entries = names.flatMap((name) => {
     const facts = world.hosts[name];
     const { addresses, reused } = identityOf(name, change);
     const found = addresses.filter(isIpLiteral).filter((address) => {
-      const nodes = nodesByAddress.get(canonicalAddress(address)) ?? [];
+      const nodes = readyNodesAt(address);
       const isOnOtherNode = nodes.some((node) => node.name !== name);
       if (isReachable(facts))
         return isOnOtherNode && address !== addresses[0] && !facts.identity.addresses?.includes(address);
@@ -123,7 +117,7 @@ export function clusterTraceOf(name: string, world: World, change: Change): Clus
   const etcdMembers = stayingEtcd(world, change)?.etcd.members ?? [];
   const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
   // A master that was given a new address serves at that of its Node.
-  const nodeAddresses = node?.ready === true ? [node.address ?? "", ...(node.addresses ?? [])] : [];
+  const nodeAddresses = node?.ready === true ? addressesOfNode(node) : [];
   const isOwnAddress = addressMatcher({
     name,
     addresses: [leavingHosts(change)[name]?.address ?? name, ...nodeAddresses],
@@ -140,6 +134,16 @@ export const isTraceUnknown = (world: World, change: Change): boolean =>
   !isReachable(world.cluster) || world.cluster.unknown.length > 0 || stayingEtcd(world, change) === undefined;
 
 export const realNodeName = ({ called, name }: ClusterNode): string => called ?? name;
+
+export const addressesOfNode = ({ address = "", addresses = [] }: ClusterNode): string[] =>
+  [...new Set([address, ...addresses])].filter((alias) => alias !== "");
+
+/** Returns a function that finds the Nodes that have an address. */
+export function nodeFinder(nodes: readonly ClusterNode[]): (address: string) => ClusterNode[] {
+  const entries = nodes.flatMap((node) => addressesOfNode(node).map((alias) => ({ node, alias })));
+  const byAddress = groupBy(entries, ({ alias }) => canonicalAddress(alias));
+  return (address) => [...new Set(byAddress.get(canonicalAddress(address))?.map(({ node }) => node))];
+}
 
 export const nodesMatchingHostName = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
   (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, realNodeName(node)));

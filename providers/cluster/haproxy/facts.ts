@@ -8,7 +8,7 @@ import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type IdentityFacts, type Readiness, parseIdentity, parseReadiness, parseUnitSection } from "../host/facts.ts";
 import { type Section, type Sections, parseFramedOutput, printedBy } from "../host/sections.ts";
-import { maxConfigFiles } from "./probe.ts";
+import { maxConfigFiles, maxResolvedNames } from "./probe.ts";
 
 export interface BalancerFacts extends PartlyKnown {
   readonly identity: IdentityFacts;
@@ -78,14 +78,24 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
     listening: sections.lines("listening").some((line) => line.startsWith("LISTEN")),
     through: parseReadiness(sections.text("through")),
     ...(isIpLiteral(standbyFor) && { standbyFor }),
-    aliases: Object.fromEntries(
-      sections.lines("aliases").map((line) => {
-        const [name = "", ...addresses] = line.split(" ");
-        return [name.toLowerCase(), addresses];
-      }),
-    ),
+    aliases: parseAliases(sections),
     ...sections.notChecked,
   };
+}
+
+function parseAliases(sections: Sections): BalancerFacts["aliases"] {
+  const lines = sections.lines("aliases");
+  if (lines.length > maxResolvedNames)
+    sections.addNotChecked(
+      "whether haproxy has a host under another DNS name",
+      `its servers have more than ${maxResolvedNames} names, and only the first were resolved`,
+    );
+  return Object.fromEntries(
+    lines.map((line) => {
+      const [name = "", ...addresses] = line.split(" ");
+      return [name.toLowerCase(), addresses];
+    }),
+  );
 }
 
 /** Returns the numbers of the configuration files in the probe's output. They count from 1, in command-line order. */

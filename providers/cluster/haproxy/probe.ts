@@ -96,6 +96,10 @@ export const startTimeShell = `
 born() { ps -eo pid=,ppid=,etimes= | awk -v main="$main" -v now="$(date +%s)" '{ parent[$1] = $2; age[$1] = $3 }
   END { for (i in parent) { j = i; while (j > 1 && j != main) j = parent[j]; if (j == main && main != "" && main != 0 && (y == "" || age[i] < y)) y = age[i] } print y == "" ? 0 : now - y }'; }
 `;
+
+/** The names of haproxy's servers are resolved in parallel, so their number is limited. */
+export const maxResolvedNames = 100;
+
 const probeHelpersShell = `${startTimeShell}
 kept() { for one in "$1".before-*; do [ ! -f "$one" ] || stat -c %Z -- "$one"; done | sort -n | tail -n 1; }
 configs() { printf '%s\\n' "$files" | while IFS= read -r f; do [ ! -f "$f" ] || [ ! -r "$f" ] || [ "$(stat -Lc %s -- "$f")" -gt 4194304 ] || { cat -- "$f"; echo; }; done; }
@@ -104,7 +108,7 @@ sockets() { configs | tr -d '\\r' | awk '$1 == "stats" && $2 == "socket" { p = $
   for (i = 4; i < NF; i++) { if ($i ~ /^#/) break; if ($i == "level" && $(i + 1) == "admin") l = 0 }
   if (p ~ /^\\//) print l, p }' | sort -s -n -k 1,1 | head -n 1; }
 aliases() { { configs | tr -d '\\r' | awk '$1 == "server" || $1 == "server-template" { a = $1 == "server" ? $3 : $4; sub(/^[a-z0-9+]*@/, "", a); sub(/:[^:]*$/, "", a); print a }'; printf '%s\\n' "$@"; } | tr A-Z a-z |
-  grep -E '^[a-z0-9][a-z0-9._-]*$' | grep -vE '^[0-9.]+$' | sort -u | head -n 100 | { while IFS= read -r name; do
+  grep -E '^[a-z0-9][a-z0-9._-]*$' | grep -vE '^[0-9.]+$' | sort -u | head -n ${maxResolvedNames + 1} | { while IFS= read -r name; do
     { echo "$name" $(timeout 3 getent ahosts "$name" | awk '{ print $1 }' | sort -u); } &
   done; wait; }; }
 `;

@@ -117,8 +117,12 @@ export class Sections {
   optional(name: string, what: string): string | undefined {
     const section = this.get(name);
     if (!("unknown" in section)) return printedBy(section);
-    this.#notChecked.push(`${what} (${section.unknown})`);
+    this.addNotChecked(what, section.unknown);
     return undefined;
+  }
+
+  addNotChecked(what: string, reason: string): void {
+    this.#notChecked.push(`${what} (${reason})`);
   }
 
   /** Spread this into the facts, after the last call of `optional`. */

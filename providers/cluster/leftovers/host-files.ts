@@ -156,7 +156,10 @@ export function parseHostLeftovers(stdout: string, leaving: readonly string[]): 
       stopReason = `the search timed out after ${searchTimeoutSeconds} s, before ${summarizeOutput(line.slice("late ".length))} (try again when the host is less busy)`;
   }
   const apiNames = parseApiNames(sections.optional("api", "the addresses of the API's names") ?? "");
-  const kubeconfigs = parseKubeconfigFacts(sections.optional("kubeconfigs", "the servers in its kubeconfigs") ?? "");
+  const servers = "the servers in its kubeconfigs";
+  const kubeconfigs = parseKubeconfigFacts(sections.optional("kubeconfigs", servers) ?? "", (reason) =>
+    sections.addNotChecked(servers, reason),
+  );
   return {
     named: [...mentions.values()],
     unread: [...unreadFiles].slice(0, 50),

@@ -32,7 +32,7 @@ function shown(line,  out, before, key, name, value) {
     out = out before key value }
   sub(/#.*/, "", line)
   return line ~ /^[][{}, \r]*$/ ? out line : "" }
-FNR == 1 { if (++files > ${maxKubeconfigs}) exit; print "file " substr(FILENAME, length(ENVIRON["root"]) + 1) }
+FNR == 1 { print "file " substr(FILENAME, length(ENVIRON["root"]) + 1); if (++files > ${maxKubeconfigs}) exit }
 FNR <= 2000 { print shown($0) }' "$@"; }`;
 
 const printableSchema = z.string().regex(/^[\x21-\x7e]{1,300}$/);
@@ -43,8 +43,13 @@ const kubeconfigSchema = z.object({
 });
 
 /** Parses the output of `kubeconfigsShell`. A file that cannot be parsed is skipped. */
-export function parseKubeconfigFacts(text: string): KubeconfigFacts[] {
-  const files = `\n${text}`.split("\nfile /").slice(1, maxKubeconfigs + 1);
+export function parseKubeconfigFacts(text: string, onLimit?: (reason: string) => void): KubeconfigFacts[] {
+  const files = `\n${text}`.split("\nfile /", maxKubeconfigs + 2).slice(1);
+  const [skipped] = files.splice(maxKubeconfigs);
+  if (skipped !== undefined)
+    onLimit?.(
+      `the search stopped after ${maxKubeconfigs} files, before /${escapeControls(skipped.trim().slice(0, 400))}`,
+    );
   return files.flatMap((file): KubeconfigFacts[] => {
     const pathEnd = file.indexOf("\n");
     const lines = file

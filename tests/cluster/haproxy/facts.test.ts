@@ -138,6 +138,11 @@ describe("the haproxy process", () => {
     );
     assert.equal(factsWith({ listening: "sh: ss: not found\n" }).listening, false);
   });
+  it("says so if there are too many names to resolve", () => {
+    const withNames = (length: number) => factsWith({ aliases: Array.from({ length }, (_, n) => `a${n}\n`).join("") });
+    assert.equal(withNames(100).notChecked, undefined);
+    assert.match(withNames(101).notChecked?.join() ?? "", /more than 100 names/);
+  });
   it("has the addresses that the host resolves, and none for an unknown name", () =>
     assert.deepEqual(
       factsWith({ aliases: "Master-1.example.com 192.168.55.12 fd00::12\nother.example.com\n" }).aliases,

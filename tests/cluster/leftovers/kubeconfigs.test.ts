@@ -99,6 +99,13 @@ describe("finding the server of a kubeconfig", () => {
         assert.deepEqual(kubeconfigs, expected && [{ path, ...expected }]);
         assert.doesNotMatch(decodeProbeOutput(stdout), new RegExp(secret));
       });
+  it("names the file at which it gives up", async () => {
+    for (let n = 10; n < 50; n += 1) host.file(`many/etc/origin/node/${n}.kubeconfig`, flow);
+    const { stdout } = await host.run(hostLeftoversScript([hostPatterns("m9", "10.0.0.9")], host.at("many")));
+    const { kubeconfigs, notChecked = [] } = parseHostLeftovers(stdout, ["m9"]);
+    assert.equal(kubeconfigs?.length, 30);
+    assert.match(notChecked.join(), /stopped after 30 files, before \/etc\/origin\/node\/40.kubeconfig\)/);
+  });
 });
 
 it("skips a kubeconfig with an invalid URL, an overlong URL or an unprintable cluster name", () => {

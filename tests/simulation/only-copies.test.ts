@@ -10,10 +10,12 @@ import { classOf } from "../../simulator/invariants/violation.ts";
 import { addEncryptionKeys, addUser } from "../../simulator/model/encryption.ts";
 import { addressHolder, virtualAddress, installKeepalived } from "../../simulator/model/floating-address.ts";
 import { installCluster, installHaproxy } from "../../simulator/model/install.ts";
+import { replaceKeyFiles } from "../../simulator/model/keys.ts";
+import { encryptionFile } from "../../simulator/model/machine.ts";
 import { haproxyCfg } from "../../simulator/model/texts.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { Stack, type UpOptions } from "../../simulator/stack.ts";
-import { masterName, oneLineOf, powerOff, quickUp, refusalOfUp } from "./support.ts";
+import { assertNoAction, masterName, oneLineOf, powerOff, quickUp, refusalOfUp } from "./support.ts";
 
 const [m0, m1, m3] = [masterName(0), masterName(1), masterName(3)];
 
@@ -171,6 +173,26 @@ describe("an encryption key", () => {
     addEncryptionKeys(stack.cluster, stack.cluster.machine(m0), ["new"]);
     assert.match(await refusalOfUp(stack), /key-lost:master-0/);
     await quickUp(await followRemedies(stack));
+  });
+
+  it("is unknown while the leaving master's configuration is not YAML", async () => {
+    const stack = (await withKeys(["new"], [])).deleteLine(m0);
+    const edit = (how: (text: string) => string) =>
+      stack.cluster.edit(stack.cluster.machine(m0), masterPaths.masterConfig, how);
+    edit((text) => `${text}{`);
+    assert.match(await refusalOfUp(stack), /master-config.yaml is not valid YAML.*key-lost:master-0/);
+    edit((text) => text.slice(0, -1));
+    await quickUp(await followRemedies(stack));
+  });
+
+  it("may be dropped by the others once its master is retired", async () => {
+    const stack = (await withKeys(["old"], ["old"])).deleteLine(m0);
+    await quickUp(stack);
+    for (const master of stack.cluster.servingMasters) {
+      replaceKeyFiles(master, { entries: { [encryptionFile]: [] } });
+      addEncryptionKeys(stack.cluster, master, ["new"]);
+    }
+    await assertNoAction(stack);
   });
 
   it("is reported as unknown on a dead master", async () => {

@@ -1,4 +1,5 @@
 /** Finds the encryption keys, users and certificates of a leaving master that no remaining master has. */
+import { hasUnparsableConfig } from "../../cluster/archive/configured-content.ts";
 import { comparedItems } from "../../cluster/master/configured-files.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
@@ -20,11 +21,18 @@ export function findOnlyCopies(name: string, world: World, change: Change): Part
   if (!leavesAs(name, change, "master")) return {};
   const { hosts, siteFiles } = world;
   const [facts, remaining] = [ifReachable(hosts[name]), stayingMasters(change)];
-  if (facts === undefined) {
-    const text = `${name} could not be checked for encryption keys, users or certificates that only it has. Keep its backups until logins and \`oc get secrets --all-namespaces\` work without it`;
-    return remaining.some((peer) => configuredSiteItems(ifReachable(hosts[peer])).length > 0)
-      ? { unchecked: [{ text }] }
-      : {};
+  const loss: Loss = { code: "key-query-failed", risk: `key-lost:${name}`, remedy: "Fix the cause and try again." };
+  if (facts === undefined || hasUnparsableConfig(facts)) {
+    const itemsOfPeers = remaining.flatMap((peer) => configuredSiteItems(ifReachable(hosts[peer])));
+    const unknown = `${name} could not be checked for encryption keys, users or certificates that only it has`;
+    if (facts === undefined) {
+      const text = `${unknown}. Keep its backups until logins and \`oc get secrets --all-namespaces\` work without it`;
+      return itemsOfPeers.length > 0 ? { unchecked: [{ text }] } : {};
+    }
+    const text = `${unknown}, or for credentials outside the standard paths. Cause: its master-config.yaml is not valid YAML`;
+    const isEncrypted =
+      itemsOfPeers.includes("encryption-config") || facts.files.masterConfig?.text.includes("encryption-provider");
+    return { unchecked: [{ text, ...(isEncrypted && { loss }) }] };
   }
   const items = configuredSiteItems(facts);
   if (siteFiles === undefined || items.length === 0) return {};
@@ -41,7 +49,6 @@ export function findOnlyCopies(name: string, world: World, change: Change): Part
   );
   const text = `${name} could not be compared with the remaining masters in ${items.map((item) => comparedItems[item].title).join(" and ")}. Cause: ${truncatedList(causes, 2)}`;
   const mayLoseKey = own ? found.some(({ loss }) => loss) : items.includes("encryption-config");
-  const loss: Loss = { code: "key-query-failed", risk: `key-lost:${name}`, remedy: "Fix the cause and try again." };
   return { unchecked: [{ text, ...(mayLoseKey && { loss }) }] };
 }
 

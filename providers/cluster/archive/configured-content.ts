@@ -1,6 +1,7 @@
 /** Decides what a master's configuration adds to its archive, and what it keeps out. */
 import { filesNeededByEtcd } from "../../formats/etcd/conf.ts";
 import { isWithin, resolveHostPath } from "../../formats/host-paths.ts";
+import { parseMasterSettings } from "../../formats/master-config.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { defaultEtcdFolders, findEtcdFolders } from "../etcd/folders.ts";
@@ -27,6 +28,10 @@ const kubeletFolder = "/var/lib/origin";
 
 /** The kubelet's credentials for image registries. */
 export const registryLoginFolder = `${kubeletFolder}/.docker`;
+
+/** If true, the files that master-config.yaml refers to are unknown. Its API server may still run on an older version. */
+export const hasUnparsableConfig = ({ files: { masterConfig } }: MasterConfiguration): boolean =>
+  masterConfig !== undefined && parseMasterSettings(masterConfig.text) === undefined;
 
 /** Lists the keys, certificates and other files that the API and etcd read, by their paths on the host. */
 export const filesReadByPods = (
@@ -57,6 +62,9 @@ export function configuredContentOf(master: MasterConfiguration = { files: {}, m
     auditLogs,
     leftOut: [
       ...leftOut,
+      ...(hasUnparsableConfig(master)
+        ? ["any other file that master-config.yaml refers to (it could not be read as YAML)"]
+        : []),
       ...otherFiles.filter((path) => !canBeArchived(path)).map((path) => `${path} (not an ordinary file name)`),
       ...auditLogs.map((path) => `${path} (an audit log, and its rotated copies)`),
     ].map((line) => escapeControls(line)),

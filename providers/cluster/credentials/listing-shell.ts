@@ -23,7 +23,7 @@ const secretVariableNames = [
 /** Matches a secret in INI, YAML or JSON, but not a comment, an empty value, a template or a value from ansible-vault. */
 const variableSecretPattern = `^[[:space:]]*([^#;[:space:]].*)?(${[
   `(${secretVariableNames})["']?[[:blank:]]*[=:][[:blank:]]*(["']?[[{] *)?(["'][^"'{]|![^v]|[^]["'{}!#[:space:]])`,
-  "openshift_master_(htpasswd_users|session_[a-z]*_secrets):[[:space:]]*$",
+  `(htpasswd_users|session_[a-z]*_secrets)["']?:[[:blank:]]*[[{]?[[:space:]]*$`,
   `https?_proxy["']? *[=:] *[^@,[:space:]]*:[^/@[:space:]][^@,[:space:]]*@`,
 ].join("|")})`;
 const searchPatterns = { ...credentialPatterns, secret: variableSecretPattern };

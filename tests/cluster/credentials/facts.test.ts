@@ -84,6 +84,7 @@ describe("the credential table", () => {
         "/etc/cni/net.d/10-calico.conf": '{ "policy": { "k8s_auth_token": "LABCANARY" } }',
       };
       const ansible = {
+        "/root/facts.json": JSON.stringify({ session_auth_secrets: ["LABCANARY"] }, null, 2),
         "/etc/ansible/facts.d/openshift.fact": '{"a": "#", "master": {"session_auth_secrets": ["LABCANARY"]}}',
         "/etc/ansible/facts.d/openshift.fact~": '{"common": {"http_proxy": "http://me:LABCANARY@proxy:3128"}}',
         "/etc/ansible/hosts": "[OSEv3:vars]\r\nopenshift_master_identity_providers=[{'bindPassword': 'LABCANARY'}]\r\n",

@@ -58,6 +58,21 @@ it("with `credentials: destroy` and `etcHosts: clean`, the summary and the repor
   assert.match(reportText(report), /^The only remaining manual step concerns the retired host's disk\./);
 });
 
+it("the report names the folders to wipe, which may be on several disks", async () => {
+  const stack = await newStack(bothOptions);
+  stack.cluster.edit(stack.cluster.machine(m3), masterPaths.etcdConf, (text) => `${text}ETCD_WAL_DIR=/fast/wal\n`);
+  await stack.deleteLine(m3).mustUp();
+  const report = await stack.report([], () => ({
+    credentials: (_host, table) => {
+      const found = table
+        .filter(({ neededForUndo }) => neededForUndo)
+        .flatMap((of) => (of.folders ?? []).map((path) => ({ path, of, handling: "wipe" as const })));
+      return Promise.resolve({ found, whole: true, openssl: true });
+    },
+  }));
+  assert.match(JSON.stringify(report.actions), /wipe each one that holds any of these: [^"]*\/fast\/wal/);
+});
+
 it("a stack without a retired host has no follow-up actions", async () => {
   const stack = await newStack();
   assert.equal(reportText(await stack.report()), "This stack has no retired hosts.\n");

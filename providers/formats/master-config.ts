@@ -362,8 +362,13 @@ export function differingSettings(firstMaster: HostAndConfig, secondMaster: Host
   );
 }
 
+const recentSettings = memoizeRecent(32, (text) => ({ settings: parseMapping(text) }));
+
 /** Parses master-config.yaml. Returns undefined if the text is not a YAML mapping. */
-export function parseMasterSettings(text: string): Record<string, unknown> | undefined {
+export const parseMasterSettings = (text: string): Readonly<Record<string, unknown>> | undefined =>
+  recentSettings(text).settings;
+
+function parseMapping(text: string): Record<string, unknown> | undefined {
   try {
     const document = parseDocument(text.replaceAll(/\r\n?/g, "\n"), { uniqueKeys: false, logLevel: "silent" });
     const settings: unknown = document.errors.length > 0 ? null : document.toJS();

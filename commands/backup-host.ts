@@ -3,7 +3,7 @@ import { z } from "zod";
 import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import type { BackupRecord } from "../providers/backup/apply-archive.ts";
 import { readCaArchive } from "../providers/backup/store/archived-ca.ts";
-import { configuredContentOf } from "../providers/cluster/archive/configured-content.ts";
+import { configuredContentOf, otherEtcdFiles } from "../providers/cluster/archive/configured-content.ts";
 import { savedHostProbe } from "../providers/cluster/archive/script.ts";
 import { type Sections, parseFramedOutput, printedBy } from "../providers/cluster/host/sections.ts";
 import { factQueryOptions } from "../providers/cluster/master/collect.ts";
@@ -102,13 +102,14 @@ function refuseOtherHost({ masters, etcd }: Settings, { name, address }: HostToS
 function planHostBackups(host: string, sections: Sections): Step<"backup">[] {
   const mayHave = (name: string): boolean => "unknown" in sections.get(name) || sections.trimmed(name) !== "";
   const file = (name: string) => ({ text: printedBy(sections.get(name)) });
-  const content = configuredContentOf({
+  const configuration = {
     files: { masterConfig: file("master-config"), etcdConf: file("etcd.conf") },
     manifests: sections.list("manifest").map(printedBy),
-  });
+  };
+  const [content, mounted] = [configuredContentOf(configuration), otherEtcdFiles(configuration)];
   const step = { do: "backup", host, noHostCopy: "--host writes nothing to its disks", skipsUnreadable: true } as const;
   const steps: Step<"backup">[] = [];
-  if (mayHave("etcd")) steps.push({ ...step, what: "etcd-config", title: `save ${masterPaths.etcdFolder}` });
+  if (mayHave("etcd")) steps.push({ ...step, what: "etcd-config", mounted, title: `save ${masterPaths.etcdFolder}` });
   if (mayHave("master")) steps.push({ ...step, what: "master", ...content, title: "save the master's files" });
   if (steps.length > 0) return steps;
   throw new Refusal("usage", {

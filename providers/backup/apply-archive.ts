@@ -283,9 +283,9 @@ export const backupSetNameOf = ({ session }: StepContext, step: Step<"backup">):
 
 /** Returns the paths to archive for this step. `root` is a prefix for every path on the host, used by tests. */
 export async function contentOfBackup(context: StepContext, step: Step<"backup">, root = ""): Promise<ArchiveContent> {
-  if (step.what !== "master") return etcdConfigContent;
-  const paths = [...masterArchiveContent.paths, ...(step.mounted ?? [])];
-  const content = { ...masterArchiveContent, paths, auditLogs: step.auditLogs ?? [] };
+  const standard = step.what === "master" ? masterArchiveContent : etcdConfigContent;
+  const paths = [...standard.paths, ...(step.mounted ?? [])];
+  const content = { ...standard, paths, auditLogs: step.auditLogs ?? [] };
   if (!step.withCredentials) return content;
   const credentials = destroyableCredentials(step.host, context.change.settings.backup.directory);
   const files = await probeDestroyableFiles(remoteHostOf(context, step.host), credentials, root);

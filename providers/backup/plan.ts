@@ -1,4 +1,4 @@
-import { type ConfiguredContent, configuredContentOf } from "../cluster/archive/configured-content.ts";
+import { type ConfiguredContent, configuredContentOf, otherEtcdFiles } from "../cluster/archive/configured-content.ts";
 import { type ArchiveMode, masterArchiveContent, excludeVolumesOption } from "../cluster/archive/script.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import type { MasterFacts } from "../cluster/master/facts.ts";
@@ -89,12 +89,14 @@ export const singleCopyNotes = (steps: readonly Step[]): string[] =>
 export function etcdConfigBackupStep(host: string, world: World, change: Change): Step<"backup"> {
   const mode = archiveModeOf(host, world, change);
   const note = mode.noHostCopy === undefined ? "" : "; there is no second copy on the host";
+  const mounted = otherEtcdFiles(ifReachable(world.hosts[host]));
   return {
     do: "backup",
     what: "etcd-config",
     host,
     ...mode,
-    title: `back up ${masterPaths.etcdFolder} to a separate archive${note}`,
+    ...(mounted.length > 0 && { mounted }),
+    title: `back up ${[masterPaths.etcdFolder, ...mounted].join(", ")} to a separate archive${note}`,
   };
 }
 

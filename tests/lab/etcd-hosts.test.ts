@@ -23,12 +23,16 @@ const fourMasters = ["master-0", "master-1", "master-2", "master-3"];
 const threeMasters = fourMasters.slice(1);
 const living = ["etcd-2", "etcd-3"];
 const caHashScript = "cd /etc/etcd && find ca generated_certs -type f | sort | xargs sha256sum";
+const otherKey = "/etc/site-peer.key";
 let stack: TestStack;
 
 before(async () => {
   await resetLab({ masters: 4, shape: ["etcd-apart", "port-443"] });
   // Other stories restart the API servers.
   stack = (await TestStack.create("etcd-hosts")).set("restart", "later");
+  // The drill boots only if the backup has this key, and only a key with a backup is destroyed.
+  const useOtherKey = `cp -p /etc/etcd/peer.key ${otherKey} && echo ETCD_PEER_KEY_FILE=${otherKey} >>/etc/etcd/etcd.conf`;
+  for (const host of ["etcd-0", "etcd-1", ...living]) assertSucceeded(await runScriptOn(host, useOtherKey));
   // systemd accepts syntax here that a shell would reject.
   await runScriptOn(
     "etcd-2",
@@ -74,7 +78,7 @@ test("the leader, which holds the CA, is retired although pulumi is killed while
   const { report } = (await stack.outputs()) as { report: Record<string, { credentials: { path: string }[] }> };
   const left = report["etcd-0.example.com"]?.credentials.map(({ path }) => path);
   assert.deepEqual(left, ["/backup/etcd-0.example.com", "/var/lib/etcd"]);
-  assert.equal((await runScriptOn("etcd-0", "find /etc/etcd -name '*.key'")).output, "");
+  assert.equal((await runScriptOn("etcd-0", `find /etc/etcd -name '*.key'; ls ${otherKey} 2>/dev/null`)).output, "");
 });
 
 test("the first master is retired while an etcd host is dead, and no member is removed", async () => {

@@ -7,7 +7,7 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { defaultEtcdFolders, findEtcdFolders } from "../etcd/folders.ts";
 import { findConfiguredPaths } from "../master/configured-files.ts";
 import { mountsOf, pathOnHost, pathsOutside } from "../master/pod-mounts.ts";
-import { masterArchiveContent } from "./script.ts";
+import { etcdConfigContent, masterArchiveContent } from "./script.ts";
 
 /** The part of a master's facts that says where its other files are. */
 export interface MasterConfiguration {
@@ -23,6 +23,8 @@ export interface ConfiguredContent {
   /** The paths that are not saved, each followed by the reason in parentheses. */
   readonly leftOut: readonly string[];
 }
+
+const noConfiguration: MasterConfiguration = { files: {}, manifests: [] };
 
 const kubeletFolder = "/var/lib/origin";
 
@@ -47,7 +49,13 @@ export const filesReadByPods = (
 /** In its list of files, tar reads a leading dash as an option, and a backslash as an escape. */
 const canBeArchived = (path: string): boolean => !/^\/(?:$|-|(?:dev|proc|sys)(?:\/|$))|\\/.test(escapeControls(path));
 
-export function configuredContentOf(master: MasterConfiguration = { files: {}, manifests: [] }): ConfiguredContent {
+/** Lists the keys and certificates that an etcd member keeps outside its standard folder. */
+export function otherEtcdFiles({ files: { etcdConf }, manifests }: MasterConfiguration = noConfiguration): string[] {
+  const paths = new Set(filesReadByPods({ files: { etcdConf }, manifests }));
+  return pathsOutside(etcdConfigContent.paths, [...paths]).filter(canBeArchived);
+}
+
+export function configuredContentOf(master: MasterConfiguration = noConfiguration): ConfiguredContent {
   const { files, manifests } = master;
   const { data, wal = data } =
     undefinedIfRefused(() => findEtcdFolders(files.etcdConf?.text ?? "", "shell", manifests)) ?? defaultEtcdFolders;

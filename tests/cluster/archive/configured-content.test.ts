@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { configuredContentOf } from "../../../providers/cluster/archive/configured-content.ts";
+import { configuredContentOf, otherEtcdFiles } from "../../../providers/cluster/archive/configured-content.ts";
 import { pathsToRestore } from "../../../providers/cluster/archive/master-files.ts";
 import { masterPaths } from "../../../providers/cluster/paths.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
@@ -38,6 +38,15 @@ it("a configured file is saved even from a skipped mount, and audit logs are lis
 it("a mount with etcd's data is skipped, except for the files that a master needs", () => {
   const conf = "ETCD_DATA_DIR=/var/lib/origin/etcd\nETCD_KEY_FILE=/var/lib/origin/etcd.key";
   assert.deepEqual(contentWith("", conf).mounted, ["/etc/pki", "/var/lib/origin/.docker", "/var/lib/origin/etcd.key"]);
+});
+
+it("a configuration that is not YAML is listed as a gap in the archive", () =>
+  assert.match(contentWith(`${config}{`).leftOut.join(), /master-config.yaml refers to \(it could not be read/));
+
+it("an etcd member's archive gets the keys outside /etc/etcd, and none of the API's", () => {
+  const text = "ETCD_KEY_FILE=/srv/key\nETCD_PEER_KEY_FILE=/srv/key\nETCD_CERT_FILE=/etc/etcd/server.crt";
+  const files = { masterConfig: { text: config }, etcdConf: { text } };
+  assert.deepEqual(otherEtcdFiles({ files, manifests: [manifest] }), ["/srv/key"]);
 });
 
 it("a new machine gets the configured files and their links' targets, but no other file of /etc/pki", () => {

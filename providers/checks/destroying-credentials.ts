@@ -9,7 +9,7 @@ import { clusterTraceOf, isTraceUnknown } from "../engine/model/foreign-machines
 import type { Change, KnownIdentities, Observation } from "../engine/model/world.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
 import { isWithin } from "../formats/host-paths.ts";
-import { type MachineIdentity, mayBeSameMachine, whyNotSameMachine } from "../formats/machines.ts";
+import { type MachineIdentity, isSameMachine, mayBeSameMachine, whyNotSameMachine } from "../formats/machines.ts";
 import { observedMachines } from "./host-identities.ts";
 
 export interface DestructionFacts extends Observation {
@@ -63,7 +63,7 @@ function machineProblem(
   if (successor !== undefined)
     return `${successor.sharedText} now belongs to ${successor.name}, which is listed in \`openshift-masters:${successor.role}\``;
   const hostWithSameId = Object.entries(observedMachines(world)).find(
-    ([other, seen]) => !isLeaving(other, change) && mayBeSameMachine(seen, stored),
+    ([other, seen]) => !isLeaving(other, change) && (isSameMachine(seen, stored) || mayBeSameMachine(seen, identity)),
   );
   return hostWithSameId === undefined
     ? undefined

@@ -63,6 +63,13 @@ const retiredChange = declaredResources(retirementChain, change.settings)
 const facts = retiredChange.hosts[name];
 const machine = isReachable(facts) ? facts.identity.machineId : assert.fail("not reachable");
 const identities: KnownIdentities = { [name]: { machine: machineOf(machine) } };
+const withUuid = machineOf(machine, "4c4c4544-0042-3510-8054-b4c04f4e3332");
+const storedWithUuid = { lastUpIdentities: { [name]: { machine: withUuid } } };
+
+function withClone(hostname: string): World {
+  const world = withMaster(retiredChange, name, ({ identity }) => ({ identity: { ...identity, ...withUuid } }));
+  return withMaster(world, master(1), ({ identity }) => ({ identity: { ...identity, machineId: machine, hostname } }));
+}
 
 /** Files on the fake host, by their paths below the temporary folder. */
 const saved = {
@@ -350,7 +357,7 @@ describe("nothing is destroyed", () => {
       "pulumi runs on it, and only pulumi can read the system UUID",
       retiredChange,
       /pulumi is running on the retired host itself/,
-      { localMachine: machineOf(machine, "4c4c4544-0042-3510-8054-b4c04f4e3332") },
+      { localMachine: withUuid },
     ],
     [
       "pulumi runs on it, and cannot read the machine id",
@@ -370,6 +377,8 @@ describe("nothing is destroyed", () => {
       withMaster(retiredChange, master(1), ({ identity }) => ({ identity: { ...identity, machineId: machine } })),
       /master-1\.example\.com has the same machine id/,
     ],
+    ["a clone has no system UUID, but another name", withClone(master(1)), undefined, storedWithUuid],
+    ["a clone has no system UUID, and the same name", withClone(name), /has the same machine id/, storedWithUuid],
     [
       "the cluster cannot be queried",
       { ...retiredChange, cluster: { unreachable: "x" } },

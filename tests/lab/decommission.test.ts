@@ -347,7 +347,7 @@ test("a preview of retiring two masters lists every host's changes, and leaves e
   assert.doesNotMatch(seen.output, /LABCANARY/);
 });
 
-test("without --diff a preview ends with the whole change on one screen", onlyWithAll, async () => {
+test("without --diff a preview ends with the steps on one screen, then the manual steps", onlyWithAll, async () => {
   const seen = await stack.previewInBrief();
   assertSucceeded(seen);
   const [, page = ""] = /\nDiagnostics:\n.*\n([^]*?)\n\n(?:Outputs|Resources):/.exec(seen.output) ?? [];

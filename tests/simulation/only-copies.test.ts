@@ -185,6 +185,13 @@ describe("an encryption key", () => {
     await quickUp(await followRemedies(stack));
   });
 
+  it("does not hold up a run that was killed while it shredded the configuration", async () => {
+    const stack = (await withKeys(["old"], ["old"])).configure({ credentials: "destroy" }).deleteLine(m0);
+    await quickUp(stack, killAt("destroy-credentials"));
+    stack.cluster.edit(stack.cluster.machine(m0), masterPaths.masterConfig, () => "{");
+    assert.equal((await stack.preflight()).refusal, "");
+  });
+
   it("may be dropped by the others once its master is retired", async () => {
     const stack = (await withKeys(["old"], ["old"])).deleteLine(m0);
     await quickUp(stack);

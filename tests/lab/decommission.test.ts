@@ -862,8 +862,11 @@ test("a retirement that stopped at the drain cannot be swapped for another, and 
 test("the commands of the report finish a retirement when they are pasted", () =>
   assertPastedCommandsFinish("master-4", stack));
 
-test("with both options only the disk is left to wipe, and a return restores /etc/hosts byte for byte", () =>
-  assertNothingIsLeft("master-3", stack, "master-4"));
+test(
+  "with both options only the disk is left to wipe, and a return restores /etc/hosts byte for byte",
+  onlyWithAll,
+  () => assertNothingIsLeft("master-3", stack, "master-4"),
+);
 
 test("destroy harms nothing", async () => {
   const prints = await Promise.all(allHosts.map(fingerprintOf));

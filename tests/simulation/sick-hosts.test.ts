@@ -322,3 +322,13 @@ describe("ETCD_FORCE_NEW_CLUSTER", () => {
     await quickUp(stack);
   });
 });
+
+it("an API server whose configuration is not YAML is not restarted until the file is corrected", async () => {
+  const stack = (await adoptedStack()).deleteLine(m3);
+  const edit = (how: (text: string) => string) =>
+    stack.cluster.edit(stack.cluster.machine(m1), masterPaths.masterConfig, how);
+  edit((text) => `${text}extra: *missing\n`);
+  assert.match(await refusalOfUp(stack), /master-config\.yaml is not a valid YAML document/);
+  edit((text) => text.replace("extra: *missing\n", ""));
+  await quickUp(stack);
+});

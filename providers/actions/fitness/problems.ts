@@ -1,5 +1,6 @@
 /** Compares what steps need of a host with what the host can do. */
 import type { PodFacts } from "../../cluster/api/facts.ts";
+import { hasUnparsableConfig } from "../../cluster/archive/configured-content.ts";
 import type { FitnessFacts, FitnessQuery } from "../../cluster/host/fitness.ts";
 import { describeExitCode } from "../../cluster/host/sections.ts";
 import { filesNeededByApi } from "../../cluster/master/configured-files.ts";
@@ -11,7 +12,7 @@ import { editsOfStep } from "../../engine/pages/steps.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import { filesNeededByEtcd, forcesNewCluster, parseInitialCluster } from "../../formats/etcd/conf.ts";
 import type { FileFacts } from "../../formats/facts.ts";
-import { clientUrls, parseMasterSettings } from "../../formats/master-config.ts";
+import { clientUrls } from "../../formats/master-config.ts";
 import { escapeAsOneLine, sh, truncatedList } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -286,8 +287,7 @@ function* configProblems({
       details: `master-config.yaml or etcd.conf refers to ${listPaths(missing)}.`,
       fix: "Put each file into the folder of the configuration and refer to it there, or remove the setting.",
     };
-  const { masterConfig } = host.files;
-  if (startsPod(work, apiPod) && masterConfig && parseMasterSettings(masterConfig.text) === undefined)
+  if (startsPod(work, apiPod) && hasUnparsableConfig(host))
     yield {
       code: "yaml-invalid",
       summary: `The API server on ${name} would not start with its current configuration.`,

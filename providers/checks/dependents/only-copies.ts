@@ -22,16 +22,16 @@ export function findOnlyCopies(name: string, world: World, change: Change): Part
   const { hosts, siteFiles } = world;
   const [facts, remaining] = [ifReachable(hosts[name]), stayingMasters(change)];
   const loss: Loss = { code: "key-query-failed", risk: `key-lost:${name}`, remedy: "Fix the cause and try again." };
-  if (facts === undefined || hasUnparsableConfig(facts)) {
-    const itemsOfPeers = remaining.flatMap((peer) => configuredSiteItems(ifReachable(hosts[peer])));
-    const unknown = `${name} could not be checked for encryption keys, users or certificates that only it has`;
-    if (facts === undefined) {
-      const text = `${unknown}. Keep its backups until logins and \`oc get secrets --all-namespaces\` work without it`;
-      return itemsOfPeers.length > 0 ? { unchecked: [{ text }] } : {};
-    }
+  const itemsOfPeers = () => remaining.flatMap((peer) => configuredSiteItems(ifReachable(hosts[peer])));
+  const unknown = `${name} could not be checked for encryption keys, users or certificates that only it has`;
+  if (facts === undefined) {
+    const text = `${unknown}. Keep its backups until logins and \`oc get secrets --all-namespaces\` work without it`;
+    return itemsOfPeers().length > 0 ? { unchecked: [{ text }] } : {};
+  }
+  if (hasUnparsableConfig(facts)) {
     const text = `${unknown}, or for credentials outside the standard paths. Cause: its master-config.yaml is not valid YAML`;
     const isEncrypted =
-      itemsOfPeers.includes("encryption-config") || facts.files.masterConfig?.text.includes("encryption-provider");
+      itemsOfPeers().includes("encryption-config") || facts.files.masterConfig?.text.includes("encryption-provider");
     return { unchecked: [{ text, ...(isEncrypted && { loss }) }] };
   }
   const items = configuredSiteItems(facts);

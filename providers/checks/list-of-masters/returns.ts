@@ -92,8 +92,14 @@ function decideRetiredReturn(name: string, retirement: Removal, input: DecisionI
     ...(egress && { egress }),
     ...(deviations && { deviations }),
   };
-  const hasLostMember = clusterTraceOf(name, world, change).members.some((id) => id === retirement.lostMember);
-  if (hasLostMember || isFreshMachine(name, input)) return asArchiveRestore(name, operation, input);
+  const { members } = clusterTraceOf(name, world, change);
+  // The retirement interrupted a replacement, so the new machine is no longer empty.
+  const isHalfReplaced =
+    retirement.lostMember !== undefined &&
+    (members.length > 0
+      ? members.includes(retirement.lostMember)
+      : describeMachineChange(confirmedMachine(name, input), identity.machine) !== undefined);
+  if (isHalfReplaced || isFreshMachine(name, input)) return asArchiveRestore(name, operation, input);
   if (wasOut) return operation;
   const isIntact = isInService(name, input) && !isMissingFromLists(name, input);
   return isIntact || isReinstalled(name, identity, input) ? undefined : operation;

@@ -66,11 +66,12 @@ const isSimulationTest = (file: string): boolean => file.startsWith("tests/simul
 
 /**
  * Returns the name of the process for a file. A file that mocks Pulumi runs alone, because the SDK's mocks are global.
- * The simulation tests get two processes, because a single one would still run long after all the others have finished.
+ * The simulation tests get three processes, because a larger one would still run long after all the others have finished.
  */
 function processOf(file: string): string {
   if (readFileSync(file, "utf8").includes("runtime.setMocks(")) return file;
-  if (isSimulationTest(file)) return basename(file) < "n" ? "simulation, a to m" : "simulation, n to z";
+  if (isSimulationTest(file))
+    return `simulation, ${basename(file) < "r" ? "a to q" : basename(file) < "s" ? "r" : "s to z"}`;
   return groups.find((folders) => folders.includes(file.split("/")[1] ?? ""))?.join(", ") ?? "other folders";
 }
 

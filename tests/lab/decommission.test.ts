@@ -856,8 +856,11 @@ test("the next plan mentions only the next master, and does not need the hosts r
 test("a retired master is refused until it has the new front-proxy CA, then returns under load despite a degraded master", () =>
   assertReturnWithDegradedMaster("master-3", stack));
 
-test("a retirement that stopped at the drain cannot be swapped for another, and is reversed by restoring its line", () =>
-  assertHalfRetirementIsReversed("master-3", stack));
+test(
+  "a retirement that stopped at the drain cannot be swapped for another, and is reversed by restoring its line",
+  onlyWithAll,
+  () => assertHalfRetirementIsReversed("master-3", stack),
+);
 
 test("the commands of the report finish a retirement when they are pasted", () =>
   assertPastedCommandsFinish("master-4", stack));

@@ -2,17 +2,20 @@
 import { parseArgs } from "node:util";
 import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { hostsInService } from "../providers/backup/in-service.ts";
-import { planBackups } from "../providers/backup/plan.ts";
+import { memberDataBackupStep, planBackups } from "../providers/backup/plan.ts";
 import { pruneStep } from "../providers/backup/retention.ts";
 import { probeMaster } from "../providers/cluster/master/collect.ts";
+import { masterPaths } from "../providers/cluster/paths.ts";
 import { changeOf } from "../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../providers/engine/ledger/ledger.ts";
 import { type StepProgress, applyPlannedSteps } from "../providers/engine/lifecycle/apply-steps.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
-import { stayingMasters } from "../providers/engine/model/change-hosts.ts";
+import { stayingAs, stayingMasters } from "../providers/engine/model/change-hosts.ts";
+import { stayingEtcd } from "../providers/engine/model/members.ts";
 import type { Step } from "../providers/engine/model/step.ts";
 import type { Change, World } from "../providers/engine/model/world.ts";
 import { pluralize } from "../providers/engine/pages/layout.ts";
+import { ifReachable } from "../providers/formats/facts.ts";
 import { ExplainedError, messageOf } from "../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
@@ -97,15 +100,15 @@ async function takeBackupSet(
     });
   await session.requirePermission(first.change);
   // Collect the facts again, because another run may have finished while this one was acquiring the lock.
-  const { world, change, missed } = await collectDeclaredHosts(session);
+  const { world, change, declared, missed } = await collectDeclaredHosts(session);
   const progress: StepProgress = { startTimes: new Map(), doneSteps: new Set(), records: [], postponed: new Map() };
-  const context = { session, change, sharedFacts: session.sharedFacts, log: () => undefined };
+  const context = { session, sharedFacts: session.sharedFacts, log: () => undefined };
   const note = (step: Step, took: string): void =>
     log(`${step.host}: ${progressByKind[backupKindOf(step)] ?? step.title} (${took})`);
-  const runSteps = async (resource: string, plan: () => Step[]): Promise<string[]> => {
+  const runSteps = async (resource: string, plan: () => Step[], hosts = change): Promise<string[]> => {
     try {
       const planned = { resource, steps: plan(), refused: () => undefined, begin: () => undefined, note };
-      await applyPlannedSteps(context, planned, progress);
+      await applyPlannedSteps({ ...context, change: hosts }, planned, progress);
       session.record.ended(resource, resource === masterBackup.type ? missed[0] : undefined);
       return [];
     } catch (error) {
@@ -117,14 +120,21 @@ async function takeBackupSet(
     runSteps(masterBackup.type, () => planBackups(world, change)),
     runSteps(etcdSnapshot.type, () => planSnapshot(world, change)),
   ]);
+  // Without a quorum there is no snapshot, and the members' disks have the only current data.
+  if (stayingEtcd(world, change) === undefined)
+    for (const host of Object.keys(stayingAs(declared, "etcd")))
+      if (ifReachable(world.hosts[host])?.etcdData)
+        failures.push(await runSteps(etcdSnapshot.type, () => [memberDataBackupStep(host, world)], declared));
   failures.push(await runSteps("retention", () => [pruneStep(session.settings.backup)]));
   const isOnHosts = progress.records.every(({ record }) => !("noHostCopy" in record));
   return { done: [...progress.doneSteps], isOnHosts, troubles: [...new Set([...missed, ...failures.flat()])] };
 }
 
-async function collectDeclaredHosts(session: Session): Promise<{ world: World; change: Change; missed: string[] }> {
+async function collectDeclaredHosts(
+  session: Session,
+): Promise<{ world: World; change: Change; declared: Change; missed: string[] }> {
   const { world, change } = await session.collectFacts(changeOf(emptyLedger, session.settings));
-  return { world, ...hostsInService(world, change) };
+  return { world, declared: change, ...hostsInService(world, change) };
 }
 
 const backupKindOf = (step: Step): string => (step.do === "backup" ? step.what : step.do);
@@ -132,6 +142,7 @@ const backupKindOf = (step: Step): string => (step.do === "backup" ? step.what :
 const progressByKind: Readonly<Record<string, string>> = {
   master: "backed up the master's files",
   "etcd-config": "backed up /etc/etcd",
+  "etcd-data": "copied the etcd member's data",
   snapshot: "took an etcd snapshot",
   drill: "started etcd and the API server from the backup, as an isolated test",
   prune: "checked for old backup sets to delete",
@@ -140,9 +151,13 @@ const progressByKind: Readonly<Record<string, string>> = {
 function describeBackups(done: readonly Step[]): string {
   const count = (what: string): number => done.filter((step) => backupKindOf(step) === what).length;
   const snapshot = count("snapshot") === 0 ? "no etcd snapshot" : "an etcd snapshot";
+  const data =
+    count("etcd-data") === 0
+      ? ""
+      : `. This machine also has the data and ${masterPaths.etcdFolder} of ${pluralize(count("etcd-data"), "member")}. To bring etcd back, run \`${cliCommand("recover")}\``;
   const drill =
     count("drill") === 0
       ? ""
       : ". In an isolated test on this machine, etcd and the API server started from this backup";
-  return `the files of ${pluralize(count("master"), "master")}, the configuration of ${pluralize(count("etcd-config"), "etcd member")} and ${snapshot}${drill}`;
+  return `the files of ${pluralize(count("master"), "master")}, the configuration of ${pluralize(count("etcd-config"), "etcd member")} and ${snapshot}${data}${drill}`;
 }

@@ -23,6 +23,7 @@ const commands: Readonly<Record<OwnCommandName, () => Promise<SubcommandRun>>> =
   backup: async () => (await import("./backup.ts")).backupCommand,
   drill: async () => (await import("./drill.ts")).drillCommand,
   restore: async () => (await import("./restore.ts")).restoreCommand,
+  recover: async () => (await import("./recover.ts")).recoverCommand,
   lock: async () => (await import("./lock.ts")).lockCommand,
 };
 

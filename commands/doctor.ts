@@ -5,14 +5,17 @@ import { lastDrillsIn } from "../providers/backup/drill/collect-last-drills.ts";
 import { lastCompleteBackups } from "../providers/backup/store/stored-sets.ts";
 import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";
 import { collectProfiles } from "../providers/checks/master-comparison/collect.ts";
+import { refuseAfterRecovery } from "../providers/checks/recovery/later-runs.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
+import { lastRecovery } from "../providers/engine/model/recovered-cluster.ts";
+import { filterKeys } from "../providers/formats/collections.ts";
 import { cachedFactProbes, cachedSearchProbes } from "./doctor-probes.ts";
 import { loadStepEstimator } from "../providers/engine/lifecycle/step-durations.ts";
 import { withObservedNames } from "../providers/engine/model/host-names.ts";
 import { leavingPatterns } from "../providers/engine/model/search-patterns.ts";
 import { describeCurrentStatus } from "../providers/engine/pages/cluster-status.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
-import { Refusal } from "../providers/formats/text/refusal.ts";
+import { Refusal, refusalTexts } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { withProgress } from "../tools/progress.ts";
@@ -51,7 +54,7 @@ export async function doctorCommand(args: readonly string[]): Promise<number> {
   const session = new Session(retirementChain, await openStack(options), sshDriver);
   const diagnosis = await diagnose(session, options.quiet).finally(() => session.close());
   printOrWrite(renderDocument(options.form, diagnosis, { text: diagnosisText, html: diagnosisHtml }), options.output);
-  if (diagnosis.masters.every(({ answer }) => answer !== "no")) return 0;
+  if (diagnosis.urgent === undefined && diagnosis.masters.every(({ answer }) => answer !== "no")) return 0;
   return failWithManualLink(options.form, "change-refused");
 }
 
@@ -71,7 +74,13 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
       leavingPatterns(initial.world, withObservedNames(initial.world, retirementOf(name, settings))),
     );
     session.replaceProbes(cachedSearchProbes(session, searched));
-    const [retirements, profiles, certificates] = await Promise.all([
+    // A host that a recovery cut off is a danger even after it has been retired.
+    const cutOff = filterKeys(
+      addressesOf(lastRecovery(initial.world)?.lost ?? {}),
+      (name) => !(name in initial.world.hosts),
+    );
+    const [cutOffHosts, retirements, profiles, certificates] = await Promise.all([
+      session.hosts(cutOff),
       Promise.all(
         names.map(async (name) => ({
           name,
@@ -82,9 +91,10 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
       collectCertificateReport(session, initial.world),
     ]);
     const { world, change } = await session.collectFacts(noChangeOf(settings), undefined, ["sdn", "allNodes"]);
-    return { retirements, profiles, world, change, certificates };
+    const urgent = refusalTexts(refuseAfterRecovery({ hosts: { ...cutOffHosts, ...world.hosts } }));
+    return { retirements, profiles, world, change, certificates, urgent };
   };
-  const { retirements, profiles, world, change, certificates } = await (isQuiet
+  const { retirements, profiles, world, change, certificates, urgent } = await (isQuiet
     ? collect()
     : withProgress("checking the cluster", collect));
   const masters = retirements.map((each) => checkRetirement(each.name, each.world, each.change, secondsOf));
@@ -93,6 +103,7 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
   return {
     format: 1,
     made: made.toISOString(),
+    ...(urgent.length > 0 && { urgent }),
     standing: describeCurrentStatus(world, change),
     hosts: hostStates(world, change, backups),
     masters,

@@ -313,6 +313,30 @@ const ownCommandHelp = {
     example: "--host master-1.example.com --from master-1.tar.gz --skip-links --list",
     manual: "docs/how-to/restore-a-cluster.md#restore-a-masters-files",
   },
+  recover: {
+    what: "Bring etcd back after it has lost its quorum",
+    description: [
+      "Without a source, shows what has survived and which command to run, and changes nothing. With a source, shows a plan and asks before it rebuilds etcd. No data is deleted. If it is interrupted, run it again.",
+    ],
+    usage: `[--from-member <host> | --from <set>]\n    [--gone <host>]… [--leave-out <host>]… [--roll-back] [--approved <id>]\n    [--identity <file>] [--diff]\n    ${stackUsage}`,
+    options: {
+      "--from-member <host>": "Recover from the data on this host's disk.",
+      "--from <set>": "Recover from this backup set, such as 20261123-101500-abc123.",
+      "--gone <host>": "Promise that this unreachable host stays off until it is wiped. Repeat it for each such host.",
+      "--leave-out <host>": "Stop etcd on this reachable host, and give the host no new member.",
+      "--roll-back": "Restore the set even if etcd has a quorum, after a new backup.",
+      "--approved <id>": "Run the plan that has this ID without asking. Required without a terminal.",
+      "--identity <file>": "The private key that decrypts an encrypted set. Defaults to `backup.identity`.",
+      "--diff": "Also show every step, with its commands and file edits.",
+      ...stackHelp("Do not print the progress."),
+    },
+    exitStatus: {
+      0: "The cluster is recovered and backed up, or no source was given.",
+      1: "The recovery was refused or declined, or one of its steps failed.",
+    },
+    example: "--from-member master-1.example.com --gone master-0.example.com --gone master-2.example.com",
+    manual: "docs/how-to/recover-etcd.md",
+  },
   lock: {
     what: "Show who holds the lock on the masters, or clear a stale lock",
     description: ["A run locks the masters, so that no other run can change them at the same time."],

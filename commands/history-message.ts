@@ -1,5 +1,8 @@
 /** Builds the message of an `up` for `pulumi stack history`, by comparing the configuration with the stored ledger. */
+import { resolve } from "node:path";
 import { z } from "zod";
+import { backupSetTime } from "../providers/backup/sets.ts";
+import { keptRecoveries } from "../providers/backup/store/kept-sets.ts";
 import {
   type Ledger,
   type ListedOperation,
@@ -13,6 +16,8 @@ import { addressesOfInput } from "../providers/engine/model/inputs.ts";
 import { checkSettings } from "../providers/formats/check-settings.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { truncatedList } from "../providers/formats/text/quote.ts";
+import { expandHome } from "../providers/remote/machine/home.ts";
+import { projectFolder } from "./project.ts";
 
 /** Runs a pulumi command and returns its parsed JSON output. */
 export type PulumiQuery = (...args: readonly string[]) => Promise<unknown>;
@@ -36,13 +41,33 @@ const stateSchema = z.object({
 export async function historyMessage(query: PulumiQuery, config: readonly string[]): Promise<string> {
   const [state, configured] = await Promise.all([query("stack", "export"), query("config", "--json", ...config)]);
   const [first, last] = ["Preflight", "RetirementReport"].map((type) => ledgerOf(type, state));
-  return describeRequests(first, last, parseHostSettings(configured));
+  const recovery = await unrecordedRecovery(query, configured).catch(() => undefined);
+  return (
+    (recovery ? `after the etcd recovery ${recovery}: ` : "") +
+    describeRequests(first, last, parseHostSettings(configured))
+  );
+}
+
+const historySchema = z.array(z.object({ kind: z.string(), result: z.string(), startTime: z.string() }));
+
+/** Returns the id of the last `recover` that used this backup folder, unless an `up` has succeeded since. */
+async function unrecordedRecovery(query: PulumiQuery, configured: unknown): Promise<string | undefined> {
+  const { archive } = parseHostSettings(configured, "backup").backup;
+  const id = (await keptRecoveries(resolve(projectFolder(), expandHome(archive)))).at(-1);
+  if (id === undefined) return undefined;
+  const isRecorded = historySchema
+    .parse(await query("stack", "history", "--json", "--page-size", "100"))
+    .some(
+      ({ kind, result, startTime }) =>
+        kind === "update" && result === "succeeded" && Date.parse(startTime) > backupSetTime(id),
+    );
+  return isRecorded ? undefined : id;
 }
 
 /** Reads only the keys that determine the hosts. Other keys may be secrets, which pulumi does not print. */
-function parseHostSettings(configured: unknown): Settings {
+function parseHostSettings(configured: unknown, ...moreKeys: readonly string[]): Settings {
   const all = configSchema.parse(configured);
-  const lists = ["masters", "nodes", "etcd", "acknowledge"].map((key) => [
+  const lists = ["masters", "nodes", "etcd", "acknowledge", ...moreKeys].map((key) => [
     key,
     all[`openshift-masters:${key}`]?.objectValue,
   ]);

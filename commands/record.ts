@@ -109,7 +109,7 @@ export async function showRecordCommand(args: readonly string[]): Promise<number
   const sources = { lines: concatLines(others.lines, lines), runs: all, unread: invalidLineCount, archive, journals };
   const chosen = options.run === undefined ? undefined : (findRun(all, options.run) ?? refuseUnknownRun(options.run));
   if (options.html) {
-    const newest = runs.findLast(({ begin }) => begin?.only === undefined) ?? all.at(-1);
+    const newest = runs.findLast(({ begin }) => begin?.only !== "backup") ?? all.at(-1);
     return writeRunPage(sources, chosen ?? newest, options.output);
   }
   if (all.length === 0 && journals === undefined) {

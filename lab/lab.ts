@@ -1,6 +1,6 @@
 /**
  * `npm run lab -- up [--masters 3..7] [--etcd 3.2.32|3.3.25|3.4] [--shape NAME,…] [--programs FOLDER] [--grace SECONDS]
- * | down | reset | etcdctl32 | lose <master> | new-machine <master> | scale-up | nodes | status
+ * | down | reset | etcdctl32 | etcd-in-pod | lose <master> | new-machine <master> | scale-up | nodes | status
  * | break <master> <kind> | cure <master> <kind> | ssh <host> [command…] | env`
  */
 import { spawnSync } from "node:child_process";
@@ -23,6 +23,7 @@ import {
   workerHosts,
 } from "./cluster.ts";
 import { writeDrillPrograms } from "./drill-programs.ts";
+import { keepEtcdOnlyInPods } from "./etcd-in-pod.ts";
 import { oldEtcd } from "./etcd32.ts";
 import { initialStateFolder, makeInitialState } from "./golden.ts";
 import { checkLabHealth, isHealthy, waitHealthy } from "./health.ts";
@@ -199,6 +200,9 @@ async function labCommand(): Promise<number> {
     case "reset":
       await resetLab();
       return 0;
+    case "etcd-in-pod":
+      await withProgress("moving etcd and etcdctl into the pods", keepEtcdOnlyInPods);
+      return 0;
     case "etcdctl32":
       if (savedOptions().etcd !== "3.4") showProgress("every master has the etcdctl of OpenShift 3.11 already");
       else
@@ -239,7 +243,7 @@ async function labCommand(): Promise<number> {
       return 0;
     default:
       throw new Failed(
-        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | lose <master> | new-machine <master> | scale-up | nodes | status | break <master> <kind> | cure <master> <kind> | ssh <host> [command…] | env`,
+        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | etcd-in-pod | lose <master> | new-machine <master> | scale-up | nodes | status | break <master> <kind> | cure <master> <kind> | ssh <host> [command…] | env`,
       );
   }
 }

@@ -1,5 +1,6 @@
 /** Every script that the program generates for hosts, with sample values, to be checked by shellcheck, dash and bash. */
 import { recordEndScript } from "../providers/actions/apply-record-end.ts";
+import { moveManifestScript } from "../providers/actions/static-pods/apply.ts";
 import { cleanUpScript, linksScript, restoreScript, statFilesScript } from "../providers/backup/restore/script.ts";
 import { capacityProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
 import {
@@ -94,6 +95,16 @@ import { digestsProbe, nodeImagesProbe } from "../providers/cluster/master/image
 import { prerequisitesProbe } from "../providers/cluster/master/prerequisites.ts";
 import { masterProbe, nodeProbe } from "../providers/cluster/master/probe.ts";
 import { profileProbe } from "../providers/cluster/master/profile.ts";
+import { buildMemberScript, replaceDataScript, uploadScript } from "../providers/cluster/recovery/data-scripts.ts";
+import {
+  awaitStopScript,
+  firstWriteScript,
+  restartKubeletScript,
+  startJoiningServiceScript,
+  writeRecordScript,
+} from "../providers/cluster/recovery/host-scripts.ts";
+import { copyProgramsScript } from "../providers/cluster/recovery/programs.ts";
+import { memberDiskProbe, openPortsProbe } from "../providers/cluster/recovery/survey-scripts.ts";
 import { backupLocation } from "../providers/formats/backup-names.ts";
 import { InventoryTexts } from "../providers/formats/inventory/texts.ts";
 import { replaceScript } from "../providers/remote/host/replace-script.ts";
@@ -139,6 +150,15 @@ const bootedMaster = {
   admin: { authority: "", certificate: "" },
 };
 
+const build = {
+  id: "20260101-120000-abcdef",
+  folders: { ...defaultEtcdFolders, wal: "/var/lib/wal" },
+  member: { name: sampleHost, peerURLs: [endpoint] },
+  programs: "/programs",
+  revision: "12",
+  quotaBytes: 1000,
+};
+
 /** Each key is the name of the function that generates the script. */
 export const hostScripts = (): Record<string, string> => ({
   ansibleCheckScript: ansibleCheckScript([{ path: file.path, before: Buffer.from("a"), after: Buffer.from("b") }]),
@@ -149,6 +169,19 @@ export const hostScripts = (): Record<string, string> => ({
     address: "192.0.2.5",
     names: [sampleHost],
   }),
+  memberDiskProbe: memberDiskProbe(build.folders),
+  openPortsProbe: openPortsProbe([api]),
+  uploadScript: uploadScript(build, "snapshot.db", "0".repeat(64)),
+  buildMemberScript: buildMemberScript(build, "member"),
+  buildMemberScriptFromSnapshot: buildMemberScript(build, "snapshot"),
+  replaceDataScript: replaceDataScript(build, ".old", true),
+  writeRecordScript: writeRecordScript(100),
+  awaitStopScript: awaitStopScript([8443, 8444]),
+  firstWriteScript: firstWriteScript(build.id),
+  moveManifestScript: moveManifestScript("etcd.yaml"),
+  copyProgramsScript: copyProgramsScript(100, "0a"),
+  startJoiningServiceScript,
+  restartKubeletScript,
   pdbProbe: pdbProbe([sampleHost], true),
   recordEndScript: recordEndScript(["20260101-120000-abcdef-123456"]),
   queryMembersScript: queryMembersScript("192.0.2.1", [endpoint], "12"),

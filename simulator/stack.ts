@@ -2,12 +2,15 @@
 import { diagnose } from "../commands/doctor.ts";
 import type { Diagnosis } from "../commands/documents/diagnosis.ts";
 import { checkRetiredHosts, retirementsInState } from "../commands/report.ts";
+import { surveyCluster } from "../providers/actions/recovery/collect.ts";
+import type { RecoverySurvey } from "../providers/actions/recovery/survey.ts";
 import type { StoredRetirements } from "../providers/checks/follow-up/collect.ts";
 import type { FollowUpReport } from "../providers/checks/follow-up/report.ts";
 import type { Probes } from "../providers/engine/lifecycle/probes.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import type { Step } from "../providers/engine/model/step.ts";
 import { checkSettings } from "../providers/formats/check-settings.ts";
+import type { RecoveryRequest } from "../providers/formats/recovery-record.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
@@ -31,6 +34,7 @@ import { type Violation, describeViolation } from "./invariants/violation.ts";
 import { saveHostFiles, takeNightlyBackup } from "./model/archives.ts";
 import type { Cluster } from "./model/cluster.ts";
 import { type ClusterShape, installCluster } from "./model/install.ts";
+import { simulateRecovery, type RecoveryRun } from "./recovery.ts";
 
 export interface UpOptions {
   readonly stop?: Stop | undefined;
@@ -202,6 +206,16 @@ export class Stack {
 
   report(hosts: readonly string[] = [], probes?: UpOptions["probes"]): Promise<FollowUpReport> {
     return this.#runCommand((session) => checkRetiredHosts(session, storedRetirementsOf(this.state), hosts), probes);
+  }
+
+  /** Simulates `recover` without options. */
+  survey(): Promise<RecoverySurvey> {
+    return this.#runCommand(surveyCluster, undefined);
+  }
+
+  /** Simulates a `recover` that the user confirms. @throws Error if it violates one of its invariants */
+  recover(request: RecoveryRequest, options: Pick<UpOptions, "stop" | "incident"> = {}): Promise<RecoveryRun> {
+    return simulateRecovery(this.cluster, checkSettings({ ...this.config }), request, options);
   }
 
   /** Runs a command that changes nothing. */

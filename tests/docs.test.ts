@@ -74,7 +74,13 @@ test("the generated files are current; `npm run docs` updates them", () => {
 test("the guide of each main task has prerequisites, numbered steps, expected output, a check and an undo", () => {
   const tasks = [
     ...["retire-a-master", "retire-a-dead-master", "retire-nodes", "remove-an-etcd-member", "restore-a-master"],
-    ...["replace-a-master", "back-up-and-test-backups", "recover-from-an-interrupted-run", "restore-a-cluster"],
+    ...[
+      "replace-a-master",
+      "back-up-and-test-backups",
+      "recover-from-an-interrupted-run",
+      "restore-a-cluster",
+      "recover-etcd",
+    ],
   ];
   for (const task of tasks)
     for (const part of [/Prerequisites/, /^(?:#+ )?1\. /m, /^ *```(?:see|text)?\n *\S/m, /Verify/, /Undo/])

@@ -136,7 +136,7 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
     { title: "Degraded masters", lines: diagnosis.hosts.flatMap(({ faults }) => faults.map(formatFault)) },
     ...groupByMasters(
       masters,
-      (answer) => answer.against,
+      (answer) => answer.against.filter((text) => diagnosis.urgent?.includes(text) !== true),
       (names) => `Problems to fix or accept before retiring ${names}`,
     ),
     ...findingSections(diagnosis, diagnosis.made),
@@ -157,7 +157,15 @@ export function diagnosisText(diagnosis: Diagnosis): string {
     ...(verbatim ? lines : wrapBullets(lines, 2)),
   ]);
   const legend = legendOf(diagnosis).map((line) => `  ${line}`);
-  const lines = [diagnosis.standing, "", ...table, ...(legend.length === 0 ? [] : ["", ...legend]), ...sections];
+  const urgent = diagnosis.urgent ? ["Urgent:", ...wrapBullets(diagnosis.urgent, 2), ""] : [];
+  const lines = [
+    ...urgent,
+    diagnosis.standing,
+    "",
+    ...table,
+    ...(legend.length === 0 ? [] : ["", ...legend]),
+    ...sections,
+  ];
   return `${lines.map((line) => escapeControls(line)).join("\n")}\n`;
 }
 
@@ -183,6 +191,7 @@ export function diagnosisHtml(diagnosis: Diagnosis): string {
   return htmlPage(
     title,
     html`<h1>${title}</h1>
+      ${htmlList("Urgent", (diagnosis.urgent ?? []).map(escapeAsOneLine))}
       <p>
         ${diagnosis.standing}<br />Checked at
         <time datetime="${diagnosis.made}">${formatUtcMinute(diagnosis.made)}</time>

@@ -67,6 +67,9 @@ export const diagnosisSchema = z
   .object({
     format: z.literal(1),
     made: textSchema,
+    urgent: textsSchema
+      .optional()
+      .describe("An unfinished recovery, and the hosts that run with data from before a recovery"),
     standing: textSchema,
     hosts: z.array(hostSchema),
     masters: z.array(answerSchema),

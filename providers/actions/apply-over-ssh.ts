@@ -2,6 +2,7 @@
 import { intactOrLaterArchive } from "../backup/apply-archive.ts";
 import { probeProfile } from "../backup/collect-compared-files.ts";
 import { collectCredentials } from "../backup/collect-credentials.ts";
+import { listSnapshotSets, verifySnapshotSet } from "../backup/collect-snapshot-sets.ts";
 import { findDrillProblem } from "../backup/drill/apply-drill.ts";
 import { collectNewMachine } from "../backup/new-machine/collect.ts";
 import { findCaArchives } from "../backup/store/archived-ca.ts";
@@ -28,6 +29,7 @@ import { probeClusterLeftovers, probeHostLeftovers, probeNodeWithLeftovers } fro
 import { factQueryOptions, probeMaster } from "../cluster/master/collect.ts";
 import { parseNodeFacts } from "../cluster/master/facts.ts";
 import { nodeProbe } from "../cluster/master/probe.ts";
+import { probeMemberDisk, probeOpenPorts } from "../cluster/recovery/collect.ts";
 import type { ProbeContext, Probes } from "../engine/lifecycle/probes.ts";
 import { type Driver, actionOf } from "../engine/lifecycle/session.ts";
 import { wasLastRunInterrupted } from "../engine/lifecycle/transcript-end.ts";
@@ -70,6 +72,8 @@ const probes: Probes = {
   hostLeftovers: probeHostLeftovers,
   fitness: probeFitness,
   machine: probeMachine,
+  memberDisk: probeMemberDisk,
+  openPorts: probeOpenPorts,
   credentials: probeCredentials,
   hostsFile: probeHostsFile,
   missingCredentials: collectCredentials,
@@ -99,6 +103,8 @@ const probes: Probes = {
   local: probeThisMachine,
   archivedCas: findCaArchives,
   verifiedBackups: verifiedArchiveKinds,
+  snapshotSets: listSnapshotSets,
+  verifySnapshotSet,
   hasSnapshotBetween,
   wasLastRunInterrupted,
   archiveState,

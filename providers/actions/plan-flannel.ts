@@ -49,7 +49,7 @@ export function findFlannelProblem(step: Step<"restart-flannel">, world: World, 
 
 export const planFlannel: Planner = (world, change) => {
   if (noHostEverLeft(change) || hasOperation(change, "return")) return [];
-  return planOnEveryHost(world, change, (host, file) => endpointsStep(host, file, world, change));
+  return planOnEveryHost(world, change, (host, file) => flannelEndpointsStep(host, file, world, change));
 };
 
 /** Plans the flannel edits and restarts: first the remaining masters one by one, then reachable nodes in parallel. */
@@ -78,8 +78,14 @@ const endpointsEditor = (world: World, change: Change): ListEditor => ({
   drop: (text, name) => dropEndpoint(text, identityOf(name, change)),
 });
 
-function endpointsStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
-  const list = editedList(host, file, change, { ...endpointsEditor(world, change), toAdd: incomingMembers(change) });
+export function flannelEndpointsStep(
+  host: string,
+  file: FileFacts,
+  world: World,
+  change: Change,
+  toAdd = incomingMembers(change),
+): Step | undefined {
+  const list = editedList(host, file, change, { ...endpointsEditor(world, change), toAdd });
   return list && fileEditStep(host, list.edit, describeListEdit(list, "flannel's etcd endpoints"), list.dropped);
 }
 

@@ -109,7 +109,7 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
       },
       { about: host },
     );
-  const configEdit = configStep(host, masterConfig, world, change);
+  const configEdit = clientUrlsStep(host, masterConfig, world, change);
   const envEdit = masterEnv && masterEnvStep(host, masterEnv, change);
   const edits = [configEdit, envEdit].filter((step) => step !== undefined);
   // A running API works without the endpoint of a member that rejoins, so that edit needs no restart.
@@ -189,9 +189,15 @@ export const noProxyEditor = (change: Change): ListEditor => ({
   drop: (text, name) => dropNoProxy(text, identityOf(name, change)),
 });
 
-function configStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
+export function clientUrlsStep(
+  host: string,
+  file: FileFacts,
+  world: World,
+  change: Change,
+  toAdd = incomingMembers(change),
+): Step | undefined {
   const editor = clientUrlsEditor(world, change, (name) => controlPlaneHostsExcept(name, change));
-  const list = editedList(host, file, change, { ...editor, toAdd: incomingMembers(change) });
+  const list = editedList(host, file, change, { ...editor, toAdd });
   return list && fileEditStep(host, list.edit, describeConfigEdit(list), list.dropped);
 }
 

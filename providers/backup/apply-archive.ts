@@ -27,7 +27,7 @@ import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
 import { type LocalBackup, caSerialFiles } from "../formats/archive-entries.ts";
-import { type BackupKind, type BackupLocation, backupLocation, incompleteFileName } from "../formats/backup-names.ts";
+import { type BackupLocation, backupLocation, incompleteFileName } from "../formats/backup-names.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import type { EncryptionKeys } from "../remote/machine/encryption.ts";
@@ -80,7 +80,7 @@ const scanTimeoutSeconds = 1800;
 
 /** `leftOut` lists the paths that were deliberately not backed up. The list is written to the archive's manifest. */
 export interface ArchiveOptions extends BackupOptions, ArchiveMode {
-  kind: Extract<BackupKind, "master" | "etcd-config">;
+  kind: Step<"backup">["what"];
   content: ArchiveContent;
   leftOut?: readonly string[];
 }
@@ -294,8 +294,12 @@ export async function contentOfBackup(context: StepContext, step: Step<"backup">
 }
 
 /** Reports a backup that the host could not store, in the run's summary or as a warning of the `backup` command. */
-export function reportSingleCopy({ session }: StepContext, { host }: Step, record: BackupRecord): BackupRecord {
-  if (record.noHostCopy === undefined) return record;
+export function reportSingleCopy(
+  { session }: StepContext,
+  { host, what }: Step<"backup">,
+  record: BackupRecord,
+): BackupRecord {
+  if (record.noHostCopy === undefined || what === "etcd-data") return record;
   const note = singleCopyNote(host, record.noHostCopy);
   if (session.pages.log.hasEngine) session.pages.addFinding(note);
   else session.pages.log.warn(note);

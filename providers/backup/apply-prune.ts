@@ -5,6 +5,7 @@ import type { Step } from "../engine/model/step.ts";
 import { messageOf } from "../formats/text/explained-error.ts";
 import { createLimiter } from "../remote/machine/concurrently.ts";
 import { lastDrillsIn } from "./drill/collect-last-drills.ts";
+import { keptSetsIn } from "./store/kept-sets.ts";
 import { type PruneOptions, removeExpiredBackups } from "./store/retention.ts";
 
 export interface PruneRequest extends Omit<PruneOptions, "keptSets"> {
@@ -22,7 +23,11 @@ export async function pruneBackups(request: PruneRequest): Promise<void> {
       request.warn(
         `Old backups were not deleted, to protect the last backup that passed a drill (test boot). ${readProblem}`,
       );
-    else await removeExpiredBackups({ ...request, keptSets: passedDrill === undefined ? [] : [passedDrill.set] });
+    else
+      await removeExpiredBackups({
+        ...request,
+        keptSets: [...(passedDrill ? [passedDrill.set] : []), ...(await keptSetsIn(request.archive))],
+      });
   } catch (error) {
     request.warn(`Could not delete the old backups. The next backup run tries again. Cause: ${messageOf(error)}`);
   }

@@ -3,6 +3,7 @@ import { type MasterFacts, runsEtcd } from "../cluster/master/facts.ts";
 import { apiPod } from "../cluster/paths.ts";
 import { withStaying } from "../engine/model/change-edits.ts";
 import { leavesAs, leavingAs, stayingAs, stayingHosts } from "../engine/model/change-hosts.ts";
+import { revivedHosts } from "../engine/model/recovered-cluster.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { mapValues } from "../formats/collections.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
@@ -52,6 +53,10 @@ export function hostsInService(world: World, change: Change): { change: Change; 
   const liveHosts = mapValues(stayingHosts(change), (host, name) => {
     const facts = world.hosts[name];
     if (!(name in declaredHosts)) return undefined;
+    if (revivedHosts(world).includes(name)) {
+      skipMessages.push(`${name} was not backed up: etcd was recovered without it. Power it off.`);
+      return undefined;
+    }
     const roles = isReachable(facts) ? host.roles.filter((role) => runsRole(role, facts)) : [];
     const mainRole = host.roles.includes("master") ? "master" : "etcd";
     if (!roles.includes(mainRole))

@@ -1,9 +1,11 @@
 import { type ConfiguredContent, configuredContentOf, otherEtcdFiles } from "../cluster/archive/configured-content.ts";
 import { type ArchiveMode, masterArchiveContent, excludeVolumesOption } from "../cluster/archive/script.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
+import { etcdFoldersOf } from "../cluster/etcd/folders.ts";
 import type { MasterFacts } from "../cluster/master/facts.ts";
 import { pathsOutside } from "../cluster/master/pod-mounts.ts";
 import { masterPaths } from "../cluster/paths.ts";
+import { walFolder } from "../cluster/recovery/survey-scripts.ts";
 import {
   type KnownHosts,
   addressInChange,
@@ -16,7 +18,7 @@ import {
   stayingMasters,
 } from "../engine/model/change-hosts.ts";
 import { hasMember } from "../engine/model/members.ts";
-import { leavingMasterFacts } from "../engine/model/planner.ts";
+import { leavingMasterFacts, requireMasterFacts } from "../engine/model/planner.ts";
 import { lostMemberOf } from "../engine/model/returns.ts";
 import type { Step } from "../engine/model/step.ts";
 import type { Change, World } from "../engine/model/world.ts";
@@ -31,7 +33,7 @@ declare module "../engine/model/step.ts" {
     /** Consecutive `backup` steps in a plan run concurrently. */
     backup: ArchiveMode &
       Partial<ConfiguredContent> & {
-        readonly what: "master" | "etcd-config";
+        readonly what: "master" | "etcd-config" | "etcd-data";
         /** Whether to also back up the credentials that the retirement will destroy. They are found when the step runs. */
         readonly withCredentials?: true;
         /** True if the host took over a CA after this run's first backups. The archive then starts a new backup set. */
@@ -97,6 +99,19 @@ export function etcdConfigBackupStep(host: string, world: World, change: Change)
     ...mode,
     ...(mounted.length > 0 && { mounted }),
     title: `back up ${[masterPaths.etcdFolder, ...mounted].join(", ")} to a separate archive${note}`,
+  };
+}
+
+/** The database is read before the log, which must not be the older of the two. */
+export function memberDataBackupStep(host: string, world: World): Step<"backup"> {
+  const folders = etcdFoldersOf(requireMasterFacts(world, host));
+  return {
+    do: "backup",
+    what: "etcd-data",
+    host,
+    noHostCopy: "the host has the data itself",
+    mounted: [`${folders.member}/snap`, walFolder(folders)],
+    title: `copy the member's data and ${masterPaths.etcdFolder} to this machine, and verify the copy`,
   };
 }
 

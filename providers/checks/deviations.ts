@@ -16,6 +16,7 @@ import { deviationsOf, etcdGroupList, keepsControllersOff, poolsList } from "../
 import { identityOf, nodeNameOf } from "../engine/model/identity.ts";
 import { hasMember } from "../engine/model/members.ts";
 import { identityAtBalancer } from "../engine/model/pools.ts";
+import { isCutOff } from "../engine/model/recovered-cluster.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { isAddressOf } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
@@ -82,8 +83,9 @@ function* readableLists(world: World, change: Change): Generator<ObservedList> {
 
 /** Finds the lists that lack the master, and the hosts that its own lists lack. */
 function findGaps(master: string, oldLedger: Ledger, world: World, change: Change): Deviations["gaps"] {
-  // An unfinished operation explains why its host is not listed.
-  const isSettled = (name: string) => !Object.values(oldLedger.hosts[name]?.operations ?? {}).some(isUnfinished);
+  // An unfinished operation or a recovery explains why its host is not listed.
+  const isSettled = (name: string) =>
+    !Object.values(oldLedger.hosts[name]?.operations ?? {}).some(isUnfinished) && !isCutOff(name, world);
   const expectedNames = {
     master: Object.keys(allWithRole(change, "master")),
     etcd: Object.keys(allWithRole(change, "etcd")).filter((name) => hasMember(name, world, change)),

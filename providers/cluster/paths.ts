@@ -20,6 +20,9 @@ export const masterPaths = {
   flanneld: "/etc/sysconfig/flanneld",
   /** The file that records the ids of finished retirements and other operations. It is not included in any backup. */
   finished: "/var/lib/openshift-masters/finished",
+  /** The record of the last `recover`. It is not included in any backup either. */
+  recovery: "/var/lib/openshift-masters/recovery.json",
+  etcdPrograms: "/var/lib/openshift-masters/etcd-programs",
 } as const;
 
 /** The static pods of a master. The API pod has no `port` here, because its port is configurable. */

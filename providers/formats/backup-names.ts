@@ -11,7 +11,8 @@ export interface BackupRun {
   readonly date: string;
 }
 
-export type BackupKind = "master" | "etcd-config" | "etcd-snapshot" | "etcd-v2";
+/** `etcd-data` is a copy of a member's own folders. It belongs to no set, so it is neither counted nor pruned. */
+export type BackupKind = "master" | "etcd-config" | "etcd-data" | "etcd-snapshot" | "etcd-v2";
 export type BackupExtension = "tar.gz" | "tar" | "db";
 
 /** The paths of one backup on the host. `folder` has mode 0700, but its parent (e.g. /backup) may be less strict. */

@@ -3,6 +3,7 @@ import { collectCapacity, collectEgress, collectPdbs, collectSdn } from "../acti
 import { needRules } from "../actions/collect-needs.ts";
 import { surveyMembers } from "../actions/etcd/collect.ts";
 import { collectFitness } from "../actions/fitness/collect.ts";
+import { recoveryActions } from "../actions/recovery/apply.ts";
 import { collectStorage } from "../checks/dependents/collect.ts";
 import { collectHostsCleanup, collectRestorableFiles } from "../checks/hosts-file/collect.ts";
 import { collectLeftovers } from "../checks/leftovers/collect.ts";
@@ -89,7 +90,10 @@ const collectors: FactCollectors = {
 
 export const retirementChain = {
   kinds: ({ etcHosts }) => resourceChain.filter((kind) => kind !== hostsFile || etcHosts === "clean"),
-  actions: Object.assign({ edit: editAction }, ...resourceChain.map((kind) => kind.actions)) as StepActions,
+  actions: Object.assign(
+    { edit: editAction, ...recoveryActions },
+    ...resourceChain.map((kind) => kind.actions),
+  ) as StepActions,
   collectors,
   needRules,
   plans: resourceChain,

@@ -10,6 +10,7 @@ import { fileSteps } from "./file-steps.ts";
 import { nodeSteps } from "./node-steps.ts";
 import { poolSteps } from "./pool-steps.ts";
 import { reachableAt, simulatedProbes, sshTimeoutMessage } from "./probes.ts";
+import { recoverySteps } from "./recovery-steps.ts";
 import { type SimulatedSteps, StepScope } from "./step-scope.ts";
 
 const appendFinished = (scope: StepScope) => async (host: string, lines: readonly string[]) => {
@@ -24,6 +25,7 @@ const steps: SimulatedSteps<keyof Steps> = {
   ...fileSteps,
   ...nodeSteps,
   ...poolSteps,
+  ...recoverySteps,
   "record-cleanup": (scope, { lines }) => recordOnMasters(scope.context, lines, appendFinished(scope)),
   "record-end": (scope, step) => recordEndWithWriter(scope.context, step, appendFinished(scope)),
 };

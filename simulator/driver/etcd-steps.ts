@@ -8,7 +8,7 @@ import { type Machine, isEtcdEnabled, textOf } from "../model/machine.ts";
 import { cureMachine } from "../model/sickness.ts";
 import { type SimulatedSteps, StepScope } from "./step-scope.ts";
 
-function requireLeader(cluster: Cluster, through: Machine): void {
+export function requireLeader(cluster: Cluster, through: Machine): void {
   if (!cluster.hasQuorum || !cluster.voters.includes(through))
     throw new Error(`etcd on ${through.name}: context deadline exceeded`);
 }

@@ -25,7 +25,7 @@ import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { describeMachineChange } from "../../providers/formats/machines.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
-import { backupRecordOf, completeArchivesOf, restoreArchive } from "../model/archives.ts";
+import { backupRecordOf, completeArchivesOf, restoreArchive, snapshotOfSet } from "../model/archives.ts";
 import type { Archive, Cluster } from "../model/cluster.ts";
 import {
   balancerFactsOf,
@@ -135,6 +135,27 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
       ? orUnknown(onHost(cluster, host as Host, (machine) => fitnessFactsOf(machine, query)))
       : Promise.resolve(fitnessFactsOf(undefined, query)),
   machine: (host) => onHost(cluster, host, (machine) => ({ ...machineIdsOf(machine), hostname: machine.name })),
+  memberDisk: (host) =>
+    orUnknown(
+      onHost(cluster, host, ({ etcdData, sickness }) =>
+        sickness === "etcd-damaged"
+          ? { unknown: "db is damaged" }
+          : {
+              revision: String(9000 - (etcdData?.lag ?? 0)),
+              bytes: 2 ** 25,
+              written: cluster.now - (etcdData?.lag ?? 0),
+            },
+      ),
+    ),
+  openPorts: (host, endpoints) =>
+    orUnknown(
+      onHost(cluster, host, () => ({
+        open: endpoints.filter((endpoint) => {
+          const [address = "", port] = endpoint.split(":");
+          return cluster.listens(cluster.machineAt(address), Number(port));
+        }),
+      })),
+    ),
   credentials: (host, table) => onHost(cluster, host, (machine) => credentialFactsOn(machine, table)),
   hostsFile: (host) =>
     onHost(cluster, host, (machine) => {
@@ -305,6 +326,20 @@ export function localProbes(cluster: Cluster): LocalProbes {
       Promise.resolve(
         cluster.archives.some(({ kind, takenAt }) => kind === "etcd-snapshot" && Date.parse(takenAt) >= from),
       ),
+    snapshotSets: () =>
+      Promise.resolve(
+        cluster.archives.flatMap(({ set: name, takenAt, content, etcd }) =>
+          etcd ? { name, takenAt, revision: "9000", recovery: etcd.recovery, caHashes: content.pki.trust.etcd } : [],
+        ),
+      ),
+    verifySnapshotSet: (_context, name) => {
+      const found = snapshotOfSet(cluster, name);
+      return Promise.resolve({
+        snapshot: backupRecordOf(found),
+        v2: undefined,
+        nodes: found.etcd.nodes.map((node) => node.name),
+      });
+    },
     wasLastRunInterrupted: () => Promise.resolve(Object.values(cluster.journal).at(-1)?.hasFailed === true),
     archiveState: (file) => Promise.resolve(exists(file) ? "there" : "gone"),
     intactOrLaterBackup: (record, kind) =>

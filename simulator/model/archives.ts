@@ -22,7 +22,20 @@ export function takeBackup(cluster: Cluster, machine: Machine, { kind, host, fol
   const { path } = backupLocation(kind, host, { directory: folder, date: set.slice(0, 8), run: set.slice(9) });
   const takenAt = new Date(cluster.tick() * 1000).toISOString();
   const content = copyFiles(machine);
-  const archive = { kind, host, set, archive: path, verified: true, takenAt, machine: machineIdsOf(machine), content };
+  const etcd = kind === "etcd-snapshot" && {
+    etcd: { nodes: structuredClone(cluster.nodes), recovery: machine.recovery?.id },
+  };
+  const archive = {
+    kind,
+    host,
+    set,
+    archive: path,
+    verified: true,
+    takenAt,
+    machine: machineIdsOf(machine),
+    content,
+    ...etcd,
+  };
   cluster.archives = [archive, ...cluster.archives.filter((other) => other.archive !== path)];
   return archive;
 }
@@ -85,4 +98,10 @@ export function restoreArchive(machine: Machine, { content }: Archive, now: numb
   machine.manifests = Object.fromEntries(Object.keys(manifests).map((name) => [name, "disabled"]));
   machine.services[nodeUnit] ??= { enabled: false, since: undefined };
   Object.assign(machine, { image, pki, keys });
+}
+
+export function snapshotOfSet({ archives }: Cluster, name: string): Required<Archive> {
+  const found = archives.find(({ set, etcd }) => set === name && etcd);
+  if (found?.etcd === undefined) throw new Error(`the set ${name} has no snapshot`);
+  return { ...found, etcd: found.etcd };
 }

@@ -37,6 +37,8 @@ export interface Archive extends BackupCopy {
   readonly takenAt: string;
   readonly machine: MachineIdentity;
   readonly content: MachineFiles;
+  /** What an etcd snapshot holds. */
+  readonly etcd?: { readonly nodes: readonly Node[]; readonly recovery: string | undefined };
 }
 
 export interface InventoryState {
@@ -87,6 +89,8 @@ export class Cluster {
   archives: Archive[] = [];
   /** The runs that changed something, keyed by run id, oldest first. */
   journal: Record<string, JournalEntry> = {};
+  /** The id of the recovery for each time that a snapshot was restored. */
+  restores: string[] = [];
   usesFlannel = true;
   usesSdn = false;
   /** The machine id of the VM template, if every machine is a clone of one. Such machines have a system UUID. */
@@ -338,7 +342,7 @@ export class Cluster {
   bootstrap(machine: Machine, id: string): void {
     const started = { name: machine.name, clientURLs: [`https://${machine.address}:2379`], started: true };
     this.members = this.members.map((member) => (member.id === id ? { ...member, ...started } : member));
-    machine.etcdData = { member: id, cluster: etcdClusterId, hash: "1" };
+    machine.etcdData = { member: id, cluster: etcdClusterId, hash: "1", created: this.tick() };
   }
 }
 

@@ -117,6 +117,7 @@ export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
     pods: manifests("enabled"),
     disabledPods: manifests("disabled"),
     etcdData: machine.etcdData !== undefined,
+    ...(machine.recovery && { recovery: machine.recovery }),
     ...(machine.finished && { finished: machine.finished }),
     configChanged: Math.max(...[masterConfig, masterEnv].map((path) => machine.files[path]?.modified ?? 0)),
     ...(hasUnreadEndpoints && { apiEtcdUrls: machine.apiEndpoints.map((host) => `https://${host}:2379`) }),

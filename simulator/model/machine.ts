@@ -5,6 +5,7 @@ import type { MissingPrerequisites } from "../../providers/cluster/master/prereq
 import type { FileContents } from "../../providers/cluster/master/profile.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { type MachineIdentity, machineOf } from "../../providers/formats/machines.ts";
+import type { RecoveryRecord } from "../../providers/formats/recovery-record.ts";
 
 export const componentPorts = { "etcd.yaml": 2379, "apiserver.yaml": 8443, "controller.yaml": 8444 } as const;
 
@@ -45,6 +46,22 @@ export interface MachineFiles {
   keys: FileContents;
 }
 
+export interface EtcdData {
+  readonly member: string;
+  readonly cluster: string;
+  hash: string;
+  /** When the folder was created. */
+  readonly created?: number;
+  /** How many revisions the member is behind. */
+  readonly lag?: number;
+}
+
+export interface BuiltData {
+  readonly member: string;
+  /** The backup set that the data comes from, if any. */
+  readonly set?: string;
+}
+
 export interface Haproxy {
   /** The configuration that the running process has read. */
   loaded: string;
@@ -76,7 +93,12 @@ export interface Machine extends MachineFiles {
   /** The etcd URLs that the API read when it started. */
   apiEndpoints: readonly string[];
   /** The member and cluster to which the data in /var/lib/etcd belongs. */
-  etcdData: { readonly member: string; readonly cluster: string; hash: string } | undefined;
+  etcdData: EtcdData | undefined;
+  /** The data folders that recoveries have renamed. */
+  keptData?: readonly EtcdData[];
+  /** The data that each recovery has built and not yet moved into place, by the recovery's id. */
+  builtData?: Readonly<Record<string, BuiltData>>;
+  recovery?: RecoveryRecord;
   etcdFault?: "crashes" | "unhealthy" | undefined;
   /** Set with `makeSick`. */
   sickness?: Sickness | undefined;

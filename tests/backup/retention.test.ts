@@ -8,6 +8,7 @@ import fc from "fast-check";
 import { pruneBackups } from "../../providers/backup/apply-prune.ts";
 import { saveDrillResult } from "../../providers/backup/drill/collect-last-drills.ts";
 import { backupSetTime } from "../../providers/backup/sets.ts";
+import { keepSets, keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
 import { scheduleOf } from "../../providers/engine/model/schedule.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
@@ -115,6 +116,18 @@ test("both resources prune last, after their other steps and the drill have fini
     ["backup", "prune"],
     ["snapshot", "drill", "prune"],
   ]);
+});
+
+test("a recovery's source is kept until it is released, and a member's data is never deleted", async () => {
+  const site = new BackupSite(1);
+  await site.nights([1]);
+  const data = storeBackup(site, "etcd-data", "m0", setOfDay(2));
+  await keepSets(site.archive, setOfDay(2), [setOfDay(1)]);
+  await site.nights([3, 4]);
+  assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 4));
+  rmSync(keptSetsPath(site.archive, setOfDay(2)));
+  await site.nights([5]);
+  assert.deepEqual([site.days("etcd-snapshot"), existsSync(data.archive)], [onBothSides(5), true]);
 });
 
 test("successful backups keep `keep` sets, and delete old manifests along with their archives", async () => {

@@ -1,9 +1,11 @@
 /** Tests the history message of an `up`, using states from the simulated cluster. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { historyMessage } from "../../commands/history-message.ts";
+import { keepSets } from "../../providers/backup/store/kept-sets.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import { addMaster, reinstall, site } from "../../simulator/model/install.ts";
@@ -20,13 +22,18 @@ const exported = ({ state }: Stack): unknown => ({
 });
 
 /** Computes the message from the output that `pulumi config --json` and `pulumi stack export` would give. */
-async function messageOfStack(stack: Stack, deployment = exported(stack)): Promise<string> {
+async function messageOfStack(stack: Stack, deployment = exported(stack), history: object[] = []): Promise<string> {
   const config = Object.entries(stack.config).map(([key, value]: [string, unknown]): [string, object] => [
     `openshift-masters:${key}`,
     { value: JSON.stringify(value), ...(typeof value === "object" && { objectValue: value }) },
   ]);
   const answers = { stack: { deployment }, config: { ...Object.fromEntries(config), "other:key": { secret: true } } };
-  return shortName(await historyMessage((verb) => Promise.resolve(answers[verb as keyof typeof answers]), []));
+  return shortName(
+    await historyMessage(
+      (verb, what) => Promise.resolve(what === "history" ? history : answers[verb as keyof typeof answers]),
+      [],
+    ),
+  );
 }
 
 const adopted = (): Promise<Stack> => adoptedStack({ nodes: 2 }, { retireNodes: true });
@@ -90,4 +97,18 @@ it("is derived from an empty state, and from those of earlier releases", async (
     const { checkpoint } = JSON.parse(text) as { checkpoint: { latest: unknown } };
     assert.match(await messageOfStack(stack, checkpoint.latest), /retire master-2$/, name);
   }
+});
+
+it("names a recovery until an up has succeeded after it", async (context) => {
+  const archive = mkdtempSync(join(tmpdir(), "history-"));
+  context.after(() => rmSync(archive, { recursive: true }));
+  await keepSets(archive, "20261123-101500-abc123", []);
+  const stack = (await adopted()).configure({ backup: { archive } });
+  const after = (result: string, hour: number) =>
+    messageOfStack(stack, undefined, [{ kind: "update", result, startTime: `2026-11-23T${hour}:00:00.000Z` }]);
+  const named = `after the etcd recovery 20261123-101500-abc123: ${idle}`;
+  assert.deepEqual(
+    [await after("succeeded", 10), await after("failed", 11), await after("succeeded", 11)],
+    [named, named, idle],
+  );
 });

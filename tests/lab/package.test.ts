@@ -92,6 +92,10 @@ test("the manual's commands work in the installed package, and retire a master",
     );
   });
 
+  await story.test("recover finds nothing to do", async () => {
+    assert.match(await typed("npx openshift-masters recover"), /etcd has a quorum[^]*passed its\s+drill/);
+  });
+
   await story.test("the lock commands report that no run holds the lock", async () => {
     await typed("npx openshift-masters cancel");
     assert.match(await typed("npx openshift-masters lock show"), /master-2\.example\.com: free/);

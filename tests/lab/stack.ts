@@ -4,6 +4,7 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { appendFileSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type LabHosts, everyHost, isMasterName, labHosts, workFolder } from "../../lab/cluster.ts";
+import { podProgramsFolder } from "../../lab/etcd-in-pod.ts";
 import { containerName } from "../../lab/hosts.ts";
 import { labEnvironment, labSshArgs } from "../../lab/lab.ts";
 import { commandLog, savedOptions, stackConfig } from "../../lab/stack.ts";
@@ -302,7 +303,7 @@ export const waitForSsh = (host: string): Promise<void> =>
 export const labEtcdctl = (host: string, words: string): Promise<PulumiRun> =>
   runScriptOn(
     host,
-    `ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --endpoints https://${everyHost[host] ?? ""}:2379 ${words}`,
+    `PATH=$PATH:${podProgramsFolder} ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --endpoints https://${everyHost[host] ?? ""}:2379 ${words}`,
   );
 
 /** Returns the sorted ids of all members, as this host's member lists them. */

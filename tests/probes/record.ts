@@ -116,6 +116,7 @@ try {
   await up(all);
   await record("the first master is retired", "preview", without);
   await record("the cluster is checked", "doctor", all);
+  await record("a recovery is planned", "recover", all);
   await up(without, "cordon");
   await record("the state is lost during the retirement", "preview", without, emptyState);
   await up(without);

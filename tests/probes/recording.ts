@@ -6,6 +6,7 @@ import { driftAndCertificates } from "../../commands/documents/findings.ts";
 import { checkRetiredHosts } from "../../commands/report.ts";
 import { collectCertificateReport } from "../../providers/checks/collect-certificates.ts";
 import { collectProfiles } from "../../providers/checks/master-comparison/collect.ts";
+import { defaultEtcdFolders } from "../../providers/cluster/etcd/folders.ts";
 import type { Probes } from "../../providers/engine/lifecycle/probes.ts";
 import { type Driver, Session } from "../../providers/engine/lifecycle/session.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
@@ -35,7 +36,7 @@ export interface ProbeAnswer extends ProbeQuery {
 /** One command on the lab in one situation. */
 export interface ProbeScene {
   readonly title: string;
-  readonly command: "preview" | "doctor" | "report";
+  readonly command: "preview" | "doctor" | "report" | "recover";
   readonly config: { readonly backup: object } & Record<string, unknown>;
   readonly resources: StackState["resources"];
   /** In milliseconds since the epoch. */
@@ -109,9 +110,8 @@ async function runSceneCommand({ command, config, resources }: ProbeScene, drive
     return { refusal, work: planned.map(describeWork), notes };
   }
   const session = new Session(retirementChain, settings, driver);
-  return (command === "doctor" ? doctorOutcome(session) : reportOutcome(session, resources)).finally(() =>
-    session.close(),
-  );
+  const outcomeOf = { doctor: doctorOutcome, report: reportOutcome, recover: recoverOutcome }[command];
+  return outcomeOf(session, resources).finally(() => session.close());
 }
 
 const describeWork = (step: Step): string =>
@@ -140,5 +140,19 @@ async function reportOutcome(session: Session, resources: StackState["resources"
     refusal: "",
     work: actions.map(({ title, commands }) => [title, ...commands].join(" ")),
     notes: actions.flatMap(({ details }) => details),
+  };
+}
+
+/** Runs the probes that only `recover` has. Its last master stands in for a host that is said to be gone. */
+async function recoverOutcome(session: Session): Promise<SceneOutcome> {
+  const masters = Object.entries(addressesOf(session.settings.masters));
+  const host = session.host(...(masters[0] ?? ["", ""]));
+  const endpoints = [2379, 2381].map((port) => `${masters.at(-1)?.[1] ?? ""}:${port}`);
+  const { probes } = session.driver;
+  const answers = [await probes.memberDisk(host, defaultEtcdFolders), await probes.openPorts(host, endpoints)];
+  return {
+    refusal: answers.map((answer) => ("unknown" in answer ? answer.unknown : "")).join(""),
+    work: answers.map((answer) => JSON.stringify(answer)),
+    notes: [],
   };
 }

@@ -29,7 +29,7 @@ import {
 } from "./support.ts";
 
 const [leader, second, third, fourth] = [masterName(0), masterName(1), masterName(2), masterName(3)];
-const backupAdvice = /from a backup|restore-a-cluster/;
+const lastResort = /which shows what has survived/;
 
 const adopt = (shape: ClusterShape = {}): Promise<Stack> =>
   adoptedStack({ flannel: false, ...shape }, { acknowledge: [...smallClusterRisks] });
@@ -101,7 +101,7 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
         const stack = powerOff(await interrupted(killAt("remove-member"), shape, stopped), dead);
         if (isPutBack) stack.putLine(stopped);
         for (const probes of [undefined, silentMembers])
-          assert.doesNotMatch(JSON.stringify(await stack.doctor(probes)), backupAdvice);
+          assert.doesNotMatch(JSON.stringify(await stack.doctor(probes)), lastResort);
         const { plan, steps } = await recover(stack);
         assert.ok(plan.startsWith(`Start the etcd member of ${stopped} again`), plan);
         assert.deepEqual(
@@ -135,7 +135,7 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
     const stack = (await adopt()).deleteLine(leader);
     const { error } = await stack.up({ incident: { at: "remove-member", happen: () => powerOff(stack, third) } });
     assert.match(oneLineOf(error), /etcd is disabled on master-0.* plans to start it again/);
-    assert.doesNotMatch(error, backupAdvice);
+    assert.doesNotMatch(error, lastResort);
     await recover(stack);
     await finish(retireDead(stack, third).putLine(leader), leader);
   });
@@ -144,7 +144,7 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
     await recover(await withoutQuorum(), { probes: silentMembers });
     const { refusal } = await (await withoutQuorum({ masters: 3 })).up({ probes: silentMembers });
     assert.match(oneLineOf(refusal), /run this on master-0.example.com: mv \S+disabled\/etcd.yaml/);
-    assert.doesNotMatch(refusal, backupAdvice);
+    assert.doesNotMatch(refusal, lastResort);
   });
 
   it("refuses each recovery in the preview until the host can start its pods", async () => {
@@ -161,7 +161,7 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
 
   it("never starts a removed member", async () => {
     const stack = powerOff(await interrupted(killAt("remove-member", "after"), { masters: 3 }), third);
-    assert.match(await refusalOfUp(stack), backupAdvice);
+    assert.match(await refusalOfUp(stack), lastResort);
     assert.deepEqual((await stack.up({ probes: silentMembers })).steps, []);
   });
 

@@ -6,6 +6,7 @@ import { cpSync, mkdtempSync, rmSync, truncateSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
+import { listSnapshotSets, verifySnapshotSet } from "../../providers/backup/collect-snapshot-sets.ts";
 import { verifyDrillFile } from "../../providers/backup/drill/collect-set.ts";
 import { readBackup } from "../../providers/backup/restore/apply.ts";
 import { backupSetsOf, isCompleteSet } from "../../providers/backup/sets.ts";
@@ -30,6 +31,14 @@ test("all files are listed as one complete set", async () => {
       ?.map((path) => join(folder, path))
       .sort(),
   );
+});
+
+test("the set can be the source of a recovery", async () => {
+  const [set = assert.fail("no set")] = await listSnapshotSets(folder);
+  assert.deepEqual([set.caHashes.length, set.recovery], [3, undefined]);
+  const { nodes, v2 } = await verifySnapshotSet({ archive: folder, settings: changeWithout(3, []).settings }, set.name);
+  assert.deepEqual(nodes, backedUpHosts);
+  assert.ok(v2?.archive.startsWith(folder));
 });
 
 test("each file matches its manifest", async () => {

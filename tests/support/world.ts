@@ -324,6 +324,7 @@ export const masterParts = (n: number, count: number, leader = 0): Record<string
   addresses: `${masterAddress(n)} \n`,
   keepalived: "",
   finished: "",
+  recovery: { state: "absent" },
   "api-port": "8443",
   "config-at-start": "",
   "service:etcd": missingService,

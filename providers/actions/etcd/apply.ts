@@ -32,6 +32,8 @@ import {
 export const retryableEtcdErrors =
   /unhealthy cluster|too many learner|timeout|timed out|leader changed|no leader|deadline|unavailable|refused|reset|no answer|member not found|^$/i;
 
+export const memberAddedText = " added to cluster ";
+
 type RemovalStep = Step<"remove-member" | "remove-lost-member">;
 
 /** Removes an etcd member. Each attempt ends by reading the member list, in case etcd's response was lost. */

@@ -1,20 +1,21 @@
 /** A leaving leader is stopped before its member is removed. If another member fails then, etcd can lose its quorum. */
 import { enableManifestCommand, unitCommand } from "../../cluster/commands.ts";
 import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
-import { type MasterFacts, etcdConfReader, hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
+import { type MasterFacts, hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
 import { allEtcdHosts, identityOf } from "../../engine/model/identity.ts";
 import { matchingMembers } from "../../engine/model/members.ts";
+import { configuredPeers } from "../../engine/model/recovered-cluster.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
-import { hostAndPort, parseInitialCluster } from "../../formats/etcd/conf.ts";
+import { hostAndPort } from "../../formats/etcd/conf.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { type Explanation, verbatim } from "../../formats/text/explained-error.ts";
-import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
+import { cliCommand, manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -25,7 +26,7 @@ declare module "../../engine/model/step.ts" {
 
 export const startEtcdServiceCommand = unitCommand("enable --now", etcdUnit);
 
-const startEtcdCommand = (facts: MasterFacts): string =>
+export const startEtcdCommand = (facts: MasterFacts): string =>
   hasEtcdManifest(facts) ? enableManifestCommand(etcdPod.manifest) : startEtcdServiceCommand;
 
 export const startMemberStep = (host: string, facts: MasterFacts): Step => ({
@@ -62,10 +63,7 @@ const isUrlOf = (name: string, url: string, change: Change): boolean =>
 const initialPeerUrls = (world: World, change: Change): string[] =>
   Object.values(reachableEtcdHosts(world, change))
     .filter(runsEtcd)
-    .flatMap(
-      (facts) =>
-        undefinedIfRefused(() => parseInitialCluster(facts.files.etcdConf?.text ?? "", etcdConfReader(facts))) ?? [],
-    )
+    .flatMap(configuredPeers)
     .map(({ url }) => url);
 
 /** `doctor` has no state, so it does not query a host whose entry was deleted. Only the other members name it. */
@@ -94,6 +92,7 @@ export function etcdDownRefusal(
       : `The members also list ${peers}, which is not in the stack configuration. Check whether etcd is stopped there.`,
     `If an unfinished retirement stopped that member, \`${pulumiCli("up")}\` plans to start it again, provided that this is known to help.`,
     ...commands.flatMap(([host, command]) => [`To start the member yourself, run this on ${host}:`, verbatim(command)]),
+    `If the quorum cannot be brought back, run \`${cliCommand("recover")}\`.`,
     `See "etcd lost its quorum" in ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md")}.`,
   ];
   const remedies = commands.map(([host, command]) => ({ do: "run", host, command }) as const);

@@ -36,7 +36,7 @@ const staticPodNames: Readonly<Record<string, string>> = {
   [etcdPod.manifest]: "kube-system/master-etcd",
 };
 
-const portOfPod = (manifest: string, { apiPort }: MasterFacts): number =>
+export const portOfPod = (manifest: string, { apiPort }: MasterFacts): number =>
   [controllersPod, etcdPod].find((pod) => pod.manifest === manifest)?.port ?? apiPort;
 
 const isService = (manifest: string, host: MasterFacts | undefined): boolean =>

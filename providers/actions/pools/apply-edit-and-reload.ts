@@ -108,6 +108,7 @@ export async function loadAndVerify(
     api: apiThroughBalancer(settings, facts),
     address: settings.address,
     standbyFor: facts.standbyFor,
+    duringOutage: context.duringOutage,
     socket: facts.stats === undefined ? "" : facts.socket,
     wanted,
     seconds: verifySeconds,
@@ -193,15 +194,18 @@ async function restoreOldFiles(
 }
 
 /** Without statistics, nothing shows whether a server is UP. Only the verification and its rollback protect such a pool. */
-export function poolEditNeeds({ host, on, gone, emptied = [] }: Step<"balance">): Need[] {
+export function poolEditNeeds({ host, on, gone, emptied = [], duringOutage }: Step<"balance">): Need[] {
   const servers = gone.filter(({ section }) => !emptied.includes(section));
-  return on.stats && servers.length > 0 ? [{ is: "other server in pools", balancer: host, servers }] : [];
+  return on.stats && servers.length > 0 && !duringOutage
+    ? [{ is: "other server in pools", balancer: host, servers }]
+    : [];
 }
 
 /** Drains the leaving servers if possible, then edits, reloads and verifies haproxy. Rolls back on failure. */
 export async function editPools(context: StepContext, step: Step<"balance">): Promise<void> {
   const { host: name, on, drain, edits, peers } = step;
   const wanted = [...expectServers("gone", step.gone), ...expectServers("up", step.up)];
+  if (step.duringOutage) return editAndReload(context, name, on, edits, wanted);
   if (drain.length === 0)
     return withBackgroundTasks((startTask) => {
       const onLoaded = () => startTask(() => drainServers(context, name, on, { servers: [], peers, then: [] }));

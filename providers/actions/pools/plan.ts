@@ -267,7 +267,7 @@ const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change)
   );
 
 /** Checks whether haproxy needs a reload, because an edit is not loaded or it still runs a server that was removed. */
-function hasStaleServers(facts: BalancerFacts): boolean {
+export function hasStaleServers(facts: BalancerFacts): boolean {
   if (facts.needsReload) return true;
   if (facts.config.files.some(({ text }) => /^\s*server-template\s/m.test(text))) return false;
   const servers = serverEntries(facts.config);

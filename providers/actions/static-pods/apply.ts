@@ -15,7 +15,7 @@ import { withdrawEndpoint } from "../apply-withdraw-endpoint.ts";
 import { findLeavingLeader } from "./plan.ts";
 
 /** If `disabled/` already has a manifest of the same name, that file is kept as a numbered backup. */
-const moveManifestScript = (manifest: string): string => {
+export const moveManifestScript = (manifest: string): string => {
   const [sourcePath, targetPath] = [`${masterPaths.pods}/${manifest}`, `${masterPaths.disabled}/${manifest}`];
   return sh`mkdir -p ${masterPaths.disabled} && if [ -e ${sourcePath} ]; then mv -T --backup=numbered ${sourcePath} ${targetPath}; fi && [ ! -e ${sourcePath} ]`;
 };

@@ -1,7 +1,7 @@
 /** Opens a local archive as a stream, and decrypts (age) and decompresses (gzip) it as needed. */
 import { createReadStream } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { Readable, pipeline } from "node:stream";
+import { PassThrough, Readable, pipeline } from "node:stream";
 import type { ReadableStream } from "node:stream/web";
 import { createGunzip } from "node:zlib";
 import { Decrypter } from "age-encryption";
@@ -67,6 +67,15 @@ function createDecrypter(path: string, identity: string, fileStream: Readable): 
 export async function openTar(path: string, options: DecryptionOptions = {}): Promise<Readable> {
   const bytes = await openArchive(path, options);
   return isGzipped(path) ? gunzipStream(bytes) : bytes;
+}
+
+/** Wraps a stream that opens asynchronously, so that the caller gets a `Readable` immediately. */
+export function streamFromAsync(open: () => Promise<Readable>): Readable {
+  const passThrough = new PassThrough();
+  open()
+    .then((source) => pipeline(source, passThrough, () => undefined))
+    .catch((error: unknown) => passThrough.destroy(error instanceof Error ? error : new Error(String(error))));
+  return passThrough;
 }
 
 /** Decompresses a stream, and forwards any error from the source. */

@@ -18,7 +18,7 @@ import { type HostAddresses, ifReachable, isReachable } from "../../formats/fact
 import { clientUrls } from "../../formats/master-config.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { linesOfParagraphs, verbatim } from "../../formats/text/explained-error.ts";
-import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
+import { cliCommand, manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, type Remedy, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { memberDownAdvice, noAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
@@ -113,12 +113,15 @@ export function* refuseUnhealthyMember(
     );
 }
 
+export const expiredEtcdCertificates = ({ certificates, identity }: MasterFacts): string[] =>
+  certificates.flatMap(({ path, ends = Infinity }) =>
+    etcdCertificatePaths.includes(path) && ends <= identity.time ? path : [],
+  );
+
 /** etcdctl reports most faults as the same timeout. These apply while the other members have a quorum. */
 export function likelyCauses(name: string, facts: MasterFacts): string[] {
-  const expired = facts.certificates.filter(
-    ({ path, ends = Infinity }) => etcdCertificatePaths.includes(path) && ends <= facts.identity.time,
-  );
-  if (expired.length > 0) return [`These certificates have expired: ${expired.map(({ path }) => path).join(", ")}.`];
+  const expired = expiredEtcdCertificates(facts);
+  if (expired.length > 0) return [`These certificates have expired: ${expired.join(", ")}.`];
   if (facts.etcd?.status?.leaderId === "0")
     return [
       `The member sees no leader, although the others have one. ${name} may be cut off from their port ${etcdPod.peerPort}.`,
@@ -237,7 +240,7 @@ function refuseEtcdDown(world: World, change: Change): Refusal[] {
       ...(errors.length > 7 ? [`- and ${errors.length - 7} more`] : []),
     ],
   };
-  const lastResort = `Repair etcd first. If that is not possible, restore it from a backup. See ${manualPathInProject("docs/how-to/restore-a-cluster.md")}.`;
+  const lastResort = `Repair etcd first. If that is not possible, run \`${cliCommand("recover")}\`, which shows what has survived.`;
   return errors.length === 0 ? [] : [etcdDownRefusal(world, change, explanation, lastResort)];
 }
 

@@ -36,6 +36,7 @@ import {
 import { type Successor, successorOf } from "../../engine/model/declared-hosts.ts";
 import { type ClusterTrace, clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { identityOf } from "../../engine/model/identity.ts";
+import { isCutOff } from "../../engine/model/recovered-cluster.ts";
 import { type ResourcePlans, removalPlanners } from "../../engine/model/resource-plans.ts";
 import type { Change, RemainingReference, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
@@ -208,7 +209,8 @@ function decideDeparture(name: string, { ledger, world, change, plans }: Decisio
     };
   }
   if (isTraceUnknown(world, change)) return { is: "leaving" };
-  if (other !== undefined && isActive) {
+  // A restored snapshot may have the Node of an earlier machine.
+  if (other !== undefined && isActive && !(trace.members.length === 0 && isCutOff(name, world))) {
     if (!wasDeclared)
       return {
         is: "over",

@@ -13,6 +13,7 @@ import {
 } from "../../formats/etcd/etcdctl-output.ts";
 import type { FileFacts, PartlyKnown } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
+import { parseRecoveryRecord, type RecoveryRecord } from "../../formats/recovery-record.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -91,6 +92,7 @@ export interface MasterFacts extends PartlyKnown {
   readonly disabledPods: readonly string[];
   /** Whether etcd's folders have a member's data or write-ahead log. */
   readonly etcdData: boolean;
+  readonly recovery?: RecoveryRecord;
   /** The ids of finished retirements and other operations, as recorded on this master. Undefined if there are none. */
   readonly finished?: readonly string[];
   readonly configChanged: number;
@@ -206,6 +208,7 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     pods: parts.lines("pods"),
     disabledPods: parts.lines("disabled"),
     ...parseStoredData(parts),
+    ...parseRecovery(parts),
     ...(finishedIds.length > 0 && { finished: finishedIds }),
     configChanged: parts.number("config-mtime"),
     ...(apiEtcdUrls && { apiEtcdUrls }),
@@ -233,6 +236,14 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     etcdOutput,
     ...parts.notChecked,
   };
+}
+
+function parseRecovery(parts: Sections): Pick<MasterFacts, "recovery"> {
+  const file = parts.file("recovery", masterPaths.recovery);
+  const recovery = file && parseRecoveryRecord(file.text);
+  if (file && !recovery)
+    parts.reject(file.path, "it is from a newer release, or is damaged. Upgrade, or copy it from another master");
+  return recovery ? { recovery } : {};
 }
 
 export function parseStoredData(parts: Sections): Pick<MasterFacts, "etcdData" | "backupBytes"> {

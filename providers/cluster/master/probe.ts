@@ -71,6 +71,7 @@ part config-mtime changed
 ${storedDataShell()}
 finished() { ! exists ${masterPaths.finished} || tail -c 131072 ${masterPaths.finished}; }
 part finished finished
+file recovery ${masterPaths.recovery}
 port=$(api_port)
 value api-port "$port"
 listening=$(started 2379 "$port" 8444 2>&1)

@@ -182,7 +182,11 @@ export function applyStep(context: StepContext, step: Step, stepPosition?: StepP
     async () => {
       await requireChangeAllowed(context);
       const runStep = async () => {
-        const ownContext = { ...context, change: action.sees?.(context.change, step) ?? context.change };
+        const ownContext = {
+          ...context,
+          duringOutage: step.duringOutage,
+          change: action.sees?.(context.change, step) ?? context.change,
+        };
         if (needsBeforeStep(step, context.session.chain).length > 0) await awaitNeeds(ownContext, step);
         const result = await context.session.driver.apply(ownContext, step);
         return typeof result === "object" && result !== null ? result : undefined;

@@ -9,6 +9,7 @@ import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
 import type { MasterConfiguration } from "../../cluster/archive/configured-content.ts";
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import type { Credential } from "../../cluster/credentials/table.ts";
+import type { EtcdFolders } from "../../cluster/etcd/folders.ts";
 import type { MemberAddress, MemberSurvey } from "../../cluster/etcd/member-survey.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { BalancerProbeOptions } from "../../cluster/haproxy/probe.ts";
@@ -23,12 +24,14 @@ import type { HostLeftovers, NodeWithLeftovers, SearchTarget } from "../../clust
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import type { ComparisonQuery, ProfileFacts } from "../../cluster/master/profile.ts";
 import type { ArchivedCredentials, CopyTexts, NewMachineFacts } from "../../cluster/master/return-facts.ts";
+import type { MemberDisk } from "../../cluster/recovery/survey-scripts.ts";
 import type { ArchiveState, LocalBackup } from "../../formats/archive-entries.ts";
 import type { BackupKind } from "../../formats/backup-names.ts";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import type { MachineIdentity } from "../../formats/machines.ts";
 import type { Settings } from "../../formats/settings.ts";
+import type { SnapshotSet, VerifiedSnapshotSet } from "../../formats/snapshot-sets.ts";
 import type { RemoteHost, ScriptRunner } from "../../remote/host/host.ts";
 import type { KnownHosts, ReturningMaster } from "../model/change-hosts.ts";
 import type { LocalFacts } from "../model/world.ts";
@@ -58,6 +61,9 @@ export interface HostProbes {
   hostLeftovers(host: RemoteHost, targets: readonly SearchTarget[]): Promise<HostLeftovers | Unreachable>;
   fitness(host: ScriptRunner, query: FitnessQuery): Promise<FitnessFacts | Unknown>;
   machine(host: RemoteHost): Promise<MachineIdentity | Unreachable>;
+  memberDisk(host: RemoteHost, folders: EtcdFolders): Promise<MemberDisk | Unknown>;
+  /** Finds the `host:port`s from which `host` gets an answer. */
+  openPorts(host: RemoteHost, endpoints: readonly string[]): Promise<{ open: string[] } | Unknown>;
   credentials(host: RemoteHost, credentialTable: readonly Credential[]): Promise<CredentialFacts | Unreachable>;
   hostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable>;
   /** Finds the credential files that a retired master no longer has, and the backup archive that contains them. */
@@ -120,6 +126,10 @@ export interface LocalProbes {
   hasSnapshotBetween(folder: string, hosts: readonly string[], from: number, to: number): Promise<boolean>;
   /** Reads the log of earlier runs in `folder`, to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
+  /** Lists the sets that have an etcd snapshot, newest first. */
+  snapshotSets(folder: string): Promise<SnapshotSet[]>;
+  /** @throws Refusal if the set cannot be restored */
+  verifySnapshotSet(context: ProbeContext, name: string): Promise<VerifiedSnapshotSet>;
   archiveState(file: LocalBackup): Promise<ArchiveState>;
   /** Returns this backup if its file is intact, and otherwise a later backup of the same host if there is one. */
   intactOrLaterBackup(record: LocalBackup, kind: "master" | "etcd-config"): Promise<LocalBackup>;

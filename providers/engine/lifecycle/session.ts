@@ -116,11 +116,13 @@ export interface StepContext {
   readonly sharedFacts: SharedFacts;
   /** Shows one line of progress under the resource's name. */
   readonly log: (text: string) => void;
+  /** Copied from the running step. */
+  readonly duringOutage?: Step["duringOutage"];
 }
 
 export interface SessionOptions {
   readonly pages?: RunPages;
-  /** Set if the `backup` command started the run. It is written to the audit record. */
+  /** Set if `backup` or `recover` started the run. It is written to the audit record. */
   readonly only?: AffectedHosts["only"];
 }
 

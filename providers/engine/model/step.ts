@@ -22,6 +22,8 @@ export interface StepBase {
   readonly wave?: { readonly number: number; readonly node: string };
   /** Starts the step in parallel with the previous step. */
   readonly beside?: true;
+  /** No API server runs at this point of a recovery, so the step does not wait for one. */
+  readonly duringOutage?: true;
   /** The key of the step's row in the plan summary, if its resource has several rows. */
   readonly line?: string;
   /** The leaving hosts that the step removes from a file. */

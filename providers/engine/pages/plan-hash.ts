@@ -15,8 +15,13 @@ const subjectFields = [
   ...["balancer", "balancers", "added", "emptied", "takesOut"],
 ];
 
+type HashedPart = Pick<OutlineRow, "steps" | "open">;
+
 /** Returns a hash like `7f3a-91c2-0b5d` of the operations, the accepted risks, and the steps in their order. */
-export function planHash({ parts, accepted }: Pick<Outline, "parts" | "accepted">, change: Change): string {
+export function planHash(
+  { parts, accepted }: Pick<Outline, "accepted"> & { readonly parts: readonly HashedPart[] },
+  change: Change,
+): string {
   const { directory, archive, keep, encrypt, rehearsal, drill, programs } = change.settings.backup;
   const backupSettings = [directory, archive, keep, encrypt !== undefined, rehearsal, drill, programs];
   const hosts = [leavingHosts(change), returningHosts(change), leavingNodes(change)].map(addressesOf);
@@ -25,7 +30,7 @@ export function planHash({ parts, accepted }: Pick<Outline, "parts" | "accepted"
   return [0, 4, 8].map((offset) => hash.slice(offset, offset + 4)).join("-");
 }
 
-function hashInputOf({ steps, open }: OutlineRow): object {
+function hashInputOf({ steps, open }: HashedPart): object {
   const stepKeys = steps.map((step) =>
     sortedKeysJson([
       step.host,

@@ -217,6 +217,16 @@ const codesBySection = {
     "snapshot-unsafe",
     "record-unwritable",
   ],
+  Recovery: [
+    "quorum-present",
+    "gone-not-confirmed",
+    "gone-host-answers",
+    "gone-host-revived",
+    "recovery-unfinished",
+    "recovery-source-unusable",
+    "recovery-other-cluster",
+    "recovery-no-host",
+  ],
   "Other files": [
     "file-unreadable",
     "file-changed",

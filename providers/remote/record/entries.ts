@@ -54,8 +54,8 @@ export interface RunBeginEntry {
   readonly joins?: readonly string[];
   /** The masters adopted after a scale-up. Omitted if there are none. Earlier releases did not write this field. */
   readonly adopts?: readonly string[];
-  /** Set if the run was started by the `backup` command, and so only takes a backup. */
-  readonly only?: "backup";
+  /** The command that started the run, unless that was `up`. */
+  readonly only?: "backup" | "recover";
 }
 
 export interface RunEndEntry {

@@ -42,6 +42,7 @@ export function changesOfRun({ begin }: Pick<RunSummary, "begin">): { what: stri
 
 function summarizeChanges(run: RunSummary): string {
   if (run.begin?.only === "backup") return "– (backup)";
+  if (run.begin?.only === "recover") return "to recover etcd";
   const changes = changesOfRun(run).map(({ what, hosts }) => `${what}: ${shortHostList(hosts)}`);
   return changes.length === 0 ? "–" : changes.join("; ");
 }

@@ -1,24 +1,27 @@
 /** Adds a master to the etcd cluster, and waits until its member has caught up with the others. */
 import { etcdRetrySeconds, queryMember } from "../../actions/etcd/apply-view.ts";
-import { requestMemberChange, retryableEtcdErrors, waitForStableEtcd } from "../../actions/etcd/apply.ts";
+import {
+  memberAddedText,
+  requestMemberChange,
+  retryableEtcdErrors,
+  waitForStableEtcd,
+} from "../../actions/etcd/apply.ts";
+import { moveManifestBack } from "../../actions/static-pods/apply.ts";
 import { masterLogsCommand } from "../../cluster/commands.ts";
 import { revisionOf } from "../../cluster/etcd/member-survey.ts";
-import { etcdManifest, etcdPod, masterPaths } from "../../cluster/paths.ts";
+import { etcdPod } from "../../cluster/paths.ts";
 import { awaitNeeds, backoffSeconds } from "../../engine/lifecycle/needs.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { sh } from "../../formats/text/quote.ts";
 
 type JoinStep = Step<"join-member">;
 
 /** The maximum wait for a new etcd member. It covers the kubelet's longest back-off and the copying of etcd's data. */
 const memberSyncSeconds = 600;
-
-const memberAddedText = " added to cluster ";
 
 /**
  * Enables the etcd pod first (it fails until the member exists), and then adds the member. In the opposite order, a
@@ -63,10 +66,8 @@ async function enablePodAndAddMember(context: StepContext, { host, joining, thro
 }
 
 async function enableEtcdPod(context: StepContext, host: string): Promise<void> {
-  const [from, to] = [`${masterPaths.disabled}/${etcdPod.manifest}`, etcdManifest];
   await requireChangeAllowed(context);
-  const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
-  await remoteHostOf(context, host).run(script, { what: "enabling the etcd static pod (etcd.yaml)", deadline: 30 });
+  await moveManifestBack(context, host, etcdPod.manifest);
 }
 
 /** Waits until the host's etcd member is healthy and has reached `revision`. Returns the ids of all members. */

@@ -1,10 +1,9 @@
 /** Saves etcd's v3 snapshot and v2 store, and verifies their contents. On the host, only the backup folder changes. */
 import { createHash } from "node:crypto";
-import { PassThrough, type Readable } from "node:stream";
-import { pipeline } from "node:stream/promises";
 import { type BackupOptions, backupOptions } from "../../backup/apply-archive.ts";
 import type { SnapshotRecord, TestRestore } from "../../backup/snapshot-record.ts";
 import { fetchBackup } from "../../backup/store/fetch.ts";
+import { streamFromAsync } from "../../backup/store/open-archive.ts";
 import { type ReceivedFile, formatMB } from "../../backup/store/receive.ts";
 import { discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { groupLinesByKey, parseSizeAndHash } from "../../cluster/archive/script.ts";
@@ -23,6 +22,7 @@ import {
   parseMembers,
   parseSnapshotStatus,
 } from "../../formats/etcd/etcdctl-output.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
@@ -44,6 +44,8 @@ export interface SnapshotOptions extends BackupOptions {
   /** Whether to back up etcd's v2 store in addition to the v3 snapshot. */
   v2: boolean;
   rehearsal: TestRestoreOptions["on"];
+  /** The id of the last recovery, for the manifest. */
+  recovery?: string | undefined;
 }
 
 /** Seconds to save, move and hash the snapshot. This assumes at most 8 GB of data and at least 5 MB/s. */
@@ -99,6 +101,7 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
       const metadata = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
       return {
         ...metadata,
+        recovery: options.recovery,
         revision,
         keys,
         liveKeys,
@@ -111,15 +114,6 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
   });
   options.log(`${host.name}: verified ${record.archive}`);
   return record;
-}
-
-/** Wraps a stream that opens asynchronously, so that the caller gets a `Readable` immediately. */
-function streamFromAsync(open: () => Promise<Readable>): Readable {
-  const passThrough = new PassThrough();
-  open()
-    .then((source) => pipeline(source, passThrough))
-    .catch((error: unknown) => passThrough.destroy(error instanceof Error ? error : new Error(String(error))));
-  return passThrough;
 }
 
 interface SavedSnapshot {
@@ -242,6 +236,10 @@ const diskErrorPattern =
 
 export async function applySnapshot(context: StepContext, step: Step<"snapshot">): Promise<SnapshotRecord> {
   const { endpoint, via, folders, pod, revision, v2 } = step;
+  if (step.alarms !== undefined)
+    context.session.pages.log.warn(
+      `etcd has the alarm ${step.alarms.join(", ")}, which blocks writes and is saved in the snapshot. \`${cliCommand("recover")}\` clears it; after a manual restore, you must.`,
+    );
   try {
     return await takeSnapshot(remoteHostOf(context, step.host), {
       ...(await backupOptions(context)),
@@ -251,6 +249,7 @@ export async function applySnapshot(context: StepContext, step: Step<"snapshot">
       ...(pod === undefined ? {} : { pod }),
       rehearsal: testRestoreTarget(context),
       liveRevision: revision,
+      recovery: step.recovery,
       v2,
     });
   } catch (error) {

@@ -15,6 +15,7 @@ import {
   staysAs,
 } from "../../engine/model/change-hosts.ts";
 import { leavingMasterFacts, requireMasterFacts } from "../../engine/model/planner.ts";
+import { lastRecovery } from "../../engine/model/recovered-cluster.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
@@ -34,6 +35,9 @@ declare module "../../engine/model/step.ts" {
     snapshot: SnapshotMember & {
       readonly v2: boolean;
       readonly revision: string;
+      /** The id of the last recovery. */
+      readonly recovery?: string;
+      readonly alarms?: readonly string[];
       /** The members to try next, if the host's disk turns out to be full or read-only. */
       readonly fallbacks?: readonly SnapshotMember[];
     };
@@ -79,6 +83,10 @@ export const planSnapshot: Planner = (world, change) => {
     ({ host, etcd }) => undefinedIfRefused(() => snapshotMember(host, etcd.via, world, change)) ?? [],
   );
   const description = `take an etcd snapshot at revision ${newestMember.status.revision} or later${needsV2Backup ? ", back up the v2 store" : ""}, and verify the local copy`;
+  const [recovery, alarms] = [
+    lastRecovery(world)?.id,
+    [...new Set(newestMember.etcd.alarms.map(({ alarm }) => alarm))],
+  ];
   const usesConfiguredAddress = !isInManifest && staysAs(newestMember.host, change, "master");
   return [
     ...configBackups,
@@ -88,6 +96,8 @@ export const planSnapshot: Planner = (world, change) => {
       beside: true,
       v2: needsV2Backup,
       revision: newestMember.status.revision,
+      ...(recovery && { recovery }),
+      ...(alarms.length > 0 && { alarms }),
       fallbacks,
       ...(fallbacks.length > 0 && {
         notes: ["If this host cannot store the snapshot, another remaining member takes it."],

@@ -32,7 +32,7 @@ export async function restartFlannel(context: StepContext, step: Step<"restart-f
     if (failed !== undefined)
       throw new ExplainedError({ summary: `A problem occurred while restarting flanneld on ${name}.`, ...failed });
   }
-  if (staysAs(name, context.change, "master")) await awaitMasterHealth(context, name);
+  if (staysAs(name, context.change, "master") && !step.duringOutage) await awaitMasterHealth(context, name);
 }
 
 async function restartWithSystemctl(context: StepContext, name: string): Promise<void> {

@@ -11,6 +11,7 @@ import { refuseInvalidReturn } from "../../checks/list-of-masters/changed-list.t
 import { findEarlyReversal } from "../../checks/list-of-masters/early-reversals.ts";
 import { refuseFreshMachines } from "../../checks/list-of-masters/new-machines.ts";
 import { refuseWrongReturnHost } from "../../checks/list-of-masters/returning-masters.ts";
+import { refuseAfterRecovery } from "../../checks/recovery/later-runs.ts";
 import { declaredHostsIn, fieldByHost, withField } from "../../engine/ledger/ledger.ts";
 import type { ResourceDefinition, RunDecider } from "../../engine/lifecycle/resource-definition.ts";
 import { mergeCheckResults } from "../../engine/model/check-result.ts";
@@ -69,7 +70,9 @@ export const preflight = {
     return decide(oldLedger, await collectDecisionFacts(session, oldLedger, isFirstRun), context);
   },
   findRecovery: (world, change, decision, plans) =>
-    findQuorumRecovery(world, change, decision.oldLedger) ?? findEarlyReversal(world, change, decision, plans),
+    refuseAfterRecovery(world).length > 0
+      ? undefined
+      : (findQuorumRecovery(world, change, decision.oldLedger) ?? findEarlyReversal(world, change, decision, plans)),
   checkRecovery: async (session, { plan, check }, { world, change }) => {
     const steps = undefinedIfRefused(() => plan(world, change)) ?? [];
     const fitness = await collectFitnessForSteps(session.chain, session, { world, change }, steps);

@@ -45,6 +45,7 @@ import {
   refuseUnknownAddresses,
   refuseWrongAddresses,
 } from "../../checks/reaching-the-hosts/wrong-addresses.ts";
+import { refuseAfterRecovery } from "../../checks/recovery/later-runs.ts";
 import { checkSharedBalancers } from "../../checks/shared-balancers.ts";
 import { checkSickHosts } from "../../checks/sick-hosts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
@@ -121,6 +122,8 @@ export function runPreflightChecks(
 ): PreflightResult {
   const unreachableRefusal = refuseAllUnreachable(world, change);
   if (unreachableRefusal !== undefined) return { refusals: [unreachableRefusal], transient: [], notes: [] };
+  const recoveryRefusals = refuseAfterRecovery(world);
+  if (recoveryRefusals.length > 0) return { refusals: recoveryRefusals, transient: [], notes: [] };
   const addressRefusals = refuseUnknownAddresses(world, change);
   const wrongHostRefusals = [
     // An unknown address may be a typo, so also report any problems with the other edits to the list of masters.

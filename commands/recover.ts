@@ -1,0 +1,166 @@
+/** The `recover` command rebuilds etcd from a surviving member or a backup. It needs neither pulumi nor its state. */
+import { parseArgs } from "node:util";
+import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
+import { surveyCluster } from "../providers/actions/recovery/collect.ts";
+import { RefusedCheck } from "../providers/engine/lifecycle/check.ts";
+import { Session, type SessionOptions } from "../providers/engine/lifecycle/session.ts";
+import { renderRefusals } from "../providers/engine/pages/error-page.ts";
+import { renderSteps } from "../providers/engine/pages/steps.ts";
+import { parseBackupSetId } from "../providers/formats/backup-names.ts";
+import { recoverCommandLine, setNamePattern, type RecoveryRequest } from "../providers/formats/recovery-record.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import {
+  ExplainedError,
+  explanationsOf,
+  linesOfParagraphs,
+  messageOf,
+  verbatim,
+} from "../providers/formats/text/explained-error.ts";
+import { cliCommand, pulumiCli } from "../providers/formats/text/own-command.ts";
+import { escapeControls, quote } from "../providers/formats/text/quote.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
+import { terminalColumns } from "../providers/remote/machine/terminal.ts";
+import { approvedPlanEnvVar } from "../providers/remote/record/origin.ts";
+import { retirementChain } from "../providers/resources/chain.ts";
+import { showProgress } from "../tools/progress.ts";
+import {
+  flagOption,
+  pathOption,
+  promptToConfirm,
+  stackOptions,
+  stackOptionsOf,
+  textOption,
+  withUsage,
+} from "./command-line.ts";
+import { recoveryPlanPage, recoverySummaryPage, surveyPage } from "./recover/pages.ts";
+import { applyRecovery, backUpRecovered, lockRecovery, prepareRecovery, recoverySettings } from "./recover/run.ts";
+import { openStack, type StackOptions } from "./stack-settings.ts";
+
+interface RecoverOptions extends StackOptions {
+  /** Undefined if only the survey is wanted. */
+  readonly request: RecoveryRequest | undefined;
+  readonly approved: string | undefined;
+  readonly identity: string | undefined;
+  readonly diff: boolean;
+}
+
+export const recoverOptions = (args: readonly string[]): RecoverOptions =>
+  withUsage("recover", () => {
+    const listOption = { type: "string", multiple: true, default: [] as string[] } as const;
+    const options = {
+      ...{ from: listOption, "from-member": listOption, gone: listOption, "leave-out": listOption },
+      ...{ "roll-back": flagOption, approved: textOption, identity: textOption, diff: flagOption, ...stackOptions },
+    };
+    const { values } = parseArgs({ args: [...args], options });
+    const { approved, diff, "roll-back": rollBack } = values;
+    const [gone = [], leaveOut = []] = [values.gone, values["leave-out"]].map((names) => [...new Set(names)].sort());
+    const sets = values.from.map((name) => ({ set: parseBackupSetId(name) || name }));
+    const [source, ...others] = [...sets, ...values["from-member"].map((member) => ({ member }))];
+    if (others.length > 0) throw new Error("Specify only one source, with either --from or --from-member.");
+    if (sets.some(({ set }) => !setNamePattern.test(set)))
+      throw new Error("The value of --from must be the name of a backup set, such as 20261123-101500-abc123.");
+    if (rollBack && sets.length === 0) throw new Error("The option --roll-back needs --from.");
+    if (source === undefined && (gone.length + leaveOut.length > 0 || approved !== undefined))
+      throw new Error("Specify the source, with --from or --from-member.");
+    const request = source && { source, gone, leaveOut, rollBack };
+    return { request, approved, diff, identity: pathOption(values.identity), ...stackOptionsOf(values) };
+  });
+
+const stackArgsOf = ({ stack, configFile, identity }: RecoverOptions): string[] =>
+  Object.entries({ stack, "config-file": configFile, identity }).flatMap(([name, value]) =>
+    value === undefined ? [] : [`--${name}`, quote(value)],
+  );
+
+async function inSession<T>(
+  settings: Settings,
+  only: SessionOptions["only"],
+  work: (session: Session) => Promise<T>,
+): Promise<T> {
+  const session = new Session(retirementChain, settings, sshDriver, { only });
+  try {
+    return await work(session);
+  } finally {
+    await session.connections.flushJournals();
+    await session.close();
+  }
+}
+
+export async function recoverCommand(args: readonly string[]): Promise<number> {
+  const options = recoverOptions(args);
+  const { request, identity } = options;
+  const stack = await openStack(options);
+  const settings = recoverySettings(
+    { ...stack, backup: { ...stack.backup, ...(identity && { identity }) } },
+    request?.gone,
+  );
+  const log = (text: string): void => (options.quiet ? undefined : showProgress(escapeControls(text)));
+  log("checking the hosts and the backups …");
+  if (request === undefined) {
+    const survey = await inSession(settings, "recover", surveyCluster);
+    process.stdout.write(surveyPage(survey, Date.now(), stackArgsOf(options)));
+    return 0;
+  }
+  const done = await inSession(settings, "recover", (session) => recover(session, request, options, log)).catch(
+    showRefusals,
+  );
+  if (done === undefined) return 1;
+  const backupError = await inSession(settings, "backup", (session) => backUpRecovered(session, done.plan, log)).catch(
+    messageOf,
+  );
+  process.stdout.write(`\n${done.summary}`);
+  if (backupError === undefined) return done.isComplete ? 0 : 1;
+  throw new ExplainedError({
+    summary: "The cluster is recovered, but its first backup failed.",
+    details: backupError,
+    fix: `Fix this error, then run \`${cliCommand("backup")}\`.`,
+  });
+}
+
+function showRefusals(error: unknown): undefined {
+  if (!(error instanceof RefusedCheck)) throw error;
+  console.error(escapeControls(renderRefusals(error.errors, { columns: terminalColumns() }), true));
+}
+
+/** Returns undefined if the user declines. */
+async function recover(
+  session: Session,
+  request: RecoveryRequest,
+  options: RecoverOptions,
+  log: (text: string) => void,
+) {
+  const shown = await prepareRecovery(session, request);
+  process.stdout.write(`${options.diff ? `${renderSteps(shown.steps)}\n\n` : ""}${recoveryPlanPage(shown)}\n`);
+  const command = recoverCommandLine(request, ...stackArgsOf(options));
+  if (options.approved === undefined && process.stdin.isTTY) {
+    if (!(await promptToConfirm("Do you want to perform this recovery?"))) return undefined;
+    // A host may have come back while the user was reading.
+    session.forget();
+  } else if (options.approved !== shown.id && options.approved !== shown.input.record.plan)
+    throw new Refusal("not-approved", {
+      summary: `${options.approved === undefined ? "Without a terminal, the plan needs an approval" : "This is not the plan that was approved"}. Nothing was changed.`,
+      fix: ["If the plan above is correct, run:", verbatim(`${command} --approved ${shown.id}`)],
+    });
+  process.env[approvedPlanEnvVar] = shown.input.record.plan;
+  const plan = await lockRecovery(session, shown);
+  const progress = await applyRecovery(session, plan, log).catch((error: unknown) => {
+    // The steps that `up` shares advise running `up` again.
+    const failures = explanationsOf(error).map(({ fix, ...rest }) => {
+      const advice = linesOfParagraphs(fix).map((line) => line.replaceAll(`\`${pulumiCli("up")}\``, "the recovery"));
+      return new ExplainedError({
+        ...rest,
+        fix: [
+          ...advice,
+          "No data was deleted. To continue, run:",
+          verbatim(command),
+          "If a host cannot be repaired, power it off and name it with --gone.",
+        ],
+      });
+    });
+    throw failures.length === 1 ? (failures[0] as Error) : new AggregateError(failures);
+  });
+  return {
+    plan,
+    summary: recoverySummaryPage(plan, progress, session.archive),
+    isComplete: progress.postponed.size === 0,
+  };
+}

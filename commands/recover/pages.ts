@@ -1,0 +1,222 @@
+/** The three pages of `recover`: the survey, the plan and the summary. */
+import type { BuildResult } from "../../providers/actions/recovery/apply.ts";
+import {
+  isOwnSet,
+  missingHosts,
+  newestSource,
+  quorumStatus,
+  seesLeader,
+  sourceDataOf,
+  survivingMembers,
+  type RecoverySurvey,
+} from "../../providers/actions/recovery/survey.ts";
+import { keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
+import {
+  describeLosses,
+  describeNodeChanges,
+  describeSource,
+  manualRecoverySteps,
+  smallerRepairs,
+  stepsAfterRecovery,
+} from "../../providers/checks/recovery/advice.ts";
+import { refuseRevivedHosts } from "../../providers/checks/recovery/later-runs.ts";
+import { signsOfLife } from "../../providers/checks/recovery/refusals.ts";
+import type { StepProgress } from "../../providers/engine/lifecycle/apply-steps.ts";
+import { lastRecovery, unfinishedRecovery } from "../../providers/engine/model/recovered-cluster.ts";
+import {
+  formatUtcMinute,
+  labelledItems,
+  pageColumns,
+  pluralize,
+  truncateItems,
+  wrapBullets,
+  wrapText,
+} from "../../providers/engine/pages/layout.ts";
+import { formatHosts, formatStepHosts } from "../../providers/engine/pages/outline.ts";
+import type { LocalBackup } from "../../providers/formats/archive-entries.ts";
+import { filterKeys, groupBy, ownValue } from "../../providers/formats/collections.ts";
+import { isReachable } from "../../providers/formats/facts.ts";
+import { recoverCommandLine, type RecoveryRequest } from "../../providers/formats/recovery-record.ts";
+import type { SnapshotSet } from "../../providers/formats/snapshot-sets.ts";
+import { verbatim } from "../../providers/formats/text/explained-error.ts";
+import { escapeControls } from "../../providers/formats/text/quote.ts";
+import { refusalTexts } from "../../providers/formats/text/refusal.ts";
+import type { RecoveryPlan } from "./run.ts";
+
+const toPage = (lines: readonly string[]): string => `${lines.map((line) => escapeControls(line)).join("\n")}\n`;
+
+const section = (title: string, items: readonly string[]): string[] =>
+  items.length === 0 ? [] : ["", `${title}:`, ...wrapBullets(items, 2)];
+
+function describeHost(name: string, survey: RecoverySurvey): string {
+  const facts = ownValue(survey.world.hosts, name);
+  if (!isReachable(facts)) {
+    const [sign] = signsOfLife(name, survey);
+    const state = facts
+      ? `could not be queried (${facts.unreachable.replace(/\n[^]*/, "")})`
+      : "is a member, but is not declared";
+    return `${name} ${state}.${sign === undefined ? "" : ` It is still running: ${sign}.`}`;
+  }
+  const data = sourceDataOf(name, survey);
+  if ("unknown" in data) return `${name} answers, but cannot be the source: ${data.unknown}.`;
+  return `${name} has revision ${data.revision}, last written ${formatUtcMinute(new Date(data.written * 1000).toISOString())}.`;
+}
+
+const describeSet = (set: SnapshotSet, { world }: RecoverySurvey, now: number): string =>
+  [
+    `${set.name}: ${pluralize(Math.floor((now - Date.parse(set.takenAt)) / 3_600_000), "hour")} old`,
+    `revision ${set.revision}`,
+    ...(set.drill === undefined ? [] : [`${set.drill} its drill`]),
+    ...(!isOwnSet(set, world)
+      ? ["not known to be from this cluster"]
+      : set.recovery === lastRecovery(world)?.id
+        ? []
+        : ["from before the last recovery"]),
+  ].join(", ");
+
+/** Returns the request that continues an unfinished recovery, or else the one that loses the least data. */
+export function recommendedRequest(survey: RecoverySurvey): RecoveryRequest | undefined {
+  const { world } = survey;
+  const gone = Object.keys(missingHosts(survey)).toSorted();
+  const record = unfinishedRecovery(world);
+  const [healthy] = Object.keys(filterKeys(survivingMembers(world), (_name, facts) => seesLeader(facts)));
+  // The quorum has come back by itself, so its data is better than the recorded source.
+  if (healthy !== undefined && record?.isRestored === false && !record.request.rollBack)
+    return { source: { member: healthy }, gone, leaveOut: [], rollBack: false };
+  if (record !== undefined && (record.members[0] ?? "") in survivingMembers(world))
+    return { ...record.request, gone, leaveOut: record.request.leaveOut.filter((name) => !gone.includes(name)) };
+  const source = record === undefined && quorumStatus(world) === "present" ? undefined : newestSource(survey);
+  return source && { source, gone, leaveOut: [], rollBack: false };
+}
+
+const quorumTexts = {
+  present: "etcd has a quorum.",
+  lost: "No reachable member of etcd has a quorum.",
+  unknown: "Most members of etcd are running, but none answers.",
+};
+
+/** @param stackArgs the options that selected the stack, for the recommended command */
+export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: readonly string[] = []): string {
+  const { world, sets } = survey;
+  const [status, record, request] = [quorumStatus(world), unfinishedRecovery(world), recommendedRequest(survey)];
+  const withoutRequest =
+    status === "present"
+      ? "No recovery is needed. To go back to a backup, use --from with --roll-back."
+      : "No usable data was found. Make a member reachable, or copy a backup set of this cluster to `backup.archive`.";
+  const advice = request && [
+    `This command shows the plan for a recovery from ${describeSource(request.source)}, and then asks.`,
+    request.gone.length === 0
+      ? ""
+      : "Use --gone only for a machine that stays off until it is wiped. If you can start it again, do that instead.",
+  ];
+  return toPage([
+    `${quorumTexts[status]} Nothing was changed.`,
+    ...(record ? [`The recovery ${record.id} is not finished.`] : []),
+    ...section("Urgent", refusalTexts(refuseRevivedHosts(world))),
+    ...section(
+      "Hosts",
+      Object.keys({ ...world.hosts, ...missingHosts(survey) }).map((name) => describeHost(name, survey)),
+    ),
+    ...section(
+      "Backup sets",
+      sets.length === 0
+        ? ["none on this machine"]
+        : truncateItems(
+            sets.map((set) => describeSet(set, survey, now)),
+            7,
+            "see `backup.archive`",
+          ),
+    ),
+    ...section("Try this first", smallerRepairs(survey)),
+    "",
+    ...wrapText(advice?.join(" ") ?? withoutRequest, pageColumns),
+    ...(request ? ["", verbatim(recoverCommandLine(request, ...stackArgs))] : []),
+  ]);
+}
+
+function planRows({ steps, input: { backup, lost, leftOut, change } }: RecoveryPlan): [string, string][] {
+  const removed = formatHosts([...Object.keys(lost), ...leftOut], change);
+  const texts: Readonly<Record<string, string>> = {
+    "back up": "the masters and etcd, as they are now",
+    prepare: "copy etcd's programs out of its image",
+    build: backup
+      ? "restore the backup beside the current data, and verify it"
+      : "save the data on this machine; force a copy into a cluster of one member, and verify it",
+    stop: "API servers and controllers, then etcd",
+    "start etcd": "rename the old data; start the first member",
+    join: "add the other members, one at a time",
+    "cut off":
+      removed === ""
+        ? "reconnect etcd's clients"
+        : `remove ${removed} from etcd's clients${Object.keys(lost).length > 0 ? " and the pools" : ""}`,
+    "start API": "verify a write; start the controllers",
+    restart: "the node service; pods keep running",
+  };
+  const rows = [...groupBy(steps, ({ line = "" }) => line)].filter(([line]) => line !== "");
+  return [
+    ...rows.map(([line, group]): [string, string] => [line, `${formatStepHosts(group, change)}: ${texts[line] ?? ""}`]),
+    ["back up", "the recovered cluster; no old backup is deleted"],
+  ];
+}
+
+export function recoveryPlanPage(plan: RecoveryPlan): string {
+  const { survey, input } = plan;
+  const { record, leftOut, backup } = input;
+  const earlier = input.isContinued ? undefined : unfinishedRecovery(survey.world);
+  const title = input.isContinued ? `Continue the recovery ${record.id}` : "Recover etcd";
+  return toPage([
+    ...wrapText(`${title} from ${describeSource(record.request.source)}`, pageColumns),
+    "",
+    `    etcd will have ${pluralize(record.members.length, "member")} · no data is deleted · plan ${plan.id}`,
+    "",
+    ...planRows(plan).flatMap(([what, text], at) =>
+      labelledItems(what, [text]).map((line, row) => (row === 0 ? String(at + 1).padStart(3) + line.slice(3) : line)),
+    ),
+    "",
+    ...labelledItems("try first", smallerRepairs(survey)),
+    ...labelledItems("what is lost", describeLosses(survey, input)),
+    ...labelledItems("notes", [
+      ...(earlier ? [`This replaces the unfinished recovery ${earlier.id}.`] : []),
+      ...(leftOut.length > 0 ? [`etcd stays stopped on ${leftOut.join(", ")}.`] : []),
+      ...(backup ? describeNodeChanges(survey, backup.nodes) : []),
+    ]),
+    ...labelledItems("manual steps", manualRecoverySteps(input)),
+  ]);
+}
+
+export function recoverySummaryPage(
+  { survey, input }: RecoveryPlan,
+  { records, postponed }: StepProgress,
+  archive: string,
+): string {
+  const { record } = input;
+  const built = records.find(({ step }) => step.do === "build-member")?.record as BuildResult | undefined;
+  const copies = records.flatMap(({ step, record: copy }) =>
+    step.do === "snapshot" || (step.do === "backup" && step.what === "etcd-data") ? (copy as LocalBackup).archive : [],
+  );
+  return toPage([
+    `The recovery ${record.id} is finished. The API accepts writes.`,
+    ...section("Data", [
+      `etcd has ${pluralize(record.members.length, "member")}${built ? `, and started at revision ${built.revision}` : ""}.`,
+      ...(built?.discarded
+        ? [
+            `etcd discarded ${pluralize(built.discarded, "log entry", "log entries")} that the member did not know to be committed. A client may have seen such a write succeed.`,
+          ]
+        : []),
+      ...(built?.wasCompacted
+        ? ["The data had an alarm or exceeded its quota. It was compacted and defragmented, and has no alarm now."]
+        : []),
+      "The old data is beside the new on each member, as member.before-recovery-*.",
+      ...copies.map((path) => `A copy of it is in ${path}.`),
+      `Retention keeps this recovery's backup sets until you delete ${keptSetsPath(archive, record.id)}.`,
+    ]),
+    ...section(
+      "Failed; do this manually",
+      [...postponed].map(
+        ([host, reason]) => `${host} may still list the lost hosts, and its node service was not restarted. ${reason}`,
+      ),
+    ),
+    ...section("Manual steps", manualRecoverySteps(input)),
+    ...section("Next, in this order", stepsAfterRecovery(survey, input)),
+  ]);
+}

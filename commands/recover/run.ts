@@ -1,0 +1,141 @@
+/** Plans and runs a recovery in a session, with any driver. */
+import { collectFitnessForSteps } from "../../providers/actions/fitness/collect.ts";
+import { surveyCluster } from "../../providers/actions/recovery/collect.ts";
+import { inRow, planRecovery, type RecoveryInput } from "../../providers/actions/recovery/plan.ts";
+import { decideScope, type RecoveryScope } from "../../providers/actions/recovery/scope.ts";
+import { quorumStatus, type RecoverySurvey } from "../../providers/actions/recovery/survey.ts";
+import { hostsInService } from "../../providers/backup/in-service.ts";
+import { memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
+import { refuseRecovery, refuseUnfitHosts } from "../../providers/checks/recovery/refusals.ts";
+import { applyPlannedSteps, type StepProgress } from "../../providers/engine/lifecycle/apply-steps.ts";
+import { RefusedCheck } from "../../providers/engine/lifecycle/check.ts";
+import type { Session } from "../../providers/engine/lifecycle/session.ts";
+import { stayingAs } from "../../providers/engine/model/change-hosts.ts";
+import { stayingEtcd } from "../../providers/engine/model/members.ts";
+import { lastRecovery } from "../../providers/engine/model/recovered-cluster.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { memberDownRisk, type Change, type Observation } from "../../providers/engine/model/world.ts";
+import { planHash } from "../../providers/engine/pages/plan-hash.ts";
+import { mapValues, sortedKeysJson } from "../../providers/formats/collections.ts";
+import { ifKnown } from "../../providers/formats/facts.ts";
+import type { RecoveryRequest } from "../../providers/formats/recovery-record.ts";
+import type { Settings } from "../../providers/formats/settings.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { planSnapshot } from "../../providers/resources/etcd-snapshot/plan.ts";
+
+export interface RecoveryPlan {
+  readonly id: string;
+  readonly survey: RecoverySurvey;
+  readonly input: RecoveryInput;
+  readonly steps: readonly Step[];
+}
+
+/** `member-down` would hide a member. `host-gone` saves the later queries from waiting for a host again. */
+export const recoverySettings = (settings: Settings, gone: readonly string[] = []): Settings => ({
+  ...settings,
+  backup: { ...settings.backup, drill: false },
+  acknowledge: [
+    ...settings.acknowledge.filter((risk) => !risk.startsWith(memberDownRisk(""))),
+    ...gone.map((name) => `host-gone:${name}`),
+  ],
+});
+
+/** Changes nothing. @throws RefusedCheck or Refusal */
+export async function prepareRecovery(session: Session, request: RecoveryRequest): Promise<RecoveryPlan> {
+  await session.encryption();
+  const survey = await surveyCluster(session);
+  const scope = decideScope(survey, request, session.set);
+  const refusals = refuseRecovery(survey, scope);
+  if (refusals.length > 0) throw new RefusedCheck(refusals);
+  const input = { ...scope, world: survey.world, ...(await readSource(session, survey, scope)) };
+  const steps = planRecovery(input);
+  const { fitness = {} } = await session.facts.once("recovery fitness", () =>
+    collectFitnessForSteps(session.chain, session, input, steps),
+  );
+  const problems = refuseUnfitHosts(input, fitness);
+  if (problems.length > 0) throw new RefusedCheck(problems);
+  const needsBackup = input.backup !== undefined && quorumStatus(survey.world) !== "lost";
+  // With the last recovery in it, the id of a finished roll-back cannot approve a second one.
+  const accepted = [sortedKeysJson([request, needsBackup, lastRecovery(survey.world)?.id])];
+  const id = planHash({ parts: [{ steps, open: [] }], accepted }, input.change);
+  const confirmed = { ...input, record: { ...input.record, plan: input.record.plan || id } };
+  const backups = needsBackup ? inRow("back up", stepsBeforeRollBack(survey)) : [];
+  return { id, survey, input: confirmed, steps: [...backups, ...planRecovery(confirmed)] };
+}
+
+async function readSource(
+  session: Session,
+  { disks, sets }: RecoverySurvey,
+  { buildFrom }: RecoveryScope,
+): Promise<Pick<RecoveryInput, "data" | "backup">> {
+  if (buildFrom === undefined || "member" in buildFrom)
+    return { data: ifKnown(disks[buildFrom?.member ?? ""]) ?? { revision: "0", bytes: 0 }, backup: undefined };
+  const backup = await session.once("source", () => session.driver.probes.verifySnapshotSet(session, buildFrom.set));
+  const { revision = "0" } = sets.find(({ name }) => name === buildFrom.set) ?? {};
+  return { data: { revision, bytes: backup.snapshot.bytes }, backup };
+}
+
+function backupSteps({ world, change }: Observation): Step[] {
+  const inService = hostsInService(world, change).change;
+  return [...planBackups(world, inService), ...planSnapshot(world, inService)];
+}
+
+/** If no member answers, there can be no snapshot, so the members' files are copied instead. */
+const stepsBeforeRollBack = (survey: RecoverySurvey): Step[] =>
+  stayingEtcd(survey.world, survey.change)
+    ? backupSteps(survey)
+    : Object.keys(mapValues(survey.disks, ifKnown)).map((host) => memberDataBackupStep(host, survey.world));
+
+async function applySteps(
+  session: Session,
+  change: Change,
+  steps: readonly Step[],
+  log: (text: string) => void,
+): Promise<StepProgress> {
+  const progress: StepProgress = { startTimes: new Map(), doneSteps: new Set(), records: [], postponed: new Map() };
+  const planned = {
+    resource: "recover",
+    steps,
+    refused: () => undefined,
+    begin: (text: string) => log(text),
+    note: () => undefined,
+  };
+  try {
+    // Of the steps' own progress, only the long waits are worth a line during an outage.
+    const logWaits = (text: string): void => (/^ *(?:waiting|postponed) /.test(text) ? log(text) : undefined);
+    await applyPlannedSteps({ session, change, sharedFacts: session.sharedFacts, log: logWaits }, planned, progress);
+    session.record.ended(planned.resource);
+    return progress;
+  } catch (error) {
+    session.record.ended(planned.resource, error);
+    throw error;
+  }
+}
+
+/** Takes the lock, and checks that the plan still holds. @throws RefusedCheck or Refusal */
+export async function lockRecovery(session: Session, plan: RecoveryPlan): Promise<RecoveryPlan> {
+  await session.requirePermission(plan.input.change);
+  const current = await prepareRecovery(session, plan.input.record.request);
+  if (current.id === plan.id) return current;
+  throw new Refusal("not-approved", {
+    summary: "The hosts have changed since the plan was shown. Nothing was changed.",
+    fix: "Run the command again, and review the new plan.",
+  });
+}
+
+export const applyRecovery = (
+  session: Session,
+  { input, steps }: RecoveryPlan,
+  log: (text: string) => void,
+): Promise<StepProgress> => applySteps(session, input.change, steps, log);
+
+/** Takes the first backup of the recovered cluster, and prunes nothing. It needs a new session, for a set of its own. */
+export async function backUpRecovered(
+  session: Session,
+  { input }: RecoveryPlan,
+  log: (text: string) => void,
+): Promise<void> {
+  const { change } = input;
+  const world = { ...input.world, hosts: await session.hosts(stayingAs(change, "master", "etcd")) };
+  await applySteps(session, change, backupSteps({ world, change }), log);
+}

@@ -1,0 +1,209 @@
+/** Carries out the steps that only a recovery has. */
+import { keepSets } from "../../backup/store/kept-sets.ts";
+import {
+  decryptionOptionsFor,
+  openArchive,
+  streamFromAsync,
+  type DecryptionOptions,
+} from "../../backup/store/open-archive.ts";
+import { groupLinesByKey } from "../../cluster/archive/script.ts";
+import { masterLogsCommand } from "../../cluster/commands.ts";
+import { parentsOfMemberFolders } from "../../cluster/etcd/folders.ts";
+import { summarizeOutput } from "../../cluster/host/sections.ts";
+import { imagesOf } from "../../cluster/master/pod-mounts.ts";
+import { etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
+import {
+  buildMemberScript,
+  buildSeconds,
+  replaceDataScript,
+  uploadScript,
+} from "../../cluster/recovery/data-scripts.ts";
+import {
+  awaitStopScript,
+  firstWriteScript,
+  restartKubeletScript,
+  startJoiningServiceScript,
+  stopPodsSeconds,
+  writeRecordScript,
+} from "../../cluster/recovery/host-scripts.ts";
+import { copyingPodManifest, copyProgramsScript, copyProgramsSeconds } from "../../cluster/recovery/programs.ts";
+import type { StepActions, StepContext } from "../../engine/lifecycle/session.ts";
+import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import { stayingAs } from "../../engine/model/change-hosts.ts";
+import { matchingMembers } from "../../engine/model/members.ts";
+import { writeNeeds } from "../../engine/model/need.ts";
+import type { Step, Steps } from "../../engine/model/step.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
+import type { RecoveryRecord } from "../../formats/recovery-record.ts";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
+import { RemoteError } from "../../remote/host/errors.ts";
+import type { ScriptRunner } from "../../remote/host/host.ts";
+import { runConcurrently } from "../../remote/machine/concurrently.ts";
+import { queryMember } from "../etcd/apply-view.ts";
+import { memberAddedText, requestMemberChange } from "../etcd/apply.ts";
+import { moveManifestBack, moveManifestScript } from "../static-pods/apply.ts";
+
+/** Returns the record to write. The last one gets the new member ids, which a later `up` then accepts. */
+export async function completedRecord(
+  { session, change }: StepContext,
+  record: RecoveryRecord,
+): Promise<RecoveryRecord> {
+  if (record.phase !== "finished") return record;
+  const memberIds = mapValues(await session.hosts(stayingAs(change, "etcd")), (facts, name) => {
+    const etcd = ifReachable(facts)?.etcd;
+    if (etcd?.healthy === true && etcd.members.length === record.members.length) return etcd.status?.memberId;
+    throw new ExplainedError({
+      summary: `${name} is not a healthy member of the recovered cluster.`,
+      details: isReachable(facts) ? (etcd?.detail ?? facts.etcdOutput) : facts.unreachable,
+      fix: `Repair etcd on ${name}, or add \`--leave-out ${name}\`.`,
+    });
+  });
+  return { ...record, memberIds };
+}
+
+async function recordRecovery(context: StepContext, { record, hosts }: Step<"record-recovery">): Promise<void> {
+  const { session } = context;
+  const { source } = record.request;
+  if (record.phase === "begun")
+    await keepSets(session.archive, record.id, [session.set, ...("set" in source ? [source.set] : [])]);
+  const stdin = `${JSON.stringify(await completedRecord(context, record), null, 2)}\n`;
+  const options = { what: `writing ${masterPaths.recovery}`, deadline: 60, stdin };
+  await runConcurrently(hosts, hosts.length, (host) =>
+    remoteHostOf(context, host).run(writeRecordScript(Buffer.byteLength(stdin)), options),
+  );
+}
+
+async function copyPrograms(context: StepContext, { host, manifests }: Step<"copy-programs">): Promise<void> {
+  const stdin = copyingPodManifest(manifests, context.session.run);
+  if (stdin === undefined)
+    throw new Refusal("manifest-invalid", {
+      summary: `${etcdPod.manifest} on ${host} is not the manifest of a pod with a container named etcd.`,
+      fix: `Correct the file, or get it back with \`${cliCommand("restore")}\`.`,
+    });
+  const options = { what: "copying etcd out of its image", deadline: 2 * copyProgramsSeconds + 60, stdin };
+  await remoteHostOf(context, host).run(
+    copyProgramsScript(Buffer.byteLength(stdin), sha256Hex(imagesOf(manifests).join())),
+    options,
+  );
+}
+
+async function stopPods(context: StepContext, { host, manifests, ports }: Step<"stop-pods">): Promise<void> {
+  const script = `${manifests.map(moveManifestScript).join(" && ")} || exit 1\n${awaitStopScript(ports)}`;
+  await remoteHostOf(context, host).run(script, { what: "stopping the static pods", deadline: stopPodsSeconds + 30 });
+}
+
+/** What the user must know about the new data. */
+export interface BuildResult {
+  readonly revision: string;
+  /** The number of log entries that the member did not know to be committed. */
+  readonly discarded: number;
+  readonly wasCompacted: boolean;
+}
+
+export async function buildMember(
+  host: ScriptRunner,
+  build: Steps["build-member"],
+  decryption: DecryptionOptions,
+): Promise<BuildResult> {
+  const { snapshot, v2 } = build.backup ?? {};
+  for (const [name, file] of [["snapshot.db", snapshot] as const, ["v2.tar.gz", v2] as const]) {
+    if (file === undefined) continue;
+    const stdin = () => streamFromAsync(() => openArchive(file.archive, decryption));
+    await host.run(uploadScript(build, name, file.sha256), {
+      what: `uploading ${file.archive}`,
+      deadline: buildSeconds,
+      stdin,
+    });
+  }
+  const what = "building the first etcd member";
+  const { stdout } = await host.run(buildMemberScript(build, snapshot ? "snapshot" : "member"), {
+    what,
+    deadline: buildSeconds,
+  });
+  const fields = groupLinesByKey(stdout);
+  const [revision = ""] = fields.get("revision") ?? [];
+  if (!/^\d{1,19}$/.test(revision))
+    throw new RemoteError({ host: host.name, what, outcome: "failed", seen: "the script reported no revision" });
+  return { revision, discarded: Number(fields.get("discarded")?.[0] ?? 0), wasCompacted: fields.has("compacted") };
+}
+
+async function replaceData(context: StepContext, step: Step<"replace-data">): Promise<void> {
+  const script = replaceDataScript(step, `.before-recovery-${context.session.set}`, step.isFirst);
+  await remoteHostOf(context, step.host).run(script, { what: "renaming etcd's data", deadline: buildSeconds });
+}
+
+/**
+ * If the first member is not healthy, a killed run may have added this one, and only its start brings the quorum back.
+ * Starting it too early does no harm, because etcd.conf lets it only join.
+ */
+async function addMember(
+  context: StepContext,
+  { host, joining, through, isService }: Step<"add-member">,
+): Promise<void> {
+  const logs = isService ? `journalctl -u ${etcdUnit}` : masterLogsCommand("etcd");
+  const fix = `Run \`${logs}\` on ${host}. If the member cannot start, add \`--leave-out ${host}\`.`;
+  let [isAdded, isStarted] = [false, false];
+  await pollUntilDone(context, { what: `the etcd member on ${host} is healthy`, fix }, 600, async () => {
+    const { etcd: view } = isAdded ? {} : await queryMember(context, through);
+    isAdded ||= matchingMembers(host, context.change, view?.members ?? []).length > 0;
+    if (!isAdded && view?.healthy === true) {
+      const args = ["add", joining.name, `--peer-urls=${joining.peerURLs.join()}`];
+      const seen = await requestMemberChange(context, through, args, `adding ${host} to etcd`);
+      if (!seen.includes(memberAddedText)) return { seen };
+      isAdded = true;
+    }
+    if (!isStarted && isService)
+      await remoteHostOf(context, host).run(startJoiningServiceScript, { what: `starting ${etcdUnit}`, deadline: 60 });
+    else if (!isStarted) await moveManifestBack(context, host, etcdPod.manifest);
+    isStarted = isAdded;
+    const { etcd, seen } = await queryMember(context, host);
+    return etcd?.healthy === true && isAdded ? { done: true } : { seen: etcd?.detail ?? seen };
+  });
+}
+
+async function verifyWrite(context: StepContext, { host, id }: Step<"verify-write">): Promise<void> {
+  const fix = `Run \`${masterLogsCommand("api")}\` on ${host} to find the cause.`;
+  await pollUntilDone(context, { what: "the API accepts a write", fix }, 120, async () => {
+    const options = { what: "creating an Event", deadline: 60, ok: "any" } as const;
+    const { code, stdout, stderr } = await remoteHostOf(context, host).run(firstWriteScript(id), options);
+    return code === 0 && stdout.includes('"resourceVersion"') ? { done: true } : { seen: summarizeOutput(stderr) };
+  });
+}
+
+async function restartKubelet(context: StepContext, { host }: Step<"restart-kubelet">): Promise<void> {
+  await remoteHostOf(context, host).run(restartKubeletScript, { what: "restarting the node service", deadline: 330 });
+}
+
+export const recoveryActions = {
+  "record-recovery": {
+    apply: recordRecovery,
+    needs: ({ hosts }) => hosts.flatMap((host) => writeNeeds(host, masterPaths.recovery)),
+  },
+  "copy-programs": {
+    apply: copyPrograms,
+    needs: ({ host }) => writeNeeds(host, masterPaths.etcdPrograms, masterPaths.pods),
+  },
+  "stop-pods": {
+    apply: stopPods,
+    needs: ({ host, manifests }) => manifests.map((manifest) => ({ is: "pod can stop", host, manifest })),
+  },
+  "build-member": {
+    apply: (context, step) =>
+      buildMember(
+        remoteHostOf(context, step.host),
+        step,
+        decryptionOptionsFor(context.change.settings.backup.identity),
+      ),
+  },
+  "replace-data": {
+    apply: replaceData,
+    needs: ({ host, folders }) => writeNeeds(host, ...parentsOfMemberFolders(folders)),
+  },
+  "add-member": { apply: addMember, needs: ({ host }) => [{ is: "pod can start", host, manifest: etcdPod.manifest }] },
+  "verify-write": { apply: verifyWrite },
+  "restart-kubelet": { apply: restartKubelet },
+} satisfies Partial<StepActions>;

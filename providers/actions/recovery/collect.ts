@@ -1,0 +1,36 @@
+/** Surveys a cluster whose API may hang. The answers are cached like all facts. */
+import { etcdFoldersOf } from "../../cluster/etcd/folders.ts";
+import { changeOf } from "../../engine/ledger/change.ts";
+import { emptyLedger } from "../../engine/ledger/ledger.ts";
+import type { Session } from "../../engine/lifecycle/session.ts";
+import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import { filterKeys, mapValues, mapValuesAsync } from "../../formats/collections.ts";
+import { ifReachable, isReachable, orUnreachable } from "../../formats/facts.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+import { controlPlanePorts, missingHosts, survivingHosts, type RecoverySurvey } from "./survey.ts";
+
+export async function surveyCluster(session: Session): Promise<RecoverySurvey> {
+  const notNeeded = () => Promise.resolve({ unreachable: "a recovery does not query it" });
+  session.replaceProbes({ cluster: notNeeded, inventory: notNeeded });
+  const { probes } = session.driver;
+  const observed = await session.collectFacts(changeOf(emptyLedger, session.settings), undefined, ["allNodes"]);
+  const { world, change } = observed;
+  const hostOf = (name: string): RemoteHost => remoteHostOf({ session, change }, name);
+  const endpoints = Object.values(missingHosts(observed)).flatMap((address) => controlPlanePorts(address, world));
+  const observers = { ...mapValues(world.balancers, ifReachable), ...survivingHosts(world) };
+  const [disks, ports, sets] = await Promise.all([
+    mapValuesAsync(
+      filterKeys(survivingHosts(world), (_name, { etcdData }) => etcdData),
+      async (facts, name) => {
+        const folders = orUnreachable(() => etcdFoldersOf(facts));
+        if (!isReachable(folders)) return { unknown: folders.unreachable };
+        return session.facts.once(`disk ${name}`, () => probes.memberDisk(hostOf(name), folders));
+      },
+    ),
+    mapValuesAsync(endpoints.length === 0 ? {} : observers, (_facts, name) =>
+      session.facts.once(`ports ${name} ${endpoints.join()}`, () => probes.openPorts(hostOf(name), endpoints)),
+    ),
+    probes.snapshotSets(session.archive),
+  ]);
+  return { ...observed, disks, ports, sets };
+}

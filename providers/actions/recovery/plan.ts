@@ -1,0 +1,226 @@
+/** Plans the remaining steps of a recovery. Each step's `line` is its row in the printed plan. */
+import { memberDataBackupStep } from "../../backup/plan.ts";
+import { enableManifestCommand } from "../../cluster/commands.ts";
+import { etcdFoldersOf, memberFolders } from "../../cluster/etcd/folders.ts";
+import { hasEtcdManifest, hasEtcdService, type MasterFacts } from "../../cluster/master/facts.ts";
+import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
+import type { MemberBuild, RecoveryPlace } from "../../cluster/recovery/data-scripts.ts";
+import type { MemberDisk } from "../../cluster/recovery/survey-scripts.ts";
+import { stayingAs } from "../../engine/model/change-hosts.ts";
+import { joiningMember } from "../../engine/model/joining.ts";
+import { editOfHostFile, fileEditStep, requireMasterFacts } from "../../engine/model/planner.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { World } from "../../engine/model/world.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { addInitialMember, confReaders, editConfForJoin, type EtcdPeer } from "../../formats/etcd/conf.ts";
+import { fileWithText, isReachable } from "../../formats/facts.ts";
+import type { RecoveryRecord } from "../../formats/recovery-record.ts";
+import type { VerifiedSnapshotSet } from "../../formats/snapshot-sets.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { disableEtcdSteps, etcdConfOf } from "../etcd/plan.ts";
+import { startMemberStep } from "../etcd/stopped-members.ts";
+import { portOfPod } from "../fitness/problems.ts";
+import { disableManifestCommands, isStaticPodActive } from "../static-pods/plan.ts";
+import { clientUrlSteps, planCutOff } from "./plan-cut-off.ts";
+import { hostsWithPod, type RecoveryScope } from "./scope.ts";
+import type { RecoverySurvey } from "./survey.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    /** Writes the record on all of these hosts, and protects the recovery's backup sets from retention. */
+    "record-recovery": { readonly record: RecoveryRecord; readonly hosts: readonly string[] };
+    "copy-programs": { readonly manifests: readonly string[] };
+    /** Unlike `disable-manifest`, this needs neither an API nor a kubelet that has ever reached one. */
+    "stop-pods": { readonly manifests: readonly string[]; readonly ports: readonly number[] };
+    /** Without a backup, the member is built from a copy of the host's own data. */
+    "build-member": MemberBuild & { readonly backup: VerifiedSnapshotSet | undefined };
+    "replace-data": RecoveryPlace & { readonly isFirst: boolean };
+    /** Unlike `join-member`, this continues after the new member has cost the cluster its quorum. */
+    "add-member": { readonly joining: EtcdPeer; readonly through: string; readonly isService: boolean };
+    "verify-write": { readonly id: string };
+    "restart-kubelet": object;
+  }
+}
+
+export interface RecoveryInput extends RecoveryScope, Pick<RecoverySurvey, "world"> {
+  /** The revision and the size of the source. */
+  readonly data: Pick<MemberDisk, "revision" | "bytes">;
+  readonly backup: VerifiedSnapshotSet | undefined;
+}
+
+export const inRow = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
+
+const together = (steps: readonly Step[]): Step[] =>
+  steps.map((step, at) => (at === 0 ? step : { ...step, beside: true }));
+
+const runsAsService = (facts: MasterFacts): boolean => hasEtcdService(facts) || !hasEtcdManifest(facts);
+
+/** @throws Refusal if a file cannot be edited safely */
+export function planRecovery(input: RecoveryInput): Step[] {
+  const { record, world } = input;
+  const [first = ""] = record.members;
+  const isBuilding = input.buildFrom !== undefined;
+  const copy = memberDataBackupStep(first, world);
+  const confs = planEtcdConfs(input);
+  return [
+    ...inRow("prepare", isBuilding ? programSteps(first, world) : []),
+    // Building from a backup is also its test restore, so it comes before anything is stopped.
+    ...inRow("build", input.backup ? [buildStep(first, input)] : []),
+    recordStep(input, record.phase),
+    ...inRow("stop", stopSteps(input)),
+    ...inRow("build", isBuilding && !input.backup ? together([copy, buildStep(first, input)]) : []),
+    ...(isBuilding ? [recordStep(input, "built")] : []),
+    ...(record.phase === "joining"
+      ? []
+      : [...inRow("start etcd", [...together(confs.before), ...replaceSteps(input)]), recordStep(input, "joining")]),
+    ...inRow("join", [...record.members.slice(1).map((host) => addStep(host, input)), ...together(confs.after)]),
+    ...inRow("cut off", planCutOff(input).steps),
+    ...inRow("start API", startSteps(input)),
+    ...inRow("restart", restartSteps(input)),
+    recordStep(input, "finished"),
+  ];
+}
+
+function recordStep({ record, lost, world }: RecoveryInput, phase: RecoveryRecord["phase"]): Step {
+  const [host = ""] = record.members;
+  const since = requireMasterFacts(world, host).identity.time;
+  const isRestored = record.isRestored || phase !== "begun";
+  return {
+    do: "record-recovery",
+    host,
+    hosts: Object.keys(record.pods),
+    record: {
+      ...record,
+      phase,
+      isRestored,
+      sequence: record.sequence + ["begun", "built", "joining", "finished"].indexOf(phase),
+      // Until then, a host that comes back has data as good as any other.
+      lost: { ...record.lost, ...(isRestored && mapValues(lost, (address) => ({ address, since }))) },
+    },
+    title: `record the phase "${phase}" in ${masterPaths.recovery} on every surviving host`,
+  };
+}
+
+function programSteps(host: string, world: World): Step[] {
+  const facts = requireMasterFacts(world, host);
+  const title = `copy etcd and etcdctl from the pod's image to ${masterPaths.etcdPrograms}`;
+  const notes = ["If etcd is not running, a temporary static pod copies them."];
+  return runsAsService(facts) ? [] : [{ do: "copy-programs", host, manifests: facts.manifests, title, notes }];
+}
+
+const defaultQuotaBytes = 2 ** 31;
+
+function buildStep(host: string, { record, world, change, data, backup }: RecoveryInput): Step {
+  const facts = requireMasterFacts(world, host);
+  const { file, reader } = etcdConfOf(world, host);
+  const quota = Number(confReaders[reader](file.text, "ETCD_QUOTA_BACKEND_BYTES")?.value) || defaultQuotaBytes;
+  return {
+    do: "build-member",
+    host,
+    id: record.id,
+    folders: etcdFoldersOf(facts),
+    member: joiningMember(host, world, change),
+    ...(!runsAsService(facts) && { programs: masterPaths.etcdPrograms }),
+    revision: data.revision,
+    quotaBytes: quota < 0 ? Number.MAX_SAFE_INTEGER : quota,
+    backup,
+    title: `build a cluster of one member from ${backup ? "the backup" : "a copy of the data"}, and verify it`,
+    commands: [backup ? "etcdctl snapshot restore …" : "etcd --force-new-cluster --data-dir <copy> …"],
+  };
+}
+
+/** The API servers stop first, so that no write is on its way when etcd stops. */
+function stopSteps(input: RecoveryInput): Step[] {
+  const { record, world, leftOut } = input;
+  const stopPods = (host: string, pods: readonly string[], what: string): Step[] => {
+    const facts = requireMasterFacts(world, host);
+    const manifests = pods.filter((manifest) => isStaticPodActive(facts, manifest, portOfPod(manifest, facts)));
+    const ports = manifests.map((manifest) => portOfPod(manifest, facts));
+    const commands = [...new Set(manifests.flatMap(disableManifestCommands))];
+    return ports.length === 0 ? [] : [{ do: "stop-pods", host, manifests, ports, commands, title: `stop ${what}` }];
+  };
+  const withOldData = record.phase === "joining" ? [] : record.members.slice(record.phase === "built" ? 1 : 0);
+  const etcdSteps = [...withOldData, ...leftOut].flatMap((host) => {
+    const facts = requireMasterFacts(world, host);
+    return hasEtcdService(facts) ? disableEtcdSteps(facts, host) : stopPods(host, [etcdPod.manifest], "etcd");
+  });
+  const apiSteps = Object.entries(record.pods).flatMap(([host, pods]) =>
+    record.phase === "joining" && (!pods.includes(apiPod.manifest) || clientUrlSteps(host, input).length === 0)
+      ? []
+      : stopPods(host, pods, "the API server and the controllers"),
+  );
+  return [...together(apiSteps), ...together(etcdSteps)];
+}
+
+/** A member starts only if etcd.conf lists exactly the members so far. The later ones are added when all have joined. */
+function planEtcdConfs({ record, world, change }: RecoveryInput): { before: Step[]; after: Step[] } {
+  const peers = record.members.map((host) => joiningMember(host, world, change));
+  const [before, after]: [Step[], Step[]] = [[], []];
+  for (const [at, host] of record.members.entries()) {
+    const { file, reader } = etcdConfOf(world, host);
+    const forJoin = (text: string): string => editConfForJoin(text, peers.slice(0, at));
+    const withAll = (text: string): string => peers.reduce((conf, peer) => addInitialMember(conf, peer, reader), text);
+    const early = record.phase === "joining" ? undefined : editOfHostFile(host, file, forJoin);
+    const late = editOfHostFile(host, fileWithText(file, early?.after ?? file.text), withAll);
+    if (early) before.push(fileEditStep(host, early, "list the members with which this one starts", []));
+    if (late) after.push(fileEditStep(host, late, "list all members", []));
+  }
+  return { before, after };
+}
+
+/** The other members keep their data in place until the first one is healthy, so each can still become the source. */
+function replaceSteps({ record, world }: RecoveryInput): Step[] {
+  const [first = "", ...others] = record.members;
+  const replace = (host: string): Step => {
+    const folders = etcdFoldersOf(requireMasterFacts(world, host));
+    const isFirst = host === first;
+    const title = `rename the old etcd data${isFirst ? ", and move the new data into its place" : ""}`;
+    const commands = memberFolders(folders).map((path) => sh`mv -T ${path} ${path}.before-recovery-<run>`);
+    return { do: "replace-data", host, id: record.id, folders, isFirst, title, commands };
+  };
+  const start = startMemberStep(first, requireMasterFacts(world, first));
+  return [
+    replace(first),
+    { ...start, title: "start etcd, and wait until it is healthy" },
+    ...together(others.map(replace)),
+  ];
+}
+
+function addStep(host: string, { record, world, change }: RecoveryInput): Step {
+  const joining = joiningMember(host, world, change);
+  return {
+    do: "add-member",
+    host,
+    joining,
+    through: record.members[0] ?? "",
+    isService: runsAsService(requireMasterFacts(world, host)),
+    title: "add an etcd member, start it, and wait until it is healthy",
+    commands: [sh`etcdctl member add ${joining.name} ${`--peer-urls=${joining.peerURLs.join()}`}`],
+  };
+}
+
+function startSteps({ record, world }: RecoveryInput): Step[] {
+  const start = (manifest: string, what: string): Step[] =>
+    together(
+      hostsWithPod(record, manifest).map((host) => ({
+        do: "enable-manifest",
+        host,
+        manifest,
+        port: portOfPod(manifest, requireMasterFacts(world, host)),
+        title: `start ${what}`,
+        commands: [enableManifestCommand(manifest)],
+      })),
+    );
+  const [host = ""] = hostsWithPod(record, apiPod.manifest);
+  return [
+    ...start(apiPod.manifest, "the API server"),
+    { do: "verify-write", host, id: record.id, title: "verify that the API accepts a write, by creating an Event" },
+    ...start(controllersPod.manifest, "the controllers"),
+  ];
+}
+
+/** Even a surviving member may be behind the revision that a kubelet has seen. That kubelet would then miss changes. */
+const restartSteps = ({ world, change }: RecoveryInput): Step[] =>
+  Object.keys(stayingAs(change, "master", "node"))
+    .filter((host) => isReachable(world.hosts[host] ?? world.nodes[host]))
+    .map((host) => ({ do: "restart-kubelet", host, apart: true, title: "restart the node service, if it is running" }));

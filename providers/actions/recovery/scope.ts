@@ -1,0 +1,81 @@
+/** Decides which hosts take part in a recovery, and whether a request continues the recovery that the hosts record. */
+import { apiPod, controllersPod } from "../../cluster/paths.ts";
+import { withStaying } from "../../engine/model/change-edits.ts";
+import { stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
+import { canHaveEtcd } from "../../engine/model/host-names.ts";
+import { lastRecovery, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
+import type { Change } from "../../engine/model/world.ts";
+import { filterKeys, mapValues, sortedKeysJson } from "../../formats/collections.ts";
+import type { HostAddresses } from "../../formats/facts.ts";
+import type { RecoveryRecord, RecoveryRequest } from "../../formats/recovery-record.ts";
+import type { ClusterHost } from "../../formats/roles.ts";
+import { missingHosts, survivingHosts, survivingMembers, type RecoverySurvey } from "./survey.ts";
+
+export interface RecoveryScope {
+  /** The record with which this run begins. Its phase says which steps remain. */
+  readonly record: RecoveryRecord;
+  readonly isContinued: boolean;
+  /** What the first member is built from. Undefined once it is built. */
+  readonly buildFrom: RecoveryRequest["source"] | undefined;
+  /** The hosts that are gone or were reinstalled. */
+  readonly lost: HostAddresses;
+  /** The surviving hosts that have etcd installed, and get no member. */
+  readonly leftOut: readonly string[];
+  /** The surviving hosts. Only those of the new cluster's members have the role `etcd`. */
+  readonly change: Change;
+}
+
+/** @param newId the id of the recovery, if it is a new one */
+export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, newId: string): RecoveryScope {
+  const { world, change } = survey;
+  const { source } = request;
+  const [last, unfinished, hosts] = [lastRecovery(world), unfinishedRecovery(world), survivingHosts(world)];
+  const available = Object.keys(survivingMembers(world)).filter((name) => !request.leaveOut.includes(name));
+  const isSameSource = sortedKeysJson(unfinished?.request.source) === sortedKeysJson(source);
+  const continued = isSameSource && available.includes(unfinished?.members[0] ?? "") ? unfinished : undefined;
+  const preferred = continued?.members ?? ("member" in source ? [source.member] : []);
+  const isRestored = continued?.isRestored === true;
+  const members = [...new Set([...preferred, ...(isRestored ? [] : available)])].filter((name) =>
+    available.includes(name),
+  );
+  // A member that was added and never starts may have cost the quorum. The first one is then forced again.
+  const hasLostMember = continued?.phase === "joining" && members.length < continued.members.length;
+  const phase = continued === undefined || hasLostMember ? "begun" : continued.phase;
+  const pods = mapValues(hosts, (facts, name) =>
+    [apiPod.manifest, controllersPod.manifest].filter((manifest) =>
+      [...facts.pods, ...(unfinished?.pods[name] ?? [])].includes(manifest),
+    ),
+  );
+  const lost = {
+    ...filterKeys(stayingAs(change, "master", "etcd"), (name) => !(name in hosts)),
+    ...missingHosts(survey),
+  };
+  const staying = mapValues(stayingHosts(change), ({ address, roles }, name): ClusterHost | undefined => {
+    const others = roles.filter((role) => role !== "etcd");
+    return name in lost ? undefined : { address, roles: members.includes(name) ? [...others, "etcd"] : others };
+  });
+  return {
+    record: {
+      format: 1,
+      id: continued?.id ?? newId,
+      sequence: (last?.sequence ?? 0) + 1,
+      plan:
+        continued !== undefined && sortedKeysJson(continued.request) === sortedKeysJson(request) ? continued.plan : "",
+      request,
+      phase,
+      isRestored,
+      members,
+      pods,
+      lost: filterKeys(last?.lost ?? {}, (name) => !members.includes(name)),
+      memberIds: {},
+    },
+    isContinued: continued !== undefined,
+    buildFrom: phase !== "begun" ? undefined : isRestored ? { member: members[0] ?? "" } : source,
+    lost,
+    leftOut: Object.keys(filterKeys(hosts, (name, facts) => canHaveEtcd(facts) && !members.includes(name))),
+    change: withStaying(change, staying),
+  };
+}
+
+export const hostsWithPod = ({ pods }: RecoveryRecord, manifest: string): string[] =>
+  Object.keys(filterKeys(pods, (_name, manifests) => manifests.includes(manifest)));

@@ -1,0 +1,21 @@
+/** Protects the backup sets of a recovery from retention. `_keep/<recovery>` lists them, until the user deletes it. */
+import { appendFile, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { setNamePattern } from "../../formats/recovery-record.ts";
+import { listFolder, makePrivateFolder } from "./local-archive.ts";
+
+export const keptSetsPath = (archive: string, recovery = ""): string => join(archive, "_keep", recovery);
+
+export async function keepSets(archive: string, recovery: string, sets: readonly string[]): Promise<void> {
+  await makePrivateFolder(keptSetsPath(archive));
+  await appendFile(keptSetsPath(archive, recovery), sets.map((set) => `${set}\n`).join(""), { mode: 0o600 });
+}
+
+/** Returns the ids of the recoveries whose sets are kept, oldest first. */
+export const keptRecoveries = async (archive: string): Promise<string[]> =>
+  (await listFolder(keptSetsPath(archive))).filter((name) => setNamePattern.test(name));
+
+export async function keptSetsIn(archive: string): Promise<string[]> {
+  const texts = (await keptRecoveries(archive)).map((id) => readFile(keptSetsPath(archive, id), "utf8"));
+  return (await Promise.all(texts)).flatMap((text) => text.split(/\s+/).filter(Boolean));
+}

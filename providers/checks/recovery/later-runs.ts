@@ -1,0 +1,51 @@
+/** What `up` and `doctor` refuse during and after a `recover`, and what they accept because of it. */
+import { masterPaths } from "../../cluster/paths.ts";
+import { fieldByHost, withField, type Ledger } from "../../engine/ledger/ledger.ts";
+import { stayingEtcd } from "../../engine/model/members.ts";
+import { lastRecovery, revivedHosts, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { recoverCommandLine } from "../../formats/recovery-record.ts";
+import { verbatim } from "../../formats/text/explained-error.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+
+export const refuseRevivedHosts = (world: Pick<World, "hosts">): Refusal[] =>
+  revivedHosts(world).map(
+    (name) =>
+      new Refusal(
+        "gone-host-revived",
+        {
+          summary: `${name} is running again, although etcd was recovered without it.`,
+          details:
+            "Its certificates are still valid. Its API server may serve the old data, and its controllers may act on that data.",
+          fix: [
+            `Power ${name} off now, and reinstall it before it starts again.`,
+            `To keep the installation instead, move its manifests from ${masterPaths.pods} to ${masterPaths.disabled}, disable any etcd service, and reboot it. Then retire it. A later restore gives it a new member.`,
+          ],
+        },
+        { about: name, remedies: ["power-off"] },
+      ),
+  );
+
+/** Nothing else is checked while one of these holds, because the hosts may describe different clusters. */
+export function refuseAfterRecovery(world: Pick<World, "hosts">): Refusal[] {
+  const record = unfinishedRecovery(world);
+  if (record === undefined) return refuseRevivedHosts(world);
+  const unfinished = new Refusal("recovery-unfinished", {
+    summary: `The recovery ${record.id} is not finished.`,
+    fix: ["Continue it with this command:", verbatim(recoverCommandLine(record.request))],
+  });
+  return [...refuseRevivedHosts(world), unfinished];
+}
+
+/** Replaces the stored ids of the members that the last recovery created, and that still exist. */
+export function withRecoveredMembers(ledger: Ledger, world: World, change: Change): Ledger {
+  const { memberIds } = lastRecovery(world) ?? {};
+  if (memberIds === undefined) return ledger;
+  const members = stayingEtcd(world, change)?.etcd.members ?? [];
+  const identities = mapValues(fieldByHost(ledger, "identity"), (identity, name) => {
+    const member = members.find(({ id }) => id === memberIds[name]);
+    return member === undefined ? identity : { ...identity, member: member.id };
+  });
+  return withField(ledger, "identity", identities);
+}

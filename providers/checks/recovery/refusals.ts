@@ -1,0 +1,254 @@
+/** The reasons not to begin or continue a recovery. */
+import { startEtcdCommand } from "../../actions/etcd/stopped-members.ts";
+import { findHostProblems, type HostProblem } from "../../actions/fitness/problems.ts";
+import type { RecoveryInput } from "../../actions/recovery/plan.ts";
+import { hostsWithPod, type RecoveryScope } from "../../actions/recovery/scope.ts";
+import {
+  controlPlanePorts,
+  isOwnSet,
+  missingHosts,
+  quorumStatus,
+  seesLeader,
+  sourceDataOf,
+  survivingHosts,
+  survivingMembers,
+  type RecoverySurvey,
+} from "../../actions/recovery/survey.ts";
+import { etcdFoldersOf } from "../../cluster/etcd/folders.ts";
+import { runsEtcd } from "../../cluster/master/facts.ts";
+import { apiPod, masterPaths } from "../../cluster/paths.ts";
+import { requireMasterFacts } from "../../engine/model/planner.ts";
+import { unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
+import type { HostFitness, World } from "../../engine/model/world.ts";
+import { ownValue } from "../../formats/collections.ts";
+import { hasAnswered, ifKnown, isReachable } from "../../formats/facts.ts";
+import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { expiredEtcdCertificates } from "../etcd/members.ts";
+import { refuseRevivedHosts } from "./later-runs.ts";
+
+/** Checks the request against the survey. The steps can be planned only if this returns nothing. */
+export function refuseRecovery(survey: RecoverySurvey, scope: RecoveryScope): Refusal[] {
+  const groups = [
+    refuseUnknownNames,
+    refuseWithQuorum,
+    refuseUnfenced,
+    refuseMixedClusters,
+    refuseSource,
+    refuseWithoutHosts,
+  ];
+  const revived = refuseRevivedHosts(survey.world);
+  return [revived, ...groups.map((check) => [...check(survey, scope)])].find(({ length }) => length > 0) ?? [];
+}
+
+function* refuseUnknownNames({ world }: RecoverySurvey, { record: { request }, lost, leftOut }: RecoveryScope) {
+  const usage = (summary: string): Refusal =>
+    new Refusal("usage", {
+      summary,
+      fix: `Run \`${cliCommand("recover")}\` to see the hosts, and which command to run.`,
+    });
+  for (const name of request.gone)
+    if (!Object.hasOwn(lost, name))
+      yield usage(
+        `${name} is named with --gone, but ${name in world.hosts ? "it answers" : "is not a master or an etcd member"}.`,
+      );
+  for (const name of request.leaveOut)
+    if (!leftOut.includes(name)) yield usage(`${name} is named with --leave-out, but is not a reachable etcd host.`);
+}
+
+function* refuseWithQuorum({ world }: RecoverySurvey, { record, buildFrom }: RecoveryScope) {
+  const status = quorumStatus(world);
+  if (buildFrom === undefined || status === "lost" || ("set" in buildFrom && record.request.rollBack)) return;
+  if ("member" in buildFrom) {
+    // A member of the quorum has all data, so it is the way to end a recovery that is no longer needed.
+    const source = ownValue(survivingMembers(world), buildFrom.member);
+    if (status === "unknown" || (unfinishedRecovery(world) && source && seesLeader(source))) return;
+  }
+  yield new Refusal("quorum-present", {
+    summary:
+      status === "present"
+        ? "etcd has a quorum."
+        : "etcd may have a quorum: most members are running, but do not answer.",
+    details: "A recovery would discard data that the cluster still has.",
+    fix: [
+      unfinishedRecovery(world)
+        ? "To end the unfinished recovery with the current data, pass a healthy member to --from-member."
+        : `To repair or replace a failed member, follow \`${cliCommand("doctor")}\`.`,
+      "To take the whole cluster back to a backup, use --from with --roll-back.",
+    ],
+  });
+}
+
+function* refuseUnfenced(survey: RecoverySurvey, { record: { request } }: RecoveryScope) {
+  const { world, ports } = survey;
+  for (const [name, address] of Object.entries(missingHosts(survey))) {
+    const facts = ownValue(world.hosts, name);
+    const repair = facts ? `make ${name} reachable over SSH` : `add ${name} (${address}) to the stack configuration`;
+    const reason =
+      facts && !isReachable(facts)
+        ? facts.unreachable
+        : "The other members list it, but the stack configuration does not.";
+    const signs = signsOfLife(name, survey);
+    if (signs.length > 0)
+      yield new Refusal(
+        "gone-host-answers",
+        {
+          summary: `${name} is still running, and this recovery cannot stop it.`,
+          details: [reason, ...signs.slice(0, 3).map((sign) => `- ${sign}`)],
+          fix: `Power the machine off, or ${repair}.`,
+        },
+        { about: name, remedies: ["power-off"] },
+      );
+    else if (!request.gone.includes(name))
+      yield new Refusal(
+        "gone-not-confirmed",
+        {
+          summary: `${name} may be part of a cluster that is still running.`,
+          details: reason,
+          fix: `If the machine is off, and stays off until it is wiped, add \`--gone ${name}\`. Otherwise, ${repair}.`,
+        },
+        { about: name },
+      );
+  }
+  for (const [name, result] of Object.entries(ports))
+    if ("unknown" in result)
+      yield new Refusal("host-check-failed", {
+        summary: `Could not check whether ${name} still reaches the hosts that are gone.`,
+        details: result.unknown,
+        fix: `Fix this error on ${name}.`,
+      });
+}
+
+/** Describes the evidence that a missing host is running. */
+export function signsOfLife(name: string, survey: RecoverySurvey): string[] {
+  const own = controlPlanePorts(missingHosts(survey)[name] ?? name, survey.world);
+  return [
+    ...(hasAnswered(survey.world.hosts[name]) ? ["it accepts an SSH login"] : []),
+    ...Object.entries(survey.ports).flatMap(([host, result]) =>
+      (ifKnown(result)?.open ?? []).flatMap((port) =>
+        own.includes(port) ? `${host} gets an answer from ${port}` : [],
+      ),
+    ),
+  ];
+}
+
+/** Without a state, only the CAs show that a wrong address leads to a host of another cluster. */
+function* refuseMixedClusters({ world }: RecoverySurvey) {
+  for (const ca of ["etcd", "openshift"] as const) {
+    const [first, ...others] = Object.entries(survivingHosts(world)).filter(
+      ([, facts]) => facts.trust[ca].length > 0 && (ca === "openshift" || runsEtcd(facts)),
+    );
+    const stranger = others.find(([, { trust }]) => !trust[ca].some((hash) => first?.[1].trust[ca].includes(hash)));
+    if (first && stranger)
+      yield new Refusal("recovery-other-cluster", {
+        summary: `${first[0]} and ${stranger[0]} do not have the same ${ca} CA.`,
+        fix: "Correct the stack configuration, so that it lists the hosts of only one cluster.",
+      });
+  }
+}
+
+function* refuseSource(survey: RecoverySurvey, { buildFrom, record }: RecoveryScope) {
+  const fix = `Run \`${cliCommand("recover")}\` to see the possible sources.`;
+  if (buildFrom === undefined) return;
+  if ("member" in buildFrom) {
+    const { member } = buildFrom;
+    const data = record.request.leaveOut.includes(member)
+      ? { unknown: "it is left out" }
+      : sourceDataOf(member, survey);
+    const facts = ownValue(survivingHosts(survey.world), member);
+    const hint =
+      facts?.etcdData && !runsEtcd(facts)
+        ? `If it is still a member, first run \`${startEtcdCommand(facts)}\` on it.`
+        : "";
+    if ("unknown" in data)
+      yield new Refusal("recovery-source-unusable", {
+        summary: `${member} cannot be the source: ${data.unknown}`,
+        fix: [fix, hint],
+      });
+    return;
+  }
+  const set = survey.sets.find(({ name }) => name === buildFrom.set);
+  if (set === undefined)
+    yield new Refusal("recovery-source-unusable", {
+      summary: `${survey.change.settings.backup.archive} has no etcd snapshot with a readable manifest in the set ${buildFrom.set}.`,
+      fix,
+    });
+  else if (record.members.length > 0 && !isOwnSet(set, survey.world))
+    yield new Refusal("recovery-other-cluster", {
+      summary: `Backup set ${set.name} does not have the etcd CA of this cluster.`,
+      details: `It is from another cluster, is older than the CA, or lacks its archives of ${masterPaths.etcdFolder}.`,
+      fix: [
+        fix,
+        `If you are sure of the snapshot, see "Restore etcd" in ${manualPathInProject("docs/how-to/restore-a-cluster.md")}.`,
+      ],
+    });
+}
+
+function* refuseWithoutHosts({ world }: RecoverySurvey, { record }: RecoveryScope) {
+  const needed = { etcd: record.members, "the API server": hostsWithPod(record, apiPod.manifest) };
+  for (const [what, hosts] of Object.entries(needed))
+    if (hosts.length === 0)
+      yield new Refusal("recovery-no-host", {
+        summary: `No surviving host has ${what} enabled.`,
+        details: "A recovery starts only what it has stopped itself.",
+        fix: `If you stopped it, move its manifest back to ${masterPaths.pods}, or enable its service.`,
+      });
+  for (const name of hostsWithPod(record, apiPod.manifest))
+    if (requireMasterFacts(world, name).files.masterConfig === undefined)
+      yield new Refusal("master-config-missing", {
+        summary: `${masterPaths.masterConfig} on ${name} is missing or unreadable.`,
+        fix: `Get the file back with \`${cliCommand("restore")}\`, or power ${name} off and add \`--gone ${name}\`.`,
+      });
+}
+
+/** etcd allocates two log files of 64 MB in advance. */
+const logBytes = 2 ** 27;
+
+/** Checks that each host can do its steps. */
+export function refuseUnfitHosts(input: RecoveryInput, fitness: NonNullable<World["fitness"]>): Refusal[] {
+  const { world, record } = input;
+  return Object.entries(fitness).flatMap(([name, host]) => {
+    const refuse =
+      (alternative: string) =>
+      ({ code, summary, details, fix }: HostProblem): Refusal => {
+        const isNeeded =
+          record.members[0] === name && (record.members.length === 1 || "member" in record.request.source);
+        return new Refusal(code, { summary, details, fix: [fix, isNeeded ? "" : alternative] }, { about: name });
+      };
+    return [
+      ...findHostProblems(name, host, requireMasterFacts(world, name))
+        // No member is expected to answer yet.
+        .filter(({ code }) => code !== "host-cut-off")
+        .map(refuse(`Or power ${name} off, and add \`--gone ${name}\`.`)),
+      ...(record.members.includes(name) ? [...memberProblems(name, host, input)] : []).map(
+        refuse(`Or recover without this member: add \`--leave-out ${name}\`.`),
+      ),
+    ];
+  });
+}
+
+function* memberProblems(
+  name: string,
+  fitness: HostFitness,
+  { world, record, data, buildFrom }: RecoveryInput,
+): Generator<HostProblem> {
+  const facts = requireMasterFacts(world, name);
+  const folder = etcdFoldersOf(facts).data;
+  const free = ifKnown(fitness.facts)?.space[folder];
+  // The first member also holds the uploaded snapshot, and a defragmented copy.
+  const needed = (name === record.members[0] ? 3 : 1) * (data.bytes + logBytes);
+  if (buildFrom !== undefined && typeof free === "object" && free.bytes < needed)
+    yield {
+      code: "disk-full",
+      summary: `${name} has too little space for a second copy of etcd's data.`,
+      details: `${folder} has ${Math.floor(free.bytes / 1e6)} MB free, and needs ${Math.ceil(needed / 1e6)} MB.`,
+      fix: "Free space on that disk.",
+    };
+  if (expiredEtcdCertificates(facts).length > 0)
+    yield {
+      code: "member-unhealthy",
+      summary: `The etcd certificates of ${name} have expired.`,
+      details: expiredEtcdCertificates(facts).join(", "),
+      fix: "Renew them first.",
+    };
+}

@@ -1,0 +1,63 @@
+/** The short scripts of a recovery: its record, stopping and restarting services, and the first write. */
+import { quote } from "../../formats/text/quote.ts";
+import { flushShell } from "../../formats/text/shell-cleanup.ts";
+import { ocAsAdmin, unitCommand } from "../commands.ts";
+import { etcdUnit, masterPaths, nodeServiceUnits } from "../paths.ts";
+
+/** Replaces the record with stdin, unless the transfer was cut off. */
+export const writeRecordScript = (bytes: number): string => `set -e; umask 077; file=${masterPaths.recovery}
+${flushShell}
+mkdir -p "\${file%/*}"; exec 9<"\${file%/*}"; flock 9
+cat >"$file.new"; [ "$(stat -c %s "$file.new")" = ${bytes} ]
+flush "$file.new"; mv -f "$file.new" "$file"; flush "\${file%/*}"`;
+
+export const stopPodsSeconds = 120;
+
+/**
+ * Waits until the pods whose manifests were moved have closed these ports. A kubelet that has not reached an API server
+ * since it started stops no pod. So the processes get a signal once the kubelet must have seen the change.
+ */
+export const awaitStopScript = (ports: readonly number[]): string => String.raw`begun=$(date +%s); signal=TERM; due=25
+while :; do
+  open=$(ss -ltnp ${quote(`( ${ports.map((port) => `sport = :${port}`).join(" or ")} )`)}) || exit 1
+  case $open in *LISTEN*) ;; *) exit 0 ;; esac
+  waited=$(($(date +%s) - begun))
+  [ $waited -lt ${stopPodsSeconds} ] || { printf 'These ports are still open:\n%s\n' "$open" >&2; exit 1; }
+  if [ $waited -ge $due ]; then
+    for pid in $(printf '%s\n' "$open" | grep -v haproxy | sed -n 's/.*pid=\([0-9]*\).*/\1/p'); do
+      ! grep -q kubepods "/proc/$pid/cgroup" || kill -$signal "$pid"; done 2>/dev/null
+    signal=KILL; due=$((due + 30))
+  fi
+  sleep 0.2
+done`;
+
+/** Does not wait, because the service is ready only once the cluster has a quorum. */
+export const startJoiningServiceScript = `${unitCommand("reset-failed", etcdUnit)} 2>/dev/null
+${unitCommand("enable", etcdUnit)} && ${unitCommand("--no-block start", etcdUnit)}`;
+
+export const restartKubeletScript = `for unit in ${nodeServiceUnits.join(" ")}; do
+  ! systemctl is-active --quiet $unit || systemctl --job-mode=ignore-dependencies restart $unit || exit 1; done`;
+
+/** An Event expires by itself. `--raw` skips the API discovery, which waits for pods that may be on the lost hosts. */
+export function firstWriteScript(id: string): string {
+  const event = {
+    apiVersion: "v1",
+    kind: "Event",
+    metadata: { generateName: "recovery-" },
+    involvedObject: { kind: "Service", namespace: "default", name: "kubernetes" },
+    type: "Normal",
+    reason: "Recovered",
+    message: `openshift-masters recovery ${id}`,
+  };
+  // Unlike admin.kubeconfig, this file points to the local API server, and needs no load balancer.
+  const create = ocAsAdmin([
+    `--config=${masterPaths.controllersKubeconfig}`,
+    "create",
+    "--request-timeout=15s",
+    "--raw",
+    "/api/v1/namespaces/default/events",
+    "-f",
+    "-",
+  ]);
+  return `printf %s ${quote(JSON.stringify(event))} | ${create}`;
+}

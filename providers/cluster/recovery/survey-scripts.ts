@@ -1,0 +1,81 @@
+/** Read-only scripts for a cluster without a quorum: what a member has on its disk, and which ports still answer. */
+import { sumOf } from "../../formats/collections.ts";
+import type { Unknown } from "../../formats/facts.ts";
+import { sh } from "../../formats/text/quote.ts";
+import type { EtcdFolders } from "../etcd/folders.ts";
+import { withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput } from "../host/sections.ts";
+
+export interface MemberDisk {
+  /** The revision in the database file. The write-ahead log may be a little ahead. */
+  readonly revision: string;
+  /** The size of the database and the log. */
+  readonly bytes: number;
+  /** When the database was last written, in seconds since the epoch. */
+  readonly written: number;
+}
+
+/**
+ * `revision DB` prints the newest revision in a bbolt file, in hex. That is the last key of the bucket `key`.
+ * `etcdctl snapshot status` would need a copy of the locked file, and a program that may exist only in a stopped pod.
+ * A page has a 16-byte header with its type and count, followed by elements of 16 bytes that point to their keys.
+ */
+const revisionShell = String.raw`at() { od -An -v -j "$1" -N "$2" -t "$3" -- "$db" | tr -d ' \n'; }
+number() { at "$1" "$2" "u$2"; }
+damaged() { echo "$db is damaged" >&2; exit 1; }
+open_page() { [ "$2" -lt 16 ] || damaged; type=$(number $(($1 + 8)) 2); count=$(number $(($1 + 10)) 2)
+  case $type in 1 | 2) ;; *) damaged ;; esac; }
+key_bucket() ( open_page "$1" "$2"; [ "$count" -le 64 ] && [ "$2" -le 1 ] || damaged
+  while [ "$count" -gt 0 ]; do element=$(($1 + 16 * count)); count=$((count - 1))
+    if [ "$type" = 1 ]; then key_bucket $(($(number $((element + 8)) 8) * size)) $(($2 + 1)) || exit
+    elif [ "$(number $((element + 8)) 4)" = 3 ]; then key=$((element + $(number $((element + 4)) 4)))
+      [ "$(at $key 3 c)" != key ] || echo $((key + 3)); fi
+  done )
+revision() { db=$1; head -c 1 -- "$db" >/dev/null || exit
+  [ "$(at 16 4 x4)" = ed0cdaed ] || damaged
+  size=$(number 24 4); meta=0; [ "$(number 64 8)" -gt "$(number $((size + 64)) 8)" ] || meta=$size
+  bucket=$(key_bucket $(($(number $((meta + 32)) 8) * size)) 0) || exit; [ -n "$bucket" ] || damaged
+  page=$(($(number "$bucket" 8) * size)); [ $page != 0 ] || page=$((bucket + 16))
+  depth=0
+  while open_page $page $depth; element=$((page + 16 * count)); [ "$type" = 1 ]; do
+    page=$(($(number $((element + 8)) 8) * size)); depth=$((depth + 1)); done
+  [ "$count" != 0 ] || { echo "$db has no keys" >&2; exit 1; }
+  at $((element + $(number $((element + 4)) 4))) 8 x1; }`;
+
+export const databasePath = ({ member }: EtcdFolders): string => `${member}/snap/db`;
+export const walFolder = ({ member, wal }: EtcdFolders): string => wal ?? `${member}/wal`;
+
+export const memberDiskProbe = (folders: EtcdFolders): string =>
+  withFramedOutput(`${revisionShell}
+${sh`part revision revision ${databasePath(folders)}
+part files stat -Lc '%s %Y' -- ${databasePath(folders)} ${walFolder(folders)}/*.wal`}`);
+
+export function parseMemberDisk(stdout: string): MemberDisk | Unknown {
+  const parts = parseFramedOutput(stdout);
+  for (const section of [parts.get("revision"), parts.get("files")])
+    if ("unknown" in section) return { unknown: section.unknown };
+  const [revision] = parts.lines("revision", /^[0-9a-f]{16}$/);
+  const files = parts.lines("files", /^\d{1,15} \d{1,11}$/).map((line) => line.split(" ").map(Number));
+  if (revision === undefined || files.length < 2) return { unknown: "the host's response is incomplete" };
+  return {
+    revision: String(BigInt(`0x${revision}`)),
+    bytes: sumOf(files, ([bytes = 0]) => bytes),
+    written: files[0]?.[1] ?? 0,
+  };
+}
+
+/** Prints the position of each `host:port`, and curl's exit code. Plain HTTP needs no certificate to get an answer. */
+export const openPortsProbe = (endpoints: readonly string[]): string =>
+  withFramedOutput(`reach() { n=0; for endpoint; do
+  { took=$(curl -gs --noproxy '*' --max-time 3 -o /dev/null -w '%{time_connect}' --url "http://$endpoint/"); echo "$n $? $took"; } &
+  n=$((n + 1)); done; wait; }
+${sh`part ports reach ${endpoints}`}`);
+
+/** An endpoint is closed if its name is unknown, or if the connection was refused or never established. */
+export function parseOpenPorts(stdout: string, endpoints: readonly string[]): { open: string[] } {
+  const parts = parseFramedOutput(stdout);
+  const lines = parts.lines("ports", /^\d+ \d+ [\d.]+$/);
+  if (lines.length !== endpoints.length) parts.reject("ports", "the list is incomplete");
+  const closed = lines.filter((line) => /^\d+ (?:[67] .*|28 [0.]+)$/.test(line)).map((line) => parseInt(line));
+  return { open: endpoints.filter((_endpoint, at) => !closed.includes(at)) };
+}

@@ -1,0 +1,21 @@
+/** A backup set as the source of a recovery. */
+import type { LocalBackup } from "../formats/archive-entries.ts";
+
+export interface SnapshotSet {
+  readonly name: string;
+  readonly takenAt: string;
+  readonly revision: string;
+  /** The id of the last recovery before the snapshot. Revisions are comparable only if this is the same. */
+  readonly recovery?: string | undefined;
+  /** The hashes of etcd's ca.crt in the set. They identify the cluster, because a restore changes etcd's own id. */
+  readonly caHashes: readonly string[];
+  readonly drill?: "passed" | "failed" | undefined;
+}
+
+/** A set whose snapshot was read to its end, and matches its manifest. */
+export interface VerifiedSnapshotSet {
+  readonly snapshot: LocalBackup;
+  readonly v2: LocalBackup | undefined;
+  /** The names of the Nodes in the snapshot. This includes any that were deleted shortly before it was taken. */
+  readonly nodes: readonly string[];
+}

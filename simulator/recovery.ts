@@ -1,0 +1,65 @@
+/** Runs `recover` on the simulated cluster. */
+import { recoveryPlanPage, recoverySummaryPage } from "../commands/recover/pages.ts";
+import {
+  applyRecovery,
+  backUpRecovered,
+  lockRecovery,
+  prepareRecovery,
+  recoverySettings,
+} from "../commands/recover/run.ts";
+import { RefusedCheck } from "../providers/engine/lifecycle/check.ts";
+import { Session } from "../providers/engine/lifecycle/session.ts";
+import type { Step } from "../providers/engine/model/step.ts";
+import type { RecoveryRequest } from "../providers/formats/recovery-record.ts";
+import { declaredHosts, type Settings } from "../providers/formats/settings.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
+import type { Refusal } from "../providers/formats/text/refusal.ts";
+import { retirementChain } from "../providers/resources/chain.ts";
+import { describeStep } from "./describe.ts";
+import { simulatedDriver } from "./driver/driver.ts";
+import { Interrupter, type Incident, type Stop } from "./interruption.ts";
+import { watchRecovery } from "./invariants/recovery.ts";
+import type { Cluster } from "./model/cluster.ts";
+
+export interface RecoveryRun {
+  readonly refusals: readonly Refusal[];
+  /** Empty unless a step failed or was killed. */
+  readonly error: string;
+  readonly plan: string;
+  /** Empty unless the recovery finished. */
+  readonly summary: string;
+  readonly steps: readonly Step[];
+}
+
+export async function simulateRecovery(
+  cluster: Cluster,
+  settings: Settings,
+  request: RecoveryRequest,
+  { stop, incident }: { readonly stop?: Stop | undefined; readonly incident?: Incident | undefined },
+): Promise<RecoveryRun> {
+  const undeclared = cluster.machines.flatMap(({ name }) => (name in declaredHosts(settings) ? [] : name));
+  const [findViolations, violations] = [watchRecovery(cluster, request, undeclared), [] as string[]];
+  const audit = (step: Step): void =>
+    void violations.push(...findViolations().map((text) => `${describeStep(step)}: ${text}`));
+  const interrupter = new Interrupter(stop, audit, incident);
+  const inSession = <T>(work: (session: Session) => Promise<T>): Promise<T> => {
+    const driver = simulatedDriver(cluster, interrupter);
+    const session = new Session(retirementChain, recoverySettings(settings, request.gone), driver, { only: "recover" });
+    return work(session).finally(() => session.close());
+  };
+  const run = { refusals: [] as Refusal[], error: "", plan: "", summary: "", steps: interrupter.steps };
+  try {
+    const applied = await inSession(async (session) => {
+      const plan = await lockRecovery(session, await prepareRecovery(session, request));
+      run.plan = recoveryPlanPage(plan);
+      run.summary = recoverySummaryPage(plan, await applyRecovery(session, plan, () => undefined), session.archive);
+      return plan;
+    });
+    await inSession((session) => backUpRecovered(session, applied, () => undefined));
+  } catch (error) {
+    if (error instanceof RefusedCheck) run.refusals = error.errors;
+    else run.error = messageOf(error);
+  }
+  if (violations.length > 0) throw new Error(violations[0]);
+  return run;
+}

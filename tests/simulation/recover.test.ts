@@ -1,0 +1,345 @@
+/** `recover` on the simulated cluster. Every run is also checked against the invariants of a recovery. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
+import { recommendedRequest, surveyPage } from "../../commands/recover/pages.ts";
+import type { Sickness } from "../../lab/sicknesses.ts";
+import { missingHosts } from "../../providers/actions/recovery/survey.ts";
+import { recoverCommandLine, type RecoveryRequest } from "../../providers/formats/recovery-record.ts";
+import { messageOf } from "../../providers/formats/text/explained-error.ts";
+import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
+import { refusalTexts } from "../../providers/formats/text/refusal.ts";
+import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
+import { describeStep } from "../../simulator/describe.ts";
+import { killAt } from "../../simulator/interruption.ts";
+import { addNode, reinstall, setPower, site } from "../../simulator/model/install.ts";
+import { components, type Machine } from "../../simulator/model/machine.ts";
+import { makeSick } from "../../simulator/model/sickness.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import type { RecoveryRun } from "../../simulator/recovery.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import { isFullRun, sampleOf } from "../support/samples.ts";
+import { assertAdviceResolves, requestedOperations } from "./requests.ts";
+import {
+  assertNoAction,
+  assertNoUpdate,
+  etcdName,
+  filesOfSite,
+  kindsInOrder,
+  masterName,
+  oneLineOf,
+  powerOff,
+  quickUp,
+  refusalOfUp,
+  startedOn,
+} from "./support.ts";
+
+const [first, second, third] = [masterName(0), masterName(1), masterName(2)];
+const [fromSecond, noOptions] = [{ member: second }, { gone: [], leaveOut: [], rollBack: false }];
+const withoutTwo: RecoveryRequest = { ...noOptions, source: fromSecond, gone: [first, third] };
+
+const threeMasters = (): Promise<Stack> => adoptedStack({ masters: 3 });
+const twoLost = async (): Promise<Stack> => powerOff(powerOff(await threeMasters(), first), third);
+const fromSet = ({ cluster }: Stack, more: Partial<RecoveryRequest> = {}): RecoveryRequest => ({
+  ...noOptions,
+  source: { set: cluster.archives.find(({ etcd }) => etcd)?.set ?? "" },
+  ...more,
+});
+const namesOf = (machines: readonly Machine[]): string[] => machines.map(({ name }) => name).sort();
+const recommended = async (stack: Stack): Promise<RecoveryRequest> =>
+  recommendedRequest(await stack.survey()) ?? assert.fail("no recovery is recommended");
+
+/** These cases take minutes, so only `npm run test:all` tries all of them. */
+const someOf = <T>(cases: readonly T[]): T[] => cases.filter((_case, at) => isFullRun || at % 8 === 4);
+
+function sicken(stack: Stack, sickness: Sickness, ...names: readonly string[]): Stack {
+  for (const name of names) makeSick(stack.cluster, stack.cluster.machine(name), sickness);
+  return stack;
+}
+
+const allDamaged = async (): Promise<Stack> => sicken(await threeMasters(), "etcd-damaged", first, second, third);
+
+async function recovered(stack: Stack, request: RecoveryRequest): Promise<RecoveryRun> {
+  const run = await stack.recover(request);
+  assert.deepEqual([refusalTexts(run.refusals), run.error], [[], ""]);
+  assert.equal(stack.cluster.voters.length, stack.cluster.members.length);
+  assert.notDeepEqual(stack.cluster.servingMasters, []);
+  return { ...run, plan: oneLineOf(run.plan), summary: oneLineOf(run.summary) };
+}
+
+async function assertRefused(stack: Stack, request: RecoveryRequest, code: RefusalCode, text = /./): Promise<void> {
+  const { refusals, steps, error } = await stack.recover(request);
+  assert.deepEqual([[...new Set(refusals.map((each) => each.code))], steps, error], [[code], [], ""]);
+  assert.match(refusals[0]?.message ?? "", text);
+}
+
+function deleteGone(stack: Stack, gone: readonly string[]): Stack {
+  for (const name of gone) stack.deleteLine(name);
+  return stack.acknowledge(
+    ...stack.config.acknowledge,
+    "below-three-masters",
+    ...gone.map((name) => `host-gone:${name}`),
+  );
+}
+
+const situations: Readonly<Record<string, () => Promise<[Stack, RecoveryRequest]>>> = {
+  "two of three masters are lost": async () => [await twoLost(), withoutTwo],
+  "two masters are lost, and a backup is used": () =>
+    twoLost().then((stack) => [stack, fromSet(stack, { gone: [first, third] })]),
+  "all data is damaged": () => allDamaged().then((stack) => [stack, fromSet(stack)]),
+  "a healthy cluster is rolled back": () => threeMasters().then((stack) => [stack, fromSet(stack, { rollBack: true })]),
+  "one dedicated etcd host is lost, and one is damaged": async () => {
+    const stack = await adoptedStack({ masters: 3, members: [0, 1, 2].map(site.etcd) });
+    return [sicken(powerOff(stack, etcdName(0)), "etcd-damaged", etcdName(1)), await recommended(stack)];
+  },
+};
+
+for (const [title, prepare] of Object.entries(situations))
+  it(`${title}: the recovery ends the same after a kill at any point, and a plain up follows`, async () => {
+    const [start, request] = await prepare();
+    const whole = start.copy();
+    const { steps } = await recovered(whole, request);
+    const last = steps.findLastIndex((step) => step.do === "record-recovery");
+    const stops = [...steps.keys()]
+      .slice(0, last)
+      .flatMap((at) => [killAt(at, "within"), ...(isFullRun ? [killAt(at + 1)] : [])]);
+    for (const stop of sampleOf(stops)) {
+      const stack = start.copy();
+      assert.notEqual((await stack.recover(request, { stop })).error, "");
+      if (stack.cluster.machines.some(({ recovery }) => recovery))
+        assert.ok((await refusalOfUp(stack)).includes(recoverCommandLine(request)));
+      await recovered(stack, request);
+      const outcomeOf = ({ cluster }: Stack) => [
+        filesOfSite(cluster),
+        cluster.machines.map(startedOn),
+        cluster.restores.length,
+      ];
+      assert.deepEqual(outcomeOf(stack), outcomeOf(whole), JSON.stringify(stop));
+    }
+    const { notes } = await deleteGone(whole, request.gone).mustUp();
+    assert.doesNotMatch(notes.join(), /member-changed/);
+    await assertNoUpdate(whole);
+  });
+
+describe("after a recovery", () => {
+  it("the lost masters are retired and replaced in the printed order, and every list has them again", async () => {
+    const stack = await twoLost();
+    const { summary } = await recovered(stack, withoutTwo);
+    assert.match(
+      summary,
+      /Delete the entries of master-0\S+ master-2\S+ .* Add host-gone:.*, below-three-masters to .* Put one entry back at a time/,
+    );
+    await deleteGone(stack, withoutTwo.gone).mustUp();
+    for (const name of withoutTwo.gone) {
+      const machine = reinstall(stack.cluster, stack.cluster.machine(name));
+      await stack.putLine(name).acknowledge(newMachineRisk(machine), "second-member").mustUp();
+    }
+    assert.deepEqual(namesOf(stack.cluster.voters), [first, second, third]);
+    for (const [path, text] of Object.entries(filesOfSite(stack.cluster)))
+      for (const n of [0, 1, 2]) assert.match(text, new RegExp(`master-?${n}`), path);
+    assert.equal((await stack.doctor()).urgent, undefined);
+    const again = sicken(stack.copy(), "etcd-damaged", first, second, third);
+    await recovered(again, await recommended(again));
+    await stack
+      .deleteLine(first)
+      .acknowledge(...smallClusterRisks)
+      .mustUp();
+    await stack.putLine(first).mustUp();
+  });
+
+  it("a master with a new member can be retired at once", async () => {
+    const stack = await adoptedStack({ masters: 4 });
+    await recovered(stack, fromSet(stack, { rollBack: true }));
+    await stack.deleteLine(third).mustUp();
+    assert.equal(stack.cluster.members.length, 3);
+  });
+
+  it("a gone master that starts again is reported first, and is put back only without its old data", async () => {
+    const stack = await twoLost();
+    await recovered(stack, withoutTwo);
+    const old = stack.cluster.machine(first);
+    setPower(stack.cluster, old, true);
+    assert.match(await refusalOfUp(stack), /gone-host-revived/);
+    await assertRefused(stack, { ...noOptions, source: { member: first } }, "gone-host-revived");
+    await deleteGone(powerOff(stack, first), withoutTwo.gone).mustUp();
+    setPower(stack.cluster, old, true);
+    assert.match(diagnosisText(await stack.doctor()), /^Urgent:\n {2}- master-0\S+ is running again/);
+    assert.match(await refusalOfUp(stack.putLine(first).acknowledge("second-member")), /gone-host-revived/);
+    for (const manifest of components) stack.cluster.setManifest(old, manifest, "disabled");
+    assert.ok((await stack.mustUp()).actions.includes("set-aside-data master-0"));
+    assert.deepEqual(namesOf(stack.cluster.voters), [first, second]);
+  });
+
+  it("an old snapshot's Nodes are listed in the plan, and a retired master stays retired", async () => {
+    const stack = await adoptedStack({ masters: 4 });
+    const request = fromSet(stack, { rollBack: true });
+    await quickUp(stack.deleteLine(masterName(3)).putLine(addNode(stack.cluster, site.node(1)).name));
+    const { plan, steps } = await recovered(stack, request);
+    assert.match(
+      plan,
+      /Every project goes back in time, but no volume does.* not declared: master-3.* no Node for node-1/,
+    );
+    assert.deepEqual(kindsInOrder(steps).slice(0, 2), ["backup", "snapshot"]);
+    assert.ok(steps.every((step) => step.do !== "prune"));
+    stack.cluster.deleteNode(masterName(3));
+    await assertNoAction(stack);
+  });
+});
+
+describe("a recovery that cannot go on as planned", () => {
+  it("forces the first member again if the second never starts, and the second rejoins later", async () => {
+    const stack = await allDamaged();
+    const request = fromSet(stack);
+    const happen = () => (stack.cluster.machine(second).etcdFault = "crashes");
+    await stack.recover(request, { incident: { at: "add-member", happen } });
+    assert.equal(stack.cluster.hasQuorum, false);
+    const { summary } = await recovered(stack, { ...request, leaveOut: [second] });
+    assert.deepEqual([namesOf(stack.cluster.voters), stack.cluster.restores.length], [[first, third], 1]);
+    assert.match(summary, /Set `etcd: false` for master-1/);
+    await stack.putLine(second, { etcd: false }).mustUp();
+    stack.cluster.machine(second).etcdFault = undefined;
+    await stack.putLine(second).mustUp();
+    assert.equal(stack.cluster.voters.length, 3);
+  });
+
+  for (const name of [first, second])
+    it(`ends as the survey advises if ${name} fails at any step`, async () => {
+      const start = await allDamaged();
+      const { steps } = await recovered(start.copy(), fromSet(start));
+      for (const at of someOf(
+        [...steps.keys()].slice(
+          0,
+          steps.findLastIndex((step) => step.do === "record-recovery"),
+        ),
+      )) {
+        const stack = start.copy();
+        await stack.recover(fromSet(start), { incident: { at, happen: () => powerOff(stack, name) } });
+        await recovered(stack, await recommended(stack));
+        assert.equal(stack.cluster.voters.length, 2);
+      }
+    });
+
+  it("keeps the current data if the quorum comes back before anything was replaced", async () => {
+    const stack = await twoLost();
+    await stack.recover(fromSet(stack, { gone: [first, third] }), { stop: killAt("stop-pods") });
+    for (const name of [first, third]) setPower(stack.cluster, stack.cluster.machine(name), true);
+    await assertRefused(stack, fromSet(stack), "quorum-present", /pass a healthy member to --from-member/);
+    assert.match((await recovered(stack, await recommended(stack))).plan, /This replaces the unfinished recovery/);
+    assert.deepEqual([stack.cluster.voters.length, stack.cluster.restores], [3, []]);
+  });
+});
+
+describe("the survey", () => {
+  it("recommends the member with the newest data, or a backup that is newer still", async () => {
+    const stack = await adoptedStack({ masters: 4 });
+    const fallBehind = (name: string, lag: number) =>
+      Object.assign(stack.cluster.machine(name).etcdData ?? {}, { lag });
+    assert.equal(recommendedRequest(await stack.survey()), undefined);
+    powerOff(powerOff(stack, first), masterName(3));
+    fallBehind(second, 5000);
+    assert.deepEqual((await recommended(stack)).source, { member: third });
+    fallBehind(third, 4000);
+    assert.deepEqual((await recommended(stack)).source, fromSet(stack).source);
+  });
+
+  it("suggests starting a stopped member, and takes its data only once it is enabled", async () => {
+    const stack = powerOff(await threeMasters(), first);
+    const setEtcd = (state: "enabled" | "disabled") =>
+      stack.cluster.setManifest(stack.cluster.machine(second), "etcd.yaml", state);
+    setEtcd("disabled");
+    assert.match(
+      oneLineOf(surveyPage(await stack.survey(), 0)),
+      /Try this first:.* master-1\S+ is still a member, start its etcd/,
+    );
+    await assertRefused(powerOff(stack, third), withoutTwo, "recovery-source-unusable", /may have been removed/);
+    await assertRefused(stack, fromSet(stack, { gone: [first, third] }), "recovery-no-host");
+    setEtcd("enabled");
+    await recovered(stack, withoutTwo);
+  });
+});
+
+describe("a recovery is refused", () => {
+  it("while etcd has a quorum", async () => {
+    const stack = powerOff(await threeMasters(), first);
+    for (const source of [fromSecond, fromSet(stack).source])
+      await assertRefused(stack, { ...noOptions, source, gone: [first] }, "quorum-present");
+    await recovered(stack, fromSet(stack, { gone: [first], rollBack: true }));
+  });
+
+  it("until every missing member is off and named, even one whose entry was deleted", async () => {
+    const stack = sicken(powerOff(await threeMasters(), first), "etcd-damaged", third).deleteLine(first);
+    await assertRefused(stack, withoutTwo, "usage", /master-2\S+ is named with --gone, but it answers/);
+    stack.cluster.machine(third).ssh = false;
+    await assertRefused(stack, withoutTwo, "gone-host-answers", /gets an answer from 192.168.55.13:8443/);
+    await assertRefused(
+      powerOff(stack, third),
+      { ...withoutTwo, gone: [third] },
+      "gone-not-confirmed",
+      /--gone master-0/,
+    );
+    await recovered(stack, withoutTwo);
+  });
+
+  it("with a set or a host of another cluster", async () => {
+    const stack = await allDamaged();
+    const request = fromSet(stack);
+    for (const machine of [first, second, third].map((name) => stack.cluster.machine(name))) {
+      machine.pki = { ...machine.pki, trust: { ...machine.pki.trust, etcd: ["other"] } };
+      await assertRefused(
+        stack,
+        request,
+        "recovery-other-cluster",
+        machine.name === third ? /^Backup set/ : /same etcd CA/,
+      );
+    }
+  });
+
+  const sicknesses = {
+    "disk-read-only": "disk-read-only",
+    "runtime-hung": "runtime-down",
+    "commands-fail": "gone-host-answers",
+    "etcd-cert-expired": "member-unhealthy",
+  } as const;
+  for (const [sickness, code] of Object.entries(sicknesses))
+    it(`with ${sickness} on a member, until that is left out`, async () => {
+      const stack = sicken(await threeMasters(), sickness as Sickness, third);
+      const request = fromSet(stack, { rollBack: true });
+      await assertRefused(stack, request, code);
+      if (code === "member-unhealthy") await recovered(stack, { ...request, leaveOut: [third] });
+      else await recovered(powerOff(stack, third), { ...request, gone: [third] });
+    });
+});
+
+it("a dead load balancer becomes a manual step, and a reinstalled master needs no --gone", async () => {
+  const stack = powerOff(await twoLost(), site.balancer(0).name);
+  reinstall(stack.cluster, stack.cluster.machine(first));
+  const { plan } = await recovered(stack, { ...withoutTwo, gone: [third] });
+  assert.match(plan, /Remove master-0\S+ master-2\S+ from haproxy on lb-0/);
+});
+
+for (const [title, { before, request }] of Object.entries(requestedOperations))
+  it(`the quorum is lost in the middle of ${title}, and up finishes after the recovery`, async () => {
+    const start = await adoptedStack(
+      { masters: 5, nodes: 3 },
+      { retireNodes: true, acknowledge: [...smallClusterRisks] },
+    );
+    if (before?.(start, 0)) await quickUp(start);
+    request(start, 0);
+    const { steps } = await quickUp(start.copy());
+    const points = [...steps.entries()].filter(([at, step]) => step.do !== steps[at - 1]?.do);
+    for (const [turn, [at, step]] of someOf(points).entries()) {
+      const stack = start.copy();
+      await quickUp(stack, killAt(at, "within"));
+      const gone = [1, 3, 4].map(masterName);
+      for (const name of gone) powerOff(stack, name);
+      const wanted = structuredClone(stack.config);
+      // The refusal advises declaring a member that still runs.
+      if (first in missingHosts(await stack.survey())) stack.putLine(first);
+      try {
+        await recovered(stack, turn % 2 === 0 ? await recommended(stack) : fromSet(stack, { gone }));
+        await assertAdviceResolves(deleteGone(stack.configure(wanted), gone), wanted);
+      } catch (cause) {
+        throw new Error(`after a kill in ${describeStep(step)}: ${messageOf(cause)}`, { cause });
+      }
+    }
+  });

@@ -9,6 +9,8 @@ export interface WriteResult {
   readonly acknowledged: number;
   /** Keys whose write was acknowledged, but which are now missing or have another value. */
   readonly lost: readonly string[];
+  /** When each of those writes was acknowledged, in milliseconds since the epoch. */
+  readonly lostAt: readonly number[];
   /** The number of failed attempts. Each was retried through the next member. */
   readonly failed: number;
   readonly perSecond: number;
@@ -29,7 +31,7 @@ const prefix = "/openshift-masters-lab/written/";
  * @param pause the milliseconds that each client waits between writes
  */
 export function startWriter(addresses: readonly string[], clients = 4, pause = 30): EtcdWriter {
-  const acknowledged = new Map<string, string>();
+  const acknowledged = new Map<string, { value: string; at: number }>();
   const seen = { failed: 0, slowest: 0 };
   const started = Date.now();
   let next = 0;
@@ -44,7 +46,7 @@ export function startWriter(addresses: readonly string[], clients = 4, pause = 3
         try {
           session ??= connectToEtcd(addresses[turn % addresses.length] ?? "");
           await putKey(session, prefix + key, value);
-          acknowledged.set(key, value);
+          acknowledged.set(key, { value, at: Date.now() });
           seen.slowest = Math.max(seen.slowest, Date.now() - begun);
           return;
         } catch {
@@ -71,8 +73,9 @@ export function startWriter(addresses: readonly string[], clients = 4, pause = 3
       const seconds = (Date.now() - started) / 1000;
       await running;
       const stored = await readWrittenKeys(address);
-      const lost = [...acknowledged].flatMap(([key, value]) => (stored.get(key) === value ? [] : [key]));
-      return { acknowledged: acknowledged.size, lost, ...seen, perSecond: acknowledged.size / seconds };
+      const lost = [...acknowledged].flatMap(([key, { value }]) => (stored.get(key) === value ? [] : [key]));
+      const lostAt = lost.map((key) => acknowledged.get(key)?.at ?? 0);
+      return { acknowledged: acknowledged.size, lost, lostAt, ...seen, perSecond: acknowledged.size / seconds };
     },
   };
 }

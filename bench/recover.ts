@@ -1,0 +1,103 @@
+/**
+ * `npm run bench:recover [-- <rounds>]`, as root on a machine that can start the lab.
+ *
+ * Cuts the power of two of three masters, and recovers from the third, with a plain script and with `recover`. Each gets
+ * a new lab. The time runs from the confirmation to the first write through a load balancer, so it includes the survey
+ * that `recover` repeats after its prompt. Target: at most twice the script's time.
+ */
+import { execFileSync } from "node:child_process";
+import { applyRecovery, lockRecovery, prepareRecovery, recoverySettings } from "../commands/recover/run.ts";
+import { readStackConfig } from "../commands/stack-file.ts";
+import { settingsFromConfig } from "../commands/stack-settings.ts";
+import { requestLabApi } from "../lab/cluster-api.ts";
+import { everyHost, qualifiedName } from "../lab/cluster.ts";
+import { waitForLab } from "../lab/hosts.ts";
+import { labSshArgs, removeLab, resetLab } from "../lab/lab.ts";
+import { stackFiles } from "../lab/stack.ts";
+import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
+import { clientUrl, memberCertificateOptions } from "../providers/cluster/etcd/shell.ts";
+import { flannelRestartCommand } from "../providers/cluster/flannel-restart.ts";
+import { Session } from "../providers/engine/lifecycle/session.ts";
+import { median } from "../providers/formats/collections.ts";
+import { retirementChain } from "../providers/resources/chain.ts";
+import { awaitLostQuorum, cutPower } from "../tests/lab/recovery.ts";
+import { assertSucceeded, runScriptOn } from "../tests/lab/stack.ts";
+import { main, showProgress } from "../tools/progress.ts";
+
+const [survivor, gone] = ["master-1", ["master-0", "master-2"]] as const;
+
+const onHost = async (host: string, script: string): Promise<void> =>
+  assertSucceeded(await runScriptOn(host, `set -e\n${script}`));
+
+/** Does the same work without any check, and forces the data in place. */
+async function recoverWithScript(): Promise<void> {
+  const pods = "cd /etc/origin/node/pods";
+  const flannel = `sed -i '/^FLANNEL_ETCD_ENDPOINTS/s|=.*|=https://${qualifiedName(survivor)}:2379|' /etc/sysconfig/flanneld; ${flannelRestartCommand}`;
+  await onHost(
+    survivor,
+    `${pods}; mkdir -p disabled; mv *.yaml disabled; while ss -ltn | grep -qE ':(2379|8443|8444) '; do sleep 0.2; done`,
+  );
+  execFileSync("ssh", labSshArgs(survivor, ["tar -C / -c var/lib/etcd etc/etcd | gzip -1"]), { maxBuffer: 2 ** 30 });
+  await onHost(
+    survivor,
+    `cp -a /var/lib/etcd/member /var/lib/etcd/member.old
+echo ETCD_FORCE_NEW_CLUSTER=true >>/etc/etcd/etcd.conf; ${pods}; mv disabled/etcd.yaml .
+until ETCDCTL_API=3 etcdctl ${memberCertificateOptions} --endpoints ${clientUrl(everyHost[survivor] ?? "")} endpoint health; do sleep 0.2; done
+sed -i /FORCE_NEW_CLUSTER/d /etc/etcd/etcd.conf; sed -i '/master-[02].*:2379/d' /etc/origin/master/master-config.yaml`,
+  );
+  await Promise.all([
+    ...[survivor, "node-0"].map((host) => onHost(host, flannel)),
+    ...["lb-0", "lb-1"].map((host) =>
+      onHost(host, "sed -i '/server .*master[02] /d' /etc/haproxy/haproxy.cfg; systemctl reload haproxy"),
+    ),
+  ]);
+  await onHost(survivor, `${pods}; mv disabled/*.yaml .`);
+}
+
+async function secondsToFirstWrite(recover: () => Promise<unknown>): Promise<number> {
+  const started = Date.now();
+  const write = (): Promise<boolean> =>
+    requestLabApi("POST", "/api/v1/namespaces/demo/configmaps", { metadata: { generateName: "bench-" } }).then(
+      () => true,
+      () => false,
+    );
+  const [ended] = await Promise.all([waitForLab("the API accepts a write", write).then(() => Date.now()), recover()]);
+  return (ended - started) / 1000;
+}
+
+async function measure(method: "script" | "recover"): Promise<number> {
+  await resetLab({ masters: 3 });
+  await cutPower(...gone);
+  await awaitLostQuorum(survivor);
+  const request = {
+    source: { member: qualifiedName(survivor) },
+    gone: gone.map(qualifiedName),
+    leaveOut: [],
+    rollBack: false,
+  };
+  const settings = recoverySettings(settingsFromConfig(readStackConfig(stackFiles.config), {}), request.gone);
+  const session = new Session(retirementChain, settings, sshDriver, { only: "recover" });
+  try {
+    // The script waits for the plan too, so that both start equally long after the failure.
+    const plan = await prepareRecovery(session, request);
+    session.forget();
+    const withTool = async () => applyRecovery(session, await lockRecovery(session, plan), showProgress);
+    return await secondsToFirstWrite(method === "script" ? recoverWithScript : withTool);
+  } finally {
+    await session.close();
+  }
+}
+
+await main(async () => {
+  const ratios: number[] = [];
+  try {
+    for (let round = 0; round < Number(process.argv[2] ?? 3); round += 1) {
+      const [script, tool] = [await measure("script"), await measure("recover")];
+      console.log(`script ${script.toFixed(1)} s, recover ${tool.toFixed(1)} s, ratio ${(tool / script).toFixed(2)}`);
+      ratios.push(tool / script);
+    }
+  } finally {
+    await removeLab();
+  }
+  return (median(ratios) ?? Infinity) <= 2 ? 0 : 1;
+});

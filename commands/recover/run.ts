@@ -6,7 +6,7 @@ import { decideScope, type RecoveryScope } from "../../providers/actions/recover
 import { quorumStatus, type RecoverySurvey } from "../../providers/actions/recovery/survey.ts";
 import { hostsInService } from "../../providers/backup/in-service.ts";
 import { memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
-import { refuseRecovery, refuseUnfitHosts } from "../../providers/checks/recovery/refusals.ts";
+import { refuseFullArchive, refuseRecovery, refuseUnfitHosts } from "../../providers/checks/recovery/refusals.ts";
 import { applyPlannedSteps, type StepProgress } from "../../providers/engine/lifecycle/apply-steps.ts";
 import { RefusedCheck } from "../../providers/engine/lifecycle/check.ts";
 import type { Session } from "../../providers/engine/lifecycle/session.ts";
@@ -52,7 +52,7 @@ export async function prepareRecovery(session: Session, request: RecoveryRequest
   const { fitness = {} } = await session.facts.once("recovery fitness", () =>
     collectFitnessForSteps(session.chain, session, input, steps),
   );
-  const problems = refuseUnfitHosts(input, fitness);
+  const problems = [...refuseUnfitHosts(input, fitness), ...refuseFullArchive(input)];
   if (problems.length > 0) throw new RefusedCheck(problems);
   const needsBackup = input.backup !== undefined && quorumStatus(survey.world) !== "lost";
   // With the last recovery in it, the id of a finished roll-back cannot approve a second one.

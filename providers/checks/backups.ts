@@ -9,7 +9,7 @@ import { Refusal } from "../formats/text/refusal.ts";
 
 const formatMebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
-const describeSpace = (folder: string, free: number, need: number): string =>
+export const describeSpace = (folder: string, free: number, need: number): string =>
   `${folder} has ${formatMebibytes(free)} free, but the backup needs ${formatMebibytes(need)}.`;
 
 /** The snapshot needs space on one remaining member, and all backups need space on this machine. */

@@ -43,7 +43,7 @@ export type RecoveryRecord = z.infer<typeof recordSchema>;
 /** Returns undefined if the text is not a record of a known format. */
 export function parseRecoveryRecord(text: string): RecoveryRecord | undefined {
   try {
-    return recordSchema.parse(JSON.parse(text));
+    return recordSchema.parse(JSON.parse(text.trim()));
   } catch {
     return undefined;
   }

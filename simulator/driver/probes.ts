@@ -142,7 +142,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
           ? { unknown: "db is damaged" }
           : {
               revision: String(9000 - (etcdData?.lag ?? 0)),
-              bytes: 2 ** 25,
+              bytes: cluster.etcdBytes,
               written: cluster.now - (etcdData?.lag ?? 0),
             },
       ),

@@ -91,6 +91,8 @@ export class Cluster {
   journal: Record<string, JournalEntry> = {};
   /** The id of the recovery for each time that a snapshot was restored. */
   restores: string[] = [];
+  /** The size of each member's data. */
+  etcdBytes = 2 ** 25;
   usesFlannel = true;
   usesSdn = false;
   /** The machine id of the VM template, if every machine is a clone of one. Such machines have a system UUID. */

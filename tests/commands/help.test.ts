@@ -8,6 +8,7 @@ import { helpByName, pulumiCommandHelp } from "../../commands/help-texts.ts";
 import { lockOptions } from "../../commands/lock.ts";
 import { planOptions } from "../../commands/plan.ts";
 import { recordOptions } from "../../commands/record.ts";
+import { recoverOptions } from "../../commands/recover.ts";
 import { restoreOptions } from "../../commands/restore.ts";
 import { codeFolder } from "../../providers/formats/text/own-command.ts";
 import { assertHelpEnding, cliOutput } from "./help.ts";
@@ -28,7 +29,7 @@ test("`help` lists every command, and accepts a command's name", () => {
 test("each command accepts the arguments of its example", () => {
   const readers = {
     ...{ doctor: doctorOptions, plan: planOptions, record: recordOptions, backup: backupCommandOptions },
-    ...{ drill: drillOptions, restore: restoreOptions, lock: lockOptions },
+    ...{ drill: drillOptions, restore: restoreOptions, lock: lockOptions, recover: recoverOptions },
   };
   for (const name of Object.keys(readers) as (keyof typeof readers)[])
     assert.doesNotThrow(() => readers[name](helpByName[name].example.split(" ")), name);

@@ -170,6 +170,15 @@ describe("after a recovery", () => {
     assert.deepEqual(namesOf(stack.cluster.voters), [first, second]);
   });
 
+  it("a lost master is retired although the snapshot has the Node of its earlier machine", async () => {
+    const stack = await threeMasters();
+    const request = fromSet(stack, { gone: [first, third] });
+    await quickUp(stack.acknowledge(newMachineRisk(reinstall(stack.cluster, site.master(2)))));
+    await recovered(powerOff(powerOff(stack, first), third), request);
+    await deleteGone(stack, request.gone).mustUp();
+    assert.equal(stack.cluster.findNode(third), undefined);
+  });
+
   it("an old snapshot's Nodes are listed in the plan, and a retired master stays retired", async () => {
     const stack = await adoptedStack({ masters: 4 });
     const request = fromSet(stack, { rollBack: true });
@@ -277,6 +286,15 @@ describe("a recovery is refused", () => {
       "gone-not-confirmed",
       /--gone master-0/,
     );
+    await recovered(stack, withoutTwo);
+  });
+
+  it("until the host and this machine have space for their copies", async () => {
+    const stack = await twoLost();
+    stack.cluster.etcdBytes = 2 ** 40;
+    const { refusals, steps } = await stack.recover(withoutTwo);
+    assert.deepEqual([refusals.map(({ code }) => code), steps], [["disk-full", "disk-space"], []]);
+    stack.cluster.etcdBytes = 2 ** 30;
     await recovered(stack, withoutTwo);
   });
 

@@ -210,7 +210,8 @@ function decideDeparture(name: string, { ledger, world, change, plans }: Decisio
   }
   if (isTraceUnknown(world, change)) return { is: "leaving" };
   // A restored snapshot may have the Node of an earlier machine.
-  if (other !== undefined && isActive && !(trace.members.length === 0 && isCutOff(name, world))) {
+  const isRestoredNode = trace.members.length === 0 && trace.node?.ready !== true && isCutOff(name, world);
+  if (other !== undefined && isActive && !isRestoredNode) {
     if (!wasDeclared)
       return {
         is: "over",

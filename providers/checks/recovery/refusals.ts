@@ -24,6 +24,7 @@ import { ownValue } from "../../formats/collections.ts";
 import { hasAnswered, ifKnown, isReachable } from "../../formats/facts.ts";
 import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { describeSpace } from "../backups.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
 import { refuseRevivedHosts } from "./later-runs.ts";
 
@@ -204,6 +205,18 @@ function* refuseWithoutHosts({ world }: RecoverySurvey, { record }: RecoveryScop
 /** etcd allocates two log files of 64 MB in advance. */
 const logBytes = 2 ** 27;
 
+/** The source member's data is copied only after everything has stopped, so its space is checked beforehand. */
+export function refuseFullArchive({ world, change, buildFrom, data }: RecoveryInput): Refusal[] {
+  const [{ freeBackupBytes = Infinity }, needed] = [world.local, 2 * (data.bytes + logBytes)];
+  if (buildFrom === undefined || "set" in buildFrom || freeBackupBytes >= needed) return [];
+  const explanation = {
+    summary: `This machine has too little space for a copy of the data of ${buildFrom.member}.`,
+    details: describeSpace(change.settings.backup.archive, freeBackupBytes, needed),
+    fix: "Free up disk space, or set `openshift-masters:backup.archive` to another folder.",
+  };
+  return [new Refusal("disk-space", explanation)];
+}
+
 /** Checks that each host can do its steps. */
 export function refuseUnfitHosts(input: RecoveryInput, fitness: NonNullable<World["fitness"]>): Refusal[] {
   const { world, record } = input;
@@ -241,7 +254,7 @@ function* memberProblems(
     yield {
       code: "disk-full",
       summary: `${name} has too little space for a second copy of etcd's data.`,
-      details: `${folder} has ${Math.floor(free.bytes / 1e6)} MB free, and needs ${Math.ceil(needed / 1e6)} MB.`,
+      details: describeSpace(folder, free.bytes, needed),
       fix: "Free space on that disk.",
     };
   if (expiredEtcdCertificates(facts).length > 0)

@@ -192,6 +192,7 @@ export const recoveryActions = {
     needs: ({ host, manifests }) => manifests.map((manifest) => ({ is: "pod can stop", host, manifest })),
   },
   "build-member": {
+    needs: ({ host, folders }) => writeNeeds(host, folders.data),
     apply: (context, step) =>
       buildMember(
         remoteHostOf(context, step.host),

@@ -88,8 +88,8 @@ const copyV2Shell = String.raw`copy_key() {
   case $1 in */) v2 1 mkdir "$1"; return ;; esac
   v2 2 -o extended get "$1" >entry 2>said || { grep -q 'Key not found' said; return; }
   ttl=$(sed -n -e '/^$/q' -e 's/^TTL: \(-*[0-9]*\)$/\1/p' entry)
-  [ "$ttl" -ge 0 ] || return 0
-  sed '1,/^$/d' entry | head -c -1 >value || return
+  case $ttl in "") return 1 ;; -*) return 0 ;; esac
+  sed '1,/^$/d' entry >value && truncate -s -1 value || return
   if [ -s value ]; then v2 1 set --ttl "$ttl" "$1" <value; else v2 1 set --ttl "$ttl" "$1" ""; fi; }
 if [ -f v2.tar.gz ]; then
   mkdir old && tar -xzf v2.tar.gz -C old && truncate -s -32 snapshot.db && mv -f snapshot.db old/member/snap/db || die "could not unpack the v2 backup"
@@ -110,7 +110,7 @@ fits() { [ "$(status dbSize)" -lt "$quota" ]; }
 alarms=$(v3 alarm list) || die "could not list the alarms"
 if [ -n "$alarms" ] || ! fits; then
   v3 alarm disarm >/dev/null && { v3 compaction --physical "$revision" >said 2>&1 || grep -q 'has been compacted' said; } &&
-    v3 defrag >/dev/null && [ -z "$(v3 alarm list)" ] || die "could not clear the alarms and compact the data"
+    v3 defrag >/dev/null && alarms=$(v3 alarm list) && [ -z "$alarms" ] || die "could not clear the alarms and compact the data"
   fits || die "the data exceeds its quota of $quota bytes. Raise ETCD_QUOTA_BACKEND_BYTES in etcd.conf on every member."
   echo compacted yes
 fi`;

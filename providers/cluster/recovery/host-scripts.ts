@@ -36,7 +36,11 @@ export const startJoiningServiceScript = `${unitCommand("reset-failed", etcdUnit
 ${unitCommand("enable", etcdUnit)} && ${unitCommand("--no-block start", etcdUnit)}`;
 
 export const restartKubeletScript = `for unit in ${nodeServiceUnits.join(" ")}; do
-  ! systemctl is-active --quiet $unit || systemctl --job-mode=ignore-dependencies restart $unit || exit 1; done`;
+  case $(systemctl show -p ActiveState $unit) in
+    ActiveState=active | ActiveState=reloading) systemctl --job-mode=ignore-dependencies restart $unit || exit 1 ;;
+    ActiveState=?*) ;;
+    *) echo "systemctl did not report the state of $unit" >&2; exit 1 ;;
+  esac; done`;
 
 /** An Event expires by itself. `--raw` skips the API discovery, which waits for pods that may be on the lost hosts. */
 export function firstWriteScript(id: string): string {

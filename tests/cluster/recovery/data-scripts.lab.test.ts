@@ -65,6 +65,17 @@ start; v3 put new write; v2 ls --recursive --sort -p; v2 get '/a b/lines'; v2 ge
   assert.match(output, /OK\n\/a b\/\n\/a b\/lines\n\/empty\n\/folder\/\n\/lease\none\n\n-two\n\n\nTTL: 3[56]\d\d\n$/);
 });
 
+it("no member is built if the alarms or the TTL of a v2 key cannot be read", async () => {
+  const buildWith = (fault: string, quotaBytes: number): string =>
+    `${sh`printf '%s\\n' '#!/bin/sh' ${`case $* in ${fault} ;; esac`} "exec $real "'"$@"' >bin/etcdctl`}; chmod +x bin/etcdctl
+mkdir -p "$work"; cp snapshot.db v2.tar.gz "$work"; ${inShell(buildMemberScript({ ...build, quotaBytes, programs: "/mnt/bin" }, "snapshot"))}`;
+  const output = await withRealEtcd(`v2 set /lease held; mkdir bin; real=$(command -v etcdctl)
+v2 backup --data-dir "$data" --wal-dir /mnt/ssd/wal --backup-dir v2; tar -C v2 -czf v2.tar.gz member; v3 snapshot save snapshot.db; halt
+${buildWith('*"alarm list") mkdir /mnt/listed 2>/dev/null || exit', 1000)}
+${buildWith("*extended*) exit 0", build.quotaBytes)}; ls "$data"`);
+  assert.match(output, /could not clear the alarms.*\ncould not copy the v2 key \/lease\nmember\n$/);
+});
+
 it("the revision is read from a small and a larger database, and is unknown in a damaged one", async () => {
   const probe = `${inShell(memberDiskProbe(folders))}; echo NEXT:`;
   const output = await withRealEtcd(`halt; ${probe}

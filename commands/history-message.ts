@@ -50,13 +50,13 @@ export async function historyMessage(query: PulumiQuery, config: readonly string
 
 const historySchema = z.array(z.object({ kind: z.string(), result: z.string(), startTime: z.string() }));
 
-/** Returns the id of the last `recover` that used this backup folder, unless an `up` has succeeded since. */
+/** Returns the id of the last `recover` that used this backup folder, unless an `up` is known to have succeeded since. */
 async function unrecordedRecovery(query: PulumiQuery, configured: unknown): Promise<string | undefined> {
   const { archive } = parseHostSettings(configured, "backup").backup;
   const id = (await keptRecoveries(resolve(projectFolder(), expandHome(archive)))).at(-1);
   if (id === undefined) return undefined;
   const isRecorded = historySchema
-    .parse(await query("stack", "history", "--json", "--page-size", "100"))
+    .parse(await query("stack", "history", "--json", "--page-size", "100").catch(() => []))
     .some(
       ({ kind, result, startTime }) =>
         kind === "update" && result === "succeeded" && Date.parse(startTime) > backupSetTime(id),

@@ -22,7 +22,11 @@ const exported = ({ state }: Stack): unknown => ({
 });
 
 /** Computes the message from the output that `pulumi config --json` and `pulumi stack export` would give. */
-async function messageOfStack(stack: Stack, deployment = exported(stack), history: object[] = []): Promise<string> {
+async function messageOfStack(
+  stack: Stack,
+  deployment = exported(stack),
+  history: object[] | Promise<never> = [],
+): Promise<string> {
   const config = Object.entries(stack.config).map(([key, value]: [string, unknown]): [string, object] => [
     `openshift-masters:${key}`,
     { value: JSON.stringify(value), ...(typeof value === "object" && { objectValue: value }) },
@@ -111,4 +115,7 @@ it("names a recovery until an up has succeeded after it", async (context) => {
     [await after("succeeded", 10), await after("failed", 11), await after("succeeded", 11)],
     [named, named, idle],
   );
+  const unreadable = Promise.reject(new Error("the backend does not answer"));
+  await assert.rejects(unreadable);
+  assert.equal(await messageOfStack(stack, undefined, unreadable), named);
 });

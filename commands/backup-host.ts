@@ -1,6 +1,5 @@
 /** `backup --host` saves the files of one host before it is powered off. Only SSH has to work on that host. */
 import { z } from "zod";
-import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import type { BackupRecord } from "../providers/backup/apply-archive.ts";
 import { readCaArchive } from "../providers/backup/store/archived-ca.ts";
 import { configuredContentOf, otherEtcdFiles } from "../providers/cluster/archive/configured-content.ts";
@@ -9,7 +8,6 @@ import { type Sections, parseFramedOutput, printedBy } from "../providers/cluste
 import { factQueryOptions } from "../providers/cluster/master/collect.ts";
 import { masterPaths } from "../providers/cluster/paths.ts";
 import { applyStep } from "../providers/engine/lifecycle/apply-steps.ts";
-import { Session } from "../providers/engine/lifecycle/session.ts";
 import type { Step } from "../providers/engine/model/step.ts";
 import type { Change } from "../providers/engine/model/world.ts";
 import {
@@ -25,8 +23,8 @@ import { ExplainedError, messageOf } from "../providers/formats/text/explained-e
 import { escapeControls, truncatedList } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { queryOrThrow } from "../providers/remote/host/host.ts";
-import { retirementChain } from "../providers/resources/chain.ts";
 import { masterBackup } from "../providers/resources/master-backup/resource.ts";
+import { inSession } from "./own-session.ts";
 
 export interface HostToSave {
   readonly name: string;
@@ -54,8 +52,7 @@ export async function saveHost(stackSettings: Settings, host: HostToSave): Promi
   // The host stands in for all masters, so that only its lock is taken, and no other host has to be reachable.
   const settings = { ...stackSettings, masters: { [name]: { address, ...login } } };
   const change: Change = { settings, hosts: { [name]: { keeps: { address, roles: ["master"] } } } };
-  const session = new Session(retirementChain, settings, sshDriver, { only: "backup" });
-  try {
+  return inSession(settings, "backup", async (session) => {
     await session.encryption();
     const sections = await queryOrThrow(
       session.host(name, address),
@@ -83,10 +80,7 @@ export async function saveHost(stackSettings: Settings, host: HostToSave): Promi
       details: [...errors, ...saved],
       fix: "Try again. If the files remain unreadable, the host can still be retired: continue with the steps that the refused or failed run printed. A CA that was not saved then comes from an older backup, if there is one.",
     });
-  } finally {
-    await session.connections.flushJournals();
-    await session.close();
-  }
+  });
 }
 
 /** Another host's files must not be stored under this name, because a later restore would use them. */

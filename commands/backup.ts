@@ -1,6 +1,5 @@
 /** The `backup` command takes a new backup set of the declared hosts. It needs neither pulumi nor its state. */
 import { parseArgs } from "node:util";
-import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { hostsInService } from "../providers/backup/in-service.ts";
 import { memberDataBackupStep, planBackups } from "../providers/backup/plan.ts";
 import { pruneStep } from "../providers/backup/retention.ts";
@@ -8,7 +7,7 @@ import { probeMaster } from "../providers/cluster/master/collect.ts";
 import { masterPaths } from "../providers/cluster/paths.ts";
 import { changeOf } from "../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../providers/engine/ledger/ledger.ts";
-import { type StepProgress, applyPlannedSteps } from "../providers/engine/lifecycle/apply-steps.ts";
+import { applyPlannedSteps, newStepProgress } from "../providers/engine/lifecycle/apply-steps.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { stayingAs, stayingMasters } from "../providers/engine/model/change-hosts.ts";
 import { stayingEtcd } from "../providers/engine/model/members.ts";
@@ -19,13 +18,13 @@ import { ifReachable } from "../providers/formats/facts.ts";
 import { ExplainedError, messageOf } from "../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
-import { retirementChain } from "../providers/resources/chain.ts";
 import { planSnapshot } from "../providers/resources/etcd-snapshot/plan.ts";
 import { etcdSnapshot } from "../providers/resources/etcd-snapshot/resource.ts";
 import { masterBackup } from "../providers/resources/master-backup/resource.ts";
 import { showProgress, withProgress } from "../tools/progress.ts";
 import { type HostToSave, parseHostToSave, saveHost } from "./backup-host.ts";
 import { stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
+import { inSession } from "./own-session.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 
 export const backupCommandOptions = (args: readonly string[]): StackOptions & { host: HostToSave | undefined } =>
@@ -47,7 +46,10 @@ export async function backupCommand(args: readonly string[]): Promise<number> {
     if (!quiet) console.log(report);
     return 0;
   }
-  const session = new Session(retirementChain, settings, sshDriver, { only: "backup" });
+  return inSession(settings, "backup", (session) => backUpCluster(session, options));
+}
+
+async function backUpCluster(session: Session, options: StackOptions): Promise<number> {
   const unread = acceptUnknownFacts(session);
   try {
     const { set } = session;
@@ -70,8 +72,6 @@ export async function backupCommand(args: readonly string[]): Promise<number> {
     return 0;
   } finally {
     for (const warning of unread) console.error(warning);
-    await session.connections.flushJournals();
-    await session.close();
   }
 }
 
@@ -101,7 +101,7 @@ async function takeBackupSet(
   await session.requirePermission(first.change);
   // Collect the facts again, because another run may have finished while this one was acquiring the lock.
   const { world, change, declared, missed } = await collectDeclaredHosts(session);
-  const progress: StepProgress = { startTimes: new Map(), doneSteps: new Set(), records: [], postponed: new Map() };
+  const progress = newStepProgress();
   const context = { session, sharedFacts: session.sharedFacts, log: () => undefined };
   const note = (step: Step, took: string): void =>
     log(`${step.host}: ${progressByKind[backupKindOf(step)] ?? step.title} (${took})`);

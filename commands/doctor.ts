@@ -5,7 +5,7 @@ import { lastDrillsIn } from "../providers/backup/drill/collect-last-drills.ts";
 import { lastCompleteBackups } from "../providers/backup/store/stored-sets.ts";
 import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";
 import { collectProfiles } from "../providers/checks/master-comparison/collect.ts";
-import { refuseAfterRecovery } from "../providers/checks/recovery/later-runs.ts";
+import { describeUncheckedHosts, refuseAfterRecovery } from "../providers/checks/recovery/later-runs.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { lastRecovery } from "../providers/engine/model/recovered-cluster.ts";
 import { filterKeys } from "../providers/formats/collections.ts";
@@ -91,7 +91,8 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
       collectCertificateReport(session, initial.world),
     ]);
     const { world, change } = await session.collectFacts(noChangeOf(settings), undefined, ["sdn", "allNodes"]);
-    const urgent = refusalTexts(refuseAfterRecovery({ hosts: { ...cutOffHosts, ...world.hosts } }));
+    const all = { hosts: { ...cutOffHosts, ...world.hosts } };
+    const urgent = [...refusalTexts(refuseAfterRecovery(all)), ...describeUncheckedHosts(all)];
     return { retirements, profiles, world, change, certificates, urgent };
   };
   const { retirements, profiles, world, change, certificates, urgent } = await (isQuiet

@@ -70,7 +70,8 @@ export async function withErrorPage(name: CommandName | undefined, run: () => Pr
   try {
     return await run();
   } catch (error) {
-    if (!(error instanceof ExplainedError)) throw error;
+    const failures: unknown[] = error instanceof AggregateError ? error.errors : [error];
+    if (!failures.some((each) => each instanceof ExplainedError)) throw error;
     const isUsageError = error instanceof Refusal && error.code === "usage";
     const location = isUsageError && name !== undefined ? helpByName[name].manual : undefined;
     process.stderr.write(`${renderError(error, terminalColumns(), location)}\n`);

@@ -1,27 +1,18 @@
 /** The `recover` command rebuilds etcd from a surviving member or a backup. It needs neither pulumi nor its state. */
 import { parseArgs } from "node:util";
-import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { surveyCluster } from "../providers/actions/recovery/collect.ts";
 import { RefusedCheck } from "../providers/engine/lifecycle/check.ts";
-import { Session, type SessionOptions } from "../providers/engine/lifecycle/session.ts";
+import { Session } from "../providers/engine/lifecycle/session.ts";
 import { renderRefusals } from "../providers/engine/pages/error-page.ts";
 import { renderSteps } from "../providers/engine/pages/steps.ts";
 import { parseBackupSetId } from "../providers/formats/backup-names.ts";
 import { recoverCommandLine, setNamePattern, type RecoveryRequest } from "../providers/formats/recovery-record.ts";
-import type { Settings } from "../providers/formats/settings.ts";
-import {
-  ExplainedError,
-  explanationsOf,
-  linesOfParagraphs,
-  messageOf,
-  verbatim,
-} from "../providers/formats/text/explained-error.ts";
-import { cliCommand, pulumiCli } from "../providers/formats/text/own-command.ts";
+import { ExplainedError, messageOf, verbatim } from "../providers/formats/text/explained-error.ts";
+import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { escapeControls, quote } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { approvedPlanEnvVar } from "../providers/remote/record/origin.ts";
-import { retirementChain } from "../providers/resources/chain.ts";
 import { showProgress } from "../tools/progress.ts";
 import {
   flagOption,
@@ -32,7 +23,8 @@ import {
   textOption,
   withUsage,
 } from "./command-line.ts";
-import { recoveryPlanPage, recoverySummaryPage, surveyPage } from "./recover/pages.ts";
+import { inSession } from "./own-session.ts";
+import { recoveryFailure, recoveryPlanPage, recoverySummaryPage, surveyPage } from "./recover/pages.ts";
 import { applyRecovery, backUpRecovered, lockRecovery, prepareRecovery, recoverySettings } from "./recover/run.ts";
 import { openStack, type StackOptions } from "./stack-settings.ts";
 
@@ -70,20 +62,6 @@ const stackArgsOf = ({ stack, configFile, identity }: RecoverOptions): string[] 
   Object.entries({ stack, "config-file": configFile, identity }).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}`, quote(value)],
   );
-
-async function inSession<T>(
-  settings: Settings,
-  only: SessionOptions["only"],
-  work: (session: Session) => Promise<T>,
-): Promise<T> {
-  const session = new Session(retirementChain, settings, sshDriver, { only });
-  try {
-    return await work(session);
-  } finally {
-    await session.connections.flushJournals();
-    await session.close();
-  }
-}
 
 export async function recoverCommand(args: readonly string[]): Promise<number> {
   const options = recoverOptions(args);
@@ -143,20 +121,7 @@ async function recover(
   process.env[approvedPlanEnvVar] = shown.input.record.plan;
   const plan = await lockRecovery(session, shown);
   const progress = await applyRecovery(session, plan, log).catch((error: unknown) => {
-    // The steps that `up` shares advise running `up` again.
-    const failures = explanationsOf(error).map(({ fix, ...rest }) => {
-      const advice = linesOfParagraphs(fix).map((line) => line.replaceAll(`\`${pulumiCli("up")}\``, "the recovery"));
-      return new ExplainedError({
-        ...rest,
-        fix: [
-          ...advice,
-          "No data was deleted. To continue, run:",
-          verbatim(command),
-          "If a host cannot be repaired, power it off and name it with --gone.",
-        ],
-      });
-    });
-    throw failures.length === 1 ? (failures[0] as Error) : new AggregateError(failures);
+    throw recoveryFailure(error, command);
   });
   return {
     plan,

@@ -1,11 +1,10 @@
-/** The three pages of `recover`: the survey, the plan and the summary. */
+/** The pages of `recover`: the survey, the plan, the summary and a failure. */
 import type { BuildResult } from "../../providers/actions/recovery/apply.ts";
 import {
   isOwnSet,
   missingHosts,
   newestSource,
   quorumStatus,
-  seesLeader,
   sourceDataOf,
   survivingMembers,
   type RecoverySurvey,
@@ -21,6 +20,7 @@ import {
 } from "../../providers/checks/recovery/advice.ts";
 import { refuseRevivedHosts } from "../../providers/checks/recovery/later-runs.ts";
 import { signsOfLife } from "../../providers/checks/recovery/refusals.ts";
+import { seesLeader } from "../../providers/cluster/master/facts.ts";
 import type { StepProgress } from "../../providers/engine/lifecycle/apply-steps.ts";
 import { lastRecovery, unfinishedRecovery } from "../../providers/engine/model/recovered-cluster.ts";
 import {
@@ -38,9 +38,16 @@ import { filterKeys, groupBy, ownValue } from "../../providers/formats/collectio
 import { isReachable } from "../../providers/formats/facts.ts";
 import { recoverCommandLine, type RecoveryRequest } from "../../providers/formats/recovery-record.ts";
 import type { SnapshotSet } from "../../providers/formats/snapshot-sets.ts";
-import { verbatim } from "../../providers/formats/text/explained-error.ts";
+import {
+  ExplainedError,
+  explanationsOf,
+  linesOfParagraphs,
+  verbatim,
+} from "../../providers/formats/text/explained-error.ts";
+import { pulumiCli } from "../../providers/formats/text/own-command.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 import { refusalTexts } from "../../providers/formats/text/refusal.ts";
+import { combinedError } from "../../providers/remote/machine/concurrently.ts";
 import type { RecoveryPlan } from "./run.ts";
 
 const toPage = (lines: readonly string[]): string => `${lines.map((line) => escapeControls(line)).join("\n")}\n`;
@@ -97,7 +104,13 @@ const quorumTexts = {
 
 /** @param stackArgs the options that selected the stack, for the recommended command */
 export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: readonly string[] = []): string {
-  const { world, sets } = survey;
+  const { world, sets, unreadableSets } = survey;
+  const setLines = [
+    ...sets.map((set) => describeSet(set, survey, now)),
+    ...unreadableSets.map((name) => `${name}: not usable, because the manifest of its snapshot cannot be read`),
+  ]
+    .sort()
+    .reverse();
   const [status, record, request] = [quorumStatus(world), unfinishedRecovery(world), recommendedRequest(survey)];
   const withoutRequest =
     status === "present"
@@ -119,13 +132,7 @@ export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: reado
     ),
     ...section(
       "Backup sets",
-      sets.length === 0
-        ? ["none on this machine"]
-        : truncateItems(
-            sets.map((set) => describeSet(set, survey, now)),
-            7,
-            "see `backup.archive`",
-          ),
+      setLines.length === 0 ? ["none on this machine"] : truncateItems(setLines, 7, "see `backup.archive`"),
     ),
     ...section("Try this first", smallerRepairs(survey)),
     "",
@@ -219,4 +226,19 @@ export function recoverySummaryPage(
     ...section("Manual steps", manualRecoverySteps(input)),
     ...section("Next, in this order", stepsAfterRecovery(survey, input)),
   ]);
+}
+
+/** Adds how to continue to the errors of the failed steps. Those that `up` shares advise running `up` again. */
+export function recoveryFailure(error: unknown, command: string): unknown {
+  const howToContinue = [
+    "No data was deleted. To continue, run:",
+    verbatim(command),
+    "If a host cannot be repaired, power it off and name it with --gone.",
+  ];
+  return combinedError(
+    explanationsOf(error).map(({ fix, ...rest }, at, all) => {
+      const advice = linesOfParagraphs(fix).map((line) => line.replaceAll(`\`${pulumiCli("up")}\``, "the recovery"));
+      return new ExplainedError({ ...rest, fix: [...advice, ...(at === all.length - 1 ? howToContinue : [])] });
+    }),
+  );
 }

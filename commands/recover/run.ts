@@ -7,7 +7,7 @@ import { quorumStatus, type RecoverySurvey } from "../../providers/actions/recov
 import { hostsInService } from "../../providers/backup/in-service.ts";
 import { memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
 import { refuseFullArchive, refuseRecovery, refuseUnfitHosts } from "../../providers/checks/recovery/refusals.ts";
-import { applyPlannedSteps, type StepProgress } from "../../providers/engine/lifecycle/apply-steps.ts";
+import { applyPlannedSteps, newStepProgress, type StepProgress } from "../../providers/engine/lifecycle/apply-steps.ts";
 import { RefusedCheck } from "../../providers/engine/lifecycle/check.ts";
 import type { Session } from "../../providers/engine/lifecycle/session.ts";
 import { stayingAs } from "../../providers/engine/model/change-hosts.ts";
@@ -92,7 +92,7 @@ async function applySteps(
   steps: readonly Step[],
   log: (text: string) => void,
 ): Promise<StepProgress> {
-  const progress: StepProgress = { startTimes: new Map(), doneSteps: new Set(), records: [], postponed: new Map() };
+  const progress = newStepProgress();
   const planned = {
     resource: "recover",
     steps,

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { masterPaths } from "../cluster/paths.ts";
 import type { ProbeContext } from "../engine/lifecycle/probes.ts";
 import type { BackupKind } from "../formats/backup-names.ts";
-import type { SnapshotSet, VerifiedSnapshotSet } from "../formats/snapshot-sets.ts";
+import type { SnapshotSet, SnapshotSets, VerifiedSnapshotSet } from "../formats/snapshot-sets.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 import { lastDrillsIn } from "./drill/collect-last-drills.ts";
 import { openDrillFile, verifyDrillFile, type CheckedDrillFile } from "./drill/collect-set.ts";
@@ -25,19 +25,21 @@ async function caHashesIn({ archive }: ListedBackup): Promise<string[]> {
   return entries.flatMap(({ path, sha256 }) => (`/${path}` === masterPaths.etcdCa ? (sha256 ?? []) : []));
 }
 
-/** Reads only the manifests. Returns the newest set first. */
-export async function listSnapshotSets(archive: string): Promise<SnapshotSet[]> {
+/** Reads only the manifests. */
+export async function listSnapshotSets(archive: string): Promise<SnapshotSets> {
   const drills = await lastDrillsIn(archive);
   const sets: SnapshotSet[] = [];
+  const unreadableSets: string[] = [];
   for (const { name, files } of backupSetsOf(await storedBackups(archive), Date.now())) {
     const snapshot = files.find(({ kind }) => kind === "etcd-snapshot");
     const { data } = snapshotManifestSchema.safeParse(snapshot && (await readManifest(snapshot.archive)));
+    if (snapshot && data === undefined) unreadableSets.push(name);
     if (data === undefined) continue;
     const caHashes = (await Promise.all(files.filter(({ kind }) => kind === "etcd-config").map(caHashesIn))).flat();
     const drill = (["failed", "passed"] as const).find((result) => drills[result]?.set === name);
     sets.push({ name, takenAt: data.takenAt, revision: data.revision, recovery: data.recovery, caHashes, drill });
   }
-  return sets;
+  return { sets, unreadableSets };
 }
 
 /** Finds the keys of Nodes in the database's pages, so that a plan needs no etcd on this machine. */

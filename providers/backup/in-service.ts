@@ -50,10 +50,11 @@ export const lacksEtcdFiles = (facts: MasterFacts): boolean =>
 export function hostsInService(world: World, change: Change): { change: Change; missed: string[] } {
   const skipMessages: string[] = [];
   const declaredHosts = stayingAs(change, "master", "etcd");
+  const revived = revivedHosts(world);
   const liveHosts = mapValues(stayingHosts(change), (host, name) => {
     const facts = world.hosts[name];
     if (!(name in declaredHosts)) return undefined;
-    if (revivedHosts(world).includes(name)) {
+    if (revived.includes(name)) {
       skipMessages.push(`${name} was not backed up: etcd was recovered without it. Power it off.`);
       return undefined;
     }

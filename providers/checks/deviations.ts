@@ -94,7 +94,7 @@ function findGaps(master: string, oldLedger: Ledger, world: World, change: Chang
     // A member that joins needs the complete list.
     if (host === master && list === masterPaths.etcdConf) return [];
     const lacks = (name: string): boolean => undefinedIfRefused(() => has(name)) === false;
-    const names = expectedNames[role].filter((name) => [name, host].includes(master) && isSettled(name) && lacks(name));
+    const names = expectedNames[role].filter((name) => [name, host].includes(master) && lacks(name) && isSettled(name));
     // A file that lists none of the hosts, such as a master.env without a proxy, has no gap.
     return names.length === 0 || expectedNames[role].every(lacks) ? [] : names.map((name) => ({ list, host, name }));
   });

@@ -1,7 +1,7 @@
 /** Single OpenShift, etcd and systemd commands. The same text is run, shown in a plan, or suggested in a message. */
 import { quote, sh } from "../formats/text/quote.ts";
 import { ocEnvironment } from "./api/oc-environment.ts";
-import { masterPaths } from "./paths.ts";
+import { etcdUnit, masterPaths } from "./paths.ts";
 
 export const ocCommand = (args: readonly string[]): string => sh`oc ${args}`;
 export const cordonCommand = (node: string): string => ocCommand(["adm", "cordon", node]);
@@ -20,6 +20,8 @@ export const unitCommand = (verb: string, unit: string): string => `systemctl ${
 
 export const restartApiCommand = "/usr/local/bin/master-restart api";
 export const masterLogsCommand = (pod: "api" | "controllers" | "etcd"): string => `master-logs ${pod} ${pod}`;
+export const etcdLogsCommand = (isService: boolean): string =>
+  isService ? `journalctl -u ${etcdUnit}` : masterLogsCommand("etcd");
 
 export const enableManifestCommand = (manifest: string): string =>
   `mv ${masterPaths.disabled}/${manifest} ${masterPaths.pods}/${manifest}`;

@@ -12,6 +12,13 @@ export interface SnapshotSet {
   readonly drill?: "passed" | "failed" | undefined;
 }
 
+export interface SnapshotSets {
+  /** The newest set comes first. */
+  readonly sets: readonly SnapshotSet[];
+  /** The names of the sets whose snapshot has no readable manifest. */
+  readonly unreadableSets: readonly string[];
+}
+
 /** A set whose snapshot was read to its end, and matches its manifest. */
 export interface VerifiedSnapshotSet {
   readonly snapshot: LocalBackup;

@@ -327,11 +327,12 @@ export function localProbes(cluster: Cluster): LocalProbes {
         cluster.archives.some(({ kind, takenAt }) => kind === "etcd-snapshot" && Date.parse(takenAt) >= from),
       ),
     snapshotSets: () =>
-      Promise.resolve(
-        cluster.archives.flatMap(({ set: name, takenAt, content, etcd }) =>
+      Promise.resolve({
+        unreadableSets: [],
+        sets: cluster.archives.flatMap(({ set: name, takenAt, content, etcd }) =>
           etcd ? { name, takenAt, revision: "9000", recovery: etcd.recovery, caHashes: content.pki.trust.etcd } : [],
         ),
-      ),
+      }),
     verifySnapshotSet: (_context, name) => {
       const found = snapshotOfSet(cluster, name);
       return Promise.resolve({

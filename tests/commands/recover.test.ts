@@ -1,8 +1,13 @@
 /** The options of `recover`. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { withErrorPage } from "../../commands/help.ts";
 import { recoverOptions } from "../../commands/recover.ts";
+import { recoveryFailure } from "../../commands/recover/pages.ts";
 import { recoverCommandLine } from "../../providers/formats/recovery-record.ts";
+import { ExplainedError } from "../../providers/formats/text/explained-error.ts";
+import { pulumiCli } from "../../providers/formats/text/own-command.ts";
+import { combinedError } from "../../providers/remote/machine/concurrently.ts";
 
 const set = "20261123-101500-abc123";
 const requestOf = (line: string) => recoverOptions(line.split(" ")).request;
@@ -25,4 +30,19 @@ it("an ambiguous or incomplete request is refused", () => {
     "--gone a": /Specify the source/,
   };
   for (const [line, message] of Object.entries(messages)) assert.throws(() => requestOf(line), message);
+});
+
+it("shows each of several steps that failed together, and then how to continue", async (t) => {
+  const failures = ["a", "b"].map(
+    (host) => new ExplainedError({ summary: `${host} failed.`, fix: `Run \`${pulumiCli("up")}\` again.` }),
+  );
+  const write = t.mock.method(process.stderr, "write", () => true);
+  const code = await withErrorPage("recover", () => {
+    throw recoveryFailure(combinedError(failures), "recover --from set");
+  });
+  assert.equal(code, 1);
+  assert.match(
+    String(write.mock.calls[0]?.arguments[0]).replaceAll(/\s+/g, " "),
+    /^Error: a failed\. Run the recovery again\. Error: b failed\..* To continue, run: recover --from set /,
+  );
 });

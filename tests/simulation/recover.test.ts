@@ -4,7 +4,11 @@ import { describe, it } from "node:test";
 import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
 import { recommendedRequest, surveyPage } from "../../commands/recover/pages.ts";
 import type { Sickness } from "../../lab/sicknesses.ts";
+import { planCutOff } from "../../providers/actions/recovery/plan-cut-off.ts";
+import { decideScope } from "../../providers/actions/recovery/scope.ts";
 import { missingHosts } from "../../providers/actions/recovery/survey.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
+import { requireMasterFacts } from "../../providers/engine/model/planner.ts";
 import { recoverCommandLine, type RecoveryRequest } from "../../providers/formats/recovery-record.ts";
 import { messageOf } from "../../providers/formats/text/explained-error.ts";
 import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
@@ -164,6 +168,10 @@ describe("after a recovery", () => {
     await deleteGone(powerOff(stack, first), withoutTwo.gone).mustUp();
     setPower(stack.cluster, old, true);
     assert.match(diagnosisText(await stack.doctor()), /^Urgent:\n {2}- master-0\S+ is running again/);
+    assert.match(
+      (await sicken(stack.copy(), "commands-fail", first).doctor()).urgent?.join() ?? "",
+      /^master-0\S+ answers again.* could not be checked/,
+    );
     assert.match(await refusalOfUp(stack.putLine(first).acknowledge("second-member")), /gone-host-revived/);
     for (const manifest of components) stack.cluster.setManifest(old, manifest, "disabled");
     assert.ok((await stack.mustUp()).actions.includes("set-aside-data master-0"));
@@ -289,6 +297,16 @@ describe("a recovery is refused", () => {
     await recovered(stack, withoutTwo);
   });
 
+  it("until etcd.conf shows which members there were", async () => {
+    const stack = await allDamaged();
+    const replace = (from: string, to: string) =>
+      stack.cluster.edit(stack.cluster.machine(second), masterPaths.etcdConf, (text) => text.replace(from, to));
+    replace("ETCD_INITIAL_CLUSTER=", "ETCD_INITIAL_CLUSTER=no-url,");
+    await assertRefused(stack, fromSet(stack), "initial-member-invalid", /master-1.*etcd\.conf/);
+    replace("no-url,", "");
+    await recovered(stack, fromSet(stack));
+  });
+
   it("until the host and this machine have space for their copies", async () => {
     const stack = await twoLost();
     stack.cluster.etcdBytes = 2 ** 40;
@@ -333,6 +351,21 @@ it("a dead load balancer becomes a manual step, and a reinstalled master needs n
   reinstall(stack.cluster, stack.cluster.machine(first));
   const { plan } = await recovered(stack, { ...withoutTwo, gone: [third] });
   assert.match(plan, /Remove master-0\S+ master-2\S+ from haproxy on lb-0/);
+});
+
+it("what cannot be read is listed, even if no host is lost", async () => {
+  const stack = powerOff(await allDamaged(), site.balancer(0).name);
+  const survey = await stack.survey();
+  const facts = requireMasterFacts(survey.world, first);
+  const unreadable = [`${masterPaths.flanneld} is not a readable file`];
+  const hosts = { ...survey.world.hosts, [first]: { ...facts, unreadable } };
+  const { manual } = planCutOff({ ...decideScope(survey, fromSet(stack), "new"), world: { ...survey.world, hosts } });
+  assert.match(
+    manual.join("\n"),
+    /^Check haproxy on lb-0.*\nCheck \S+flanneld on master-0.* is not a readable file\.$/,
+  );
+  const page = surveyPage({ ...survey, sets: [], unreadableSets: ["20261123-101500-abc123"] }, 0);
+  assert.match(page, /Backup sets:\n {2}- 20261123-101500-abc123: not usable/);
 });
 
 for (const [title, { before, request }] of Object.entries(requestedOperations))

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { X509Certificate, createPrivateKey } from "node:crypto";
-import { cpSync, mkdtempSync, rmSync, truncateSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
@@ -34,11 +34,19 @@ test("all files are listed as one complete set", async () => {
 });
 
 test("the set can be the source of a recovery", async () => {
-  const [set = assert.fail("no set")] = await listSnapshotSets(folder);
+  const [set = assert.fail("no set")] = (await listSnapshotSets(folder)).sets;
   assert.deepEqual([set.caHashes.length, set.recovery], [3, undefined]);
   const { nodes, v2 } = await verifySnapshotSet({ archive: folder, settings: changeWithout(3, []).settings }, set.name);
   assert.deepEqual(nodes, backedUpHosts);
   assert.ok(v2?.archive.startsWith(folder));
+});
+
+test("a set whose snapshot has a damaged manifest is listed as unreadable", async (t) => {
+  const { archive, set } = (await storedBackups(folder)).find(({ kind }) => kind === "etcd-snapshot") ?? assert.fail();
+  const manifest = readFileSync(`${archive}.json`);
+  t.after(() => writeFileSync(`${archive}.json`, manifest));
+  writeFileSync(`${archive}.json`, manifest.subarray(0, 50));
+  assert.deepEqual(await listSnapshotSets(folder), { sets: [], unreadableSets: [set] });
 });
 
 test("each file matches its manifest", async () => {

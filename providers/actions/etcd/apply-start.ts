@@ -1,5 +1,5 @@
 /** Starts an etcd member that an earlier run stopped. */
-import { masterLogsCommand } from "../../cluster/commands.ts";
+import { etcdLogsCommand } from "../../cluster/commands.ts";
 import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
@@ -16,7 +16,7 @@ export async function startMember(context: StepContext, { host, isService }: Ste
   const options = { what: `starting ${etcdUnit}`, deadline: quorumSeconds };
   if (isService) await remoteHostOf(context, host).run(`${startEtcdServiceCommand} 2>&1`, options);
   else await moveManifestBack(context, host, etcdPod.manifest);
-  const logs = isService ? `journalctl -u ${etcdUnit}` : masterLogsCommand("etcd");
+  const logs = etcdLogsCommand(isService);
   const fix = `Run \`${logs}\` on ${host}, and check etcd on the other hosts. Then run \`${pulumiCli("up")}\` again.`;
   await pollUntilDone(context, { what: `the etcd member on ${host} is healthy`, fix }, quorumSeconds, async () => {
     const { etcd, seen } = await queryMember(context, host);

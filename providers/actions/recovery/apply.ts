@@ -7,7 +7,7 @@ import {
   type DecryptionOptions,
 } from "../../backup/store/open-archive.ts";
 import { groupLinesByKey } from "../../cluster/archive/script.ts";
-import { masterLogsCommand } from "../../cluster/commands.ts";
+import { etcdLogsCommand, masterLogsCommand } from "../../cluster/commands.ts";
 import { parentsOfMemberFolders } from "../../cluster/etcd/folders.ts";
 import { summarizeOutput } from "../../cluster/host/sections.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
@@ -104,7 +104,7 @@ export interface BuildResult {
   readonly wasCompacted: boolean;
 }
 
-export async function buildMember(
+async function buildMember(
   host: ScriptRunner,
   build: Steps["build-member"],
   decryption: DecryptionOptions,
@@ -144,7 +144,7 @@ async function addMember(
   context: StepContext,
   { host, joining, through, isService }: Step<"add-member">,
 ): Promise<void> {
-  const logs = isService ? `journalctl -u ${etcdUnit}` : masterLogsCommand("etcd");
+  const logs = etcdLogsCommand(isService);
   const fix = `Run \`${logs}\` on ${host}. If the member cannot start, add \`--leave-out ${host}\`.`;
   let [isAdded, isStarted] = [false, false];
   await pollUntilDone(context, { what: `the etcd member on ${host} is healthy`, fix }, 600, async () => {

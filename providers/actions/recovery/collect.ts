@@ -32,5 +32,5 @@ export async function surveyCluster(session: Session): Promise<RecoverySurvey> {
     ),
     probes.snapshotSets(session.archive),
   ]);
-  return { ...observed, disks, ports, sets };
+  return { ...observed, disks, ports, ...sets };
 }

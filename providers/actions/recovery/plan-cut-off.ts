@@ -25,15 +25,19 @@ import { hostsWithPod, type RecoveryScope } from "./scope.ts";
 
 type CutOffInput = RecoveryScope & Pick<Observation, "world">;
 
-const withRemovals = ({ change, lost, leftOut }: CutOffInput): Change =>
-  withLeaving(change, {
+/** Leaves out the nodes, which are in no list, so that the work for each node does not grow with their number. */
+function withRemovals(input: CutOffInput): CutOffInput {
+  const { change, lost, leftOut } = input;
+  const hosts = filterKeys(change.hosts, (_name, { keeps }) => keeps?.roles.join() !== "node");
+  const leaving = {
     ...asMasters(lost),
     ...asEtcdMembers(filterKeys(addressesOf(stayingHosts(change)), (name) => leftOut.includes(name))),
-  });
+  };
+  return { ...input, change: withLeaving({ ...change, hosts }, leaving) };
+}
 
 /** Also removes the hosts that only this list still has, unless the list reaches etcd through a proxy. */
-function removalsFrom(urls: readonly string[], input: CutOffInput): Change {
-  const change = withRemovals(input);
+function removalsFrom(urls: readonly string[], { change }: CutOffInput): Change {
   const known = Object.keys(allWithRole(change, "etcd")).map((name) => identityOf(name, change));
   const listed = urls.flatMap((url) => hostAndPort(url)?.host ?? []);
   const unknown = listed.filter(
@@ -48,7 +52,7 @@ export function clientUrlSteps(host: string, input: CutOffInput): Step[] {
   const { world, record } = input;
   const file = requireMasterFacts(world, host).files.masterConfig;
   const urls = withRefusalContext(`${host}: ${masterPaths.masterConfig}`, () => clientUrls(file?.text ?? ""));
-  const step = file && clientUrlsStep(host, file, world, removalsFrom(urls, input), record.members);
+  const step = file && clientUrlsStep(host, file, world, removalsFrom(urls, withRemovals(input)), record.members);
   return step ? [step] : [];
 }
 
@@ -56,13 +60,15 @@ export function clientUrlSteps(host: string, input: CutOffInput): Step[] {
 export function planCutOff(input: CutOffInput): { steps: Step[]; manual: string[] } {
   const { change, record, lost } = input;
   const lostNames = Object.keys(lost).join(", ");
+  const removals = withRemovals(input);
   const manual: string[] = [];
   const orManual = (list: string, plan: () => Step[]): Step[] => {
     try {
       return plan().map((step) => ({ ...step, apart: true, duringOutage: true }));
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      if (lostNames !== "") manual.push(`Remove ${lostNames} from ${list}. ${error.explanation.summary}`);
+      const task = lostNames === "" ? "Check" : `Remove ${lostNames} from`;
+      manual.push(`${task} ${list}. ${error.explanation.summary}`);
       return [];
     }
   };
@@ -72,10 +78,10 @@ export function planCutOff(input: CutOffInput): { steps: Step[]; manual: string[
   const steps = [
     ...hostsWithPod(record, apiPod.manifest).flatMap((host) => clientUrlSteps(host, input)),
     ...balancers.flatMap(([name, { kind }]) =>
-      kind === "haproxy" ? orManual(`haproxy on ${name}`, () => haproxyCutOff(name, input)) : [],
+      kind === "haproxy" ? orManual(`haproxy on ${name}`, () => haproxyCutOff(name, removals)) : [],
     ),
     ...Object.keys(stayingAs(change, "master", "node")).flatMap((host) =>
-      orManual(`${masterPaths.flanneld} on ${host}`, () => flannelCutOff(host, input)),
+      orManual(`${masterPaths.flanneld} on ${host}`, () => flannelCutOff(host, removals)),
     ),
   ];
   return { steps, manual };
@@ -83,8 +89,7 @@ export function planCutOff(input: CutOffInput): { steps: Step[]; manual: string[
 
 /** Also enables the masters that an interrupted `up` has left disabled, because they may be the only ones now. */
 function haproxyCutOff(host: string, input: CutOffInput): Step[] {
-  const { world, record, lost } = input;
-  const change = withRemovals(input);
+  const { world, change, record, lost } = input;
   const facts = requireBalancerFacts(world, change, host);
   const masters = hostsWithPod(record, apiPod.manifest);
   let config: HaproxyConfig = facts.config;
@@ -105,6 +110,8 @@ function haproxyCutOff(host: string, input: CutOffInput): Step[] {
 function flannelCutOff(host: string, input: CutOffInput): Step[] {
   const { world, record } = input;
   const [master, node] = [ifReachable(world.hosts[host]), ifReachable(world.nodes[host])];
+  const unreadable = master?.unreadable.find((reason) => reason.startsWith(masterPaths.flanneld));
+  if (unreadable !== undefined) throw new Refusal("file-unreadable", { summary: `${unreadable}.` });
   const [file, service] = [master?.files.flanneld ?? node?.flanneldFile, (master ?? node)?.flanneld];
   const edit =
     file &&

@@ -1,6 +1,6 @@
 /** What is left of a cluster: its hosts, the data of its members, and its backups. */
 import { quorum } from "../../cluster/etcd/quorum.ts";
-import { isFreshInstall, runsEtcd, type MasterFacts } from "../../cluster/master/facts.ts";
+import { isFreshInstall, runsEtcd, seesLeader, type MasterFacts } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import type { MemberDisk } from "../../cluster/recovery/survey-scripts.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
@@ -20,14 +20,13 @@ import { ifKnown, ifReachable, isReachable, type HostAddresses, type Unknown } f
 import type { RecoveryRequest } from "../../formats/recovery-record.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { isAddress, isHostName } from "../../formats/settings.ts";
-import type { SnapshotSet } from "../../formats/snapshot-sets.ts";
+import type { SnapshotSet, SnapshotSets } from "../../formats/snapshot-sets.ts";
 
-export interface RecoverySurvey extends Observation {
+export interface RecoverySurvey extends Observation, SnapshotSets {
   /** The data of each reachable host that has any. */
   readonly disks: Readonly<Record<string, MemberDisk | Unknown>>;
   /** For each reachable host, the `host:port`s of the missing hosts from which it got an answer. */
   readonly ports: Readonly<Record<string, { readonly open: readonly string[] } | Unknown>>;
-  readonly sets: readonly SnapshotSet[];
 }
 
 const isEmptyMachine = (facts: MasterFacts): boolean =>
@@ -38,16 +37,16 @@ export const survivingHosts = ({ hosts }: World): Record<string, MasterFacts> =>
   mapValues(hosts, (facts) => (isReachable(facts) && !isEmptyMachine(facts) ? facts : undefined));
 
 /** Returns the hosts on which etcd is enabled, or was until a recovery stopped it. Others may have been retired. */
-export const survivingMembers = (world: World): Record<string, MasterFacts> =>
-  filterKeys(
+export function survivingMembers(world: World): Record<string, MasterFacts> {
+  const [stopped, revived] = [unfinishedRecovery(world)?.members ?? [], revivedHosts(world)];
+  return filterKeys(
     survivingHosts(world),
-    (name, facts) =>
-      (runsEtcd(facts) || unfinishedRecovery(world)?.members.includes(name) === true) &&
-      !revivedHosts(world).includes(name),
+    (name, facts) => (runsEtcd(facts) || stopped.includes(name)) && !revived.includes(name),
   );
+}
 
 /** Returns each member's address by its name, as the members list them, or else as their etcd.conf does. */
-export function knownPeers(world: World): HostAddresses {
+function knownPeers(world: World): HostAddresses {
   const hosts = Object.values(survivingMembers(world));
   const listed = hosts
     .flatMap(({ etcd }) => etcd?.members ?? [])
@@ -87,9 +86,6 @@ export function controlPlanePorts(address: string, world: World): string[] {
   );
   return [etcdPod.port, etcdPod.peerPort, ...new Set(apiPorts)].map((port) => `${bracketIpv6(address)}:${port}`);
 }
-
-export const seesLeader = ({ etcd }: MasterFacts): boolean =>
-  etcd?.healthy === true || (etcd?.status?.leaderId ?? "0") !== "0";
 
 export const majorityOf = (world: World): number =>
   quorum(Math.max(...[knownPeers(world), survivingMembers(world)].map((hosts) => Object.keys(hosts).length)));

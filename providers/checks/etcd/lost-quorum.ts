@@ -7,7 +7,7 @@ import {
 } from "../../actions/etcd/stopped-members.ts";
 import { findHostProblems } from "../../actions/fitness/problems.ts";
 import { faultTolerance, quorum } from "../../cluster/etcd/quorum.ts";
-import { runsEtcd } from "../../cluster/master/facts.ts";
+import { runsEtcd, seesLeader } from "../../cluster/master/facts.ts";
 import type { Recovery } from "../../engine/ledger/decision.ts";
 import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
 import {
@@ -61,7 +61,7 @@ export function withManualStops(ledger: Ledger, oldLedger: Ledger, world: World,
 /** Checks that etcd has no leader, and that one more member would give it a quorum. */
 function isOneMemberShort(world: World, change: Change): boolean {
   const hosts = Object.values(reachableEtcdHosts(world, change));
-  if (hosts.some(({ etcd }) => etcd?.healthy === true || (etcd?.status?.leaderId ?? "0") !== "0")) return false;
+  if (hosts.some(seesLeader)) return false;
   const [running, [list]] = [hosts.filter(runsEtcd).length, memberLists(world, change)];
   if (list !== undefined) return running + 1 >= quorum(list.length);
   // Without a list, the member is known to be in etcd only if the others would have a quorum after its removal.

@@ -1,10 +1,10 @@
 /** Checks that the etcd members match the declared hosts, and that the remaining members are healthy. */
 import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { etcdDownRefusal } from "../../actions/etcd/stopped-members.ts";
-import { masterLogsCommand } from "../../cluster/commands.ts";
+import { etcdLogsCommand } from "../../cluster/commands.ts";
 import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
 import { type MasterFacts, hasEtcdService, runsEtcd } from "../../cluster/master/facts.ts";
-import { etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
+import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { leavingHostNames, stayingAs, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, catchRefusals } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
@@ -127,7 +127,7 @@ export function likelyCauses(name: string, facts: MasterFacts): string[] {
       `The member sees no leader, although the others have one. ${name} may be cut off from their port ${etcdPod.peerPort}.`,
     ];
   if (!runsEtcd(facts) || facts.listeners.some(({ port }) => port === etcdPod.port)) return [];
-  const logs = hasEtcdService(facts) ? `journalctl -u ${etcdUnit}` : masterLogsCommand("etcd");
+  const logs = etcdLogsCommand(hasEtcdService(facts));
   return [`etcd is enabled but does not run. It may be crash-looping, for example on damaged data: see \`${logs}\`.`];
 }
 

@@ -11,9 +11,9 @@ import {
   survivingHosts,
   type RecoverySurvey,
 } from "../../actions/recovery/survey.ts";
-import { masterLogsCommand } from "../../cluster/commands.ts";
+import { etcdLogsCommand } from "../../cluster/commands.ts";
 import { hasEtcdManifest, hasEtcdService, runsEtcd } from "../../cluster/master/facts.ts";
-import { apiPod, etcdPod, etcdUnit } from "../../cluster/paths.ts";
+import { apiPod, etcdPod } from "../../cluster/paths.ts";
 import { forgottenBalancerRisk } from "../../engine/ledger/shared-balancers.ts";
 import { stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { usesFlannel } from "../../engine/model/planner.ts";
@@ -36,7 +36,7 @@ export function smallerRepairs({ world, disks }: RecoverySurvey): string[] {
     if (expiredEtcdCertificates(facts).length > 0) return `Renew the expired etcd certificates of ${name}.`;
     if (facts.listeners.some(({ port }) => port === etcdPod.port)) return [];
     if (hasEtcdManifest(facts) && facts.nodeService?.active === false) return `Start the node service on ${name}.`;
-    const logs = hasEtcdService(facts) ? `journalctl -u ${etcdUnit}` : masterLogsCommand("etcd");
+    const logs = etcdLogsCommand(hasEtcdService(facts));
     return `etcd does not start on ${name}. Check for a full disk with \`df -h\`, and read \`${logs}\`.`;
   });
   return [

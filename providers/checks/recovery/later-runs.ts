@@ -2,9 +2,10 @@
 import { masterPaths } from "../../cluster/paths.ts";
 import { fieldByHost, withField, type Ledger } from "../../engine/ledger/ledger.ts";
 import { stayingEtcd } from "../../engine/model/members.ts";
-import { lastRecovery, revivedHosts, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
+import { isCutOff, lastRecovery, revivedHosts, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
+import { hasAnswered, isReachable } from "../../formats/facts.ts";
 import { recoverCommandLine } from "../../formats/recovery-record.ts";
 import { verbatim } from "../../formats/text/explained-error.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -25,6 +26,14 @@ export const refuseRevivedHosts = (world: Pick<World, "hosts">): Refusal[] =>
         },
         { about: name, remedies: ["power-off"] },
       ),
+  );
+
+/** A host that was cut off, and that accepts a login but cannot be queried, may run with its old data. */
+export const describeUncheckedHosts = (world: Pick<World, "hosts">): string[] =>
+  Object.entries(world.hosts).flatMap(([name, facts]) =>
+    !isReachable(facts) && hasAnswered(facts) && isCutOff(name, world)
+      ? `${name} answers again, although etcd was recovered without it. Power it off, unless it was reinstalled. It could not be checked: ${facts.unreachable}`
+      : [],
   );
 
 /** Nothing else is checked while one of these holds, because the hosts may describe different clusters. */

@@ -8,22 +8,22 @@ import {
   isOwnSet,
   missingHosts,
   quorumStatus,
-  seesLeader,
   sourceDataOf,
   survivingHosts,
   survivingMembers,
   type RecoverySurvey,
 } from "../../actions/recovery/survey.ts";
 import { etcdFoldersOf } from "../../cluster/etcd/folders.ts";
-import { runsEtcd } from "../../cluster/master/facts.ts";
+import { etcdConfReader, runsEtcd, seesLeader } from "../../cluster/master/facts.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
 import type { HostFitness, World } from "../../engine/model/world.ts";
 import { ownValue } from "../../formats/collections.ts";
+import { parseInitialCluster } from "../../formats/etcd/conf.ts";
 import { hasAnswered, ifKnown, isReachable } from "../../formats/facts.ts";
 import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
+import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import { describeSpace } from "../backups.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
 import { refuseRevivedHosts } from "./later-runs.ts";
@@ -33,6 +33,7 @@ export function refuseRecovery(survey: RecoverySurvey, scope: RecoveryScope): Re
   const groups = [
     refuseUnknownNames,
     refuseWithQuorum,
+    refuseUnknownPeers,
     refuseUnfenced,
     refuseMixedClusters,
     refuseSource,
@@ -78,6 +79,21 @@ function* refuseWithQuorum({ world }: RecoverySurvey, { record, buildFrom }: Rec
       "To take the whole cluster back to a backup, use --from with --roll-back.",
     ],
   });
+}
+
+/** While no member answers, only etcd.conf shows a member that is not declared, and that may still be running. */
+function* refuseUnknownPeers({ world }: RecoverySurvey, { record }: RecoveryScope) {
+  if (Object.values(survivingMembers(world)).some(({ etcd }) => etcd?.members.length)) return;
+  for (const name of record.members)
+    try {
+      const facts = requireMasterFacts(world, name);
+      withRefusalContext(`${name}: ${masterPaths.etcdConf}`, () =>
+        parseInitialCluster(facts.files.etcdConf?.text ?? "", etcdConfReader(facts)),
+      );
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      yield error;
+    }
 }
 
 function* refuseUnfenced(survey: RecoverySurvey, { record: { request } }: RecoveryScope) {

@@ -141,6 +141,9 @@ export const runsEtcd = (facts: MasterFacts): boolean =>
   facts.pods.includes(etcdPod.manifest) ||
   facts.listeners.some(({ port }) => port === etcdPod.port);
 
+export const seesLeader = ({ etcd }: MasterFacts): boolean =>
+  etcd?.healthy === true || (etcd?.status?.leaderId ?? "0") !== "0";
+
 /** Checks the controllers' manifest and port, which even non-leaders open. */
 export const hasRunningControllers = ({ listeners, pods }: MasterFacts): boolean =>
   pods.includes(controllersPod.manifest) && listeners.some(({ port }) => port === controllersPod.port);

@@ -29,6 +29,13 @@ export interface StepProgress {
   readonly postponed: Map<string, string>;
 }
 
+export const newStepProgress = (): StepProgress => ({
+  startTimes: new Map(),
+  doneSteps: new Set(),
+  records: [],
+  postponed: new Map(),
+});
+
 export interface PlannedSteps {
   readonly resource: string;
   readonly steps: readonly Step[];

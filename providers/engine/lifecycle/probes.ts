@@ -31,7 +31,7 @@ import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import type { MachineIdentity } from "../../formats/machines.ts";
 import type { Settings } from "../../formats/settings.ts";
-import type { SnapshotSet, VerifiedSnapshotSet } from "../../formats/snapshot-sets.ts";
+import type { SnapshotSets, VerifiedSnapshotSet } from "../../formats/snapshot-sets.ts";
 import type { RemoteHost, ScriptRunner } from "../../remote/host/host.ts";
 import type { KnownHosts, ReturningMaster } from "../model/change-hosts.ts";
 import type { LocalFacts } from "../model/world.ts";
@@ -127,7 +127,7 @@ export interface LocalProbes {
   /** Reads the log of earlier runs in `folder`, to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
   /** Lists the sets that have an etcd snapshot, newest first. */
-  snapshotSets(folder: string): Promise<SnapshotSet[]>;
+  snapshotSets(folder: string): Promise<SnapshotSets>;
   /** @throws Refusal if the set cannot be restored */
   verifySnapshotSet(context: ProbeContext, name: string): Promise<VerifiedSnapshotSet>;
   archiveState(file: LocalBackup): Promise<ArchiveState>;

@@ -11,7 +11,7 @@ import { renderFailure } from "../pages/error-page.ts";
 import { pluralize } from "../pages/layout.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { type FreshPlan, applyPlanWithReadBack } from "./apply-read-back.ts";
-import { type PlannedSteps, type StepProgress, describeClusterAfterFailure, isSkipped } from "./apply-steps.ts";
+import { describeClusterAfterFailure, isSkipped, newStepProgress, type PlannedSteps } from "./apply-steps.ts";
 import { refuseSkippedResources } from "./approval.ts";
 import { Interrupted } from "./interruption.ts";
 import {
@@ -39,7 +39,7 @@ export class ResourceUpdate {
   /** Includes masters whose return has finished, because a killed run may have left their retirement record here. */
   readonly #returned: readonly string[];
   readonly #record: StoredWork["record"];
-  readonly #progress: StepProgress = { startTimes: new Map(), doneSteps: new Set(), records: [], postponed: new Map() };
+  readonly #progress = newStepProgress();
   #steps: readonly Step[] = [];
   /** The position of the running step, such as `2/3 `, which is put before progress messages. */
   #position = "";

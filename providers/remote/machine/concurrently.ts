@@ -58,7 +58,7 @@ export function createLimiter(concurrency: number): <T>(work: () => Promise<T>) 
   };
 }
 
-function combinedError(failures: readonly unknown[]): unknown {
+export function combinedError(failures: readonly unknown[]): unknown {
   if (failures.length === 1) return failures[0];
   return new AggregateError(failures, failures.map(messageOf).join("\n"));
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
-import { applyPlannedSteps } from "../../../providers/engine/lifecycle/apply-steps.ts";
+import { applyPlannedSteps, newStepProgress } from "../../../providers/engine/lifecycle/apply-steps.ts";
 import { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
 import { everyRole, forRoles } from "../../../providers/engine/model/nodes.ts";
@@ -91,7 +91,7 @@ class FakeNodes {
     return applyPlannedSteps(
       { session, change, sharedFacts: noSharedFacts, log: nothing },
       { resource: "NodeDrain", steps, refused: nothing, begin: nothing, note: nothing },
-      { startTimes: new Map(), doneSteps: new Set(), records: [], postponed: new Map() },
+      newStepProgress(),
     );
   }
 }

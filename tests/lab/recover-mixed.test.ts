@@ -4,6 +4,7 @@ import { before, test } from "node:test";
 import { qualifiedName } from "../../lab/cluster.ts";
 import { runInHost } from "../../lab/hosts.ts";
 import { resetLab } from "../../lab/lab.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import {
   assertHealthyMembers,
   awaitLostQuorum,
@@ -44,6 +45,19 @@ test("a healthy cluster is rolled back after a new backup, and `up` accepts its 
   assert.doesNotMatch(up.output, /member-changed/);
 });
 
+test("the data from before the roll-back comes back as the manual describes", async () => {
+  const [manifest, disabled] = [masterPaths.pods, masterPaths.disabled].map((folder) => `${folder}/etcd.yaml`);
+  const onMembers = (pod: string, service = pod) =>
+    Promise.all([runInHost("master-0", pod), runInHost("master-1", pod), runInHost("etcd-2", service)]);
+  await onMembers(`mv ${manifest} ${disabled}`, "systemctl stop etcd");
+  await onMembers("cd /var/lib/etcd && flock -w 120 member/snap/db mv member member.undone");
+  await runInHost("master-0", "cd /var/lib/etcd && mv member.before-recovery-* member");
+  await onMembers(`mv ${disabled} ${manifest}`, "systemctl --no-block start etcd");
+  await mustRecover(stack, "--from-member", qualifiedName("master-0"));
+  await assertHealthyMembers("master-0", "master-1", "etcd-2");
+  assert.deepEqual(await markersOn("master-2"), ["saved", "too-late"]);
+});
+
 test("the dedicated host is the source, and is forced again when the second member never starts", async () => {
   await createMarker("master-2", "written");
   await runInHost("master-1", "echo ETCD_HEARTBEAT_INTERVAL=never >>/etc/etcd/etcd.conf; kill -9 $(pidof etcd)");
@@ -54,5 +68,5 @@ test("the dedicated host is the source, and is forced again when the second memb
   for (const kind of ["stop-etcd-service", "backup", "add-member"]) await killRecovery(stack, `${kind}:in`, approved);
   await mustRecover(stack, ...request, "--leave-out", qualifiedName("master-1"));
   await assertHealthyMembers("etcd-2");
-  assert.deepEqual(await markersOn("master-1"), ["saved", "written"]);
+  assert.deepEqual(await markersOn("master-1"), ["saved", "too-late", "written"]);
 });

@@ -245,7 +245,10 @@ function parseRecovery(parts: Sections): Pick<MasterFacts, "recovery"> {
   const file = parts.file("recovery", masterPaths.recovery);
   const recovery = file && parseRecoveryRecord(file.text);
   if (file && !recovery)
-    parts.reject(file.path, "it is from a newer release, or is damaged. Upgrade, or copy it from another master");
+    parts.reject(
+      file.path,
+      "it is from a newer release, or is damaged. Upgrade, or copy it from another master. If none has an intact copy, rename it",
+    );
   return recovery ? { recovery } : {};
 }
 

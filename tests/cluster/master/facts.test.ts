@@ -565,3 +565,8 @@ it("reads the finished operations, even after an editor has changed the line end
   for (const finished of ["a\nb+follow-up\n", "a\r\nb+follow-up\r\n", "a \n \nb+follow-up"])
     assert.deepEqual(parseMasterFacts(probeOutput({ ...masterParts(0, 4), finished })).finished, ["a", "b+follow-up"]);
 });
+
+it("a damaged recovery record fails the query until it is renamed, because the last master has no other copy", () => {
+  assert.throws(() => factsWith({ recovery: "{" }), /recovery\.json.*If none has an intact copy, rename it/);
+  assert.equal(factsWith({ recovery: { state: "absent" } }).recovery, undefined);
+});

@@ -44,6 +44,6 @@ export const hostScriptTests = (): string[] =>
   testFilesOf("quick").filter((path) => !withoutHostScripts.test(path) && runsScripts(path));
 
 /** The stories that `npm run test:lab` runs without arguments. */
-export const mainStories = ["decommission", "drill", "nodes", "sick-master"].map((name) => `tests/lab/${name}.test.ts`);
+export const mainStories = ["decommission", "drill"].map((name) => `tests/lab/${name}.test.ts`);
 
 export const storyName = (path: string): string => basename(path, ".test.ts");

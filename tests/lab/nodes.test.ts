@@ -18,7 +18,7 @@ import {
   wantedRouterReplicas,
 } from "./nodes.ts";
 import { apiProcessesOn } from "./returns.ts";
-import { type PulumiRun, TestStack, assertSucceeded, onlyWithAll, runScriptOn } from "./stack.ts";
+import { type PulumiRun, TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
 const leaving = ["infra-1", "node-0", "node-1"];
 const threeMasters = ["master-0", "master-1", "master-2"];
@@ -121,7 +121,7 @@ test("two are drained while the third is blocked; later runs finish all three, a
   await assertNothingToDo(stack);
 });
 
-test("a pod that fits on no remaining node is reported", onlyWithAll, async () => {
+test("a pod that fits on no remaining node is reported", async () => {
   const config = readFileSync(stack.config, "utf8");
   for (const n of [3, 4, 5, 6, 7, 8, 9]) stack.drop(`node-${n}`);
   assert.match(
@@ -130,27 +130,23 @@ test("a pod that fits on no remaining node is reported", onlyWithAll, async () =
   );
 });
 
-test(
-  "a node and a master with a bare pod leave in one change, and the last two API servers restart",
-  onlyWithAll,
-  async () => {
-    const risks = ["below-three-masters", "even-members", "evict-bare-pods:master-2.example.com"];
-    const container = { name: "bare", image: "localhost/lab/pod:v1", imagePullPolicy: "Never" };
-    await requestLabApi("POST", "/api/v1/namespaces/demo/pods", {
-      metadata: { name: "bare" },
-      spec: { nodeName: qualifiedName("master-2"), terminationGracePeriodSeconds: 1, containers: [container] },
-    });
-    stack
-      .drop("node-8")
-      .drop("master-2")
-      .acknowledge(...risks);
-    await underRouteLoad(async () => {
-      const { plan } = await upAsPlanned(stack, [...threeMasters, "lb-0", "lb-1", "node-8"]);
-      assert.match(plan.title, /^Retire master-2\.example\.com .*\. Retire node node-8\.example\.com/);
-    });
-    const left = await labNodeNames();
-    assert.deepEqual([left.length, left.filter((name) => /^(?:master-2|node-8)\./.test(name))], [10, []]);
-    assert.match((await runScriptOn("master-0", "oc get pod bare -n demo")).output, /NotFound/);
-    await assertNothingToDo(stack);
-  },
-);
+test("a node and a master with a bare pod leave in one change, and the last two API servers restart", async () => {
+  const risks = ["below-three-masters", "even-members", "evict-bare-pods:master-2.example.com"];
+  const container = { name: "bare", image: "localhost/lab/pod:v1", imagePullPolicy: "Never" };
+  await requestLabApi("POST", "/api/v1/namespaces/demo/pods", {
+    metadata: { name: "bare" },
+    spec: { nodeName: qualifiedName("master-2"), terminationGracePeriodSeconds: 1, containers: [container] },
+  });
+  stack
+    .drop("node-8")
+    .drop("master-2")
+    .acknowledge(...risks);
+  await underRouteLoad(async () => {
+    const { plan } = await upAsPlanned(stack, [...threeMasters, "lb-0", "lb-1", "node-8"]);
+    assert.match(plan.title, /^Retire master-2\.example\.com .*\. Retire node node-8\.example\.com/);
+  });
+  const left = await labNodeNames();
+  assert.deepEqual([left.length, left.filter((name) => /^(?:master-2|node-8)\./.test(name))], [10, []]);
+  assert.match((await runScriptOn("master-0", "oc get pod bare -n demo")).output, /NotFound/);
+  await assertNothingToDo(stack);
+});

@@ -15,7 +15,7 @@ import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { assertCaHolders, caFilesOn } from "./authorities.ts";
 import { underClientLoad } from "./members.ts";
-import { TestStack, assertSucceeded, fingerprintOf, memberIdsByHost, memberIdsOn, onlyWithAll } from "./stack.ts";
+import { TestStack, assertSucceeded, fingerprintOf, memberIdsByHost, memberIdsOn } from "./stack.ts";
 
 const staying = ["master-1", "master-2", "master-3"];
 const brokenProgramsShell = String.raw`for p; do
@@ -28,7 +28,7 @@ before(async () => {
   assertSucceeded(await stack.up());
 });
 
-test("whichever program fails on a host, its facts are the same or unknown", onlyWithAll, async () => {
+test("whichever program fails on a host, its facts are the same or unknown", async () => {
   const programs =
     "awk cat curl cut date df du find getent grep head hostname ip ls ps readlink sed sha256sum socat sort ss stat systemctl tail timeout tr wc xargs".split(
       " ",

@@ -24,15 +24,17 @@ export interface EgressFacts {
   readonly projects: readonly EgressProject[];
 }
 
-/** Lists HostSubnets and NetNamespaces. Prints an empty list if the cluster does not have the OpenShift SDN API. */
+/**
+ * Lists HostSubnets and NetNamespaces. Prints an empty list if the cluster does not have the OpenShift SDN API. That is
+ * checked first, because `oc` repeats its whole discovery for an unknown type, which may time out on a busy master.
+ */
 export const egressProbe = (): string =>
   withFramedOutput(`${ocSetupShell}
-sdn() { answer=$(o get "$@" 2>&1); code=$?
-  if [ $code != 0 ]; then
-    groups=$(o get --raw /apis) || return
+sdn() {
+  if groups=$(o get --raw /apis 2>/dev/null); then
     case $groups in *'"network.openshift.io"'*) ;; *'"groups"'*) ${emptyListCommand}; return ;; esac
   fi
-  printf '%s\\n' "$answer"; return $code; }
+  o get "$@" 2>&1; }
 checked egress sdn hostsubnets,netnamespaces -o json`);
 
 const lenientAddressesSchema = listOrEmpty(z.string()).transform((addresses) =>

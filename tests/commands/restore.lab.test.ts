@@ -27,7 +27,7 @@ import type { ArchiveEntry } from "../../providers/formats/archive-entries.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
-import { type Sshd, startSshd, testUser } from "../remote/sshd.ts";
+import { type Sshd, startMaster, testUser } from "../remote/sshd.ts";
 import { unwrappedErrors } from "../support/environment.ts";
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), "restore-tool-")));
@@ -35,7 +35,7 @@ const at = (name: string) => join(top, name);
 const [archive, config, keptPath] = [at("master.tar.gz"), at("Pulumi.test.yaml"), at("live/kept")];
 let sshd: Sshd;
 before(async () => {
-  sshd = await startSshd();
+  sshd = await startMaster();
   mkdirSync(at("live"));
   writeFileSync(keptPath, "right\n", { mode: 0o640 });
   writeFileSync(at("live/other"), "right\n");

@@ -8,7 +8,7 @@ import { masterPaths } from "../providers/cluster/paths.ts";
 import { changeOf } from "../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../providers/engine/ledger/ledger.ts";
 import { applyPlannedSteps, newStepProgress } from "../providers/engine/lifecycle/apply-steps.ts";
-import { Session } from "../providers/engine/lifecycle/session.ts";
+import type { Session } from "../providers/engine/lifecycle/session.ts";
 import { stayingAs, stayingMasters } from "../providers/engine/model/change-hosts.ts";
 import { stayingEtcd } from "../providers/engine/model/members.ts";
 import type { Step } from "../providers/engine/model/step.ts";

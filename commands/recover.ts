@@ -2,7 +2,7 @@
 import { parseArgs } from "node:util";
 import { surveyCluster } from "../providers/actions/recovery/collect.ts";
 import { RefusedCheck } from "../providers/engine/lifecycle/check.ts";
-import { Session } from "../providers/engine/lifecycle/session.ts";
+import type { Session } from "../providers/engine/lifecycle/session.ts";
 import { renderRefusals } from "../providers/engine/pages/error-page.ts";
 import { renderSteps } from "../providers/engine/pages/steps.ts";
 import { parseBackupSetId } from "../providers/formats/backup-names.ts";

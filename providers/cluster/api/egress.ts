@@ -31,9 +31,8 @@ export interface EgressFacts {
 export const egressProbe = (): string =>
   withFramedOutput(`${ocSetupShell}
 sdn() {
-  if groups=$(o get --raw /apis 2>/dev/null); then
-    case $groups in *'"network.openshift.io"'*) ;; *'"groups"'*) ${emptyListCommand}; return ;; esac
-  fi
+  groups=$(o get --raw /apis) || return
+  case $groups in *'"network.openshift.io"'*) ;; *'"groups"'*) ${emptyListCommand}; return ;; esac
   o get "$@" 2>&1; }
 checked egress sdn hostsubnets,netnamespaces -o json`);
 

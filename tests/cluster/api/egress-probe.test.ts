@@ -16,5 +16,5 @@ it("a slow discovery makes the egress IPs unknown only if the cluster may have O
   };
   assert.deepEqual(await egressWith("apps"), { subnets: [], projects: [] });
   assert.match(JSON.stringify(await egressWith("network.openshift.io")), /unknown.*oc timed out/);
-  assert.match(JSON.stringify(await egressWith("apps", 1)), /unknown.*oc timed out/);
+  assert.match(JSON.stringify(await egressWith("apps", 124)), /unknown.*oc timed out/);
 });

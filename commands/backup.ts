@@ -1,163 +1,130 @@
-/** The `backup` command takes a new backup set of the declared hosts. It needs neither pulumi nor its state. */
+/** The `backup` command takes a new set and uploads it. It needs neither pulumi nor its state. */
 import { parseArgs } from "node:util";
-import { hostsInService } from "../providers/backup/in-service.ts";
-import { memberDataBackupStep, planBackups } from "../providers/backup/plan.ts";
-import { pruneStep } from "../providers/backup/retention.ts";
-import { probeMaster } from "../providers/cluster/master/collect.ts";
-import { masterPaths } from "../providers/cluster/paths.ts";
-import { changeOf } from "../providers/engine/ledger/change.ts";
-import { emptyLedger } from "../providers/engine/ledger/ledger.ts";
-import { applyPlannedSteps, newStepProgress } from "../providers/engine/lifecycle/apply-steps.ts";
+import { defaultMaxAgeHours } from "../providers/backup/collect-status.ts";
+import { uploadBackups, type UploadResult } from "../providers/backup/off-site/apply-upload.ts";
+import { isCompleteSet, type ListedBackup } from "../providers/backup/sets.ts";
+import { storedBackups } from "../providers/backup/store/stored-sets.ts";
 import type { Session } from "../providers/engine/lifecycle/session.ts";
-import { stayingAs, stayingMasters } from "../providers/engine/model/change-hosts.ts";
-import { stayingEtcd } from "../providers/engine/model/members.ts";
-import type { Step } from "../providers/engine/model/step.ts";
-import type { Change, World } from "../providers/engine/model/world.ts";
 import { pluralize } from "../providers/engine/pages/layout.ts";
-import { ifReachable } from "../providers/formats/facts.ts";
-import { ExplainedError, messageOf } from "../providers/formats/text/explained-error.ts";
-import { cliCommand } from "../providers/formats/text/own-command.ts";
+import { ownValue } from "../providers/formats/collections.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
+import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
-import { planSnapshot } from "../providers/resources/etcd-snapshot/plan.ts";
-import { etcdSnapshot } from "../providers/resources/etcd-snapshot/resource.ts";
-import { masterBackup } from "../providers/resources/master-backup/resource.ts";
 import { showProgress, withProgress } from "../tools/progress.ts";
-import { type HostToSave, parseHostToSave, saveHost } from "./backup-host.ts";
-import { stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
+import { backUpCluster } from "./backup/cluster.ts";
+import { parseHostToSave, saveHost, settingsForHost, type HostToSave } from "./backup/host.ts";
+import { ensureRemoteId } from "./backup/remote-id.ts";
+import { backupFolderOf, checkSets, fetchSet, listSets, printJson, type SetsOptions } from "./backup/sets.ts";
+import { flagOption, pathOption, stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
 import { inSession } from "./own-session.ts";
-import { type StackOptions, openStack } from "./stack-settings.ts";
+import { openStack } from "./stack-settings.ts";
 
-export const backupCommandOptions = (args: readonly string[]): StackOptions & { host: HostToSave | undefined } =>
+interface BackupOptions extends SetsOptions {
+  readonly run: (options: BackupOptions) => Promise<number>;
+  readonly host: HostToSave | undefined;
+}
+
+const subcommands: Readonly<Record<string, { run: BackupOptions["run"]; accepts: readonly string[] }>> = {
+  "": { run: createBackup, accepts: ["host", "login", "json"] },
+  list: { run: listSets, accepts: ["json"] },
+  check: { run: checkSets, accepts: ["max-age", "quick", "json"] },
+  fetch: { run: fetchSet, accepts: ["identity"] },
+};
+
+function parseAge(text: string): number {
+  const [, count, unit] = /^([1-9]\d{0,5})([mhd])$/.exec(text) ?? [];
+  if (count === undefined)
+    throw new Error(`The value of --max-age must look like 90m, 26h or 8d, but is "${escapeControls(text)}".`);
+  return Number(count) * (unit === "m" ? 60 : unit === "h" ? 3600 : 86_400);
+}
+
+export const backupCommandOptions = (args: readonly string[]): BackupOptions =>
   withUsage("backup", () => {
-    const { values } = parseArgs({
+    const own = {
+      host: textOption,
+      login: textOption,
+      identity: textOption,
+      "max-age": textOption,
+      json: flagOption,
+      quick: flagOption,
+    };
+    const { values, positionals, tokens } = parseArgs({
       args: [...args],
-      options: { ...stackOptions, host: textOption, login: textOption },
+      options: { ...stackOptions, ...own },
+      allowPositionals: true,
+      tokens: true,
     });
-    return { ...stackOptionsOf(values), host: parseHostToSave(values) };
+    const [name = "", ...operands] = positionals;
+    const subcommand = ownValue(subcommands, name);
+    if (subcommand === undefined) throw new Error(`Unknown subcommand "${escapeControls(name)}".`);
+    if (operands.length !== (name === "fetch" ? 1 : 0))
+      throw new Error(
+        name === "fetch" ? "Specify one backup set." : `Unexpected argument "${escapeControls(operands[0] ?? "")}".`,
+      );
+    for (const token of tokens)
+      if (token.kind === "option" && token.name in own && !subcommand.accepts.includes(token.name))
+        throw new Error(`The option --${token.name} does not apply to \`${`backup ${name}`.trim()}\`.`);
+    return {
+      ...stackOptionsOf(values),
+      run: subcommand.run,
+      host: parseHostToSave(values),
+      json: values.json,
+      quick: values.quick,
+      maxAgeSeconds: parseAge(values["max-age"] ?? `${defaultMaxAgeHours}h`),
+      set: operands[0],
+      identity: pathOption(values.identity),
+    };
   });
 
 export async function backupCommand(args: readonly string[]): Promise<number> {
   const options = backupCommandOptions(args);
-  const settings = await openStack(options);
-  if (options.host !== undefined) {
-    const { host, quiet } = options;
-    const save = () => saveHost(settings, host);
-    const report = await (quiet ? save() : withProgress(`saving the files of ${host.name}`, save));
-    if (!quiet) console.log(report);
-    return 0;
-  }
-  return inSession(settings, "backup", (session) => backUpCluster(session, options));
+  return options.run(options);
 }
 
-async function backUpCluster(session: Session, options: StackOptions): Promise<number> {
-  const unread = acceptUnknownFacts(session);
+async function createBackup(options: BackupOptions): Promise<number> {
+  const { host, quiet, json } = options;
+  const log = quiet ? () => undefined : showProgress;
+  const print = (text: string): void => (quiet || json ? undefined : console.log(text));
+  const errors: unknown[] = [];
+  let [set, files]: [string, ListedBackup[]] = ["", []];
+  let offSite: UploadResult | undefined;
   try {
-    const { set } = session;
-    const { done, troubles, isOnHosts } = await (options.quiet
-      ? takeBackupSet(session, () => undefined)
-      : withProgress(`creating backup set ${set}`, () => takeBackupSet(session, showProgress)));
-    if (troubles.length > 0)
-      throw new ExplainedError({
-        summary: "The backup finished with errors.",
-        details: [
-          ...troubles,
-          `Despite these errors, backup set ${set} in ${session.archive} contains ${describeBackups(done)}.`,
-        ],
-        fix: `Fix these errors, then run \`${cliCommand("backup")}\` again.`,
-      });
-    if (!options.quiet)
-      console.log(
-        `Created and verified backup set ${set}. It is stored ${isOnHosts ? "on the hosts and " : ""}in ${session.archive}.\nThe set contains ${describeBackups(done)}.`,
-      );
-    return 0;
-  } finally {
-    for (const warning of unread) console.error(warning);
-  }
-}
-
-/** A host whose systemd fails, for example, needs its backup most. Returns the warnings, which grow with each query. */
-export function acceptUnknownFacts(session: Pick<Session, "replaceProbes">): ReadonlySet<string> {
-  const warnings = new Set<string>();
-  session.replaceProbes({
-    master: (host, directory) =>
-      probeMaster(host, directory, (reason) => warnings.add(`Warning: ${host.name}: ${reason}`)),
-  });
-  return warnings;
-}
-
-/** Backs up the masters and etcd concurrently. If one of the two fails, the other still completes. */
-async function takeBackupSet(
-  session: Session,
-  log: (text: string) => void,
-): Promise<{ done: Step[]; troubles: string[]; isOnHosts: boolean }> {
-  await session.encryption();
-  const first = await collectDeclaredHosts(session);
-  if (stayingMasters(first.change).length === 0)
-    throw new Refusal("no-host-reachable", {
-      summary: "No master is available, so nothing was backed up.",
-      details: first.missed,
-      fix: `Fix these errors, then run \`${cliCommand("backup")}\` again.`,
+    const settings = await openStack(options);
+    const take = (session: Session): Promise<string> => {
+      set = session.set;
+      const work = () => (host ? saveHost(session, settings, host) : backUpCluster(session, log));
+      return quiet
+        ? work()
+        : withProgress(host ? `saving the files of ${host.name}` : `creating backup set ${set}`, work);
+    };
+    await inSession(host ? settingsForHost(settings, host) : settings, "backup", take).then(print, (error: unknown) => {
+      if (error instanceof Refusal && error.code !== "no-host-reachable") throw error;
+      // The older sets matter most when no new one can be taken, so the upload still runs.
+      errors.push(error);
     });
-  await session.requirePermission(first.change);
-  // Collect the facts again, because another run may have finished while this one was acquiring the lock.
-  const { world, change, declared, missed } = await collectDeclaredHosts(session);
-  const progress = newStepProgress();
-  const context = { session, sharedFacts: session.sharedFacts, log: () => undefined };
-  const note = (step: Step, took: string): void =>
-    log(`${step.host}: ${progressByKind[backupKindOf(step)] ?? step.title} (${took})`);
-  const runSteps = async (resource: string, plan: () => Step[], hosts = change): Promise<string[]> => {
-    try {
-      const planned = { resource, steps: plan(), refused: () => undefined, begin: () => undefined, note };
-      await applyPlannedSteps({ ...context, change: hosts }, planned, progress);
-      session.record.ended(resource, resource === masterBackup.type ? missed[0] : undefined);
-      return [];
-    } catch (error) {
-      session.record.ended(resource, error);
-      return [messageOf(error)];
-    }
-  };
-  const failures = await Promise.all([
-    runSteps(masterBackup.type, () => planBackups(world, change)),
-    runSteps(etcdSnapshot.type, () => planSnapshot(world, change)),
-  ]);
-  // Without a quorum there is no snapshot, and the members' disks have the only current data.
-  if (stayingEtcd(world, change) === undefined)
-    for (const host of Object.keys(stayingAs(declared, "etcd")))
-      if (ifReachable(world.hosts[host])?.etcdData)
-        failures.push(await runSteps(etcdSnapshot.type, () => [memberDataBackupStep(host, world)], declared));
-  failures.push(await runSteps("retention", () => [pruneStep(session.settings.backup)]));
-  const isOnHosts = progress.records.every(({ record }) => !("noHostCopy" in record));
-  return { done: [...progress.doneSteps], isOnHosts, troubles: [...new Set([...missed, ...failures.flat()])] };
-}
-
-async function collectDeclaredHosts(
-  session: Session,
-): Promise<{ world: World; change: Change; declared: Change; missed: string[] }> {
-  const { world, change } = await session.collectFacts(changeOf(emptyLedger, session.settings));
-  return { world, declared: change, ...hostsInService(world, change) };
-}
-
-const backupKindOf = (step: Step): string => (step.do === "backup" ? step.what : step.do);
-
-const progressByKind: Readonly<Record<string, string>> = {
-  master: "backed up the master's files",
-  "etcd-config": "backed up /etc/etcd",
-  "etcd-data": "copied the etcd member's data",
-  snapshot: "took an etcd snapshot",
-  drill: "started etcd and the API server from the backup, as an isolated test",
-  prune: "checked for old backup sets to delete",
-};
-
-function describeBackups(done: readonly Step[]): string {
-  const count = (what: string): number => done.filter((step) => backupKindOf(step) === what).length;
-  const snapshot = count("snapshot") === 0 ? "no etcd snapshot" : "an etcd snapshot";
-  const data =
-    count("etcd-data") === 0
-      ? ""
-      : `. This machine also has the data and ${masterPaths.etcdFolder} of ${pluralize(count("etcd-data"), "member")}. To bring etcd back, run \`${cliCommand("recover")}\``;
-  const drill =
-    count("drill") === 0
-      ? ""
-      : ". In an isolated test on this machine, etcd and the API server started from this backup";
-  return `the files of ${pluralize(count("master"), "master")}, the configuration of ${pluralize(count("etcd-config"), "etcd member")} and ${snapshot}${data}${drill}`;
+    files = (await storedBackups(backupFolderOf(settings).archive)).filter((file) => file.set === set);
+    // The lock on the masters is free again, so a slow upload blocks no `up`.
+    offSite = await uploadBackups({
+      ...backupFolderOf(ensureRemoteId(settings, options, console.error)),
+      current: set,
+      log,
+      warn: (text) => console.error(`Warning: ${text}`),
+    });
+    if (offSite?.uploaded.length)
+      print(`Uploaded ${pluralize(offSite.uploaded.length, "set")} to ${offSite.location}, and verified the upload.`);
+    if (offSite?.deleted.length) print(`Deleted these old off-site sets: ${offSite.deleted.join(", ")}.`);
+  } catch (error) {
+    errors.push(error);
+  }
+  if (json)
+    printJson({
+      ok: errors.length === 0,
+      set: set || undefined,
+      complete: isCompleteSet({ files }),
+      files,
+      offSite,
+      errors: errors.map(messageOf),
+    });
+  if (errors.length > 0) throw errors.length === 1 ? errors[0] : new AggregateError(errors);
+  return 0;
 }

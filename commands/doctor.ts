@@ -1,6 +1,7 @@
 /** The read-only `doctor` command checks that the masters are healthy and consistent, and could be retired now. */
 import { parseArgs } from "node:util";
 import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
+import { backupProblemsOf, checkBackupSets, defaultMaxAgeHours } from "../providers/backup/collect-status.ts";
 import { lastDrillsIn } from "../providers/backup/drill/collect-last-drills.ts";
 import { lastCompleteBackups } from "../providers/backup/store/stored-sets.ts";
 import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";
@@ -101,6 +102,11 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
   const masters = retirements.map((each) => checkRetirement(each.name, each.world, each.change, secondsOf));
   const made = new Date(session.driver.clock.now());
   const backups = await lastCompleteBackups(session.archive, names, made.getTime());
+  const backupCheck = await checkBackupSets(session, {
+    maxAgeSeconds: defaultMaxAgeHours * 3600,
+    now: made.getTime(),
+    quick: true,
+  });
   return {
     format: 1,
     made: made.toISOString(),
@@ -109,6 +115,7 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
     hosts: hostStates(world, change, backups),
     masters,
     ...driftAndCertificates(profiles, certificates, made),
+    backupProblems: backupProblemsOf(backupCheck),
     drills: await lastDrillsIn(session.archive),
   };
 }

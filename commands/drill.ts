@@ -2,7 +2,9 @@
 import { parseArgs } from "node:util";
 import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { type DrillOutcome, drillBackups } from "../providers/backup/drill/apply-drill.ts";
-import { type DrillReport, notTriedReport } from "../providers/backup/drill/report.ts";
+import { drillSummaryOf, notTriedReport, type DrillReport } from "../providers/backup/drill/report.ts";
+import { markDrilled } from "../providers/backup/off-site/apply-upload.ts";
+import { tryOffSite, withNewestUsable } from "../providers/backup/off-site/collect.ts";
 import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { withRole } from "../providers/formats/roles.ts";
@@ -88,8 +90,11 @@ async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
   const session = new Session(retirementChain, settings, sshDriver);
   const hosts = (role: "master" | "etcd"): RemoteHost[] =>
     Object.entries(withRole(declaredHosts(settings), role)).map(([name, address]) => session.host(name, address));
+  const warn = (text: string): void => session.pages.log.warn(text);
   try {
-    return await drillBackups({
+    const { store, failure } = await tryOffSite(session);
+    const outcome = await drillBackups({
+      offSite: store,
       archive: session.archive,
       set: options.set,
       master: options.master,
@@ -97,8 +102,16 @@ async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
       decryption: decryptionOptionsFor(options.identity ?? settings.backup.identity),
       hosts: { master: hosts("master"), etcd: hosts("etcd") },
       log: options.quiet ? () => undefined : showProgress,
-      warn: (text) => session.pages.log.warn(text),
+      warn,
     });
+    if (failure && outcome.code === "no-backup") throw await withNewestUsable(failure, session.archive);
+    if (failure) warn(`Only the sets on this machine were considered. ${failure.message}`);
+    if (store && outcome.report.result === "passed")
+      await session
+        .encryption()
+        .then((keys) => keys && markDrilled(store, drillSummaryOf(outcome.report), keys))
+        .catch((error: unknown) => warn(`The next backup records this drill off-site. ${messageOf(error)}`));
+    return outcome;
   } finally {
     await session.close();
   }

@@ -249,20 +249,28 @@ const ownCommandHelp = {
     manual: "docs/how-to/work-in-a-team.md#the-audit-record",
   },
   backup: {
-    what: "Back up the masters and etcd",
+    what: "Back up the masters and etcd, or list and check the backups",
     description: [
-      "Creates and verifies a new backup set, on the hosts and on this machine. Old sets are deleted according to `backup.keep`. The cluster is not changed.",
+      "Creates and verifies a new backup set, on the hosts and on this machine. Old sets are deleted according to `backup.keep`. With `backup.remote`, it then uploads every set that the remote lacks. The cluster is not changed.",
+      "The subcommands take no backup, and connect to no host of the cluster.",
     ],
-    usage: `[--host <name>=<address> [--login <json>]]\n    ${stackUsage}`,
+    usage: `[--host <name>=<address> [--login <json>]\n    | list | check [--max-age <age>] [--quick]\n    | fetch <set> [--identity <file>]] [--json]\n    ${stackUsage}`,
     options: {
+      list: "Show each set, on this machine and off-site.",
+      check: "Verify the newest set, on this machine and off-site, and print one line for monitoring.",
+      "fetch <set>": "Download the intact files of an off-site set to `backup.archive`, and print their paths.",
       "--host <name>=<address>":
         "Save only the readable files of this master or etcd host, with its CAs, on this machine. The host need not be in the configuration. No old backup is deleted.",
       "--login <json>": `The SSH settings of that host's deleted entry, such as '{"user":"admin","port":2222}'.`,
+      "--max-age <age>": "The greatest age that `check` accepts, such as 90m or 8d. Defaults to 26h.",
+      "--quick": "Make `check` compare only the names and sizes of the off-site objects, without downloading them.",
+      "--identity <file>": "The private key for `fetch`. Defaults to `backup.identity`.",
+      "--json": "Print JSON instead of text, even after a failure. Not for `fetch`.",
       ...stackHelp("Print only errors."),
     },
     exitStatus: {
-      0: "All configured masters and etcd were backed up, or all files of the host given with --host.",
-      1: "A step failed, or a host was not backed up. Everything that could be backed up is in the new set.",
+      0: "All configured masters and etcd were backed up, or all files of the host given with --host. A subcommand found no problem.",
+      1: "A step or the upload failed, or a host was not backed up. Everything that could be backed up is in the new set. A subcommand failed, or found a problem.",
     },
     example: "--stack prod --quiet",
     manual: "docs/how-to/back-up-and-test-backups.md",
@@ -298,7 +306,8 @@ const ownCommandHelp = {
     usage: `--host <host> --from <archive>\n    [--files <path>…] [--list] [--yes] [--skip-links] [--other-machine]\n    [--address <address>] [--sha256 <hash>]\n    ${stackUsage}`,
     options: {
       "--host <host>": "The master or etcd host on which to restore the files. Required.",
-      "--from <archive>": "The backup archive on this machine. Required.",
+      "--from <archive>":
+        "The path of a backup archive, or the name of a set. An archive that is only off-site is fetched. Required.",
       "--files <path>…": "Restore only these files and folders. Use absolute paths.",
       "--list": "Show the differences without restoring anything.",
       ...yesHelp,

@@ -1,7 +1,10 @@
 /** The `restore` command restores a master's files from a backup. It lists them first, and prompts on a terminal. */
 import { randomBytes } from "node:crypto";
-import { resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { basename, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { fetchFiles } from "../providers/backup/off-site/apply-fetch.ts";
+import { tryOffSite, withNewestUsable } from "../providers/backup/off-site/collect.ts";
 import { type VerifiedBackup, probeFiles, readBackup, restoreFiles } from "../providers/backup/restore/apply.ts";
 import {
   type FileDifference,
@@ -10,7 +13,9 @@ import {
   formatFileDiff,
   restoreFileNames,
 } from "../providers/backup/restore/compare.ts";
+import type { ListedBackup } from "../providers/backup/sets.ts";
 import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
+import { isIntactLocally, storedBackups } from "../providers/backup/store/stored-sets.ts";
 import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
 import { pluralize } from "../providers/engine/pages/layout.ts";
 import { backupLocation, isIncompleteArchive } from "../providers/formats/backup-names.ts";
@@ -20,7 +25,9 @@ import {
   isSameMachine,
   machineOf,
 } from "../providers/formats/machines.ts";
+import { setNamePattern } from "../providers/formats/recovery-record.ts";
 import { type Settings, hostLoginSettings } from "../providers/formats/settings.ts";
+import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
@@ -29,6 +36,7 @@ import { expandHome } from "../providers/remote/machine/home.ts";
 import { RunRecord } from "../providers/remote/record/run-record.ts";
 import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 import { withProgress } from "../tools/progress.ts";
+import { backupFolderOf } from "./backup/sets.ts";
 import {
   flagOption,
   pathOption,
@@ -64,7 +72,7 @@ export const restoreOptions = (args: readonly string[]): RestoreOptions =>
     if (positionals.length > 0 && values.files.length === 0)
       throw new Error(`Unexpected argument "${positionals[0] ?? ""}". To select files, list them after --files.`);
     const { host, address, sha256 } = values;
-    const from = pathOption(values.from);
+    const from = setNamePattern.test(values.from ?? "") ? values.from : pathOption(values.from);
     if (host === undefined || from === undefined) throw new Error("The options --host and --from are required.");
     if (sha256 !== undefined && !/^[0-9a-f]{64}$/.test(sha256))
       throw new Error("The value of --sha256 must be 64 lower-case hexadecimal digits.");
@@ -82,14 +90,45 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
       summary: `${options.host} is not a master or etcd host in the stack configuration.`,
       fix: "Check the value of --host, or pass the host's address with --address.",
     });
+  const from = await locateArchive(settings, options);
   const connections = new ConnectionPool(settings.ssh);
   try {
     const host = connections.host({ name: options.host, address, logIn: hostLoginSettings(settings, options.host) });
-    return await restoreOnHost(connections, host, settings, options);
+    return await restoreOnHost(connections, host, settings, { ...options, from });
   } finally {
     await connections.flushJournals();
     await connections.close();
   }
+}
+
+/** Finds the host's archive in a set, and fetches an archive that is only off-site. */
+async function locateArchive(settings: Settings, { from, host }: RestoreOptions): Promise<string> {
+  const isSet = setNamePattern.test(from);
+  if (!isSet && (existsSync(from) || settings.backup.remote === undefined)) return from;
+  const folder = backupFolderOf(settings);
+  const kinds = host in settings.masters ? ["master"] : ["master", "etcd-config"];
+  const find = <T extends ListedBackup>(files: readonly T[]): T | undefined =>
+    isSet
+      ? kinds.flatMap((kind) =>
+          files.filter((file) => file.set === from && file.host === host && file.kind === kind),
+        )[0]
+      : files.find(({ archive }) => basename(archive) === basename(from));
+  const local = find(await storedBackups(folder.archive));
+  if (local && (await isIntactLocally({ files: [local] }))) return local.archive;
+  const { store, failure } = await tryOffSite(folder);
+  if (failure) throw await withNewestUsable(failure, folder.archive);
+  const file = find(store?.sets.flatMap(({ files }) => files) ?? []);
+  if (store === undefined || file === undefined)
+    throw new Refusal("no-backup", {
+      summary: isSet
+        ? `Backup set ${from} has no intact archive of ${host}.`
+        : `${from} exists neither on this machine nor off-site.`,
+      fix: `Choose a set from \`${cliCommand("backup", "list")}\`.`,
+    });
+  await withProgress(`fetching ${basename(file.archive)}`, () =>
+    fetchFiles(store, [file], decryptionOptionsFor(settings.backup.identity)),
+  );
+  return file.archive;
 }
 
 async function restoreOnHost(

@@ -143,6 +143,7 @@ const debianPackages = {
   curl: "curl",
   git: "git",
   socat: "socat",
+  rclone: "rclone",
   ss: "iproute2",
   "ssh-keygen": "openssh-client",
   "/usr/sbin/sshd": "openssh-server",

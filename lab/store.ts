@@ -1,5 +1,5 @@
-/** Runs a local S3-compatible store, like the one in which a team keeps the state of its stacks. */
-import { spawn } from "node:child_process";
+/** Runs a local S3-compatible store, like the one in which a team keeps its state and its off-site backups. */
+import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,9 +10,24 @@ import { freePort } from "./ports.ts";
 const bucket = "masters";
 const storeProgram = "versitygw";
 
+const appendPolicy = JSON.stringify({
+  Statement: [
+    {
+      Effect: "Allow",
+      Principal: "append",
+      Action: ["s3:ListBucket", "s3:GetObject", "s3:PutObject"],
+      Resource: [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`],
+    },
+  ],
+});
+
 export interface Store {
   /** The environment variables that make pulumi keep its state in this store. */
   readonly env: Readonly<Record<string, string>>;
+  /** The variables that define the rclone remote `store:`, and `append:`, whose user may not delete. */
+  readonly rcloneEnv: Readonly<Record<string, string>>;
+  /** The folder that has a file for each object of the bucket `masters`. */
+  readonly bucketFolder: string;
   stop(): Promise<void>;
 }
 
@@ -25,18 +40,64 @@ export async function startStore(): Promise<Store> {
     diskGiB: 2,
   });
   const folder = mkdtempSync(join(tmpdir(), "openshift-masters-store-"));
-  mkdirSync(join(folder, bucket));
+  const data = join(folder, "data");
+  mkdirSync(join(data, bucket), { recursive: true });
   const port = await freePort();
   const [id, secret] = [randomBytes(10).toString("hex"), randomBytes(20).toString("hex")];
-  const child = spawn(join(bin, storeProgram), ["--quiet", "--port", `127.0.0.1:${port}`, "posix", folder], {
-    env: { ...process.env, ROOT_ACCESS_KEY: id, ROOT_SECRET_KEY: secret },
-    stdio: ["ignore", "ignore", "inherit"],
-  });
+  const child = spawn(
+    join(bin, storeProgram),
+    ["--quiet", "--port", `127.0.0.1:${port}`, "--iam-dir", folder, "posix", data],
+    {
+      env: { ...process.env, ROOT_ACCESS_KEY: id, ROOT_SECRET_KEY: secret },
+      stdio: ["ignore", "ignore", "inherit"],
+    },
+  );
   const ended = new Promise<void>((resolve) => child.once("exit", () => resolve()));
   await waitForHttp(port, () => child.exitCode === null);
+  const url = `http://127.0.0.1:${port}`;
+  const admin = ["admin", "--access", id, "--secret", secret, "--endpoint-url", url];
+  execFileSync(join(bin, storeProgram), [
+    ...admin,
+    "create-user",
+    "--access",
+    "append",
+    "--secret",
+    secret,
+    "--role",
+    "user",
+  ]);
+  const signing = [
+    "--aws-sigv4",
+    "aws:amz:us-east-1:s3",
+    "--user",
+    `${id}:${secret}`,
+    "-H",
+    "x-amz-content-sha256: UNSIGNED-PAYLOAD",
+  ];
+  execFileSync("curl", [
+    "-fsS",
+    "--noproxy",
+    "*",
+    ...signing,
+    "-X",
+    "PUT",
+    "-d",
+    appendPolicy,
+    `${url}/${bucket}?policy=`,
+  ]);
+  const remote = (name: string, user: string): [string, string][] =>
+    Object.entries({
+      TYPE: "s3",
+      PROVIDER: "Other",
+      ENDPOINT: url,
+      ACCESS_KEY_ID: user,
+      SECRET_ACCESS_KEY: secret,
+    }).map(([key, value]) => [`RCLONE_CONFIG_${name}_${key}`, value]);
   return {
+    rcloneEnv: Object.fromEntries([...remote("STORE", id), ...remote("APPEND", "append")]),
+    bucketFolder: join(data, bucket),
     env: {
-      PULUMI_BACKEND_URL: `s3://${bucket}?endpoint=http://127.0.0.1:${port}&region=us-east-1&s3ForcePathStyle=true`,
+      PULUMI_BACKEND_URL: `s3://${bucket}?endpoint=${url}&region=us-east-1&s3ForcePathStyle=true`,
       AWS_ACCESS_KEY_ID: id,
       AWS_SECRET_ACCESS_KEY: secret,
       AWS_EC2_METADATA_DISABLED: "true",

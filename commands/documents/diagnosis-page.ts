@@ -3,6 +3,7 @@ import type { DrillSummary } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
 import { formatFault } from "../../providers/engine/model/check-result.ts";
 import {
+  alignColumns,
   daysBetween,
   formatUtcMinute,
   pageColumns,
@@ -139,6 +140,7 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
       (answer) => answer.against.filter((text) => diagnosis.urgent?.includes(text) !== true),
       (names) => `Problems to fix or accept before retiring ${names}`,
     ),
+    { title: `Backups need attention (run \`${cliCommand("backup")}\`)`, lines: diagnosis.backupProblems ?? [] },
     ...findingSections(diagnosis, diagnosis.made),
     { title: "What depends on the masters", lines: dependentLines(masters) },
     { title: "Last drill (test boot of a backup)", lines: drillLines(diagnosis) },
@@ -148,9 +150,7 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
 }
 
 export function diagnosisText(diagnosis: Diagnosis): string {
-  const rows = [[...columnTitles], ...rowsOf(diagnosis)];
-  const widths = columnTitles.map((_, at) => Math.max(...rows.map((row) => (row[at] ?? "").length)));
-  const table = rows.map((row) => `  ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ")}`.trimEnd());
+  const table = alignColumns([columnTitles, ...rowsOf(diagnosis)]).map((line) => `  ${line}`);
   const sections = sectionsOf(diagnosis).flatMap(({ title, lines, verbatim }) => [
     "",
     ...wrapText(`${title}:`, pageColumns),

@@ -74,6 +74,9 @@ export const diagnosisSchema = z
     hosts: z.array(hostSchema),
     masters: z.array(answerSchema),
     ...findingsSchema.shape,
+    backupProblems: textsSchema
+      .optional()
+      .describe("What `backup check --quick` reports: missing, old or damaged backups"),
     drills: lastDrillsSchema.optional().describe("The latest drills (test boots of a backup)"),
   })
   .describe("The result of `openshift-masters doctor`");

@@ -74,6 +74,7 @@ const describeSet = (set: SnapshotSet, { world }: RecoverySurvey, now: number): 
     `${set.name}: ${pluralize(Math.floor((now - Date.parse(set.takenAt)) / 3_600_000), "hour")} old`,
     `revision ${set.revision}`,
     ...(set.drill === undefined ? [] : [`${set.drill} its drill`]),
+    ...(set.offSite === undefined ? [] : [set.offSite === "damaged" ? "only off-site, and damaged" : "only off-site"]),
     ...(!isOwnSet(set, world)
       ? ["not known to be from this cluster"]
       : set.recovery === lastRecovery(world)?.id
@@ -132,8 +133,9 @@ export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: reado
     ),
     ...section(
       "Backup sets",
-      setLines.length === 0 ? ["none on this machine"] : truncateItems(setLines, 7, "see `backup.archive`"),
+      setLines.length === 0 ? ["none on this machine"] : truncateItems(setLines, 7, "see `backup list`"),
     ),
+    ...section("The off-site sets are unknown", survey.offSiteUnknown === undefined ? [] : [survey.offSiteUnknown]),
     ...section("Try this first", smallerRepairs(survey)),
     "",
     ...wrapText(advice?.join(" ") ?? withoutRequest, pageColumns),

@@ -2,9 +2,10 @@
 import { intactOrLaterArchive } from "../backup/apply-archive.ts";
 import { probeProfile } from "../backup/collect-compared-files.ts";
 import { collectCredentials } from "../backup/collect-credentials.ts";
-import { listSnapshotSets, verifySnapshotSet } from "../backup/collect-snapshot-sets.ts";
 import { findDrillProblem } from "../backup/drill/apply-drill.ts";
 import { collectNewMachine } from "../backup/new-machine/collect.ts";
+import { fetchArchivesIfNone } from "../backup/off-site/apply-fetch.ts";
+import { fetchSnapshotSet, snapshotSetsAnywhere } from "../backup/off-site/collect-recovery-sets.ts";
 import { findCaArchives } from "../backup/store/archived-ca.ts";
 import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
 import { hasSnapshotBetween, intactOrNewerSnapshot, verifiedArchiveKinds } from "../backup/store/stored-sets.ts";
@@ -103,8 +104,9 @@ const probes: Probes = {
   local: probeThisMachine,
   archivedCas: findCaArchives,
   verifiedBackups: verifiedArchiveKinds,
-  snapshotSets: listSnapshotSets,
-  verifySnapshotSet,
+  fetchArchives: fetchArchivesIfNone,
+  snapshotSets: snapshotSetsAnywhere,
+  verifySnapshotSet: fetchSnapshotSet,
   hasSnapshotBetween,
   wasLastRunInterrupted,
   archiveState,

@@ -35,7 +35,7 @@ import { noteBackupAfterHandOver } from "./in-service.ts";
 import { singleCopyNote } from "./plan.ts";
 import { laterSetName } from "./sets.ts";
 import { RawJson } from "./store/local-archive.ts";
-import { type ReceivedFile, formatMB, receiveFile } from "./store/receive.ts";
+import { type ReceivedFile, receiveFile } from "./store/receive.ts";
 import { findReplacement, storedFileSchema } from "./store/stored-sets.ts";
 import { readEntries } from "./store/tar-entries.ts";
 import {
@@ -46,6 +46,7 @@ import {
   storedCopyOf,
   verifyStreamed,
 } from "./store/verify-copy.ts";
+import { formatMB } from "./store/write-file.ts";
 
 /** A verified backup. */
 export interface BackupRecord extends LocalBackup {

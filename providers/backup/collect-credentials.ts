@@ -29,6 +29,7 @@ import { messageOf } from "../formats/text/explained-error.ts";
 import { sh } from "../formats/text/quote.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import { type RemoteHost, queryOrThrow } from "../remote/host/host.ts";
+import { fetchArchivesIfNone } from "./off-site/apply-fetch.ts";
 import { type VerifiedBackup, probeFiles, readBackup } from "./restore/apply.ts";
 import { type FileDifference, compareFiles } from "./restore/compare.ts";
 import { isGeneratedFile } from "./restore/validate.ts";
@@ -61,6 +62,7 @@ export async function collectCredentials(
   const host = session.host(name, address);
   const credentialTable = destroyableCredentials(name, session.settings.backup.directory);
   const folder = join(session.archive, name);
+  const notFetched = await fetchArchivesIfNone(session, name);
   // The master's hardware may have changed since its retirement, so the newest archive shows which clone it was.
   const archives = (await archivesOfMaster(folder))
     .filter((archive) => archive.machine.machineId === machine.machineId)
@@ -79,7 +81,7 @@ export async function collectCredentials(
     messageOf,
   );
   if (typeof missingPaths === "string") return failedCheck(missingPaths);
-  let problem = `No usable backup archive in ${folder} contains the missing files. Archives from an earlier installation of ${name} are not usable. If you keep archives elsewhere, copy the newest archive and its .json manifest to ${folder}.`;
+  let problem = `No usable backup archive in ${folder} contains the missing files. Archives from an earlier installation of ${name} are not usable. If you keep archives elsewhere, copy the newest archive and its .json manifest to ${folder}.${notFetched.map((text) => ` ${text}`).join("")}`;
   for (const { archive, listed } of archives) {
     const paths = listed.filter((path) => missingPaths.includes(path));
     if (paths.length === 0) break;

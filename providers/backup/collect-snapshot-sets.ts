@@ -1,13 +1,14 @@
-/** Lists the local backup sets that have an etcd snapshot, and verifies the one that a recovery will use. */
+/** Lists the backup sets that have an etcd snapshot, and verifies the one that a recovery will use. */
 import { z } from "zod";
 import { masterPaths } from "../cluster/paths.ts";
 import type { ProbeContext } from "../engine/lifecycle/probes.ts";
 import type { BackupKind } from "../formats/backup-names.ts";
+import { setNamePattern } from "../formats/recovery-record.ts";
 import type { SnapshotSet, SnapshotSets, VerifiedSnapshotSet } from "../formats/snapshot-sets.ts";
 import { Refusal } from "../formats/text/refusal.ts";
-import { lastDrillsIn } from "./drill/collect-last-drills.ts";
+import { drillsBySet } from "./drill/collect-last-drills.ts";
 import { openDrillFile, verifyDrillFile, type CheckedDrillFile } from "./drill/collect-set.ts";
-import { backupSetsOf, type ListedBackup } from "./sets.ts";
+import { backupSetsOf, type BackupSet, type ListedBackup } from "./sets.ts";
 import { readManifest } from "./store/local-archive.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
 import { storedBackups } from "./store/stored-sets.ts";
@@ -15,28 +16,38 @@ import { storedBackups } from "./store/stored-sets.ts";
 const snapshotManifestSchema = z.object({
   takenAt: z.iso.datetime(),
   revision: z.string().regex(/^\d{1,19}$/),
-  recovery: z.string().optional(),
+  recovery: z.string().regex(setNamePattern).optional(),
   v2: z.unknown().optional(),
 });
 const entriesSchema = z.object({ entries: z.array(z.object({ path: z.string(), sha256: z.string().optional() })) });
 
-async function caHashesIn({ archive }: ListedBackup): Promise<string[]> {
+/** Maps the absolute paths in an archive to their hashes. Reads only the manifest. */
+export async function fileHashesIn({ archive }: ListedBackup): Promise<Map<string, string | undefined>> {
   const { entries = [] } = entriesSchema.safeParse(await readManifest(archive)).data ?? {};
-  return entries.flatMap(({ path, sha256 }) => (`/${path}` === masterPaths.etcdCa ? (sha256 ?? []) : []));
+  return new Map(entries.map(({ path, sha256 }) => [`/${path}`, sha256]));
+}
+
+const caHashesIn = async (file: ListedBackup): Promise<string | []> =>
+  (await fileHashesIn(file)).get(masterPaths.etcdCa) ?? [];
+
+export async function snapshotManifestOf({
+  files,
+}: Pick<BackupSet, "files">): Promise<z.infer<typeof snapshotManifestSchema> | undefined> {
+  const snapshot = files.find(({ kind }) => kind === "etcd-snapshot");
+  return snapshotManifestSchema.safeParse(snapshot && (await readManifest(snapshot.archive))).data;
 }
 
 /** Reads only the manifests. */
 export async function listSnapshotSets(archive: string): Promise<SnapshotSets> {
-  const drills = await lastDrillsIn(archive);
+  const drills = await drillsBySet(archive);
   const sets: SnapshotSet[] = [];
   const unreadableSets: string[] = [];
   for (const { name, files } of backupSetsOf(await storedBackups(archive), Date.now())) {
-    const snapshot = files.find(({ kind }) => kind === "etcd-snapshot");
-    const { data } = snapshotManifestSchema.safeParse(snapshot && (await readManifest(snapshot.archive)));
-    if (snapshot && data === undefined) unreadableSets.push(name);
+    const data = await snapshotManifestOf({ files });
+    if (data === undefined && files.some(({ kind }) => kind === "etcd-snapshot")) unreadableSets.push(name);
     if (data === undefined) continue;
     const caHashes = (await Promise.all(files.filter(({ kind }) => kind === "etcd-config").map(caHashesIn))).flat();
-    const drill = (["failed", "passed"] as const).find((result) => drills[result]?.set === name);
+    const drill = drills[name]?.result;
     sets.push({ name, takenAt: data.takenAt, revision: data.revision, recovery: data.recovery, caHashes, drill });
   }
   return { sets, unreadableSets };

@@ -81,6 +81,7 @@ export function checkSettings(rawValues: Readonly<Record<string, unknown>>): Set
         ...conflictingLogins(result.data),
         ...inventoryErrors(result.data),
         ...testRestoreHostErrors(result.data),
+        ...remoteErrors(result.data),
       ]
     : result.error.issues.flatMap((issue) => describeIssue(issue, rawConfig));
   if (!result.success || problems.length > 0)
@@ -142,8 +143,8 @@ const valueAt = (rawConfig: unknown, path: readonly PropertyKey[]): unknown =>
     rawConfig,
   );
 
-/** Checks whether a configuration key holds a secret. Such values never appear in a message. */
-const isSecret = (key: PropertyKey): boolean => key === "sshPassphrase" || key === "environment";
+/** Checks whether a configuration key may hold a secret. Such values never appear in a message. */
+const isSecret = (key: PropertyKey): boolean => ["sshPassphrase", "environment", "remote"].includes(String(key));
 
 /** Hides the part of a key that may be a secret value. After a typo, YAML can read `key:value` as a single key. */
 const maskedKey = (key: string): string =>
@@ -230,3 +231,10 @@ const inventoryErrors = ({ inventory: { host: remoteHost, ...inventory } }: Sett
       ]
     : []),
 ];
+
+const remoteErrors = ({ backup: { remote, encrypt } }: Settings): string[] =>
+  remote !== undefined && encrypt === undefined
+    ? [
+        "openshift-masters:backup.encrypt: this key is required when backup.remote is set, because every upload is encrypted",
+      ]
+    : [];

@@ -277,6 +277,26 @@ export const settingsSchema = z.strictObject({
         .optional()
         .describe("A file with the age public key that encrypts the copies of the backups on this machine."),
       identity: oneLineText.optional().describe("A file with the age secret key that decrypts the backups."),
+      remote: oneLineText
+        .regex(/^\w[\w.+@ -]*:(?!\/\/)/, {
+          error: "expected the name of an rclone remote and a path, as in offsite:bucket/folder",
+        })
+        .optional()
+        .describe(
+          "The rclone remote and path to which `backup` uploads the sets, such as `offsite:bucket/folder`. It requires `encrypt`.",
+        ),
+      remoteId: z
+        .string()
+        .regex(/^[a-z0-9][a-z0-9-]{0,62}$/, { error: "expected up to 63 lower-case letters, digits and hyphens" })
+        .optional()
+        .describe(
+          "The name of this stack's folder on the remote. The first `backup` adds it. Never copy it to another cluster's stack.",
+        ),
+      remoteKeep: z
+        .int()
+        .min(1)
+        .optional()
+        .describe("How many complete sets to keep on the remote. Without it, nothing is deleted there."),
       rehearsal: z
         .union([z.boolean(), testRestoreHost])
         .default(true)

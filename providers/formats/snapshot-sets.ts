@@ -7,9 +7,11 @@ export interface SnapshotSet {
   readonly revision: string;
   /** The id of the last recovery before the snapshot. Revisions are comparable only if this is the same. */
   readonly recovery?: string | undefined;
-  /** The hashes of etcd's ca.crt in the set. They identify the cluster, because a restore changes etcd's own id. */
+  /** The hashes of etcd's ca.crt, or their prefixes. They identify the cluster, as a restore changes etcd's own id. */
   readonly caHashes: readonly string[];
   readonly drill?: "passed" | "failed" | undefined;
+  /** Set if the snapshot is only off-site. */
+  readonly offSite?: "verified" | "damaged";
 }
 
 export interface SnapshotSets {
@@ -17,6 +19,8 @@ export interface SnapshotSets {
   readonly sets: readonly SnapshotSet[];
   /** The names of the sets whose snapshot has no readable manifest. */
   readonly unreadableSets: readonly string[];
+  /** Why the remote could not be listed. */
+  readonly offSiteUnknown?: string | undefined;
 }
 
 /** A set whose snapshot was read to its end, and matches its manifest. */

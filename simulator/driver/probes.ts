@@ -326,6 +326,7 @@ export function localProbes(cluster: Cluster): LocalProbes {
       Promise.resolve(
         cluster.archives.some(({ kind, takenAt }) => kind === "etcd-snapshot" && Date.parse(takenAt) >= from),
       ),
+    fetchArchives: () => Promise.resolve([]),
     snapshotSets: () =>
       Promise.resolve({
         unreadableSets: [],

@@ -5,7 +5,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSy
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { parseHostToSave, saveHost } from "../../commands/backup-host.ts";
+import { parseHostToSave, saveHost, settingsForHost } from "../../commands/backup/host.ts";
+import { inSession } from "../../commands/own-session.ts";
 import { takeArchive } from "../../providers/backup/apply-archive.ts";
 import { readBackup } from "../../providers/backup/restore/apply.ts";
 import { findCaArchives } from "../../providers/backup/store/archived-ca.ts";
@@ -59,8 +60,10 @@ for folder in /tmp /var/tmp; do mount -o bind,ro $folder $folder; done; mount -o
     backup: { archive, directory: join(root, "there") },
   });
   const login = '{"user":"root","sshAddress":"127.0.0.1"}';
-  const save = (address = "127.0.0.1") =>
-    saveHost(settings, parseHostToSave({ host: `${name}=${address}`, login }) ?? assert.fail());
+  const save = (address = "127.0.0.1") => {
+    const host = parseHostToSave({ host: `${name}=${address}`, login }) ?? assert.fail();
+    return inSession(settingsForHost(settings, host), "backup", (session) => saveHost(session, settings, host));
+  };
   const serials = async () => (await findCaArchives(archive, name))[0]?.places.map(({ serial }) => serial);
   return { root, sshd, archive, save, serials };
 }

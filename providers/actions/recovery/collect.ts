@@ -30,7 +30,7 @@ export async function surveyCluster(session: Session): Promise<RecoverySurvey> {
     mapValuesAsync(endpoints.length === 0 ? {} : observers, (_facts, name) =>
       session.facts.once(`ports ${name} ${endpoints.join()}`, () => probes.openPorts(hostOf(name), endpoints)),
     ),
-    probes.snapshotSets(session.archive),
+    probes.snapshotSets(session),
   ]);
   return { ...observed, disks, ports, ...sets };
 }

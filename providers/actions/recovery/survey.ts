@@ -116,7 +116,9 @@ export function sourceDataOf(name: string, { world, change, disks }: RecoverySur
 }
 
 export const isOwnSet = ({ caHashes }: SnapshotSet, world: World): boolean =>
-  Object.values(survivingMembers(world)).some(({ trust }) => trust.etcd.some((hash) => caHashes.includes(hash)));
+  Object.values(survivingMembers(world)).some(({ trust }) =>
+    trust.etcd.some((hash) => caHashes.some((own) => hash.startsWith(own))),
+  );
 
 /** Returns the source that has the newest data. A backup must be ahead of a member both in time and in revision. */
 export function newestSource(survey: RecoverySurvey): RecoveryRequest["source"] | undefined {
@@ -124,7 +126,7 @@ export function newestSource(survey: RecoverySurvey): RecoveryRequest["source"] 
   const [best] = Object.entries(mapValues(disks, (_disk, name) => ifKnown(sourceDataOf(name, survey)))).toSorted(
     ([, a], [, b]) => Number(b.revision) - Number(a.revision),
   );
-  const set = sets.find((each) => isOwnSet(each, world) && each.drill !== "failed");
+  const set = sets.find((each) => isOwnSet(each, world) && each.drill !== "failed" && each.offSite !== "damaged");
   if (best === undefined) return set && { set: set.name };
   const [member, { revision, written }] = best;
   const isSetAhead =

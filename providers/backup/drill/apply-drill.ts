@@ -17,9 +17,10 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
-import { type BackupSet, backupSetsOf, chooseBackupSet } from "../sets.ts";
+import { fetchFiles } from "../off-site/apply-fetch.ts";
+import { isOffSiteFile, setsAnywhere, type OffSiteStore } from "../off-site/collect.ts";
+import { type BackupSet, chooseBackupSet } from "../sets.ts";
 import type { DecryptionOptions } from "../store/open-archive.ts";
-import { storedBackups } from "../store/stored-sets.ts";
 import { type BootInput, bootBackups } from "./apply-boot.ts";
 import { type ProgramSources, fetchPrograms, programsInFolder } from "./apply-programs.ts";
 import { inSandbox } from "./apply-sandbox.ts";
@@ -41,6 +42,8 @@ export interface DrillRequest extends ProgramSources {
   /** A local folder with the `openshift` and etcd binaries to use, instead of copying them from the hosts. */
   readonly programs?: string | undefined;
   readonly decryption: DecryptionOptions;
+  /** The remote that has the files which this machine lacks. */
+  readonly offSite?: OffSiteStore | undefined;
   readonly warn: (text: string) => void;
 }
 
@@ -51,7 +54,14 @@ export interface DrillOutcome {
 }
 
 /** These refusals mean that the backup drill could not run, not that the backups are bad. */
-const couldNotRunCodes: readonly RefusalCode[] = ["drill-impossible", "backup-identity", "no-backup"];
+const couldNotRunCodes: readonly RefusalCode[] = [
+  "drill-impossible",
+  "backup-identity",
+  "no-backup",
+  "off-site-failed",
+  "off-site-damaged",
+  "disk-space",
+];
 
 /**
  * Runs a backup drill, and saves its result for the `doctor` command. Changes nothing on the hosts.
@@ -83,14 +93,19 @@ async function chooseAndBoot(drill: DrillRequest): Promise<DrillOutcome> {
     files: verifiedFiles.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes })),
   });
   try {
-    selection = chooseBackupSet(backupSetsOf(await storedBackups(drill.archive), Date.now()), drill.archive, drill.set);
+    selection = chooseBackupSet(await setsAnywhere(drill.archive, drill.offSite, Date.now()), drill.archive, drill.set);
     const { set } = selection;
+    const missing = set.files.filter(isOffSiteFile);
+    if (drill.offSite && missing.length > 0) {
+      drill.log(`fetching backup set ${set.name} from ${drill.offSite.location}`);
+      await fetchFiles(drill.offSite, missing, drill.decryption);
+    }
     drill.log(`verifying the ${set.files.length} files of backup set ${set.name}`);
     for (const file of set.files) verifiedFiles.push(await verifyDrillFile(file));
     return { report: buildReport({ result: "passed", booted: await bootBackupSet(drill, set, verifiedFiles) }) };
   } catch (error) {
     const deletedFile = selection?.set.files.find(
-      ({ archive }) => lstatSync(archive, { throwIfNoEntry: false }) === undefined,
+      (file) => !isOffSiteFile(file) && lstatSync(file.archive, { throwIfNoEntry: false }) === undefined,
     );
     if (deletedFile !== undefined) {
       const cause = `${deletedFile.archive} was deleted during the drill, perhaps by a newer backup run. Run the drill again.`;

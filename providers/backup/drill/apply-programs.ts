@@ -18,8 +18,9 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts";
-import { formatMB, receiveFile } from "../store/receive.ts";
+import { receiveFile } from "../store/receive.ts";
 import { parseHostOutput } from "../store/verify-copy.ts";
+import { formatMB } from "../store/write-file.ts";
 
 export interface FoundPrograms {
   /** Maps a name under /programs in the sandbox to a local file. */

@@ -29,13 +29,29 @@ export async function lastDrillsIn(archive: string): Promise<LastDrills> {
   );
 }
 
+const setDrillSchema = z.object({ at: z.iso.datetime(), result: z.enum(["passed", "failed"]) });
+export type SetDrill = z.infer<typeof setDrillSchema>;
+const maxRememberedSets = 1000;
+
+/** Returns each set's last drill. Files from earlier releases have only the last pass and the last failure. */
+export async function drillsBySet(archive: string): Promise<Record<string, SetDrill>> {
+  const schema = lastDrillsSchema.extend({ sets: z.record(z.string(), setDrillSchema).optional() });
+  const { sets, passed, failed } = schema.safeParse(await readManifest(drillsPath(archive))).data ?? {};
+  return sets ?? { ...resultOf(passed), ...resultOf(failed) };
+}
+
+const resultOf = (drill: DrillSummary | undefined): Record<string, SetDrill> =>
+  drill === undefined || drill.result === "not tried" ? {} : { [drill.set]: { at: drill.at, result: drill.result } };
+
 /** Milliseconds to wait for another backup drill that is saving its result. */
 const lockTimeoutMs = 30_000;
 
 export async function saveDrillResult(archive: string, drill: DrillSummary): Promise<void> {
   const update = async (): Promise<void> => {
     const drills = addDrillResult(await lastDrillsIn(archive), drill);
-    await writeManifest(drillsPath(archive), { format: 1, ...drills }, () => Promise.resolve());
+    const results = Object.entries({ ...(await drillsBySet(archive)), ...resultOf(drill) });
+    const sets = Object.fromEntries(results.slice(-maxRememberedSets));
+    await writeManifest(drillsPath(archive), { format: 1, ...drills, sets }, () => Promise.resolve());
   };
   await locked(`${drillsPath(archive)}.lock`, update, undefined, AbortSignal.timeout(lockTimeoutMs));
 }

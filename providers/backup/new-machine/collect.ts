@@ -23,6 +23,7 @@ import { explanationText, messageOf } from "../../formats/text/explained-error.t
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
+import { fetchLastArchives } from "../off-site/apply-fetch.ts";
 import { probeFiles } from "../restore/apply.ts";
 import { type EntriesToRestore, type FileDifference, compareFiles, entriesToRestore } from "../restore/compare.ts";
 import { archivesOfMaster, readArchivedFiles, skippedArchives } from "../store/master-archives.ts";
@@ -80,9 +81,10 @@ export async function collectNewMachine(
  * Finds a master's newest intact archive. It searches by host name, as the machine id changes with each replacement.
  * @throws Refusal if there is no intact archive, or if the newest is encrypted and cannot be decrypted
  */
-async function newestIntactArchive({ archive: all, settings }: ProbeContext, name: string) {
+async function newestIntactArchive(context: ProbeContext, name: string) {
+  const { archive: all, settings } = context;
   const folder = join(all, name);
-  const skipReasons: string[] = [];
+  const skipReasons = [...(await fetchLastArchives(context, name))];
   for (const { archive, listed } of await archivesOfMaster(folder)) {
     if (!hasApiManifest(manifestPaths.filter((path) => listed.includes(path)))) continue;
     try {

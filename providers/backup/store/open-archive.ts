@@ -17,6 +17,8 @@ export interface DecryptionOptions {
   readonly identity?: string | undefined;
   /** Whether the archive is encrypted. By default, this is true if its name ends in `.age`. */
   readonly encrypted?: boolean;
+  /** What errors call the file, if its path is only temporary. */
+  readonly shownAs?: string;
 }
 
 /** `identity` is the path of the age identity file, from the configuration or a command-line option. */
@@ -27,10 +29,12 @@ export const isGzipped = (path: string): boolean => /\.gz(\.age)?$/.test(path);
 
 /** Streams a local backup file, decrypted but not decompressed. @throws Refusal if the age key is missing or wrong */
 export async function openArchive(path: string, options: DecryptionOptions = {}): Promise<Readable> {
-  const fileStream = createReadStream(path, { highWaterMark: 1 << 18 });
-  if (!(options.encrypted ?? path.endsWith(".age"))) return fileStream;
-  const identity = options.identity ?? (await readAgeKey(path, options.identityFile));
-  const decrypter = createDecrypter(path, identity, fileStream);
+  const openFile = (): Readable => createReadStream(path, { highWaterMark: 1 << 18 });
+  if (!(options.encrypted ?? path.endsWith(".age"))) return openFile();
+  const { shownAs = path } = options;
+  const identity = options.identity ?? (await readAgeKey(shownAs, options.identityFile));
+  const decrypter = createDecrypter(shownAs, identity);
+  const fileStream = openFile();
   try {
     return Readable.fromWeb((await decrypter.decrypt(toWebStream(fileStream))) as ReadableStream);
   } catch (cause) {
@@ -38,7 +42,7 @@ export async function openArchive(path: string, options: DecryptionOptions = {})
     throw new Refusal(
       "backup-identity",
       {
-        summary: `Could not decrypt ${path}.`,
+        summary: `Could not decrypt ${shownAs}.`,
         details: `The encryption tool, age, reported: ${messageOf(cause)}`,
         fix: "Check that your age identity file (`backup.identity`) has the private key for the public key in `backup.encrypt`.",
       },
@@ -48,12 +52,11 @@ export async function openArchive(path: string, options: DecryptionOptions = {})
 }
 
 /** Hides the error that age throws for a mistyped identity, because that error quotes the secret key. */
-function createDecrypter(path: string, identity: string, fileStream: Readable): Decrypter {
+function createDecrypter(path: string, identity: string): Decrypter {
   const decrypter = new Decrypter();
   try {
     decrypter.addIdentity(identity);
   } catch {
-    fileStream.destroy();
     throw new Refusal("backup-identity", {
       summary: `Could not decrypt ${path}.`,
       details: "The age identity (private key) is malformed.",

@@ -1,11 +1,9 @@
 /** Streams a host's output into a local file, optionally encrypted. The file gets its final name once verified. */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { open, readdir, rename, rm } from "node:fs/promises";
+import { readdir, rename, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { Readable, Writable } from "node:stream";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
@@ -13,6 +11,7 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import { type EncryptionKeys, encryptBytes } from "../../remote/machine/encryption.ts";
 import { freeBytes, hashFile, makePrivateFolder, manifestPath, syncFolderOf, writeManifest } from "./local-archive.ts";
 import { openArchive } from "./open-archive.ts";
+import { formatMB, freeSpaceAdvice, minFreeBytes, requireLocalSpace, writeChunks } from "./write-file.ts";
 
 export interface FileTransfer {
   /** The script that prints the file's content to stdout. */
@@ -47,7 +46,6 @@ export interface ReceivedFile {
 
 /** The download size is limited, so that a host cannot fill the local disk. */
 const maxAcceptedBytes = (expectedBytes: number): number => expectedBytes * 1.2 + 65_536;
-const minFreeBytes = 64 * 2 ** 20;
 /** Free disk space is checked again each time this many bytes have arrived. */
 const bytesPerDiskCheck = 32 * 2 ** 20;
 
@@ -65,7 +63,7 @@ export async function receiveFile(
   const part = `${archive}.part`;
   await makePrivateFolder(dirname(archive));
   await removePartialFiles(archive);
-  await checkLocalSpace(dirname(archive), transfer);
+  await requireLocalSpace(dirname(archive), transfer.into, transfer.announced);
   try {
     const download = await downloadToFile(host, transfer, archive, part);
     const manifest = await verify(download);
@@ -94,18 +92,6 @@ async function removePartialFiles(archive: string): Promise<void> {
   await Promise.all(leftoverFiles.map((name) => rm(join(folder, name), { force: true })));
 }
 
-const freeSpaceAdvice = "Free some disk space, or set `backup.archive` to a folder on another disk.";
-
-async function checkLocalSpace(folder: string, transfer: FileTransfer): Promise<void> {
-  const availableBytes = await freeBytes(folder);
-  if (availableBytes < 2 * transfer.announced + minFreeBytes)
-    throw new Refusal("disk-space", {
-      summary: `There is not enough disk space in ${folder} on this machine.`,
-      details: `Downloading ${basename(transfer.into)} (${formatMB(transfer.announced)}) needs twice its size plus a reserve of ${formatMB(minFreeBytes)}. Only ${formatMB(availableBytes)} is free.`,
-      fix: freeSpaceAdvice,
-    });
-}
-
 async function downloadToFile(
   host: RemoteHost,
   transfer: FileTransfer,
@@ -122,7 +108,6 @@ async function downloadToFile(
   const plainCounter = byteCounter(encryption !== undefined);
   const diskCounter = byteCounter(true);
   const reportProgress = progressReporter(transfer, host.name);
-  const maybeRunGc = periodicGc();
   let bytesAtDiskCheck = 0;
   async function* checkedChunks(): AsyncIterable<Uint8Array> {
     for await (const chunk of stdout as AsyncIterable<Buffer>) {
@@ -142,14 +127,13 @@ async function downloadToFile(
           );
       }
       if (transfer.tap !== undefined && !writeToTap(transfer.tap, chunk)) await waitForDrain(transfer.tap);
-      maybeRunGc(chunk.length);
       yield chunk;
     }
     transfer.tap?.end();
   }
   const stream =
     encryption === undefined ? checkedChunks() : diskCounter.through(encryptBytes(checkedChunks(), encryption));
-  const writePromise = writeFile(part, stream).finally(() => stdout.destroy());
+  const writePromise = writeChunks(part, stream).finally(() => stdout.destroy());
   // Wait for both results. A failed local write also makes the host's command fail, so it is the error to report.
   const [writeResult, exitResult] = await Promise.allSettled([writePromise, done]);
   if (writeResult.status === "rejected" || exitResult.status === "rejected" || exitResult.value.code !== 0)
@@ -190,39 +174,6 @@ const hasNoLocalWriteError = (writeResult: PromiseSettledResult<void>): boolean 
   writeResult.status === "fulfilled" ||
   writeResult.reason instanceof RemoteError ||
   (writeResult.reason as { code?: unknown }).code === "ERR_STREAM_PREMATURE_CLOSE";
-
-/** Writes a new file (mode 0600). Copying the 32 KiB SSH chunks into two alternating buffers lets them be freed early. */
-async function writeFile(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-  const file = await open(path, "wx", 0o600);
-  let [block, spareBlock] = [Buffer.allocUnsafe(blockSize), Buffer.allocUnsafe(blockSize)];
-  let filledBytes = 0;
-  let last: Promise<unknown> = Promise.resolve();
-  const flush = async () => {
-    await last;
-    last = file.appendFile(block.subarray(0, filledBytes));
-    // This prevents an unhandled rejection if the promise is never awaited.
-    last.catch(() => undefined);
-    [block, spareBlock] = [spareBlock, block];
-    filledBytes = 0;
-  };
-  try {
-    for await (const chunk of chunks)
-      for (let offset = 0; offset < chunk.length;) {
-        const part = chunk.subarray(offset, offset + blockSize - filledBytes);
-        block.set(part, filledBytes);
-        filledBytes += part.length;
-        offset += part.length;
-        if (filledBytes === blockSize) await flush();
-      }
-    await flush();
-    await last;
-    await file.sync();
-  } finally {
-    await last.catch(() => undefined);
-    await file.close();
-  }
-}
-const blockSize = 1 << 20;
 
 const tapClosedError = (): Error =>
   new Error("the local machine stopped processing the archive in the middle of the download");
@@ -272,41 +223,5 @@ function progressReporter(transfer: FileTransfer, hostName: string): (size: numb
     transfer.log(
       `${hostName}: downloading ${basename(transfer.into)}, ${formatMB(size)} of ${formatMB(transfer.announced)} (${percent}%)`,
     );
-  };
-}
-
-export function formatMB(bytes: number): string {
-  return `${(bytes / 1e6).toFixed(bytes < 9.95e6 ? 1 : 0)} MB`;
-}
-
-/**
- * V8 lets 64 MiB of ssh2's buffers pile up outside its heap, which is too much for a download. A minor garbage
- * collection (about 1 ms) frees them. Node has no public API for that, so it is skipped if `--expose-gc` fails.
- */
-type GcFunction = (options: { type: "minor" }) => void;
-
-function loadGc(): GcFunction {
-  try {
-    setFlagsFromString("--expose-gc");
-    const gc: unknown = runInNewContext("globalThis.gc");
-    return typeof gc === "function" ? (gc as GcFunction) : () => undefined;
-  } catch {
-    return () => undefined;
-  } finally {
-    setFlagsFromString("--no-expose-gc");
-  }
-}
-const collectGarbage = loadGc();
-
-const bytesBetweenGcs = 4 * 2 ** 20;
-
-/** Returns a function to call with the size of each used buffer. It triggers a garbage collection periodically. */
-function periodicGc(): (bytes: number) => void {
-  let bytesSinceGc = 0;
-  return (bytes) => {
-    bytesSinceGc += bytes;
-    if (bytesSinceGc < bytesBetweenGcs) return;
-    bytesSinceGc = 0;
-    collectGarbage({ type: "minor" });
   };
 }

@@ -7,7 +7,15 @@ import type { LocalBackup } from "../../formats/archive-entries.ts";
 import { type BackupKind, parseBackupSetId } from "../../formats/backup-names.ts";
 import { type MachineIdentity, isCloneOf, machineSchema } from "../../formats/machines.ts";
 import { isHostName } from "../../formats/settings.ts";
-import { type ListedBackup, backupFilesIn, backupSetTime, backupSetsOf, isCompleteSet, newestFirst } from "../sets.ts";
+import {
+  backupFilesIn,
+  backupSetsOf,
+  backupSetTime,
+  isCompleteSet,
+  newestFirst,
+  type BackupSet,
+  type ListedBackup,
+} from "../sets.ts";
 import type { SnapshotRecord, TestRestore } from "../snapshot-record.ts";
 import { archiveState, isUnaltered, listFolder, readManifest } from "./local-archive.ts";
 
@@ -50,6 +58,18 @@ export async function checkBackups(files: readonly ListedBackup[]): Promise<Chec
     checkedBackups.push({ ...file, verified, hasManifestSize, plainBytes: data?.bytes });
   }
   return checkedBackups;
+}
+
+export const isIntactLocally = async ({ files }: Pick<BackupSet, "files">): Promise<boolean> =>
+  (await checkBackups(files)).every(({ verified }) => verified);
+
+/** Returns the first set that is complete, is not dated in the future, and passes the test. */
+export async function newestIntactSet<T extends BackupSet>(
+  sets: readonly T[],
+  isIntact: (set: T) => Promise<boolean>,
+): Promise<T | undefined> {
+  for (const set of sets) if (isCompleteSet(set) && !set.isFutureDated && (await isIntact(set))) return set;
+  return undefined;
 }
 
 export async function hasSnapshotBetween(

@@ -188,6 +188,7 @@ function* refuseSource(survey: RecoverySurvey, { buildFrom, record }: RecoverySc
   if (set === undefined)
     yield new Refusal("recovery-source-unusable", {
       summary: `${survey.change.settings.backup.archive} has no etcd snapshot with a readable manifest in the set ${buildFrom.set}.`,
+      details: survey.offSiteUnknown,
       fix,
     });
   else if (record.members.length > 0 && !isOwnSet(set, survey.world))

@@ -10,6 +10,7 @@ import type { Clock, ProbeContext, Probes } from "./probes.ts";
 
 export interface FactSource extends ProbeContext {
   readonly driver: { readonly probes: Probes; readonly clock: Clock };
+  readonly pages: { readonly log: { warn(text: string): void } };
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>>;
 }
 

@@ -159,7 +159,14 @@ export class FactCache {
       .filter((name) => !isReachable(hosts[name]))
       .join();
     const archives = await cacheIfFresh(`archives ${unreachableNames}`, () =>
-      mapValuesAsync(goneHosts, (_host, name) => this.#probes.archivedCas(this.#session.archive, name)),
+      mapValuesAsync(goneHosts, async ({ roles }, name) => {
+        if (roles.includes("master") || roles.includes("etcd"))
+          for (const problem of await this.#probes.fetchArchives(this.#session, name))
+            this.#session.pages.log.warn(
+              `An off-site archive of ${name} may have its CAs, but was not fetched. ${problem}`,
+            );
+        return this.#probes.archivedCas(this.#session.archive, name);
+      }),
     );
     const baseWorld = { ...answered, hosts, archives };
     const collect: CollectFacts = (extra) =>

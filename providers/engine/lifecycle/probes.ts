@@ -118,6 +118,8 @@ export interface InventoryProbes {
 /** Facts about the machine that runs pulumi, and about the backups on it. */
 export interface LocalProbes {
   local(context: ProbeContext): Promise<LocalFacts>;
+  /** Downloads a host's last archives, if they are only off-site. Returns what went wrong. */
+  fetchArchives(context: ProbeContext, host: string): Promise<string[]>;
   /** Finds the host's intact backup archives that contain a CA, newest first. */
   archivedCas(folder: string, host: string): Promise<ArchivedCa[]>;
   /** Returns the kinds of which the host has an intact backup. With `machine`, another machine's do not count. */
@@ -127,7 +129,7 @@ export interface LocalProbes {
   /** Reads the log of earlier runs in `folder`, to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
   /** Lists the sets that have an etcd snapshot, newest first. */
-  snapshotSets(folder: string): Promise<SnapshotSets>;
+  snapshotSets(context: ProbeContext): Promise<SnapshotSets>;
   /** @throws Refusal if the set cannot be restored */
   verifySnapshotSet(context: ProbeContext, name: string): Promise<VerifiedSnapshotSet>;
   archiveState(file: LocalBackup): Promise<ArchiveState>;

@@ -214,6 +214,8 @@ const codesBySection = {
     "backup-altered",
     "backup-name-invalid",
     "no-backup",
+    "off-site-failed",
+    "off-site-damaged",
     "snapshot-unsafe",
     "record-unwritable",
   ],

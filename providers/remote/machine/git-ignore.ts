@@ -34,7 +34,14 @@ export function ignoreInGit(folder: string, patterns: readonly string[]): void {
 const backupFilePattern = "/*/*-20??????-??????-??????.*";
 
 export const ignoreArchive = (folder: string): void =>
-  ignoreInGit(folder, [backupFilePattern, "/transcript.jsonl", "/_drills.json", "/_programs/", "/_keep/"]);
+  ignoreInGit(folder, [
+    backupFilePattern,
+    "/transcript.jsonl",
+    "/_drills.json",
+    "/_programs/",
+    "/_keep/",
+    "/_off-site/",
+  ]);
 
 /** The name that the manual gives to the secret key for the backups. */
 export const backupKeyName = "backup.key";

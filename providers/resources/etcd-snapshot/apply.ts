@@ -4,8 +4,9 @@ import { type BackupOptions, backupOptions } from "../../backup/apply-archive.ts
 import type { SnapshotRecord, TestRestore } from "../../backup/snapshot-record.ts";
 import { fetchBackup } from "../../backup/store/fetch.ts";
 import { streamFromAsync } from "../../backup/store/open-archive.ts";
-import { type ReceivedFile, formatMB } from "../../backup/store/receive.ts";
+import { type ReceivedFile } from "../../backup/store/receive.ts";
 import { discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
+import { formatMB } from "../../backup/store/write-file.ts";
 import { groupLinesByKey, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { type EtcdctlVia, etcdctlCommand } from "../../cluster/etcd/command.ts";
 import type { EtcdFolders } from "../../cluster/etcd/folders.ts";

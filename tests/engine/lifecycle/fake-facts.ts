@@ -12,6 +12,7 @@ export function fakeFactCache(
   answer: (question: { name: string; address: string; what: string; script: string }) => string | Promise<string>,
 ): { access: FactSource; looks: FactCache } {
   const access: FactSource = {
+    pages: { log: { warn: () => undefined } },
     settings,
     driver: sshDriver,
     archive: "/nonexistent",

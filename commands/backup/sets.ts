@@ -1,0 +1,120 @@
+/** `backup list`, `backup check` and `backup fetch`. None of them connects to a host of the cluster. */
+import { resolve } from "node:path";
+import {
+  backupProblemsOf,
+  checkBackupSets,
+  formatAge,
+  listBackupSets,
+  type SetStatus,
+} from "../../providers/backup/collect-status.ts";
+import { fetchFiles, snapshotLast } from "../../providers/backup/off-site/apply-fetch.ts";
+import {
+  describeNewestUsable,
+  isOffSiteDamage,
+  OffSiteStore,
+  withNewestUsable,
+  type BackupFolder,
+} from "../../providers/backup/off-site/collect.ts";
+import { isInFuture } from "../../providers/backup/sets.ts";
+import { decryptionOptionsFor } from "../../providers/backup/store/open-archive.ts";
+import { formatMB } from "../../providers/backup/store/write-file.ts";
+import { alignColumns } from "../../providers/engine/pages/layout.ts";
+import type { Settings } from "../../providers/formats/settings.ts";
+import { messageOf } from "../../providers/formats/text/explained-error.ts";
+import { cliCommand } from "../../providers/formats/text/own-command.ts";
+import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { expandHome } from "../../providers/remote/machine/home.ts";
+import { openStack, passphraseVariable, type StackOptions } from "../stack-settings.ts";
+
+export interface SetsOptions extends StackOptions {
+  readonly json: boolean;
+  readonly maxAgeSeconds: number;
+  readonly quick: boolean;
+  readonly set: string | undefined;
+  readonly identity: string | undefined;
+}
+
+export const backupFolderOf = (settings: Settings): BackupFolder => ({
+  settings,
+  archive: resolve(expandHome(settings.backup.archive)),
+});
+
+/** A monitor needs no passphrase for the SSH key, because the key is not used. */
+const openFolder = async (options: StackOptions): Promise<BackupFolder> =>
+  backupFolderOf(await openStack(options, { [passphraseVariable]: "unused" }));
+
+export const printJson = (document: object): void => console.log(JSON.stringify({ format: 1, ...document }, null, 2));
+
+function setTable(sets: readonly SetStatus[]): string[] {
+  const rows = sets.map((set) => [
+    set.name,
+    isInFuture(0, set.ageSeconds * 1000) ? "future" : formatAge(set.ageSeconds),
+    formatMB(set.bytes),
+    set.complete ? "yes" : "no",
+    set.revision ?? "-",
+    set.local,
+    set.offSite ?? "-",
+    set.drill ? `${set.drill.result} ${set.drill.at.slice(0, 10)}` : "-",
+  ]);
+  return alignColumns([["SET", "AGE", "SIZE", "COMPLETE", "REVISION", "LOCAL", "OFF-SITE", "LAST DRILL"], ...rows]);
+}
+
+export async function listSets(options: SetsOptions): Promise<number> {
+  const folder = await openFolder(options);
+  const { sets, failure } = await listBackupSets(folder, Date.now());
+  if (options.json) printJson({ sets, errors: failure ? [failure.message] : [] });
+  else if (sets.length > 0) console.log(setTable(sets).join("\n"));
+  else if (!failure) console.log(`There are no backup sets. Run \`${cliCommand("backup")}\` to create one.`);
+  if (failure) throw await withNewestUsable(failure, folder.archive);
+  return 0;
+}
+
+export async function checkSets(options: SetsOptions): Promise<number> {
+  const { maxAgeSeconds, json, quiet } = options;
+  const { local, offSite } = await openFolder({ ...options, quiet: true })
+    .then((folder) => checkBackupSets(folder, { ...options, now: Date.now() }))
+    // A monitor gets its one line even if the configuration is broken.
+    .catch((error: unknown): Awaited<ReturnType<typeof checkBackupSets>> => ({
+      local: { problems: [escapeAsOneLine(messageOf(error))] },
+      offSite: undefined,
+    }));
+  const problems = backupProblemsOf({ local, offSite });
+  const ok = problems.length === 0;
+  const usable = describeNewestUsable(local.set, offSite?.set);
+  const message = ok
+    ? `OK: The last backup is ${formatAge(local.ageSeconds ?? 0)} old. ${usable}`
+    : `FAILED: ${problems.join(" ")} ${usable}`;
+  if (json) printJson({ ok, message, maxAgeSeconds, local, offSite });
+  else if (!ok || !quiet) console.log(message);
+  return ok ? 0 : 1;
+}
+
+/** Fetches the intact files even of a damaged set. */
+export async function fetchSet(options: SetsOptions): Promise<number> {
+  const folder = await openFolder(options);
+  const store = await OffSiteStore.open(folder).catch(async (error: unknown) => {
+    throw await withNewestUsable(error, folder.archive);
+  });
+  const set = store?.sets.find(({ name }) => name === options.set);
+  if (store === undefined || set === undefined)
+    throw new Refusal("no-backup", {
+      summary: `There is no off-site set named "${escapeControls(options.set ?? "")}".`,
+      fix: store
+        ? `Choose a set from \`${cliCommand("backup", "list")}\`.`
+        : "Set `backup.remote` and `backup.remoteId`.",
+    });
+  const decryption = decryptionOptionsFor(options.identity ?? folder.settings.backup.identity);
+  const damage: Refusal[] = [];
+  for (const file of snapshotLast(set.files))
+    try {
+      await fetchFiles(store, [file], decryption);
+      if (!options.quiet) console.log(file.archive);
+    } catch (error) {
+      if (!isOffSiteDamage(error)) throw error;
+      damage.push(error);
+    }
+  if (damage.length > 0) throw new AggregateError(damage);
+  if (set.isDamaged) console.error(`Warning: Backup set ${set.name} is damaged off-site, and may have had more files.`);
+  return 0;
+}

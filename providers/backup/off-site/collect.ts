@@ -1,0 +1,166 @@
+/** Lists a project's off-site sets, and reads them back. Neither needs the secret key. */
+import { existsSync } from "node:fs";
+import { appendFile, readFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
+import { groupBy, sumOf } from "../../formats/collections.ts";
+import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { expandHome } from "../../remote/machine/home.ts";
+import { rcloneFor, type Rclone } from "../../remote/machine/rclone.ts";
+import { drillsBySet } from "../drill/collect-last-drills.ts";
+import { backupSetsOf, type BackupSet, type ListedBackup } from "../sets.ts";
+import { makePrivateFolder, manifestPath } from "../store/local-archive.ts";
+import { isIntactLocally, newestIntactSet, storedBackups } from "../store/stored-sets.ts";
+import {
+  isUsableOffSite,
+  offSiteSetsIn,
+  partsOf,
+  shortHash,
+  uploadOf,
+  type OffSiteFile,
+  type OffSiteSet,
+  type RemoteObject,
+} from "./objects.ts";
+
+export type BackupFolder = Pick<ProbeContext, "archive" | "settings">;
+
+export const offSiteFolder = (archive: string): string => join(archive, "_off-site");
+
+/** A listing cannot show a wrong hash, and a monitor may not write to the remote, so this file remembers it. */
+const damageLog = (archive: string): string => join(offSiteFolder(archive), "damaged");
+
+export class OffSiteStore {
+  /** `<backup.remote>/<backup.remoteId>` */
+  readonly location: string;
+  readonly archive: string;
+  readonly rclone: Rclone;
+  objects: readonly RemoteObject[] = [];
+  /** The newest set comes first. */
+  sets: readonly OffSiteSet[] = [];
+  #damaged = new Set<string>();
+
+  private constructor(location: string, archive: string, rclone: Rclone) {
+    this.location = location;
+    this.archive = archive;
+    this.rclone = rclone;
+  }
+
+  /** Returns undefined if no remote is configured. @throws Refusal if the remote cannot be listed */
+  static async open({ archive, settings }: BackupFolder): Promise<OffSiteStore | undefined> {
+    const { remote, remoteId } = settings.backup;
+    if (remote === undefined) return undefined;
+    if (remoteId === undefined)
+      throw new Refusal("off-site-failed", {
+        summary: `Could not list ${remote}, because \`backup.remoteId\` is not set.`,
+        fix: `The first \`${cliCommand("backup")}\` sets it. If this project has already uploaded sets, set it to the name of their folder there.`,
+      });
+    const rclone = await rcloneFor(remote, resolve(expandHome(settings.ssh.knownHosts ?? "~/.ssh/known_hosts")));
+    const store = new OffSiteStore(`${remote}${/[:/]$/.test(remote) ? "" : "/"}${remoteId}`, archive, rclone);
+    store.#damaged = new Set((await readFile(damageLog(archive), "utf8").catch(() => "")).split(/\s+/));
+    await store.list();
+    return store;
+  }
+
+  async list(): Promise<void> {
+    const args = ["lsf", "--recursive", "--files-only", "--fast-list", "--format", "sp", this.location];
+    const text = await this.rclone(args, { what: `list ${this.location}`, mayBeMissing: true });
+    const objects = Array.from(text.matchAll(/^(\d+);(.+)$/gm), ([, bytes, path = ""]) => ({
+      path,
+      bytes: Number(bytes),
+    }));
+    this.objects = objects.filter((object) => uploadOf(object) !== "");
+    this.#findSets();
+  }
+
+  #findSets(): void {
+    this.sets = offSiteSetsIn(this.objects, this.archive, this.#damaged, Date.now());
+  }
+
+  /** Downloads and hashes the objects. @throws Refusal if one is damaged or cannot be read */
+  async verify(objects: readonly RemoteObject[]): Promise<void> {
+    for (const [upload, own] of groupBy(objects, uploadOf)) {
+      const folder = `${this.location}/${upload}`;
+      const call = { what: `read back ${folder}`, bytes: sumOf(own, ({ bytes }) => bytes) };
+      const text = await this.rclone(["hashsum", "sha256", "--download", folder], call);
+      const hashes = new Map(
+        Array.from(text.matchAll(/^(\w{64}) {2}(.+)$/gm), ([, hash, path = ""]) => [`${upload}/${path}`, hash]),
+      );
+      for (const object of own) await this.requireHash(object, hashes.get(object.path) ?? "");
+    }
+  }
+
+  async requireHash(object: RemoteObject, sha256: string): Promise<void> {
+    if (shortHash(sha256) !== partsOf(object).hash) throw await this.noteDamage(object);
+  }
+
+  /** From now on the object's upload does not count, so the next backup uploads its files again. */
+  async noteDamage(object: RemoteObject): Promise<Refusal> {
+    const upload = uploadOf(object);
+    if (!this.#damaged.has(upload))
+      await makePrivateFolder(offSiteFolder(this.archive))
+        .then(() => appendFile(damageLog(this.archive), `\n${upload}\n`))
+        // The damage is reported even if the backup folder is read-only.
+        .catch(() => undefined);
+    this.#damaged.add(upload);
+    this.#findSets();
+    return new Refusal("off-site-damaged", {
+      summary: `The off-site copy of backup set ${partsOf(object).set ?? ""} is damaged.`,
+      details: `${this.location}/${object.path} is not what was uploaded.`,
+      fix: `Use another set. If this machine still has this one, \`${cliCommand("backup")}\` uploads it again.`,
+    });
+  }
+}
+
+/** Like `OffSiteStore.open`, for callers that can do without the remote. */
+export const tryOffSite = (folder: BackupFolder): Promise<{ store?: OffSiteStore | undefined; failure?: Refusal }> =>
+  OffSiteStore.open(folder).then(
+    (store) => ({ store }),
+    (error: unknown) => {
+      if (error instanceof Refusal) return { failure: error };
+      throw error;
+    },
+  );
+
+export const isOffSiteFile = (file: ListedBackup): file is OffSiteFile => "data" in file;
+
+/** Returns the local sets, together with the files and sets that are only off-site. */
+export async function setsAnywhere(
+  archive: string,
+  store: OffSiteStore | undefined,
+  now: number,
+): Promise<BackupSet[]> {
+  const offSite = store?.sets.flatMap(({ files }) => files) ?? [];
+  const files = new Map<string, ListedBackup>(offSite.map((file) => [file.archive, file]));
+  for (const file of await storedBackups(archive))
+    if (!files.has(file.archive) || existsSync(manifestPath(file.archive))) files.set(file.archive, file);
+  return backupSetsOf([...files.values()], now);
+}
+
+export const isOffSiteDamage = (error: unknown): error is Refusal =>
+  error instanceof Refusal && error.code === "off-site-damaged";
+
+export function describeNewestUsable(local: string | undefined, offSite: string | undefined): string {
+  const places =
+    local !== undefined && local === offSite
+      ? [`${local}, on this machine and off-site`]
+      : [local && `${local} on this machine`, offSite && `${offSite} off-site`].filter(Boolean);
+  return places.length === 0 ? "No usable set was found." : `The newest usable set is ${places.join(", and ")}.`;
+}
+
+/** Adds the newest usable set to an error of the remote. Other errors are returned as they are. */
+export async function withNewestUsable(error: unknown, archive: string, store?: OffSiteStore): Promise<unknown> {
+  if (!(error instanceof Refusal) || !error.code.startsWith("off-site-")) return error;
+  const drills = await drillsBySet(archive);
+  const mayBoot = ({ name }: BackupSet): boolean => drills[name]?.result !== "failed";
+  const local = await newestIntactSet(
+    backupSetsOf(await storedBackups(archive), Date.now()).filter(mayBoot),
+    isIntactLocally,
+  );
+  const usable = describeNewestUsable(local?.name, store?.sets.filter(mayBoot).find(isUsableOffSite)?.name);
+  return new Refusal(error.code, {
+    ...error.explanation,
+    details: [...linesOfParagraphs(error.explanation.details), usable],
+  });
+}

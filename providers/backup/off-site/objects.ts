@@ -1,0 +1,142 @@
+/**
+ * Names the objects on the remote, and finds the sets in a listing. No object is ever changed, and the names carry what
+ * has to be known without the secret key. docs/reference/backups.md describes the layout.
+ */
+import { groupBy } from "../../formats/collections.ts";
+import { isHostName } from "../../formats/settings.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
+import { type BackupSet, type ListedBackup, backupFilesIn, backupSetsOf, isCompleteSet } from "../sets.ts";
+
+export interface RemoteObject {
+  /** The path below the project's ID. */
+  readonly path: string;
+  readonly bytes: number;
+}
+
+export interface SetLabels {
+  /** The short hash of etcd's CA certificate, which tells clusters apart, or `none`. */
+  readonly ca: string;
+  readonly revision?: string | undefined;
+  readonly recovery?: string | undefined;
+}
+
+export interface LabelledBackup extends ListedBackup {
+  /** True for the archive of a master that was out of service. It may lack keys that an older one has. */
+  readonly isInactive: boolean;
+}
+
+/** `archive` is the path that the file has on this machine once it is fetched. */
+export interface OffSiteFile extends LabelledBackup, SetLabels {
+  readonly data: RemoteObject;
+  readonly manifest: RemoteObject;
+  /** True if any object of the file's upload is missing or altered. This file may still be intact. */
+  readonly isDamaged: boolean;
+}
+
+export interface OffSiteSet<T extends LabelledBackup = OffSiteFile> extends BackupSet<T>, SetLabels {
+  readonly isDamaged: boolean;
+  /** When the set last passed a drill, in milliseconds since the epoch. */
+  readonly drilledAt?: number | undefined;
+}
+
+export const isUsableOffSite = (set: OffSiteSet<LabelledBackup>): boolean =>
+  isCompleteSet(set) && !set.isDamaged && !set.isFutureDated;
+
+/** It only has to reveal accidents. The manifest has the whole hash, and age authenticates the content. */
+export const shortHash = (sha256: string): string => sha256.slice(0, 16);
+
+const encryptedName = (name: string): string => (name.endsWith(".age") ? name : `${name}.age`);
+
+export const objectName = ({ host, isInactive }: LabelledBackup, localName: string, sha256: string): string =>
+  `${host}/${shortHash(sha256)}${isInactive ? "-inactive" : ""}_${encryptedName(localName)}`;
+
+const digestOf = (objects: readonly RemoteObject[]): string =>
+  shortHash(
+    sha256Hex(
+      objects
+        .map(({ path, bytes }) => `${path} ${bytes}\n`)
+        .sort()
+        .join(""),
+    ),
+  );
+
+/** This marker is written last. Its digest shows later whether the upload still has all of its objects. */
+export const verifiedMarker = (objects: readonly RemoteObject[], { revision, recovery }: SetLabels): string =>
+  `verified-${digestOf(objects)}${revision ? `-r${revision}` : ""}${recovery ? `-after-${recovery}` : ""}.age`;
+
+export const drilledMarker = (time: number): string => `drilled-${time}.age`;
+
+const setPattern = String.raw`\d{8}-\d{6}-[0-9a-f]{6}`;
+const pathPattern = new RegExp(
+  String.raw`^(?<upload>(?<set>${setPattern})/[0-9a-f]{8}-(?<ca>[0-9a-f]{16}|none))/(?:` +
+    String.raw`(?<host>[\w.-]+)/(?<hash>[0-9a-f]{16})(?<inactive>-inactive)?_(?<name>[\w.-]+)|` +
+    String.raw`verified-(?<digest>[0-9a-f]{16})(?:-r(?<revision>\d{1,19}))?(?:-after-(?<recovery>${setPattern}))?|` +
+    String.raw`drilled-(?<drilled>\d{1,13}))\.age$`,
+);
+
+type PathPart =
+  "upload" | "set" | "ca" | "host" | "hash" | "inactive" | "name" | "digest" | "revision" | "recovery" | "drilled";
+
+/** The result is empty for an object that this program did not write. */
+export const partsOf = ({ path }: RemoteObject): Partial<Record<PathPart, string>> =>
+  pathPattern.exec(path)?.groups ?? {};
+
+export const uploadOf = (object: RemoteObject): string => partsOf(object).upload ?? "";
+
+function filesOfUpload(objects: readonly RemoteObject[], archive: string, isKnownDamaged: boolean): OffSiteFile[] {
+  const marker = objects.map(partsOf).find(({ digest }) => digest !== undefined);
+  if (marker === undefined) return [];
+  const { set, ca = "none", revision, recovery } = marker;
+  const contents = objects.filter((object) => partsOf(object).hash !== undefined);
+  const isDamaged = isKnownDamaged || digestOf(contents) !== marker.digest;
+  const byName = new Map(contents.map((object) => [`${partsOf(object).name ?? ""}.age`, object]));
+  return contents.flatMap((manifest) => {
+    const { host = "", name = "", inactive } = partsOf(manifest);
+    const localName = name.replace(/\.json$/, "");
+    const data = byName.get(encryptedName(localName));
+    if (localName === name || data === undefined || !isHostName(host)) return [];
+    return backupFilesIn([localName], `${archive}/${host}`, host)
+      .filter((file) => file.set === set)
+      .map((file) => ({
+        ...file,
+        ca,
+        revision,
+        recovery,
+        data,
+        manifest,
+        isDamaged,
+        isInactive: inactive !== undefined,
+      }));
+  });
+}
+
+/**
+ * Returns the sets, newest first. A set consists of its finished uploads, and a good upload replaces a damaged one.
+ * @param damagedUploads the uploads in which an object was found to have the wrong hash
+ */
+export function offSiteSetsIn(
+  objects: readonly RemoteObject[],
+  archive: string,
+  damagedUploads: ReadonlySet<string>,
+  now: number,
+): OffSiteSet[] {
+  const copies = [...groupBy(objects, uploadOf)].flatMap(([upload, own]) =>
+    filesOfUpload(own, archive, damagedUploads.has(upload)),
+  );
+  const files = [...groupBy(copies, (file) => file.archive).values()].map(
+    (same) => same.find(({ isDamaged }) => !isDamaged) ?? same[0],
+  );
+  const drills = groupBy(
+    objects.map(partsOf).filter(({ drilled }) => drilled !== undefined),
+    ({ set }) => set,
+  );
+  return backupSetsOf(files, now).map((set) => {
+    const {
+      ca = "none",
+      revision,
+      recovery,
+    } = set.files.find(({ kind }) => kind === "etcd-snapshot") ?? set.files[0] ?? {};
+    const drilledAt = drills.get(set.name)?.reduce((last, { drilled }) => Math.max(last, Number(drilled)), 0);
+    return { ...set, ca, revision, recovery, drilledAt, isDamaged: set.files.some(({ isDamaged }) => isDamaged) };
+  });
+}

@@ -1,0 +1,37 @@
+/** Decides which off-site sets have expired. It looks only at the remote, so a loss on this machine changes nothing. */
+import { groupBy } from "../../formats/collections.ts";
+import { seriesOf } from "../retention.ts";
+import { type LabelledBackup, type OffSiteSet, isUsableOffSite } from "./objects.ts";
+
+export interface OffSitePolicy {
+  readonly keep: number;
+  /** The set whose cluster the policy applies to. Nothing expires unless this set is usable off-site. */
+  readonly current: string;
+  readonly keptSets: readonly string[];
+}
+
+/** Returns a test for expiry, which also applies to the leftovers of unfinished uploads. */
+export function offSiteExpiry(
+  all: readonly OffSiteSet<LabelledBackup>[],
+  { keep, current, keptSets }: OffSitePolicy,
+): (set: string, ca: string) => boolean {
+  const { ca: ownCa = "none" } = all.find((set) => set.name === current && isUsableOffSite(set)) ?? {};
+  // A copied stack file gives two clusters the same ID.
+  const sets = all
+    .filter(({ ca, isFutureDated }) => ca === ownCa && !isFutureDated)
+    .sort((a, b) => (a.name < b.name ? 1 : -1));
+  const oldestKept = sets.filter(isUsableOffSite)[keep - 1];
+  if (ownCa === "none" || oldestKept === undefined) return () => false;
+  const files = sets.flatMap((set) =>
+    set.files.map((file) => ({ ...file, isGood: !set.isDamaged && !file.isInactive })),
+  );
+  // Each host keeps its archives back to the last one that can rebuild it.
+  const lastArchives = [...groupBy(files, seriesOf).values()].flatMap((series) =>
+    series.slice(0, series.findIndex(({ isGood }) => isGood) + 1 || undefined).map(({ set }) => set),
+  );
+  const [lastDrilled] = sets
+    .filter(({ drilledAt, isDamaged }) => drilledAt !== undefined && !isDamaged)
+    .sort((a, b) => (b.drilledAt ?? 0) - (a.drilledAt ?? 0));
+  const kept = new Set([current, ...keptSets, ...lastArchives, lastDrilled?.name]);
+  return (set, ca) => ca === ownCa && set < oldestKept.name && !kept.has(set);
+}

@@ -1,0 +1,94 @@
+/** Runs rclone. Its credentials stay in its own configuration or in the environment, and never become arguments. */
+import { execFile } from "node:child_process";
+import { z } from "zod";
+import { parseConfigValue } from "../../formats/check-settings.ts";
+import { escapeControls, lastLines } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+
+export interface RcloneCall {
+  /** Completes the sentence "Could not …". */
+  readonly what: string;
+  /** How much data the call transfers. Without this, it is a query, which gives up early. */
+  readonly bytes?: number;
+  readonly stdin?: string | Buffer;
+  /** If true, a folder that does not exist counts as empty. */
+  readonly mayBeMissing?: boolean;
+}
+
+/** Returns rclone's stdout. @throws Refusal */
+export type Rclone = (args: readonly string[], call: RcloneCall) => Promise<string>;
+
+/** These limit the memory, and need no permission to create buckets. The user's environment overrides them. */
+const defaults = {
+  RCLONE_TRANSFERS: "2",
+  RCLONE_BUFFER_SIZE: "1M",
+  RCLONE_MULTI_THREAD_STREAMS: "0",
+  RCLONE_AZUREBLOB_UPLOAD_CONCURRENCY: "4",
+  RCLONE_S3_NO_CHECK_BUCKET: "true",
+  RCLONE_GCS_NO_CHECK_BUCKET: "true",
+  RCLONE_CONTIMEOUT: "10s",
+};
+const queryDefaults = { RCLONE_RETRIES: "1", RCLONE_LOW_LEVEL_RETRIES: "2", RCLONE_TIMEOUT: "15s" };
+const transferDefaults = { RCLONE_RETRIES: "2", RCLONE_LOW_LEVEL_RETRIES: "4", RCLONE_TIMEOUT: "2m" };
+
+/** Enough to list about 150,000 objects. */
+const maxOutputBytes = 32 * 2 ** 20;
+const minBytesPerSecond = 50_000;
+const folderNotFound = 3;
+
+/** The query or the user part of a URL can be a credential. */
+const withoutCredentials = (text: string): string =>
+  text.replaceAll(/\bhttps?:\/\/[^\s"]+/g, (url) => url.replace(/\?.*/, "").replace(/\/\/[^/]*@/, "//"));
+
+function run(args: readonly string[], call: RcloneCall, environment: NodeJS.ProcessEnv = {}): Promise<string> {
+  const { what, bytes, stdin = "", mayBeMissing = false } = call;
+  const seconds = bytes === undefined ? 120 : Math.min(86_400, 600 + Math.round(bytes / minBytesPerSecond));
+  const env = {
+    ...defaults,
+    ...(bytes === undefined ? queryDefaults : transferDefaults),
+    ...environment,
+    ...process.env,
+  };
+  const options = { env, timeout: seconds * 1000, killSignal: "SIGKILL", maxBuffer: maxOutputBytes } as const;
+  return new Promise((resolve, reject) => {
+    const child = execFile(
+      "rclone",
+      [...args, "--ask-password=false", "--progress=false"],
+      options,
+      (error, stdout, stderr) => {
+        if (error === null || (mayBeMissing && error.code === folderNotFound && stdout === "")) return resolve(stdout);
+        const reasons: Readonly<Record<string, string>> = {
+          ENOENT: "is not on the PATH",
+          ERR_CHILD_PROCESS_STDIO_MAXBUFFER: `printed more than the limit of ${maxOutputBytes / 2 ** 20} MiB`,
+          null: error.killed ? `did not finish within ${seconds} s` : `was killed by ${String(error.signal)}`,
+        };
+        const [cause] = lastLines(withoutCredentials(stderr), 1).map((line) =>
+          escapeControls(line.replace(/^[\d/]+ [\d:]+ /, "")),
+        );
+        const reason = reasons[String(error.code)];
+        reject(
+          new Refusal("off-site-failed", {
+            summary: `Could not ${what}.`,
+            details: `rclone ${reason ?? `exited with status ${String(error.code)}: ${cause ?? "no message"}`}`,
+            fix:
+              error.code === "ENOENT"
+                ? "Install rclone 1.60 or later."
+                : stderr.includes("knownhosts:") || stderr.includes("known_hosts")
+                  ? "Add all of the SFTP server's verified host keys to the remote's `known_hosts_file`, or else to `ssh.knownHosts`."
+                  : "Check the server and rclone's configuration, then run the command again.",
+          }),
+        );
+      },
+    );
+    child.stdin?.on("error", () => undefined).end(stdin);
+  });
+}
+
+const configSchema = z.record(z.string(), z.object({ known_hosts_file: z.string().optional() }));
+
+/** rclone accepts any SFTP host key by default, so a remote without a known_hosts file of its own gets `knownHosts`. */
+export async function rcloneFor(remote: string, knownHosts: string): Promise<Rclone> {
+  const dump = await run(["config", "dump"], { what: "read rclone's configuration" });
+  const own = configSchema.safeParse(parseConfigValue(dump)).data?.[remote.replace(/:.*/, "")]?.known_hosts_file;
+  return (args, call) => run(args, call, own ? {} : { RCLONE_SFTP_KNOWN_HOSTS_FILE: knownHosts });
+}

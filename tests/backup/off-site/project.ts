@@ -1,0 +1,102 @@
+/** A project with small fake backups, which it uploads with the real rclone. Its hosts are never reachable. */
+import assert from "node:assert/strict";
+import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { generateIdentity, identityToRecipient } from "age-encryption";
+import { readStackConfig } from "../../../commands/stack-file.ts";
+import { settingsFromConfig } from "../../../commands/stack-settings.ts";
+import { uploadBackups, type UploadResult } from "../../../providers/backup/off-site/apply-upload.ts";
+import { OffSiteStore } from "../../../providers/backup/off-site/collect.ts";
+import { isUsableOffSite } from "../../../providers/backup/off-site/objects.ts";
+import { manifestPaths } from "../../../providers/cluster/archive/master-files.ts";
+import { masterPaths } from "../../../providers/cluster/paths.ts";
+import type { ProbeContext } from "../../../providers/engine/lifecycle/probes.ts";
+import type { Settings } from "../../../providers/formats/settings.ts";
+import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
+import { runCli, stackText, writeProject, type CliResult } from "../../commands/cli.ts";
+import { setOfDay, storeBackup } from "../stored-files.ts";
+
+const identity = await generateIdentity();
+const recipient = await identityToRecipient(identity);
+
+export const filesBelow = (folder: string): string[] =>
+  readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name))
+    .sort();
+
+export class OffSiteProject {
+  readonly folder = writeProject({ key: identity, "key.pub": recipient });
+  readonly archive = join(this.folder, "backups");
+  readonly key = join(this.folder, "key");
+  readonly stackFile = join(this.folder, "Pulumi.prod.yaml");
+  readonly warnings: string[] = [];
+  #backup: object = { archive: this.archive, encrypt: `${this.key}.pub`, remoteId: "own" };
+
+  constructor(backup: Partial<Settings["backup"]>) {
+    this.configure(backup);
+  }
+
+  configure(backup: Partial<Settings["backup"]>): this {
+    this.#backup = { ...this.#backup, ...backup };
+    writeFileSync(this.stackFile, stackText().replace(/\{ archive: .*/, JSON.stringify(this.#backup)));
+    return this;
+  }
+
+  get context(): ProbeContext {
+    const settings = settingsFromConfig(readStackConfig(this.stackFile), {});
+    const unused = () => assert.fail("no host may be used");
+    return { settings, archive: this.archive, host: unused, encryption: unused, once: (_name, work) => work() };
+  }
+
+  /** Stores a complete set. Each project has its own CA. */
+  store(set: string, masters = ["m0"]): string {
+    const entries = [masterPaths.etcdCa, ...manifestPaths].map((path) => ({
+      path: path.slice(1),
+      sha256: sha256Hex(this.folder),
+    }));
+    const archives = [
+      ...masters.map((host) => storeBackup(this, "master", host, set)),
+      storeBackup(this, "etcd-config", "m0", set),
+    ];
+    for (const record of archives) writeFileSync(`${record.archive}.json`, JSON.stringify({ ...record, entries }));
+    storeBackup(this, "etcd-snapshot", "m0", set);
+    return set;
+  }
+
+  async upload(current: string): Promise<UploadResult> {
+    const request = {
+      ...this.context,
+      current,
+      log: () => undefined,
+      warn: (text: string) => this.warnings.push(text),
+    };
+    return (await uploadBackups(request)) ?? assert.fail("no remote");
+  }
+
+  night(day: number, masters?: string[]): Promise<UploadResult> {
+    return this.upload(this.store(setOfDay(day), masters));
+  }
+
+  /** Returns the names of the usable off-site sets, oldest first. */
+  async offSite(): Promise<string[]> {
+    const { sets = [] } = (await OffSiteStore.open(this.context)) ?? {};
+    return sets
+      .filter(isUsableOffSite)
+      .map(({ name }) => name)
+      .reverse();
+  }
+
+  contents(): Record<string, string> {
+    const paths = filesBelow(join(this.archive, "m0"));
+    return Object.fromEntries(paths.map((path) => [relative(this.archive, path), readFileSync(path, "latin1")]));
+  }
+
+  loseLocalFolder(): void {
+    rmSync(this.archive, { recursive: true });
+  }
+
+  cli(...args: readonly string[]): CliResult {
+    return runCli([...args, "--cwd", this.folder]);
+  }
+}

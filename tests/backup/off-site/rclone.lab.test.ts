@@ -1,0 +1,140 @@
+/** Uses the real rclone, with a folder as the remote. The story `off-site` uses an S3 server. */
+import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { test } from "node:test";
+import { freePort } from "../../../lab/ports.ts";
+import { saveDrillResult } from "../../../providers/backup/drill/collect-last-drills.ts";
+import { fetchLastArchives } from "../../../providers/backup/off-site/apply-fetch.ts";
+import type { UploadResult } from "../../../providers/backup/off-site/apply-upload.ts";
+import { fetchSnapshotSet, snapshotSetsAnywhere } from "../../../providers/backup/off-site/collect-recovery-sets.ts";
+import type { Settings } from "../../../providers/formats/settings.ts";
+import { runCli, writeProject } from "../../commands/cli.ts";
+import { damageFile, setOfDay } from "../stored-files.ts";
+import { filesBelow, OffSiteProject } from "./project.ts";
+
+const rcloneConfig = join(writeProject({ "rclone.conf": "[disk]\ntype = local\n" }), "rclone.conf");
+process.env["RCLONE_CONFIG"] = rcloneConfig;
+
+function newProject(backup: Partial<Settings["backup"]> = {}) {
+  const bucket = join(writeProject({}), "bucket");
+  const objectOf = (name: string): string =>
+    filesBelow(bucket).find((path) => path.endsWith(`_${name}.age`)) ?? assert.fail(name);
+  return { bucket, objectOf, project: new OffSiteProject({ remote: `disk:${bucket}`, ...backup }) };
+}
+
+const [first, second] = [setOfDay(1), setOfDay(2)];
+const anyAge = ["--max-age", "99999d"];
+
+test("a backup that reaches no master is recorded, gets an ID, and uploads the older sets encrypted", () => {
+  const { project, bucket } = newProject({ remoteId: undefined });
+  project.store(first);
+  const before = project.contents();
+  assert.match(project.cli("backup", "list").stdout, / whole +unknown /);
+  const run = project.cli("backup", "--json");
+  const result = JSON.parse(run.stdout) as { ok: boolean; errors: string[]; offSite: UploadResult };
+  assert.deepEqual([run.status, result.ok, result.errors.length, result.offSite.uploaded], [1, false, 1, [first]]);
+  assert.equal(result.offSite.location, `disk:${bucket}/${project.context.settings.backup.remoteId ?? ""}`);
+  assert.match(project.cli("record").stdout, /\(backup\) .* failed$/m);
+  for (const path of filesBelow(bucket)) assert.match(readFileSync(path, "latin1"), /^age-encryption\.org\/v1\n/);
+
+  project.loseLocalFolder();
+  assert.match(
+    project.cli("backup", "list").stdout,
+    new RegExp(`^${first} +\\d+ days +0.0 MB +yes +1 +none +whole +-$`, "m"),
+  );
+  assert.match(project.cli("backup", "fetch", first).stderr, /no private key is configured/);
+  assert.equal(project.cli("backup", "fetch", first, "--identity", project.key).status, 0);
+  assert.deepEqual(project.contents(), before);
+  for (const path of filesBelow(join(project.archive, "m0"))) assert.equal(statSync(path).mode & 0o777, 0o600);
+});
+
+test("`check` finds a damaged object, and the next upload replaces it", async () => {
+  const { project, objectOf } = newProject();
+  project.store(first);
+  assert.deepEqual((await project.night(2)).uploaded, [second, first]);
+  assert.match(project.cli("backup", "check").stdout, /^FAILED: .* off-site is \d+ days old, and the limit is 26 h\./);
+  damageFile(objectOf(`etcd-snapshot-m0-${second}.db`));
+  assert.deepEqual(project.cli("backup", "check", ...anyAge), {
+    status: 1,
+    stdout: `FAILED: Backup set ${second} is damaged off-site. The newest usable set is ${second} on this machine, and ${first} off-site.\n`,
+    stderr: "",
+  });
+  assert.deepEqual((await project.upload(second)).uploaded, [second]);
+  assert.deepEqual(project.cli("backup", "check", "--quiet", ...anyAge), { status: 0, stdout: "", stderr: "" });
+});
+
+test("a recovery and a replacement get what is intact in a damaged set", async () => {
+  const { project, objectOf } = newProject();
+  project.configure({ identity: project.key }).store(first);
+  await project.night(2);
+  project.loseLocalFolder();
+  damageFile(objectOf(`m0-${second}.tar.gz`));
+  assert.match(
+    (await fetchLastArchives(project.context, "m0")).join(),
+    new RegExp(`is damaged.* The newest usable set is ${first} off-site`),
+  );
+  assert.deepEqual(
+    [first, second].map((set) => existsSync(`${project.archive}/m0/m0-${set}.tar.gz`)),
+    [true, false],
+  );
+  assert.deepEqual(
+    (await snapshotSetsAnywhere(project.context)).sets.map(({ offSite }) => offSite),
+    ["damaged", "verified"],
+  );
+  assert.ok(existsSync((await fetchSnapshotSet(project.context, second)).snapshot.archive));
+});
+
+test("retention survives the loss of this machine, and uploads nothing that it has deleted", async () => {
+  const { project, bucket } = newProject({ remoteKeep: 1 });
+  project.store(first);
+  await saveDrillResult(project.archive, { at: new Date().toISOString(), set: first, result: "passed", says: "" });
+  await project.upload(first);
+  project.loseLocalFolder();
+  await project.night(2);
+  writeFileSync(join(bucket, "own", second, "notes.txt"), "");
+  assert.deepEqual((await project.night(3)).deleted, [second]);
+  assert.deepEqual((await project.upload(setOfDay(4))).uploaded, []);
+  assert.deepEqual([await project.offSite(), project.warnings], [[first, setOfDay(3)], []]);
+  assert.deepEqual(filesBelow(join(bucket, "own", second)), [join(bucket, "own", second, "notes.txt")]);
+});
+
+test("rclone is needed only with a remote", () => {
+  const { project } = newProject();
+  project.store(first);
+  const check = (): string => runCli(["backup", "check", ...anyAge, "-C", project.folder], { PATH: "/nowhere" }).stdout;
+  assert.match(check(), /^FAILED: .* rclone is not on the PATH\. Install rclone/);
+  project.configure({ remote: undefined });
+  assert.match(check(), /^OK: /);
+});
+
+test("an SFTP server's host key is verified", async (context) => {
+  const project = new OffSiteProject({ remote: "server:" });
+  const [key, knownHosts, port] = [join(project.folder, "host"), join(project.folder, "no-hosts"), await freePort()];
+  execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", key]);
+  const server = spawn("rclone", [
+    "serve",
+    "sftp",
+    writeProject({}),
+    "--addr",
+    `127.0.0.1:${port}`,
+    "--key",
+    key,
+    "--authorized-keys",
+    `${key}.pub`,
+  ]);
+  context.after(() => server.kill());
+  for await (const line of createInterface(server.stderr)) if (line.includes("listening")) break;
+  writeFileSync(
+    rcloneConfig,
+    `[server]\ntype = sftp\nhost = 127.0.0.1\nport = ${port}\nuser = test\nkey_file = ${key}\n`,
+    { flag: "a" },
+  );
+  project.store(first);
+  writeFileSync(knownHosts, "");
+  assert.match(project.cli("backup").stderr, /key is unknown[^]*`ssh\.knownHosts`/);
+  writeFileSync(knownHosts, `[127.0.0.1]:${port} ${readFileSync(`${key}.pub`, "utf8")}`);
+  assert.match(project.cli("backup").stdout, /^Uploaded 1 set to server:own,/);
+});

@@ -1,0 +1,137 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { backupCommandOptions } from "../../../commands/backup.ts";
+import { withRemoteId } from "../../../commands/backup/remote-id.ts";
+import {
+  drilledMarker,
+  isUsableOffSite,
+  objectName,
+  offSiteSetsIn,
+  verifiedMarker,
+  type OffSiteSet,
+  type RemoteObject,
+} from "../../../providers/backup/off-site/objects.ts";
+import { offSiteExpiry } from "../../../providers/backup/off-site/retention.ts";
+import { backupLocation, type BackupKind } from "../../../providers/formats/backup-names.ts";
+import { checkSettings } from "../../../providers/formats/check-settings.ts";
+import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
+import { setOfDay } from "../stored-files.ts";
+
+const now = Date.UTC(2026, 5);
+const [ownCa, otherCa] = ["a".repeat(16), "b".repeat(16)];
+
+function uploadOn(
+  day: number,
+  { ca = ownCa, masters = ["m0"], inactive = "", snapshot = true, id = "00000000" } = {},
+): RemoteObject[] {
+  const set = setOfDay(day);
+  const files: (readonly [BackupKind, string])[] = [
+    ...masters.map((host) => ["master", host] as const),
+    ["etcd-config", "m0"],
+    ...(snapshot ? [["etcd-snapshot", "m0"] as const] : []),
+  ];
+  const objects = files.flatMap(([kind, host]) => {
+    const { file } = backupLocation(kind, host, { directory: "/b", date: set.slice(0, 8), run: set.slice(9) });
+    const backup = { kind, host, set, archive: "", isInactive: host === inactive };
+    return [`${file}.age`, `${file}.age.json`].map((name) => ({
+      path: `${set}/${id}-${ca}/${objectName(backup, name, sha256Hex(name))}`,
+      bytes: 9,
+    }));
+  });
+  return [...objects, { path: `${set}/${id}-${ca}/${verifiedMarker(objects, { ca, revision: "7" })}`, bytes: 1 }];
+}
+
+const setsIn = (...uploads: readonly RemoteObject[][]): OffSiteSet[] =>
+  offSiteSetsIn(uploads.flat(), "/local", new Set(), now);
+
+describe("a listing", () => {
+  test("has a set only after its marker, and shows any missing or resized object", () => {
+    const upload = uploadOn(1);
+    assert.deepEqual(setsIn(upload.slice(0, -1)), []);
+    assert.deepEqual(
+      setsIn(upload).map((set) => [set.revision, set.files.length, isUsableOffSite(set)]),
+      [["7", 3, true]],
+    );
+    for (const [index, object] of upload.slice(0, -1).entries())
+      for (const changed of [upload.toSpliced(index, 1), upload.with(index, { ...object, bytes: 8 })]) {
+        assert.equal(setsIn(changed)[0]?.isDamaged, true);
+        assert.equal(setsIn(changed, uploadOn(1, { id: "11111111" }))[0]?.isDamaged, false);
+      }
+  });
+
+  test("never leads outside the backup folder", () => {
+    for (const host of ["..", "../m0", "_keep"])
+      assert.deepEqual(
+        setsIn(uploadOn(1).map(({ path, bytes }) => ({ path: path.replaceAll("m0", host), bytes }))),
+        [],
+      );
+  });
+});
+
+describe("with remoteKeep: 2 on day 9", () => {
+  const drilled = (day: number, time: number) => [
+    ...uploadOn(day),
+    { path: `${setOfDay(day)}/00000000-${ownCa}/${drilledMarker(time)}`, bytes: 1 },
+  ];
+  const both = { masters: ["m0", "m1"] };
+  const cases: Record<string, [uploads: Record<number, RemoteObject[]>, kept: number[]]> = {
+    "the newest two sets stay": [{}, [8, 9]],
+    "incomplete, damaged and unfinished sets do not count": [
+      { 8: uploadOn(8, { snapshot: false }), 7: uploadOn(7).slice(1), 6: uploadOn(6).slice(0, -1) },
+      [5, 7, 8, 9],
+    ],
+    "an incomplete night deletes nothing": [{ 9: uploadOn(9, { snapshot: false }) }, [1, 2, 3, 4, 5, 6, 7, 8, 9]],
+    "a host keeps its last archive": [{ 1: uploadOn(1, both), 2: uploadOn(2, both) }, [2, 8, 9]],
+    "and its last one from when it was in service": [
+      { 1: uploadOn(1, both), 2: uploadOn(2, both), 3: uploadOn(3, { ...both, inactive: "m1" }) },
+      [2, 3, 8, 9],
+    ],
+    "the last drilled set stays": [{ 2: drilled(2, 20), 4: drilled(4, 10) }, [2, 8, 9]],
+    "another cluster's sets neither count nor expire": [
+      { 1: uploadOn(1, { ca: otherCa }), 8: uploadOn(8, { ca: otherCa }) },
+      [1, 7, 8, 9],
+    ],
+    "nor do sets from the future": [{ 900: uploadOn(900) }, [8, 9, 900]],
+  };
+  for (const [title, [uploads, kept]] of Object.entries(cases))
+    test(title, () => {
+      const nights = Object.fromEntries([1, 2, 3, 4, 5, 6, 7, 8, 9].map((day) => [day, uploadOn(day)]));
+      const sets = setsIn(...Object.values<RemoteObject[]>({ ...nights, ...uploads }));
+      const isExpired = offSiteExpiry(sets, { keep: 2, current: setOfDay(9), keptSets: [] });
+      assert.deepEqual(
+        sets.flatMap(({ name, ca }) => (isExpired(name, ca) ? [] : name)).sort(),
+        kept.map((day) => setOfDay(day)),
+      );
+    });
+});
+
+test("the ID is added to a stack file in its own style", () => {
+  for (const expected of [
+    "config:\n  openshift-masters:backup:\n    «remoteId: id\n    »remote: a:b # note\n",
+    "\ufeffconfig:\r\n  backup:\r\n     keep: 1\r\n     «remoteId: id\r\n     »remote: a:b",
+    "config:\n  openshift-masters:backup: { «remoteId: id, »remote: 'a:b' }\n",
+    '{"config": {"openshift-masters:backup": {«"remoteId": "id", »"remote": "a:b"}}}',
+  ])
+    assert.equal(withRemoteId(expected.replace(/«.*»/s, ""), "id"), expected.replaceAll(/[«»]/g, ""));
+  assert.equal(withRemoteId("config:\n  openshift-masters:backup: '{}'\n", "id"), undefined);
+});
+
+test("a remote needs encryption, and must not carry credentials", () => {
+  const check = (backup: object) => () => checkSettings({ masters: { m0: { address: "192.0.2.1" } }, inventory: {}, backup });
+  assert.throws(check({ remote: "a:b" }), /backup\.encrypt: this key is required when backup\.remote is set/);
+  for (const remote of [
+    ":s3,secret_access_key=CANARY:b",
+    "a,pass=CANARY:b",
+    "s3://u:CANARY@b",
+    "/mnt/CANARY",
+    "--x:CANARY",
+  ])
+    assert.throws(check({ remote, encrypt: "k" }), {
+      message: /^(?![^]*CANARY)[^]*expected the name of an rclone remote/,
+    });
+});
+
+test("an option of another subcommand takes no backup", () => {
+  for (const args of ["--max-age 26h", "lst", "list x", "fetch", "check --max-age 26", "list --host a=b"])
+    assert.throws(() => backupCommandOptions(args.split(" ")), { code: "usage" });
+});

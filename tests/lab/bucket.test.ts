@@ -1,0 +1,114 @@
+/** Tests uploads to an S3 server with fake sets: many nights, kills, and a large file. It needs no cluster. */
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { after, before, test } from "node:test";
+import { startStore, type Store } from "../../lab/store.ts";
+import { offSiteFolder } from "../../providers/backup/off-site/collect.ts";
+import { hashFile } from "../../providers/backup/store/local-archive.ts";
+import { sumOf } from "../../providers/formats/collections.ts";
+import { filesBelow, OffSiteProject } from "../backup/off-site/project.ts";
+import { setOfDay, storeBackup } from "../backup/stored-files.ts";
+import { cliArgs } from "../commands/cli.ts";
+import { unwrappedErrors } from "../support/environment.ts";
+import { eventually } from "./stack.ts";
+
+let store: Store;
+before(async () => {
+  store = await startStore();
+  Object.assign(process.env, store.rcloneEnv);
+});
+after(() => store.stop());
+
+const setsOfDays = (days: readonly number[], id?: string): string[] => days.map((day) => setOfDay(day, id));
+
+async function growSnapshot(project: OffSiteProject, set: string, bytes: number): Promise<string> {
+  const record = storeBackup(project, "etcd-snapshot", "m0", set);
+  truncateSync(record.archive, bytes);
+  writeFileSync(`${record.archive}.json`, JSON.stringify({ ...record, bytes, sha256: await hashFile(record.archive) }));
+  return record.archive;
+}
+
+function startCli(project: OffSiteProject, args: readonly string[], env: object = {}) {
+  const child = spawn(process.execPath, [...cliArgs, ...args], {
+    cwd: project.folder,
+    env: { ...process.env, ...unwrappedErrors, ...env },
+    detached: true,
+  });
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (output += String(text)));
+  return { session: String(child.pid), ended: once(child, "close").then(() => output) };
+}
+
+test("projects with the same host names share a bucket for 30 nights, even with a copied ID", async () => {
+  const remote = "store:masters/shared";
+  const [a, b, copy] = [
+    new OffSiteProject({ remote, remoteId: "a", remoteKeep: 3 }),
+    new OffSiteProject({ remote, remoteId: "ab" }),
+    new OffSiteProject({ remote, remoteId: "a", remoteKeep: 1 }),
+  ];
+  const days = Array.from({ length: 30 }, (_, index) => index + 1);
+  for (const day of days) {
+    if (day === 20) for (const project of [a, b]) project.loseLocalFolder();
+    await Promise.all([a.night(day, day <= 10 ? ["m0", "m1"] : ["m0"]), b.night(day)]);
+    if (day > 25) await copy.upload(copy.store(setOfDay(day, "ffffff")));
+  }
+  assert.deepEqual(await a.offSite(), [...setsOfDays([10, 28, 29, 30]), ...setsOfDays([30], "ffffff")]);
+  assert.deepEqual([await b.offSite(), b.warnings], [setsOfDays(days), []]);
+  assert.match(copy.warnings.join(), /^Another cluster also uploads to /);
+});
+
+test("a bucket that forbids deletion keeps every set, and `remoteKeep` only warns", async () => {
+  const project = new OffSiteProject({ remote: "append:masters/locked", remoteKeep: 1 });
+  for (const day of [1, 2]) assert.deepEqual((await project.night(day)).deleted, []);
+  assert.deepEqual(await project.offSite(), setsOfDays([1, 2]));
+  assert.match(project.warnings.join(), /^Could not delete the old sets .* remove `backup.remoteKeep`/);
+});
+
+test("a killed upload is not listed, and the next backup makes up for it", async () => {
+  const project = new OffSiteProject({ remote: "append:masters/killed" });
+  await project.night(1);
+  await growSnapshot(project, project.store(setOfDay(2)), 2e7);
+  const objectCount = (): number => filesBelow(`${store.bucketFolder}/killed`).length;
+  const kill = async (...pattern: readonly string[]): Promise<string> => {
+    const count = objectCount();
+    const { session, ended } = startCli(project, ["backup"], { RCLONE_BWLIMIT: "100k" });
+    await eventually("an object arrives", 60, () => Promise.resolve(objectCount() > count ? undefined : "none"));
+    spawnSync("pkill", ["-KILL", "--session", session, ...pattern]);
+    return ended;
+  };
+  const usable = `The newest usable set is ${setOfDay(2)} on this machine, and ${setOfDay(1)} off-site`;
+  assert.match(await kill("rclone"), new RegExp(`Could not upload backup set [^]* killed by SIGKILL[^]*${usable}`));
+  await kill();
+  assert.match(project.cli("backup", "check").stdout, new RegExp(`^FAILED: .*${usable}`));
+  assert.deepEqual((await project.night(3)).uploaded, setsOfDays([3, 2]));
+  assert.deepEqual(filesBelow(offSiteFolder(project.archive)), []);
+});
+
+test("with a file of 2 GB, this program and rclone together stay under 256 MiB", async (context) => {
+  const project = new OffSiteProject({ remote: "append:masters/large" });
+  const set = project.store(setOfDay(1));
+  const snapshot = await growSnapshot(project, set, 2e9);
+  const manifest = readFileSync(`${snapshot}.json`, "utf8");
+  const measure = async (expected: RegExp, ...args: readonly string[]): Promise<void> => {
+    const { session, ended } = startCli(project, args);
+    let peakKiB = 0;
+    const sampler = setInterval(() => {
+      const sizes = spawnSync("ps", ["-o", "rss=,comm=", "--sid", session], { encoding: "utf8" })
+        .stdout.trim()
+        .split("\n");
+      // Between fork and exec, a child has its parent's name and memory.
+      const byName = new Map(sizes.map((line) => [line.replace(/^[\d ]+/, ""), Number.parseInt(line) || 0]));
+      peakKiB = Math.max(peakKiB, sumOf([...byName.values()], Number));
+    }, 200);
+    assert.match(await ended.finally(() => clearInterval(sampler)), expected);
+    context.diagnostic(`${args.slice(0, 2).join(" ")}: ${Math.round(peakKiB / 1024)} MiB`);
+    assert.ok(peakKiB > 0 && peakKiB < 256 * 1024, `${peakKiB} KiB`);
+  };
+  await measure(/Uploaded 1 set/, "backup");
+  await measure(/^OK: /, "backup", "check", "--max-age", "99999d");
+  project.loseLocalFolder();
+  await measure(/\.db$/m, "backup", "fetch", set, "--identity", project.key);
+  assert.ok(manifest.includes(await hashFile(snapshot)));
+});

@@ -94,7 +94,8 @@ export async function startStore(): Promise<Store> {
       SECRET_ACCESS_KEY: secret,
     }).map(([key, value]) => [`RCLONE_CONFIG_${name}_${key}`, value]);
   return {
-    rcloneEnv: Object.fromEntries([...remote("STORE", id), ...remote("APPEND", "append")]),
+    // The store has no TLS, and rclone 1.60 fails with any AWS_CA_BUNDLE.
+    rcloneEnv: { ...Object.fromEntries([...remote("STORE", id), ...remote("APPEND", "append")]), AWS_CA_BUNDLE: "" },
     bucketFolder: join(data, bucket),
     env: {
       PULUMI_BACKEND_URL: `s3://${bucket}?endpoint=${url}&region=us-east-1&s3ForcePathStyle=true`,

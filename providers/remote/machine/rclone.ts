@@ -1,8 +1,9 @@
 /** Runs rclone. Its credentials stay in its own configuration or in the environment, and never become arguments. */
-import { execFile } from "node:child_process";
+import { type ExecFileException, execFile } from "node:child_process";
 import { z } from "zod";
 import { parseConfigValue } from "../../formats/check-settings.ts";
-import { escapeControls, lastLines } from "../../formats/text/quote.ts";
+import type { Explanation } from "../../formats/text/explained-error.ts";
+import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 export interface RcloneCall {
@@ -40,6 +41,29 @@ const folderNotFound = 3;
 const withoutCredentials = (text: string): string =>
   text.replaceAll(/\bhttps?:\/\/[^\s"]+/g, (url) => url.replace(/\?.*/, "").replace(/\/\/[^/]*@/, "//"));
 
+const fixesByCause: readonly (readonly [RegExp, string])[] = [
+  [/not on the PATH/, "Install rclone 1.60 or later."],
+  [
+    /known_?hosts/,
+    "Add all of the SFTP server's verified host keys to the remote's `known_hosts_file`, or else to `ssh.knownHosts`.",
+  ],
+  [/LoadCustomCABundleError/, "This version of rclone cannot use AWS_CA_BUNDLE. Set RCLONE_CA_CERT instead."],
+  [/./, "Check the server and rclone's configuration, then run the command again."],
+];
+
+function explainFailure(error: ExecFileException, stderr: string, seconds: number): Omit<Explanation, "summary"> {
+  // The last entry of the log repeats the last error, and may have several lines.
+  const entry = withoutCredentials(stderr.split(/^\d{4}\/\d\d\/\d\d [\d:]+ /m).at(-1) ?? "").trim();
+  const reasons: Readonly<Record<string, string>> = {
+    ENOENT: "is not on the PATH",
+    ERR_CHILD_PROCESS_STDIO_MAXBUFFER: `printed more than the limit of ${maxOutputBytes / 2 ** 20} MiB`,
+    null: error.killed ? `did not finish within ${seconds} s` : `was killed by ${String(error.signal)}`,
+  };
+  const status = String(error.code);
+  const details = `rclone ${reasons[status] ?? `exited with status ${status}: ${escapeAsOneLine(entry.slice(0, 600))}`}`;
+  return { details, fix: fixesByCause.find(([cause]) => cause.test(details))?.[1] };
+}
+
 function run(args: readonly string[], call: RcloneCall, environment: NodeJS.ProcessEnv = {}): Promise<string> {
   const { what, bytes, stdin = "", mayBeMissing = false } = call;
   const seconds = bytes === undefined ? 120 : Math.min(86_400, 600 + Math.round(bytes / minBytesPerSecond));
@@ -50,36 +74,15 @@ function run(args: readonly string[], call: RcloneCall, environment: NodeJS.Proc
     ...process.env,
   };
   const options = { env, timeout: seconds * 1000, killSignal: "SIGKILL", maxBuffer: maxOutputBytes } as const;
+  const words = [...args, "--ask-password=false", "--progress=false"];
   return new Promise((resolve, reject) => {
-    const child = execFile(
-      "rclone",
-      [...args, "--ask-password=false", "--progress=false"],
-      options,
-      (error, stdout, stderr) => {
-        if (error === null || (mayBeMissing && error.code === folderNotFound && stdout === "")) return resolve(stdout);
-        const reasons: Readonly<Record<string, string>> = {
-          ENOENT: "is not on the PATH",
-          ERR_CHILD_PROCESS_STDIO_MAXBUFFER: `printed more than the limit of ${maxOutputBytes / 2 ** 20} MiB`,
-          null: error.killed ? `did not finish within ${seconds} s` : `was killed by ${String(error.signal)}`,
-        };
-        const [cause] = lastLines(withoutCredentials(stderr), 1).map((line) =>
-          escapeControls(line.replace(/^[\d/]+ [\d:]+ /, "")),
-        );
-        const reason = reasons[String(error.code)];
+    const child = execFile("rclone", words, options, (error, stdout, stderr) => {
+      if (error === null || (mayBeMissing && error.code === folderNotFound && stdout === "")) resolve(stdout);
+      else
         reject(
-          new Refusal("off-site-failed", {
-            summary: `Could not ${what}.`,
-            details: `rclone ${reason ?? `exited with status ${String(error.code)}: ${cause ?? "no message"}`}`,
-            fix:
-              error.code === "ENOENT"
-                ? "Install rclone 1.60 or later."
-                : stderr.includes("knownhosts:") || stderr.includes("known_hosts")
-                  ? "Add all of the SFTP server's verified host keys to the remote's `known_hosts_file`, or else to `ssh.knownHosts`."
-                  : "Check the server and rclone's configuration, then run the command again.",
-          }),
+          new Refusal("off-site-failed", { summary: `Could not ${what}.`, ...explainFailure(error, stderr, seconds) }),
         );
-      },
-    );
+    });
     child.stdin?.on("error", () => undefined).end(stdin);
   });
 }

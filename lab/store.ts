@@ -104,7 +104,7 @@ export async function startStore(): Promise<Store> {
       AWS_EC2_METADATA_DISABLED: "true",
     },
     stop: async () => {
-      child.kill();
+      child.kill("SIGKILL");
       await ended;
       rmSync(folder, { recursive: true, force: true });
     },

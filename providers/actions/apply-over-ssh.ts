@@ -4,7 +4,7 @@ import { probeProfile } from "../backup/collect-compared-files.ts";
 import { collectCredentials } from "../backup/collect-credentials.ts";
 import { findDrillProblem } from "../backup/drill/apply-drill.ts";
 import { collectNewMachine } from "../backup/new-machine/collect.ts";
-import { fetchArchivesIfNone } from "../backup/off-site/apply-fetch.ts";
+import { fetchLastArchives } from "../backup/off-site/apply-fetch.ts";
 import { fetchSnapshotSet, snapshotSetsAnywhere } from "../backup/off-site/collect-recovery-sets.ts";
 import { findCaArchives } from "../backup/store/archived-ca.ts";
 import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
@@ -104,7 +104,7 @@ const probes: Probes = {
   local: probeThisMachine,
   archivedCas: findCaArchives,
   verifiedBackups: verifiedArchiveKinds,
-  fetchArchives: fetchArchivesIfNone,
+  fetchArchives: fetchLastArchives,
   snapshotSets: snapshotSetsAnywhere,
   verifySnapshotSet: fetchSnapshotSet,
   hasSnapshotBetween,

@@ -29,7 +29,7 @@ import { messageOf } from "../formats/text/explained-error.ts";
 import { sh } from "../formats/text/quote.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import { type RemoteHost, queryOrThrow } from "../remote/host/host.ts";
-import { fetchArchivesIfNone } from "./off-site/apply-fetch.ts";
+import { fetchLastArchives } from "./off-site/apply-fetch.ts";
 import { type VerifiedBackup, probeFiles, readBackup } from "./restore/apply.ts";
 import { type FileDifference, compareFiles } from "./restore/compare.ts";
 import { isGeneratedFile } from "./restore/validate.ts";
@@ -62,7 +62,7 @@ export async function collectCredentials(
   const host = session.host(name, address);
   const credentialTable = destroyableCredentials(name, session.settings.backup.directory);
   const folder = join(session.archive, name);
-  const notFetched = await fetchArchivesIfNone(session, name);
+  const notFetched = await fetchLastArchives(session, name);
   // The master's hardware may have changed since its retirement, so the newest archive shows which clone it was.
   const archives = (await archivesOfMaster(folder))
     .filter((archive) => archive.machine.machineId === machine.machineId)

@@ -41,6 +41,16 @@ function startCli(project: OffSiteProject, args: readonly string[], env: object 
   return { session: String(child.pid), ended: once(child, "close").then(() => output) };
 }
 
+/** Runs `backup` slowly, and calls `interrupt` once an object has arrived. Returns the output. */
+async function interruptUpload(project: OffSiteProject, interrupt: (session: string) => unknown): Promise<string> {
+  const objectCount = (): number => filesBelow(store.bucketFolder).filter((path) => path.endsWith(".age")).length;
+  const count = objectCount();
+  const { session, ended } = startCli(project, ["backup"], { RCLONE_BWLIMIT: "100k" });
+  await eventually("an object arrives", 60, () => Promise.resolve(objectCount() > count ? undefined : "none"));
+  await interrupt(session);
+  return ended;
+}
+
 test("projects with the same host names share a bucket for 30 nights, even with a copied ID", async () => {
   const remote = "store:masters/shared";
   const [a, b, copy] = [
@@ -70,14 +80,8 @@ test("a killed upload is not listed, and the next backup makes up for it", async
   const project = new OffSiteProject({ remote: "append:masters/killed" });
   await project.night(1);
   await growSnapshot(project, project.store(setOfDay(2)), 2e7);
-  const objectCount = (): number => filesBelow(`${store.bucketFolder}/killed`).length;
-  const kill = async (...pattern: readonly string[]): Promise<string> => {
-    const count = objectCount();
-    const { session, ended } = startCli(project, ["backup"], { RCLONE_BWLIMIT: "100k" });
-    await eventually("an object arrives", 60, () => Promise.resolve(objectCount() > count ? undefined : "none"));
-    spawnSync("pkill", ["-KILL", "--session", session, ...pattern]);
-    return ended;
-  };
+  const kill = (...pattern: readonly string[]): Promise<string> =>
+    interruptUpload(project, (session) => spawnSync("pkill", ["-KILL", "--session", session, ...pattern]));
   const usable = `The newest usable set is ${setOfDay(2)} on this machine, and ${setOfDay(1)} off-site`;
   assert.match(await kill("rclone"), new RegExp(`Could not upload backup set [^]* killed by SIGKILL[^]*${usable}`));
   await kill();
@@ -111,4 +115,20 @@ test("with a file of 2 GB, this program and rclone together stay under 256 MiB",
   project.loseLocalFolder();
   await measure(/\.db$/m, "backup", "fetch", set, "--identity", project.key);
   assert.ok(manifest.includes(await hashFile(snapshot)));
+});
+
+test("if the server stops during an upload, each command names the newest usable set", async () => {
+  const project = new OffSiteProject({ remote: "append:masters/stopped" });
+  await project.night(1);
+  await growSnapshot(project, project.store(setOfDay(2)), 2e7);
+  const usable = `The newest usable set is ${setOfDay(2)} on this machine`;
+  assert.match(
+    await interruptUpload(project, () => store.stop()),
+    new RegExp(`Could not upload [^]*${usable}, and ${setOfDay(1)} off-site`),
+  );
+  for (const args of [["list"], ["check"], ["fetch", setOfDay(1)]]) {
+    const { status, stdout, stderr } = project.cli("backup", ...args);
+    assert.equal(status, 1);
+    assert.match(stdout + stderr, new RegExp(`Could not list [^]*connection refused[^]*${usable}`));
+  }
 });

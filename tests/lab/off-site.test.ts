@@ -15,7 +15,7 @@ import { filesBelow } from "../backup/off-site/project.ts";
 import { assertCaHolders } from "./authorities.ts";
 import { bootedBy } from "./drills.ts";
 import { assertNothingToDo } from "./members.ts";
-import { assertHealthyMembers, createMarker, cutPower, markersOn, mustRecover, newestSnapshotSet } from "./recovery.ts";
+import { assertHealthyMembers, createMarker, markersOn, mustRecover, newestSnapshotSet } from "./recovery.ts";
 import { readyMachineFor } from "./replacements.ts";
 import { assertSucceeded, outputOn, TestStack } from "./stack.ts";
 
@@ -95,8 +95,11 @@ test("a drill of a damaged set names the newest usable one", async () => {
 
 test("a dead master's CAs come from the bucket, and a stopped server fails `backup` but no retirement", async () => {
   loseLocalFolder();
-  await cutPower("master-0");
-  stack.drop("master-0").set("restart", "later").acknowledge("host-gone:master-0.example.com", "below-three-masters");
+  await loseMachine("master-0");
+  stack
+    .drop("master-0")
+    .set("restart", "later")
+    .acknowledge("host-gone:master-0.example.com", "below-three-masters", "even-members");
   assertSucceeded(await stack.preview());
   await store.stop();
   assertSucceeded(await stack.up());

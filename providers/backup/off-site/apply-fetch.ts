@@ -4,7 +4,7 @@ import { chmod, open, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
-import { hashFile, makePrivateFolder, manifestPath, syncFolderOf, tarArchivesIn } from "../store/local-archive.ts";
+import { hashFile, makePrivateFolder, manifestPath, syncFolderOf } from "../store/local-archive.ts";
 import { decryptionOptionsFor, openArchive, type DecryptionOptions } from "../store/open-archive.ts";
 import { isIntactLocally } from "../store/stored-sets.ts";
 import { requireLocalSpace, writeChunks } from "../store/write-file.ts";
@@ -89,9 +89,3 @@ export const fetchLastArchives = (context: ProbeContext, host: string): Promise<
         }
     return problems;
   });
-
-/** Asks the remote only if this machine has no archive of the host, so that a dead remote delays nothing else. */
-export async function fetchArchivesIfNone(context: ProbeContext, host: string): Promise<string[]> {
-  if (context.settings.backup.remote === undefined) return [];
-  return (await tarArchivesIn(join(context.archive, host))).length > 0 ? [] : fetchLastArchives(context, host);
-}

@@ -7,6 +7,7 @@ import { groupBy, sumOf } from "../../formats/collections.ts";
 import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { errorCode } from "../../remote/host/errors.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { rcloneFor, type Rclone } from "../../remote/machine/rclone.ts";
 import { drillsBySet } from "../drill/collect-last-drills.ts";
@@ -30,6 +31,17 @@ export const offSiteFolder = (archive: string): string => join(archive, "_off-si
 
 /** A listing cannot show a wrong hash, and a monitor may not write to the remote, so this file remembers it. */
 const damageLog = (archive: string): string => join(offSiteFolder(archive), "damaged");
+
+async function damagedUploadsIn(archive: string): Promise<Set<string>> {
+  const text = await readFile(damageLog(archive), "utf8").catch((error: unknown) => {
+    if (errorCode(error) === "ENOENT") return "";
+    throw new Refusal("off-site-failed", {
+      summary: `Could not read ${damageLog(archive)} (${errorCode(error)}).`,
+      fix: "Run the command as the user who owns that file, or delete it.",
+    });
+  });
+  return new Set(text.split(/\s+/));
+}
 
 export class OffSiteStore {
   /** `<backup.remote>/<backup.remoteId>` */
@@ -58,7 +70,7 @@ export class OffSiteStore {
       });
     const rclone = await rcloneFor(remote, resolve(expandHome(settings.ssh.knownHosts ?? "~/.ssh/known_hosts")));
     const store = new OffSiteStore(`${remote}${/[:/]$/.test(remote) ? "" : "/"}${remoteId}`, archive, rclone);
-    store.#damaged = new Set((await readFile(damageLog(archive), "utf8").catch(() => "")).split(/\s+/));
+    store.#damaged = await damagedUploadsIn(archive);
     await store.list();
     return store;
   }

@@ -163,7 +163,7 @@ export class FactCache {
         if (roles.includes("master") || roles.includes("etcd"))
           for (const problem of await this.#probes.fetchArchives(this.#session, name))
             this.#session.pages.log.warn(
-              `An off-site archive of ${name} may have its CAs, but was not fetched. ${problem}`,
+              `The newest archive of ${name} may be off-site, but could not be fetched. ${problem}`,
             );
         return this.#probes.archivedCas(this.#session.archive, name);
       }),

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { freePort } from "../../../lab/ports.ts";
+import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
 import { saveDrillResult } from "../../../providers/backup/drill/collect-last-drills.ts";
 import { fetchLastArchives } from "../../../providers/backup/off-site/apply-fetch.ts";
 import type { UploadResult } from "../../../providers/backup/off-site/apply-upload.ts";
@@ -85,6 +86,15 @@ test("a recovery and a replacement get what is intact in a damaged set", async (
     ["damaged", "verified"],
   );
   assert.ok(existsSync((await fetchSnapshotSet(project.context, second)).snapshot.archive));
+});
+
+test("a dead master's newest archive is fetched even if this machine has an older one", async () => {
+  const { project } = newProject();
+  await project.configure({ identity: project.key }).night(2);
+  project.loseLocalFolder();
+  project.store(first);
+  assert.deepEqual(await sshDriver.probes.fetchArchives(project.context, "m0"), []);
+  assert.ok(existsSync(`${project.archive}/m0/m0-${second}.tar.gz`));
 });
 
 test("retention survives the loss of this machine, and uploads nothing that it has deleted", async () => {

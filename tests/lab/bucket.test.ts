@@ -45,7 +45,9 @@ function startCli(project: OffSiteProject, args: readonly string[], env: object 
 async function interruptUpload(project: OffSiteProject, interrupt: (session: string) => unknown): Promise<string> {
   const objectCount = (): number => filesBelow(store.bucketFolder).filter((path) => path.endsWith(".age")).length;
   const count = objectCount();
-  const { session, ended } = startCli(project, ["backup"], { RCLONE_BWLIMIT: "100k" });
+  // The small files go first, because the large one takes all of the bandwidth.
+  const slow = { RCLONE_BWLIMIT: "100k", RCLONE_ORDER_BY: "size", RCLONE_CHECK_FIRST: "true" };
+  const { session, ended } = startCli(project, ["backup"], slow);
   await eventually("an object arrives", 60, () => Promise.resolve(objectCount() > count ? undefined : "none"));
   await interrupt(session);
   return ended;

@@ -6,6 +6,7 @@ import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { HostAddresses, Unreachable } from "../../formats/facts.ts";
 import { type LogInSettings, type Settings, hostLoginSettings } from "../../formats/settings.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { loadFaults } from "../../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
@@ -169,7 +170,10 @@ export class Session {
     this.date = startStamp.slice(0, 8);
     this.set = `${this.date}-${this.run}`;
     this.pages = pages ?? new RunPages(this.archive);
-    const warn = (text: string): void => void this.pages.log.print(text);
+    const { log } = this.pages;
+    // Without the engine, stdout may be a JSON document.
+    const warn = (text: string): void =>
+      log.hasEngine ? void log.print(text) : console.error(escapeControls(text, true));
     this.record = driver.openRecord(this.archive, this.run, warn);
     loadFaults(settings.lab);
     this.#pulumiWatchTimer = this.#watchPulumi();

@@ -31,8 +31,7 @@ async function growSnapshot(project: OffSiteProject, set: string, bytes: number)
 }
 
 function startCli(project: OffSiteProject, args: readonly string[], env: object = {}) {
-  const child = spawn(process.execPath, [...cliArgs, ...args], {
-    cwd: project.folder,
+  const child = spawn(process.execPath, [...cliArgs, ...args, "--cwd", project.folder], {
     env: { ...process.env, ...unwrappedErrors, ...env },
     detached: true,
   });
@@ -45,7 +44,7 @@ function startCli(project: OffSiteProject, args: readonly string[], env: object 
 async function interruptUpload(project: OffSiteProject, interrupt: (session: string) => unknown): Promise<string> {
   const objectCount = (): number => filesBelow(store.bucketFolder).filter((path) => path.endsWith(".age")).length;
   const count = objectCount();
-  // The small files go first, because the large one takes all of the bandwidth.
+  // The small files go first, so the large one is unfinished when an object arrives.
   const slow = { RCLONE_BWLIMIT: "100k", RCLONE_ORDER_BY: "size", RCLONE_CHECK_FIRST: "true" };
   const { session, ended } = startCli(project, ["backup"], slow);
   await eventually("an object arrives", 60, () => Promise.resolve(objectCount() > count ? undefined : "none"));

@@ -32,8 +32,9 @@ export async function openArchive(path: string, options: DecryptionOptions = {})
   const openFile = (): Readable => createReadStream(path, { highWaterMark: 1 << 18 });
   if (!(options.encrypted ?? path.endsWith(".age"))) return openFile();
   const { shownAs = path } = options;
-  const identity = options.identity ?? (await readAgeKey(shownAs, options.identityFile));
-  const decrypter = createDecrypter(shownAs, identity);
+  const identities =
+    options.identity === undefined ? await readAgeKeys(shownAs, options.identityFile) : [options.identity];
+  const decrypter = createDecrypter(shownAs, identities);
   const fileStream = openFile();
   try {
     return Readable.fromWeb((await decrypter.decrypt(toWebStream(fileStream))) as ReadableStream);
@@ -52,10 +53,10 @@ export async function openArchive(path: string, options: DecryptionOptions = {})
 }
 
 /** Hides the error that age throws for a mistyped identity, because that error quotes the secret key. */
-function createDecrypter(path: string, identity: string): Decrypter {
+function createDecrypter(path: string, identities: readonly string[]): Decrypter {
   const decrypter = new Decrypter();
   try {
-    decrypter.addIdentity(identity);
+    for (const identity of identities) decrypter.addIdentity(identity);
   } catch {
     throw new Refusal("backup-identity", {
       summary: `Could not decrypt ${path}.`,
@@ -84,7 +85,8 @@ export function streamFromAsync(open: () => Promise<Readable>): Readable {
 /** Decompresses a stream, and forwards any error from the source. */
 export const gunzipStream = (bytes: Readable): Readable => pipeline(bytes, createGunzip(), () => undefined);
 
-async function readAgeKey(path: string, file: string | undefined): Promise<string> {
+/** After a key has been replaced, the file also needs the old one for the older sets. */
+async function readAgeKeys(path: string, file: string | undefined): Promise<string[]> {
   if (file === undefined)
     throw new Refusal("backup-identity", {
       summary: `${path} is encrypted, but no private key is configured.`,
@@ -97,11 +99,11 @@ async function readAgeKey(path: string, file: string | undefined): Promise<strin
       fix: "Check the file's path and permissions.",
     });
   });
-  const key = /^AGE-SECRET-KEY-[A-Z0-9-]+$/m.exec(text)?.[0];
-  if (key === undefined)
+  const keys = text.split(/[\r\n]/).flatMap((line) => /^AGE-SECRET-KEY-[A-Z0-9-]+$/.exec(line.trim())?.[0] ?? []);
+  if (keys.length === 0)
     throw new Refusal("backup-identity", {
       summary: `${file} does not contain an age identity (private key).`,
       fix: "Use a file that has a line starting with `AGE-SECRET-KEY-1`.",
     });
-  return key;
+  return keys;
 }

@@ -18,6 +18,8 @@ import { setOfDay, storeBackup } from "../stored-files.ts";
 
 const identity = await generateIdentity();
 const recipient = await identityToRecipient(identity);
+/** Has another key first, and stray spaces. */
+const identityFile = `${await generateIdentity()}\r\n ${identity} \r\n`;
 
 export const filesBelow = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, withFileTypes: true })
@@ -26,7 +28,7 @@ export const filesBelow = (folder: string): string[] =>
     .sort();
 
 export class OffSiteProject {
-  readonly folder = writeProject({ key: identity, "key.pub": recipient });
+  readonly folder = writeProject({ key: identityFile, "key.pub": recipient });
   readonly archive = join(this.folder, "backups");
   readonly key = join(this.folder, "key");
   readonly stackFile = join(this.folder, "Pulumi.prod.yaml");

@@ -3,8 +3,11 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { after, before, test } from "node:test";
+import { freePort } from "../../lab/ports.ts";
 import { startStore, type Store } from "../../lab/store.ts";
+import { snapshotSetsAnywhere } from "../../providers/backup/off-site/collect-recovery-sets.ts";
 import { offSiteFolder } from "../../providers/backup/off-site/collect.ts";
 import { hashFile } from "../../providers/backup/store/local-archive.ts";
 import { sumOf } from "../../providers/formats/collections.ts";
@@ -132,4 +135,16 @@ test("if the server stops during an upload, each command names the newest usable
     assert.equal(status, 1);
     assert.match(stdout + stderr, new RegExp(`Could not list [^]*connection refused[^]*${usable}`));
   }
+});
+
+test("a server that never answers does not keep a recovery from the local sets", async (context) => {
+  const port = await freePort();
+  const server = createServer((socket) => socket.on("error", () => undefined).resume()).listen(port, "127.0.0.1");
+  context.after(() => server.close());
+  process.env["RCLONE_CONFIG_STORE_ENDPOINT"] = `http://127.0.0.1:${port}`;
+  const project = new OffSiteProject({ remote: "store:masters" });
+  const set = project.store(setOfDay(1));
+  const { sets, offSiteUnknown = "" } = await snapshotSetsAnywhere(project.context);
+  assert.equal(sets[0]?.name, set);
+  assert.match(offSiteUnknown, /got no answer for 20 s/);
 });

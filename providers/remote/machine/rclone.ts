@@ -29,12 +29,14 @@ const defaults = {
   RCLONE_GCS_NO_CHECK_BUCKET: "true",
   RCLONE_CONTIMEOUT: "10s",
 };
-const queryDefaults = { RCLONE_RETRIES: "1", RCLONE_LOW_LEVEL_RETRIES: "2", RCLONE_TIMEOUT: "15s" };
+const queryDefaults = { RCLONE_RETRIES: "1", RCLONE_LOW_LEVEL_RETRIES: "2" };
 const transferDefaults = { RCLONE_RETRIES: "2", RCLONE_LOW_LEVEL_RETRIES: "4", RCLONE_TIMEOUT: "2m" };
 
 /** Enough to list about 150,000 objects. */
 const maxOutputBytes = 32 * 2 ** 20;
 const minBytesPerSecond = 50_000;
+/** rclone retries a silent server for minutes, and a recovery may be waiting for the listing. */
+const queryIdleSeconds = 20;
 const folderNotFound = 3;
 
 /** The query or the user part of a URL can be a credential. */
@@ -51,13 +53,13 @@ const fixesByCause: readonly (readonly [RegExp, string])[] = [
   [/./, "Check the server and rclone's configuration, then run the command again."],
 ];
 
-function explainFailure(error: ExecFileException, stderr: string, seconds: number): Omit<Explanation, "summary"> {
+function explainFailure(error: ExecFileException, stderr: string, whyKilled: string): Omit<Explanation, "summary"> {
   // The last entry of the log repeats the last error, and may have several lines.
   const entry = withoutCredentials(stderr.split(/^\d{4}\/\d\d\/\d\d [\d:]+ /m).at(-1) ?? "").trim();
   const reasons: Readonly<Record<string, string>> = {
     ENOENT: "is not on the PATH",
     ERR_CHILD_PROCESS_STDIO_MAXBUFFER: `printed more than the limit of ${maxOutputBytes / 2 ** 20} MiB`,
-    null: error.killed ? `did not finish within ${seconds} s` : `was killed by ${String(error.signal)}`,
+    null: error.killed ? whyKilled : `was killed by ${String(error.signal)}`,
   };
   const status = String(error.code);
   const details = `rclone ${reasons[status] ?? `exited with status ${status}: ${escapeAsOneLine(entry.slice(0, 600))}`}`;
@@ -76,13 +78,24 @@ function run(args: readonly string[], call: RcloneCall, environment: NodeJS.Proc
   const options = { env, timeout: seconds * 1000, killSignal: "SIGKILL", maxBuffer: maxOutputBytes } as const;
   const words = [...args, "--ask-password=false", "--progress=false"];
   return new Promise((resolve, reject) => {
+    let whyKilled = `did not finish within ${seconds} s`;
+    const giveUp = (): void => {
+      whyKilled = `got no answer for ${queryIdleSeconds} s`;
+      child.kill("SIGKILL");
+    };
+    const idleTimer = bytes === undefined ? setTimeout(giveUp, queryIdleSeconds * 1000) : undefined;
     const child = execFile("rclone", words, options, (error, stdout, stderr) => {
+      clearTimeout(idleTimer);
       if (error === null || (mayBeMissing && error.code === folderNotFound && stdout === "")) resolve(stdout);
       else
         reject(
-          new Refusal("off-site-failed", { summary: `Could not ${what}.`, ...explainFailure(error, stderr, seconds) }),
+          new Refusal("off-site-failed", {
+            summary: `Could not ${what}.`,
+            ...explainFailure(error, stderr, whyKilled),
+          }),
         );
     });
+    child.stdout?.on("data", () => idleTimer?.refresh());
     child.stdin?.on("error", () => undefined).end(stdin);
   });
 }

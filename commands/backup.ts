@@ -19,12 +19,12 @@ import { flagOption, pathOption, stackOptions, stackOptionsOf, textOption, withU
 import { inSession } from "./own-session.ts";
 import { openStack } from "./stack-settings.ts";
 
-interface BackupOptions extends SetsOptions {
-  readonly run: (options: BackupOptions) => Promise<number>;
+interface BackupCommandOptions extends SetsOptions {
+  readonly run: (options: BackupCommandOptions) => Promise<number>;
   readonly host: HostToSave | undefined;
 }
 
-const subcommands: Readonly<Record<string, { run: BackupOptions["run"]; accepts: readonly string[] }>> = {
+const subcommands: Readonly<Record<string, { run: BackupCommandOptions["run"]; accepts: readonly string[] }>> = {
   "": { run: createBackup, accepts: ["host", "login", "json"] },
   list: { run: listSets, accepts: ["json"] },
   check: { run: checkSets, accepts: ["max-age", "quick", "json"] },
@@ -38,7 +38,7 @@ function parseAge(text: string): number {
   return Number(count) * (unit === "m" ? 60 : unit === "h" ? 3600 : 86_400);
 }
 
-export const backupCommandOptions = (args: readonly string[]): BackupOptions =>
+export const backupCommandOptions = (args: readonly string[]): BackupCommandOptions =>
   withUsage("backup", () => {
     const own = {
       host: textOption,
@@ -81,7 +81,7 @@ export async function backupCommand(args: readonly string[]): Promise<number> {
   return options.run(options);
 }
 
-async function createBackup(options: BackupOptions): Promise<number> {
+async function createBackup(options: BackupCommandOptions): Promise<number> {
   const { host, quiet, json } = options;
   const log = quiet ? () => undefined : showProgress;
   const print = (text: string): void => (quiet || json ? undefined : console.log(text));

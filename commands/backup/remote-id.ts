@@ -20,9 +20,12 @@ import { readProject } from "../../providers/remote/machine/project-files.ts";
 import { projectFolder } from "../project.ts";
 import { chooseStack, type StackChoice } from "../stack-file.ts";
 
+/** Like pulumi, this accepts a carriage return alone as a line break. All offsets stay the same. */
+const parseStackText = (text: string) => parseDocument(text.replaceAll(/\r(?!\n)/g, "\n"));
+
 /** Inserts `remoteId` before `remote`, and changes no other byte. Returns undefined if the file has no place for it. */
 export function withRemoteId(text: string, id: string): string | undefined {
-  const document = parseDocument(text);
+  const document = parseStackText(text);
   const backup = ["openshift-masters:backup", "backup"].map((key) => document.getIn(["config", key])).find(isMap);
   const key = backup?.items
     .map((pair) => pair.key)
@@ -30,11 +33,10 @@ export function withRemoteId(text: string, id: string): string | undefined {
     .find(({ value }) => value === "remote");
   if (!backup || !key?.range) return undefined;
   const before = text.slice(0, key.range[0]);
-  const indent = before.slice(before.lastIndexOf("\n") + 1);
   const entry = key.type === "QUOTE_DOUBLE" ? `"remoteId": "${id}"` : `remoteId: ${id}`;
-  const separator = backup.flow ? ", " : `${text.includes("\r\n") ? "\r" : ""}\n${indent}`;
+  const separator = backup.flow ? ", " : (/(?:\r\n|\r|\n) *$/.exec(before)?.[0] ?? "\n");
   const edited = `${before}${entry}${separator}${text.slice(before.length)}`;
-  return parseDocument(edited).errors.length === 0 ? edited : undefined;
+  return parseStackText(edited).errors.length === 0 ? edited : undefined;
 }
 
 function writeRemoteId(file: string, id: string): void {

@@ -7,6 +7,7 @@ import {
   listBackupSets,
   type SetStatus,
 } from "../../providers/backup/collect-status.ts";
+import { lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
 import { fetchFiles, snapshotLast } from "../../providers/backup/off-site/apply-fetch.ts";
 import {
   describeNewestUsable,
@@ -18,13 +19,13 @@ import {
 import { isInFuture } from "../../providers/backup/sets.ts";
 import { decryptionOptionsFor } from "../../providers/backup/store/open-archive.ts";
 import { formatMB } from "../../providers/backup/store/write-file.ts";
-import { alignColumns } from "../../providers/engine/pages/layout.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
 import { messageOf } from "../../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { expandHome } from "../../providers/remote/machine/home.ts";
+import { alignColumns } from "../../providers/remote/record/show.ts";
 import { openStack, passphraseVariable, type StackOptions } from "../stack-settings.ts";
 
 export interface SetsOptions extends StackOptions {
@@ -63,6 +64,8 @@ function setTable(sets: readonly SetStatus[]): string[] {
 export async function listSets(options: SetsOptions): Promise<number> {
   const folder = await openFolder(options);
   const { sets, failure } = await listBackupSets(folder, Date.now());
+  const { damaged } = await lastDrillsIn(folder.archive);
+  if (damaged !== undefined) console.error(`Warning: ${escapeAsOneLine(damaged)}`);
   if (options.json) printJson({ sets, errors: failure ? [failure.message] : [] });
   else if (sets.length > 0) console.log(setTable(sets).join("\n"));
   else if (!failure) console.log(`There are no backup sets. Run \`${cliCommand("backup")}\` to create one.`);

@@ -3,7 +3,6 @@ import type { DrillSummary } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
 import { formatFault } from "../../providers/engine/model/check-result.ts";
 import {
-  alignColumns,
   daysBetween,
   formatUtcMinute,
   pageColumns,
@@ -15,6 +14,7 @@ import {
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
+import { alignColumns } from "../../providers/remote/record/show.ts";
 import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
 import { findingSections } from "./findings.ts";
 import { html, htmlList, htmlPage, htmlTable } from "./html.ts";

@@ -4,7 +4,7 @@ import { sumOf } from "../formats/collections.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 import { snapshotManifestOf } from "./collect-snapshot-sets.ts";
-import { drillsBySet, type SetDrill } from "./drill/collect-last-drills.ts";
+import { drillsBySet, lastDrillsIn, type SetDrill } from "./drill/collect-last-drills.ts";
 import {
   isOffSiteDamage,
   isOffSiteFile,
@@ -160,7 +160,8 @@ export async function checkBackupSets(
     throw error;
   };
   const [local, offSite] = await Promise.all([checkLocal().catch(unknown), checkOffSite().catch(unknown)]);
-  return { local, offSite };
+  const { damaged = [] } = await lastDrillsIn(archive);
+  return { local: { ...local, problems: local.problems.concat(damaged) }, offSite };
 }
 
 const isIntactOffSite = (store: OffSiteStore, { files }: OffSiteSet): Promise<boolean> =>

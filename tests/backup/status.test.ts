@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { backupProblemsOf, checkBackupSets, listBackupSets } from "../../providers/backup/collect-status.ts";
 import { saveDrillResult } from "../../providers/backup/drill/collect-last-drills.ts";
@@ -35,4 +36,6 @@ test("the check names a missing, old, damaged or unbootable backup, and a host w
     sets.map(({ drill }) => drill?.result),
     ["failed", "passed", undefined, undefined],
   );
+  writeFileSync(`${project.archive}/_drills.json`, '{"sets":1}');
+  assert.match(await problemsOn(4), /_drills\.json, was damaged/);
 });

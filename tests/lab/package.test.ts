@@ -78,6 +78,8 @@ test("the manual's commands work in the installed package, and retire a master",
   await story.test("backups are taken and booted, manually and as cron would", async () => {
     await typed("npx openshift-masters backup --host master-0.example.com=192.168.55.8");
     await typed("npx openshift-masters backup");
+    assert.match(await typed("npx openshift-masters backup list"), / yes +\d+ +whole /);
+    assert.match(await typed("npx openshift-masters backup check --max-age 26h"), /^OK: /);
     const [, set = ""] =
       /Backup set (\S+) passed the test boot in/.exec(await typed("npx openshift-masters drill")) ?? [];
     writeFileSync(join(where, "Pulumi.staging.yaml"), "");

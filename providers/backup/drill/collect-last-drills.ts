@@ -15,13 +15,19 @@ export const lastDrillsSchema = z.object({
 });
 export type LastDrills = z.infer<typeof lastDrillsSchema>;
 
+const setDrillSchema = z.object({ at: z.iso.datetime(), result: z.enum(["passed", "failed"]) });
+export type SetDrill = z.infer<typeof setDrillSchema>;
+const maxRememberedSets = 1000;
+
+const drillsFileSchema = lastDrillsSchema.extend({ sets: z.record(z.string(), setDrillSchema).optional() });
+
 /** The path of `_drills.json` without the extension, which `readManifest` and `writeManifest` add. */
 const drillsPath = (archive: string): string => join(archive, "_drills");
 
 export async function lastDrillsIn(archive: string): Promise<LastDrills> {
   const path = manifestPath(drillsPath(archive));
   if (!existsSync(path)) return {};
-  const { data } = lastDrillsSchema.safeParse(await readManifest(drillsPath(archive)));
+  const { data } = drillsFileSchema.pipe(lastDrillsSchema).safeParse(await readManifest(drillsPath(archive)));
   return (
     data ?? {
       damaged: `The list of drill results, ${path}, was damaged or unreadable. Run \`${cliCommand("drill")}\` to test-boot a backup. A drill that passes writes a new list. If you cannot run a drill, delete _drills.json to let old backups be deleted again. This includes the last tested backup.`,
@@ -29,14 +35,9 @@ export async function lastDrillsIn(archive: string): Promise<LastDrills> {
   );
 }
 
-const setDrillSchema = z.object({ at: z.iso.datetime(), result: z.enum(["passed", "failed"]) });
-export type SetDrill = z.infer<typeof setDrillSchema>;
-const maxRememberedSets = 1000;
-
 /** Returns each set's last drill. Files from earlier releases have only the last pass and the last failure. */
 export async function drillsBySet(archive: string): Promise<Record<string, SetDrill>> {
-  const schema = lastDrillsSchema.extend({ sets: z.record(z.string(), setDrillSchema).optional() });
-  const { sets, passed, failed } = schema.safeParse(await readManifest(drillsPath(archive))).data ?? {};
+  const { sets, passed, failed } = drillsFileSchema.safeParse(await readManifest(drillsPath(archive))).data ?? {};
   return sets ?? { ...resultOf(passed), ...resultOf(failed) };
 }
 

@@ -71,8 +71,9 @@ export const offSiteOf = (context: ProbeContext): ReturnType<typeof tryOffSite> 
   context.once("off-site", () => tryOffSite(context));
 
 /** Fetches a host's archives back to the last one that can rebuild it. Returns the problems instead of throwing. */
-export const fetchLastArchives = (context: ProbeContext, host: string): Promise<string[]> =>
-  context.once(`off-site archives of ${host}`, async () => {
+export async function fetchLastArchives(context: ProbeContext, host: string): Promise<string[]> {
+  if (context.settings.backup.remote === undefined) return [];
+  return context.once(`off-site archives of ${host}`, async () => {
     const { store, failure } = await offSiteOf(context);
     if (store === undefined) return failure ? [failure.message] : [];
     const problems: string[] = [];
@@ -89,3 +90,4 @@ export const fetchLastArchives = (context: ProbeContext, host: string): Promise<
         }
     return problems;
   });
+}

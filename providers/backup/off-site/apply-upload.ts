@@ -24,8 +24,8 @@ import { OffSiteStore, withNewestUsable, type BackupFolder } from "./collect.ts"
 import {
   drilledMarker,
   isUsableOffSite,
-  objectName,
-  partsOf,
+  offSiteName,
+  pathPartsOf,
   shortHash,
   uploadOf,
   verifiedMarker,
@@ -150,7 +150,7 @@ async function uploadSet({ store, keys, work }: UploadContext, set: OffSiteSet<L
         await requireLocalSpace(work, source, (await stat(source)).size, "Encrypting");
         await writeChunks(staged, encryptBytes(createReadStream(source), keys));
       }
-      const path = `${upload}/${objectName(file, basename(source), knownHash ?? (await hashFile(staged)))}`;
+      const path = `${upload}/${offSiteName(file, basename(source), knownHash ?? (await hashFile(staged)))}`;
       objects.push({ path, bytes: (await stat(staged)).size });
       await makePrivateFolder(dirname(join(work, path)));
       await rename(staged, join(work, path));
@@ -186,18 +186,20 @@ export async function markDrilled(
 /** A failure is only a warning, because the new set is safe, and a bucket may forbid deletion. */
 async function deleteExpired({ store, warn }: UploadContext, policy: OffSitePolicy): Promise<string[]> {
   const isExpired = offSiteExpiry(store.sets, policy);
-  const expired = store.objects.filter((object) => isExpired(partsOf(object).set ?? "", partsOf(object).ca ?? ""));
+  const expired = store.objects.filter((object) =>
+    isExpired(pathPartsOf(object).set ?? "", pathPartsOf(object).ca ?? ""),
+  );
   const deleted: string[] = [];
   const call = { what: `delete the old sets in ${store.location}`, bytes: 0 };
   try {
     // The oldest go first, because a bucket may protect its objects for a time.
     for (const [set, objects] of groupBy(
       expired.sort((a, b) => (a.path < b.path ? -1 : 1)),
-      (object) => partsOf(object).set ?? "",
+      (object) => pathPartsOf(object).set ?? "",
     )) {
       // Without its markers, a half-deleted set is no longer listed.
       for (const isMarker of [true, false]) {
-        const paths = objects.filter((object) => (partsOf(object).hash === undefined) === isMarker);
+        const paths = objects.filter((object) => (pathPartsOf(object).hash === undefined) === isMarker);
         const stdin = paths.map(({ path }) => `${path}\n`).join("");
         if (paths.length > 0)
           await store.rclone(["delete", "--files-from-raw", "-", store.location], { ...call, stdin });

@@ -17,7 +17,7 @@ import { isIntactLocally, newestIntactSet, storedBackups } from "../store/stored
 import {
   isUsableOffSite,
   offSiteSetsIn,
-  partsOf,
+  pathPartsOf,
   shortHash,
   uploadOf,
   type OffSiteFile,
@@ -104,7 +104,7 @@ export class OffSiteStore {
   }
 
   async requireHash(object: RemoteObject, sha256: string): Promise<void> {
-    if (shortHash(sha256) !== partsOf(object).hash) throw await this.noteDamage(object);
+    if (shortHash(sha256) !== pathPartsOf(object).hash) throw await this.noteDamage(object);
   }
 
   /** From now on the object's upload does not count, so the next backup uploads its files again. */
@@ -118,7 +118,7 @@ export class OffSiteStore {
     this.#damaged.add(upload);
     this.#findSets();
     return new Refusal("off-site-damaged", {
-      summary: `The off-site copy of backup set ${partsOf(object).set ?? ""} is damaged.`,
+      summary: `The off-site copy of backup set ${pathPartsOf(object).set ?? ""} is damaged.`,
       details: `${this.location}/${object.path} is not what was uploaded.`,
       fix: `Use another set. If this machine still has this one, \`${cliCommand("backup")}\` uploads it again.`,
     });

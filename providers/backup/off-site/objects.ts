@@ -47,7 +47,7 @@ export const shortHash = (sha256: string): string => sha256.slice(0, 16);
 
 const encryptedName = (name: string): string => (name.endsWith(".age") ? name : `${name}.age`);
 
-export const objectName = ({ host, isInactive }: LabelledBackup, localName: string, sha256: string): string =>
+export const offSiteName = ({ host, isInactive }: LabelledBackup, localName: string, sha256: string): string =>
   `${host}/${shortHash(sha256)}${isInactive ? "-inactive" : ""}_${encryptedName(localName)}`;
 
 const digestOf = (objects: readonly RemoteObject[]): string =>
@@ -78,20 +78,20 @@ type PathPart =
   "upload" | "set" | "ca" | "host" | "hash" | "inactive" | "name" | "digest" | "revision" | "recovery" | "drilled";
 
 /** The result is empty for an object that this program did not write. */
-export const partsOf = ({ path }: RemoteObject): Partial<Record<PathPart, string>> =>
+export const pathPartsOf = ({ path }: RemoteObject): Partial<Record<PathPart, string>> =>
   pathPattern.exec(path)?.groups ?? {};
 
-export const uploadOf = (object: RemoteObject): string => partsOf(object).upload ?? "";
+export const uploadOf = (object: RemoteObject): string => pathPartsOf(object).upload ?? "";
 
 function filesOfUpload(objects: readonly RemoteObject[], archive: string, isKnownDamaged: boolean): OffSiteFile[] {
-  const marker = objects.map(partsOf).find(({ digest }) => digest !== undefined);
+  const marker = objects.map(pathPartsOf).find(({ digest }) => digest !== undefined);
   if (marker === undefined) return [];
   const { set, ca = "none", revision, recovery } = marker;
-  const contents = objects.filter((object) => partsOf(object).hash !== undefined);
+  const contents = objects.filter((object) => pathPartsOf(object).hash !== undefined);
   const isDamaged = isKnownDamaged || digestOf(contents) !== marker.digest;
-  const byName = new Map(contents.map((object) => [`${partsOf(object).name ?? ""}.age`, object]));
+  const byName = new Map(contents.map((object) => [`${pathPartsOf(object).name ?? ""}.age`, object]));
   return contents.flatMap((manifest) => {
-    const { host = "", name = "", inactive } = partsOf(manifest);
+    const { host = "", name = "", inactive } = pathPartsOf(manifest);
     const localName = name.replace(/\.json$/, "");
     const data = byName.get(encryptedName(localName));
     if (localName === name || data === undefined || !isHostName(host)) return [];
@@ -127,7 +127,7 @@ export function offSiteSetsIn(
     (same) => same.find(({ isDamaged }) => !isDamaged) ?? same[0],
   );
   const drills = groupBy(
-    objects.map(partsOf).filter(({ drilled }) => drilled !== undefined),
+    objects.map(pathPartsOf).filter(({ drilled }) => drilled !== undefined),
     ({ set }) => set,
   );
   return backupSetsOf(files, now).map((set) => {

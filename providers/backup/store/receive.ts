@@ -11,7 +11,7 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import { type EncryptionKeys, encryptBytes } from "../../remote/machine/encryption.ts";
 import { freeBytes, hashFile, makePrivateFolder, manifestPath, syncFolderOf, writeManifest } from "./local-archive.ts";
 import { openArchive } from "./open-archive.ts";
-import { formatMB, freeSpaceAdvice, minFreeBytes, requireLocalSpace, writeChunks } from "./write-file.ts";
+import { formatMB, freeSpaceAdvice, localReserveBytes, requireLocalSpace, writeChunks } from "./write-file.ts";
 
 export interface FileTransfer {
   /** The script that prints the file's content to stdout. */
@@ -120,9 +120,9 @@ async function downloadToFile(
         );
       if (plainCounter.bytes() - bytesAtDiskCheck > bytesPerDiskCheck) {
         bytesAtDiskCheck = plainCounter.bytes();
-        if ((await freeBytes(dirname(part))) < minFreeBytes)
+        if ((await freeBytes(dirname(part))) < localReserveBytes)
           throw transferError(
-            `less than ${formatMB(minFreeBytes)} of disk space is left in ${dirname(part)} on the local machine`,
+            `less than ${formatMB(localReserveBytes)} of disk space is left in ${dirname(part)} on the local machine`,
             freeSpaceAdvice,
           );
       }

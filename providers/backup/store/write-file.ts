@@ -6,7 +6,7 @@ import { runInNewContext } from "node:vm";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { freeBytes } from "./local-archive.ts";
 
-export const minFreeBytes = 64 * 2 ** 20;
+export const localReserveBytes = 64 * 2 ** 20;
 export const freeSpaceAdvice = "Free some disk space, or set `backup.archive` to a folder on another disk.";
 
 export async function requireLocalSpace(
@@ -16,10 +16,10 @@ export async function requireLocalSpace(
   action = "Downloading",
 ): Promise<void> {
   const availableBytes = await freeBytes(folder);
-  if (availableBytes < 2 * bytes + minFreeBytes)
+  if (availableBytes < 2 * bytes + localReserveBytes)
     throw new Refusal("disk-space", {
       summary: `There is not enough disk space in ${folder} on this machine.`,
-      details: `${action} ${basename(file)} (${formatMB(bytes)}) needs twice its size plus a reserve of ${formatMB(minFreeBytes)}. Only ${formatMB(availableBytes)} is free.`,
+      details: `${action} ${basename(file)} (${formatMB(bytes)}) needs twice its size plus a reserve of ${formatMB(localReserveBytes)}. Only ${formatMB(availableBytes)} is free.`,
       fix: freeSpaceAdvice,
     });
 }

@@ -77,13 +77,3 @@ export const wrapBullets = (items: readonly string[], indent: number): string[] 
 
 export const truncateItems = (items: readonly string[], limit: number, whereToFind: string): string[] =>
   items.length <= limit ? [...items] : [...items.slice(0, limit), `and ${items.length - limit} more: ${whereToFind}`];
-
-export function alignColumns(rows: readonly (readonly string[])[]): string[] {
-  const widths = (rows[0] ?? []).map((_, at) => Math.max(...rows.map((row) => (row[at] ?? "").length)));
-  return rows.map((row) =>
-    row
-      .map((cell, at) => cell.padEnd(widths[at] ?? 0))
-      .join("  ")
-      .trimEnd(),
-  );
-}

@@ -5,7 +5,7 @@ import { withRemoteId } from "../../../commands/backup/remote-id.ts";
 import {
   drilledMarker,
   isUsableOffSite,
-  objectName,
+  offSiteName,
   offSiteSetsIn,
   verifiedMarker,
   type OffSiteSet,
@@ -34,7 +34,7 @@ function uploadOn(
     const { file } = backupLocation(kind, host, { directory: "/b", date: set.slice(0, 8), run: set.slice(9) });
     const backup = { kind, host, set, archive: "", isInactive: host === inactive };
     return [`${file}.age`, `${file}.age.json`].map((name) => ({
-      path: `${set}/${id}-${ca}/${objectName(backup, name, sha256Hex(name))}`,
+      path: `${set}/${id}-${ca}/${offSiteName(backup, name, sha256Hex(name))}`,
       bytes: 9,
     }));
   });
@@ -108,6 +108,7 @@ describe("with remoteKeep: 2 on day 9", () => {
 test("the ID is added to a stack file in its own style", () => {
   for (const expected of [
     "config:\n  openshift-masters:backup:\n    «remoteId: id\n    »remote: a:b # note\n",
+    "config:\r  backup:\r    «remoteId: id\r    »remote: a:b\r",
     "\ufeffconfig:\r\n  backup:\r\n     keep: 1\r\n     «remoteId: id\r\n     »remote: a:b",
     "config:\n  openshift-masters:backup: { «remoteId: id, »remote: 'a:b' }\n",
     '{"config": {"openshift-masters:backup": {«"remoteId": "id", »"remote": "a:b"}}}',
@@ -117,7 +118,8 @@ test("the ID is added to a stack file in its own style", () => {
 });
 
 test("a remote needs encryption, and must not carry credentials", () => {
-  const check = (backup: object) => () => checkSettings({ masters: { m0: { address: "192.0.2.1" } }, inventory: {}, backup });
+  const check = (backup: object) => () =>
+    checkSettings({ masters: { m0: { address: "192.0.2.1" } }, inventory: {}, backup });
   assert.throws(check({ remote: "a:b" }), /backup\.encrypt: this key is required when backup\.remote is set/);
   for (const remote of [
     ":s3,secret_access_key=CANARY:b",

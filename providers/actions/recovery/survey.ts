@@ -1,4 +1,5 @@
 /** What is left of a cluster: its hosts, the data of its members, and its backups. */
+import { shortHash } from "../../backup/off-site/objects.ts";
 import { quorum } from "../../cluster/etcd/quorum.ts";
 import { isFreshInstall, runsEtcd, seesLeader, type MasterFacts } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
@@ -117,7 +118,7 @@ export function sourceDataOf(name: string, { world, change, disks }: RecoverySur
 
 export const isOwnSet = ({ caHashes }: SnapshotSet, world: World): boolean =>
   Object.values(survivingMembers(world)).some(({ trust }) =>
-    trust.etcd.some((hash) => caHashes.some((own) => hash.startsWith(own))),
+    trust.etcd.some((hash) => caHashes.includes(hash) || caHashes.includes(shortHash(hash))),
   );
 
 /** Returns the source that has the newest data. A backup must be ahead of a member both in time and in revision. */

@@ -10,6 +10,7 @@ import { ownValue } from "../providers/formats/collections.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import { combinedError } from "../providers/remote/machine/concurrently.ts";
 import { showProgress, withProgress } from "../tools/progress.ts";
 import { backUpCluster } from "./backup/cluster.ts";
 import { parseHostToSave, saveHost, settingsForHost, type HostToSave } from "./backup/host.ts";
@@ -125,6 +126,6 @@ async function createBackup(options: BackupCommandOptions): Promise<number> {
       offSite,
       errors: errors.map(messageOf),
     });
-  if (errors.length > 0) throw errors.length === 1 ? errors[0] : new AggregateError(errors);
+  if (errors.length > 0) throw combinedError(errors);
   return 0;
 }

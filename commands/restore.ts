@@ -1,7 +1,7 @@
 /** The `restore` command restores a master's files from a backup. It lists them first, and prompts on a terminal. */
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
-import { basename, resolve } from "node:path";
+import { basename } from "node:path";
 import { parseArgs } from "node:util";
 import { fetchFiles } from "../providers/backup/off-site/apply-fetch.ts";
 import { tryOffSite, withNewestUsable } from "../providers/backup/off-site/collect.ts";
@@ -32,7 +32,6 @@ import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { lockAllHosts } from "../providers/remote/lock/take-lock.ts";
-import { expandHome } from "../providers/remote/machine/home.ts";
 import { RunRecord } from "../providers/remote/record/run-record.ts";
 import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 import { withProgress } from "../tools/progress.ts";
@@ -156,7 +155,7 @@ async function restoreOnHost(
   const changed = pluralize(changes.length, "file or folder", "files and folders");
   if (needsPrompt && !(await promptToConfirm(`Restore ${changed} on ${host.name}?`))) return 1;
   const { folder } = backupLocation("master", host.name, { directory, run, date: run.slice(0, 8) });
-  const record = new RunRecord(resolve(expandHome(settings.backup.archive)), run);
+  const record = new RunRecord(backupFolderOf(settings).archive, run);
   record.prepare();
   const lock = await lockAllHosts([host], run);
   connections.setGuard((decided) => lock.guard(decided));

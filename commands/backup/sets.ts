@@ -24,6 +24,7 @@ import { messageOf } from "../../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { combinedError } from "../../providers/remote/machine/concurrently.ts";
 import { expandHome } from "../../providers/remote/machine/home.ts";
 import { alignColumns } from "../../providers/remote/record/show.ts";
 import { openStack, passphraseVariable, type StackOptions } from "../stack-settings.ts";
@@ -117,7 +118,7 @@ export async function fetchSet(options: SetsOptions): Promise<number> {
       if (!isOffSiteDamage(error)) throw error;
       damage.push(error);
     }
-  if (damage.length > 0) throw new AggregateError(damage);
+  if (damage.length > 0) throw combinedError(damage);
   if (set.isDamaged) console.error(`Warning: Backup set ${set.name} is damaged off-site, and may have had more files.`);
   return 0;
 }

@@ -1,5 +1,4 @@
 /** What `backup list`, `backup check` and `doctor` know about the sets. No host of the cluster is contacted. */
-import { lstat } from "node:fs/promises";
 import { sumOf } from "../formats/collections.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
@@ -15,8 +14,7 @@ import {
 } from "./off-site/collect.ts";
 import type { OffSiteSet } from "./off-site/objects.ts";
 import { backupSetsOf, backupSetTime, isCompleteSet, type BackupSet, type ListedBackup } from "./sets.ts";
-import { readManifest } from "./store/local-archive.ts";
-import { isIntactLocally, newestIntactSet, storedBackups, storedFileSchema } from "./store/stored-sets.ts";
+import { compareWithManifest, isIntactLocally, newestIntactSet, storedBackups } from "./store/stored-sets.ts";
 
 type CopyState = "whole" | "partial" | "damaged" | "none" | "unknown";
 
@@ -46,14 +44,8 @@ export function formatAge(seconds: number): string {
 async function sizeUp(
   file: ListedBackup,
 ): Promise<{ host: string; bytes: number; isDamaged: boolean; hasHostCopy: boolean }> {
-  const { data } = storedFileSchema.safeParse(await readManifest(file.archive));
-  const { size = 0 } = (await lstat(file.archive).catch(() => undefined)) ?? {};
-  return {
-    host: file.host,
-    bytes: size,
-    isDamaged: (data?.stored ?? data)?.bytes !== size,
-    hasHostCopy: Boolean(data?.path),
-  };
+  const { data, bytes = 0, hasManifestSize } = await compareWithManifest(file);
+  return { host: file.host, bytes, isDamaged: !hasManifestSize, hasHostCopy: Boolean(data?.path) };
 }
 
 /** Compares only sizes, so that it is quick. `failure` says why the off-site copies are unknown. */
@@ -149,9 +141,13 @@ export async function checkBackupSets(
 
   const checkOffSite = async (): Promise<CheckedPlace | undefined> => {
     const store = await OffSiteStore.open(folder);
-    return (
-      store && check("off-site", store.sets, async (set) => !set.isDamaged && (quick || isIntactOffSite(store, set)))
+    if (store === undefined) return undefined;
+    const result = await check(
+      "off-site",
+      store.sets,
+      async (set) => !set.isDamaged && (quick || isIntactOffSite(store, set)),
     );
+    return { ...result, problems: result.problems.concat(store.unrecordedDamage ?? []) };
   };
   const checkLocal = async (): Promise<CheckedPlace> =>
     check("on this machine", backupSetsOf(await storedBackups(archive), now), isIntactLocally);

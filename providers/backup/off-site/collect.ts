@@ -51,6 +51,8 @@ export class OffSiteStore {
   objects: readonly RemoteObject[] = [];
   /** The newest set comes first. */
   sets: readonly OffSiteSet[] = [];
+  /** Set if damage was found but could not be recorded, so that later runs will not know of it. */
+  unrecordedDamage: string | undefined;
   #damaged = new Set<string>();
 
   private constructor(location: string, archive: string, rclone: Rclone) {
@@ -113,14 +115,17 @@ export class OffSiteStore {
     if (!this.#damaged.has(upload))
       await makePrivateFolder(offSiteFolder(this.archive))
         .then(() => appendFile(damageLog(this.archive), `\n${upload}\n`))
-        // The damage is reported even if the backup folder is read-only.
-        .catch(() => undefined);
+        .catch((error: unknown) => {
+          this.unrecordedDamage = `Could not record the damage in ${damageLog(this.archive)} (${errorCode(error)}), so the set still counts and is not uploaded again. Make that file writable, then run this command again.`;
+        });
     this.#damaged.add(upload);
     this.#findSets();
     return new Refusal("off-site-damaged", {
       summary: `The off-site copy of backup set ${pathPartsOf(object).set ?? ""} is damaged.`,
       details: `${this.location}/${object.path} is not what was uploaded.`,
-      fix: `Use another set. If this machine still has this one, \`${cliCommand("backup")}\` uploads it again.`,
+      fix:
+        this.unrecordedDamage ??
+        `Use another set. If this machine still has this one, \`${cliCommand("backup")}\` uploads it again.`,
     });
   }
 }

@@ -46,15 +46,24 @@ export interface CheckedBackup extends ListedBackup {
   readonly plainBytes: number | undefined;
 }
 
+/** Compares only the size. A file or a manifest that cannot be read does not match. */
+export async function compareWithManifest({ archive }: ListedBackup): Promise<{
+  data: z.infer<typeof storedFileSchema> | undefined;
+  bytes: number | undefined;
+  hasManifestSize: boolean;
+}> {
+  const { data } = storedFileSchema.safeParse(await readManifest(archive));
+  const stats = await lstat(archive).catch(() => undefined);
+  const hasManifestSize = data !== undefined && stats?.isFile() === true && stats.size === (data.stored ?? data).bytes;
+  return { data, bytes: stats?.size, hasManifestSize };
+}
+
 /** Hashes the files one at a time, regardless of their size, and compares each with its manifest. */
 export async function checkBackups(files: readonly ListedBackup[]): Promise<CheckedBackup[]> {
   const checkedBackups: CheckedBackup[] = [];
   for (const file of files) {
-    const { data } = storedFileSchema.safeParse(await readManifest(file.archive));
-    const stats = await lstat(file.archive).catch(() => undefined);
-    const hasManifestSize =
-      data !== undefined && stats?.isFile() === true && stats.size === (data.stored ?? data).bytes;
-    const verified = hasManifestSize && (await isUnaltered({ ...data, archive: file.archive }));
+    const { data, hasManifestSize } = await compareWithManifest(file);
+    const verified = data !== undefined && hasManifestSize && (await isUnaltered({ ...data, archive: file.archive }));
     checkedBackups.push({ ...file, verified, hasManifestSize, plainBytes: data?.bytes });
   }
   return checkedBackups;

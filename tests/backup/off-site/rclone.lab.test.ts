@@ -1,7 +1,7 @@
 /** Uses the real rclone, with a folder as the remote. The story `off-site` uses an S3 server. */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
-import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
@@ -65,6 +65,14 @@ test("`check` finds a damaged object, and the next upload replaces it", async ()
   });
   assert.deepEqual((await project.upload(second)).uploaded, [second]);
   assert.deepEqual(project.cli("backup", "check", "--quiet", ...anyAge), { status: 0, stdout: "", stderr: "" });
+});
+
+test("`check` reports damage that it could not record", async () => {
+  const { project, objectOf } = newProject();
+  await project.night(1);
+  damageFile(objectOf(`etcd-snapshot-m0-${first}.db`));
+  symlinkSync("missing/file", join(project.archive, "_off-site/damaged"));
+  assert.match(project.cli("backup", "check").stdout, /is damaged off-site.* Could not record the damage in /);
 });
 
 test("a recovery and a replacement get what is intact in a damaged set", async () => {

@@ -115,7 +115,7 @@ const haproxyEntry = z.strictObject({
     ),
 });
 
-const envVariableName = z.string().regex(/^(?!OPENSHIFT_MASTERS_)[A-Za-z_][A-Za-z0-9_]*$/, {
+export const envVariableName = z.string().regex(/^(?!OPENSHIFT_MASTERS_)[A-Za-z_][A-Za-z0-9_]*$/, {
   error: "expected a variable name (letters, digits and _) that does not start with OPENSHIFT_MASTERS_",
 });
 
@@ -149,6 +149,10 @@ const testRestoreHost = z.strictObject(
       issue.code === "invalid_type" ? "expected true, false, or a mapping with the keys host and address" : undefined,
   },
 );
+
+const remoteId = z
+  .string()
+  .regex(/^[a-z0-9][a-z0-9-]{0,62}$/, { error: "expected up to 63 lower-case letters, digits and hyphens" });
 
 const riskForms = [
   "below-three-masters",
@@ -285,12 +289,17 @@ export const settingsSchema = z.strictObject({
         .describe(
           "The rclone remote and path to which `backup` uploads the sets, such as `offsite:bucket/folder`. It requires `encrypt`.",
         ),
-      remoteId: z
-        .string()
-        .regex(/^[a-z0-9][a-z0-9-]{0,62}$/, { error: "expected up to 63 lower-case letters, digits and hyphens" })
+      remoteId: remoteId
         .optional()
         .describe(
           "The name of this stack's folder on the remote. The first `backup` adds it. Never copy it to another cluster's stack.",
+        ),
+      formerRemoteIds: z
+        .array(remoteId)
+        .max(20)
+        .optional()
+        .describe(
+          "The `remoteId`s of this cluster's earlier projects. Their sets are used, but never changed or deleted. `init --from-backup` sets this.",
         ),
       remoteKeep: z
         .int()

@@ -41,7 +41,7 @@ async function downloadFile(
   work: string,
 ): Promise<void> {
   const download = async (object: RemoteObject, into: string, staysEncrypted: boolean): Promise<void> => {
-    const source = `${store.location}/${object.path}`;
+    const source = `${store.locationOf(object)}/${object.path}`;
     const path = staysEncrypted ? into : `${into}.age`;
     await requireLocalSpace(work, source, object.bytes);
     await store.rclone(["copyto", "--ignore-checksum", source, path], {
@@ -50,7 +50,10 @@ async function downloadFile(
     });
     await store.requireHash(object, existsSync(path) ? await hashFile(path) : "");
     if (!staysEncrypted)
-      return writeChunks(into, await openArchive(path, { ...decryption, shownAs: `${store.location}/${file.set}` }));
+      return writeChunks(
+        into,
+        await openArchive(path, { ...decryption, shownAs: `${store.locationOf(object)}/${file.set}` }),
+      );
     await chmod(path, 0o600);
     const handle = await open(path, "r+");
     await handle.sync().finally(() => handle.close());

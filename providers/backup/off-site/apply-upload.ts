@@ -84,8 +84,8 @@ async function synchronize(context: UploadContext): Promise<UploadResult> {
     if (local.files.every((file) => present.has(file.archive))) continue;
     const set = await withLabels(local);
     // With `keep` above `remoteKeep`, the same sets would otherwise be uploaded and deleted every night.
-    const newest = store.sets.find((each) => each.ca === set.ca && isUsableOffSite(each))?.name ?? current;
-    if (offSiteExpiry([...store.sets, set], { ...policy, current: newest })(set.name, set.ca)) continue;
+    const newest = store.ownSets.find((each) => each.ca === set.ca && isUsableOffSite(each))?.name ?? current;
+    if (offSiteExpiry([...store.ownSets, set], { ...policy, current: newest })(set.name, set.ca)) continue;
     const files = await intactFiles(
       context,
       set.files.filter((file) => !present.has(file.archive)),
@@ -96,7 +96,7 @@ async function synchronize(context: UploadContext): Promise<UploadResult> {
     uploaded.push(set.name);
   }
   if (passed) await markDrilled(store, passed, context.keys);
-  if (sharesIdWithOtherCluster(store.sets, current))
+  if (sharesIdWithOtherCluster(store.ownSets, current))
     warn(
       `Another cluster also uploads to ${store.location}. Delete \`backup.remoteId\` from the stack configuration that was copied, so that it gets its own ID.`,
     );
@@ -185,7 +185,7 @@ export async function markDrilled(
 
 /** A failure is only a warning, because the new set is safe, and a bucket may forbid deletion. */
 async function deleteExpired({ store, warn }: UploadContext, policy: OffSitePolicy): Promise<string[]> {
-  const isExpired = offSiteExpiry(store.sets, policy);
+  const isExpired = offSiteExpiry(store.ownSets, policy);
   const expired = store.objects.filter((object) =>
     isExpired(pathPartsOf(object).set ?? "", pathPartsOf(object).ca ?? ""),
   );

@@ -37,7 +37,8 @@ export async function snapshotSetsAnywhere(context: ProbeContext): Promise<Snaps
 /** A damaged archive of one host does not stop a recovery, which restores only etcd's data. */
 export async function fetchSnapshotSet(context: ProbeContext, name: string): Promise<VerifiedSnapshotSet> {
   const { store } = await offSiteOf(context);
-  const files = store?.sets.find((set) => set.name === name)?.files.filter(({ kind }) => kind !== "master") ?? [];
+  const files =
+    store?.sets.find((set) => set.name === name)?.files.filter(({ kind }) => kind.startsWith("etcd-")) ?? [];
   if (store !== undefined)
     for (const file of snapshotLast(files))
       await fetchFiles(store, [file], decryptionOptionsFor(context.settings.backup.identity)).catch(

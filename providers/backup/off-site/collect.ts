@@ -1,14 +1,14 @@
 /** Lists a project's off-site sets, and reads them back. Neither needs the secret key. */
 import { existsSync } from "node:fs";
 import { appendFile, readFile } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
+import type { Settings } from "../../formats/settings.ts";
 import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { errorCode } from "../../remote/host/errors.ts";
-import { expandHome } from "../../remote/machine/home.ts";
 import { rcloneFor, type Rclone } from "../../remote/machine/rclone.ts";
 import { drillsBySet } from "../drill/collect-last-drills.ts";
 import { backupSetsOf, type BackupSet, type ListedBackup } from "../sets.ts";
@@ -43,14 +43,25 @@ async function damagedUploadsIn(archive: string): Promise<Set<string>> {
   return new Set(text.split(/\s+/));
 }
 
+export const offSiteLocation = (remote: string, id: string): string =>
+  `${remote}${/[:/]$/.test(remote) ? "" : "/"}${id}`;
+
+interface StoreSettings {
+  readonly backup: Pick<Settings["backup"], "remote" | "remoteId" | "formerRemoteIds">;
+  readonly ssh: Pick<Settings["ssh"], "knownHosts">;
+}
+
 export class OffSiteStore {
-  /** `<backup.remote>/<backup.remoteId>` */
+  /** `<backup.remote>/<backup.remoteId>`. Nothing outside it is written or deleted. */
   readonly location: string;
   readonly archive: string;
   readonly rclone: Rclone;
+  /** The objects and the sets in `location`. */
   objects: readonly RemoteObject[] = [];
-  /** The newest set comes first. */
+  ownSets: readonly OffSiteSet[] = [];
+  /** Also has the sets of the earlier projects. The newest set comes first. */
   sets: readonly OffSiteSet[] = [];
+  #formerObjects: readonly RemoteObject[] = [];
   /** Set if damage was found but could not be recorded, so that later runs will not know of it. */
   unrecordedDamage: string | undefined;
   #damaged = new Set<string>();
@@ -62,40 +73,61 @@ export class OffSiteStore {
   }
 
   /** Returns undefined if no remote is configured. @throws Refusal if the remote cannot be listed */
-  static async open({ archive, settings }: BackupFolder): Promise<OffSiteStore | undefined> {
-    const { remote, remoteId } = settings.backup;
+  static async open({
+    archive,
+    settings,
+  }: {
+    readonly archive: string;
+    readonly settings: StoreSettings;
+  }): Promise<OffSiteStore | undefined> {
+    const { remote, remoteId, formerRemoteIds = [] } = settings.backup;
     if (remote === undefined) return undefined;
     if (remoteId === undefined)
       throw new Refusal("off-site-failed", {
         summary: `Could not list ${remote}, because \`backup.remoteId\` is not set.`,
         fix: `The first \`${cliCommand("backup")}\` sets it. If this project has already uploaded sets, set it to the name of their folder there.`,
       });
-    const rclone = await rcloneFor(remote, resolve(expandHome(settings.ssh.knownHosts ?? "~/.ssh/known_hosts")));
-    const store = new OffSiteStore(`${remote}${/[:/]$/.test(remote) ? "" : "/"}${remoteId}`, archive, rclone);
+    const rclone = await rcloneFor(remote, settings.ssh.knownHosts);
+    const store = new OffSiteStore(offSiteLocation(remote, remoteId), archive, rclone);
     store.#damaged = await damagedUploadsIn(archive);
+    for (const formerLocation of new Set(formerRemoteIds.map((id) => offSiteLocation(remote, id)))) {
+      const objects = await store.#objectsIn(formerLocation);
+      store.#formerObjects = [...store.#formerObjects, ...objects.map((object) => ({ ...object, formerLocation }))];
+    }
     await store.list();
     return store;
   }
 
   async list(): Promise<void> {
-    const args = ["lsf", "--recursive", "--files-only", "--fast-list", "--format", "sp", this.location];
-    const text = await this.rclone(args, { what: `list ${this.location}`, mayBeMissing: true });
+    this.objects = await this.#objectsIn(this.location);
+    this.#findSets();
+  }
+
+  locationOf({ formerLocation }: RemoteObject): string {
+    return formerLocation ?? this.location;
+  }
+
+  async #objectsIn(location: string): Promise<RemoteObject[]> {
+    const args = ["lsf", "--recursive", "--files-only", "--fast-list", "--format", "sp", location];
+    const text = await this.rclone(args, { what: `list ${location}`, mayBeMissing: true });
     const objects = Array.from(text.matchAll(/^(\d+);(.+)$/gm), ([, bytes, path = ""]) => ({
       path,
       bytes: Number(bytes),
     }));
-    this.objects = objects.filter((object) => uploadOf(object) !== "");
-    this.#findSets();
+    return objects.filter((object) => uploadOf(object) !== "");
   }
 
   #findSets(): void {
-    this.sets = offSiteSetsIn(this.objects, this.archive, this.#damaged, Date.now());
+    const setsIn = (objects: readonly RemoteObject[]) =>
+      offSiteSetsIn(objects, this.archive, this.#damaged, Date.now());
+    this.ownSets = setsIn(this.objects);
+    this.sets = this.#formerObjects.length === 0 ? this.ownSets : setsIn([...this.objects, ...this.#formerObjects]);
   }
 
   /** Downloads and hashes the objects. @throws Refusal if one is damaged or cannot be read */
   async verify(objects: readonly RemoteObject[]): Promise<void> {
     for (const [upload, own] of groupBy(objects, uploadOf)) {
-      const folder = `${this.location}/${upload}`;
+      const folder = `${this.locationOf(own[0])}/${upload}`;
       const call = { what: `read back ${folder}`, bytes: sumOf(own, ({ bytes }) => bytes) };
       const text = await this.rclone(["hashsum", "sha256", "--download", folder], call);
       const hashes = new Map(
@@ -122,7 +154,7 @@ export class OffSiteStore {
     this.#findSets();
     return new Refusal("off-site-damaged", {
       summary: `The off-site copy of backup set ${pathPartsOf(object).set ?? ""} is damaged.`,
-      details: `${this.location}/${object.path} is not what was uploaded.`,
+      details: `${this.locationOf(object)}/${object.path} is not what was uploaded.`,
       fix:
         this.unrecordedDamage ??
         `Use another set. If this machine still has this one, \`${cliCommand("backup")}\` uploads it again.`,

@@ -11,6 +11,8 @@ export interface RemoteObject {
   /** The path below the project's ID. */
   readonly path: string;
   readonly bytes: number;
+  /** The folder of the earlier project that uploaded the object, if this one did not. */
+  readonly formerLocation?: string;
 }
 
 export interface SetLabels {

@@ -1,10 +1,12 @@
 /** Runs rclone. Its credentials stay in its own configuration or in the environment, and never become arguments. */
 import { type ExecFileException, execFile } from "node:child_process";
+import { resolve } from "node:path";
 import { z } from "zod";
 import { parseConfigValue } from "../../formats/check-settings.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { expandHome } from "./home.ts";
 
 export interface RcloneCall {
   /** Completes the sentence "Could not …". */
@@ -103,8 +105,8 @@ function run(args: readonly string[], call: RcloneCall, environment: NodeJS.Proc
 const configSchema = z.record(z.string(), z.object({ known_hosts_file: z.string().optional() }));
 
 /** rclone accepts any SFTP host key by default, so a remote without a known_hosts file of its own gets `knownHosts`. */
-export async function rcloneFor(remote: string, knownHosts: string): Promise<Rclone> {
+export async function rcloneFor(remote: string, knownHosts = "~/.ssh/known_hosts"): Promise<Rclone> {
   const dump = await run(["config", "dump"], { what: "read rclone's configuration" });
   const own = configSchema.safeParse(parseConfigValue(dump)).data?.[remote.replace(/:.*/, "")]?.known_hosts_file;
-  return (args, call) => run(args, call, own ? {} : { RCLONE_SFTP_KNOWN_HOSTS_FILE: knownHosts });
+  return (args, call) => run(args, call, own ? {} : { RCLONE_SFTP_KNOWN_HOSTS_FILE: resolve(expandHome(knownHosts)) });
 }

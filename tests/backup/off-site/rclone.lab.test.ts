@@ -156,3 +156,17 @@ test("an SFTP server's host key is verified", async (context) => {
   writeFileSync(knownHosts, `[127.0.0.1]:${port} ${readFileSync(`${key}.pub`, "utf8")}`);
   assert.match(project.cli("backup").stdout, /^Uploaded 1 set to server:own,/);
 });
+
+test("an earlier project's sets are fetched, but not uploaded again, counted or deleted", async () => {
+  const { project, bucket } = newProject();
+  await project.night(1);
+  await project.night(9);
+  const before = filesBelow(bucket);
+  project
+    .configure({ remoteId: "new", formerRemoteIds: ["own"], remoteKeep: 2, identity: project.key })
+    .loseLocalFolder();
+  assert.equal(project.cli("backup", "fetch", first).status, 0);
+  assert.deepEqual((await project.night(2)).uploaded, [second]);
+  assert.deepEqual([(await project.night(3)).deleted, (await project.night(4)).deleted], [[], [second]]);
+  assert.deepEqual(filesBelow(join(bucket, "own")), before);
+});

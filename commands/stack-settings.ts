@@ -1,10 +1,10 @@
 /** Loads and validates a stack's settings for commands that run without the engine. */
 import { renderExplanation } from "../providers/engine/pages/error-page.ts";
 import { checkSettings, parseConfigValue, readSettings } from "../providers/formats/check-settings.ts";
-import { filterKeys, mapValues } from "../providers/formats/collections.ts";
+import { mapValues } from "../providers/formats/collections.ts";
 import { findInlineKeys } from "../providers/formats/inline-keys.ts";
 import { findMisplacedSettings } from "../providers/formats/misplaced-settings.ts";
-import { type Settings, settingKeys } from "../providers/formats/settings.ts";
+import { envVariableName, settingKeys, type Settings } from "../providers/formats/settings.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { pulumiCli } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
@@ -24,8 +24,8 @@ export interface StackOptions extends StackChoice {
 
 /**
  * Validates the configuration. Only the engine can decrypt secrets, so the SSH key's passphrase is taken from the
- * environment instead. The `environment` of a `command` load balancer is dropped, because nothing here runs its
- * commands.
+ * environment instead. The `environment` of a `command` load balancer keeps only its names, because nothing here runs
+ * its commands.
  * @throws Refusal with one line for each problem
  */
 export function settingsFromConfig(
@@ -39,7 +39,7 @@ export function settingsFromConfig(
       return [key, typeof value === "string" ? parseConfigValue(value) : value];
     }),
   );
-  const loadBalancers = withoutEnvironments(raw["loadBalancers"]);
+  const loadBalancers = withEmptyEnvironments(raw["loadBalancers"]);
   return checkSettings({ ...raw, loadBalancers, ssh: withPassphrase(raw["ssh"], environment) });
 }
 
@@ -58,11 +58,16 @@ function withPassphrase(ssh: unknown, environment: Readonly<Record<string, strin
   return given === undefined ? rest : { ...rest, sshPassphrase: given };
 }
 
-function withoutEnvironments(loadBalancers: unknown): unknown {
+function withEmptyEnvironments(loadBalancers: unknown): unknown {
   if (!isYamlMapping(loadBalancers)) return loadBalancers;
-  return mapValues(loadBalancers, (entry) =>
-    isYamlMapping(entry) && entry["kind"] === "command" ? filterKeys(entry, (key) => key !== "environment") : entry,
-  );
+  return mapValues(loadBalancers, (entry) => {
+    if (!isYamlMapping(entry) || entry["kind"] !== "command") return entry;
+    // `secure` is Pulumi's key for an encrypted value. A wrong name is left for `up` to refuse.
+    const names = Object.keys(entry["environment"] ?? {}).filter(
+      (name) => name !== "secure" && envVariableName.safeParse(name).success,
+    );
+    return { ...entry, environment: Object.fromEntries(names.map((name) => [name, ""])) };
+  });
 }
 
 /** Reports mistakes that `preview` and `up` refuse, even with `--quiet`. They must not stop a backup or a restore. */

@@ -45,9 +45,9 @@ export interface RetentionPolicy {
   readonly outOfService?: readonly string[] | undefined;
 }
 
-/** A series is a group of files that supersede each other: one host's archives of one kind, or all etcd backups. */
+/** The files of a series supersede each other: one host's archives of one kind, all etcd backups, or all projects. */
 export const seriesOf = ({ kind, host }: ListedBackup): string =>
-  kind === "etcd-snapshot" || kind === "etcd-v2" ? "snapshot" : `${kind} ${host}`;
+  kind === "etcd-snapshot" || kind === "etcd-v2" ? "snapshot" : kind === "project" ? kind : `${kind} ${host}`;
 
 /** Returns the backup sets to keep in full: this run's, `keptSets`, and the newest `keep` complete and verified sets. */
 export function backupSetsToKeep(

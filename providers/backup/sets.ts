@@ -21,7 +21,13 @@ export interface BackupSet<T extends ListedBackup = ListedBackup> {
   readonly isFutureDated: boolean;
 }
 
-const backupKinds = ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const satisfies readonly BackupKind[];
+const backupKinds = [
+  "master",
+  "etcd-config",
+  "etcd-snapshot",
+  "etcd-v2",
+  "project",
+] as const satisfies readonly BackupKind[];
 
 /** Picks the finished backups from the file names in a host's folder. */
 export const backupFilesIn = (names: readonly string[], folder: string, host: string): ListedBackup[] =>

@@ -12,8 +12,8 @@ export interface BackupRun {
 }
 
 /** `etcd-data` is a copy of a member's own folders. It belongs to no set, so it is neither counted nor pruned. */
-export type BackupKind = "master" | "etcd-config" | "etcd-data" | "etcd-snapshot" | "etcd-v2";
-export type BackupExtension = "tar.gz" | "tar" | "db";
+export type BackupKind = "master" | "etcd-config" | "etcd-data" | "etcd-snapshot" | "etcd-v2" | "project";
+export type BackupExtension = "tar.gz" | "tar" | "db" | "json.gz";
 
 /** The paths of one backup on the host. `folder` has mode 0700, but its parent (e.g. /backup) may be less strict. */
 export interface BackupLocation {
@@ -56,11 +56,12 @@ export function backupLocation(
   };
 }
 
-const defaultExtension = (kind: BackupKind): BackupExtension => (kind === "etcd-snapshot" ? "db" : "tar.gz");
+const defaultExtension = (kind: BackupKind): BackupExtension =>
+  kind === "etcd-snapshot" ? "db" : kind === "project" ? "json.gz" : "tar.gz";
 
 /** Returns a regex for the names of this program's finished backups. Other files are never counted or removed. */
 export function backupNamePattern(kind: BackupKind, hostName: string): string {
-  const extension = kind === "etcd-snapshot" ? "db" : "tar(\\.gz)?";
+  const extension = defaultExtension(kind).replace(".gz", kind === "project" ? "\\.gz" : "(\\.gz)?");
   return `${filePrefixOf(kind)}${hostName.replaceAll(".", "\\.")}-[0-9]{8}-[0-9]{6}-[0-9a-f]{6}\\.${extension}`;
 }
 

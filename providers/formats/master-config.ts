@@ -378,3 +378,8 @@ function parseMapping(text: string): Record<string, unknown> | undefined {
     return undefined;
   }
 }
+
+export function servingPortOf(text: string): number | undefined {
+  const { bindAddress } = (parseMasterSettings(text)?.["servingInfo"] ?? {}) as { bindAddress?: unknown };
+  return (typeof bindAddress === "string" && Number(/:(\d{1,5})$/.exec(bindAddress)?.[1])) || undefined;
+}

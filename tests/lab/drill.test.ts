@@ -40,7 +40,12 @@ async function setsOnBothSides(): Promise<string[]> {
   const here = await storedBackups(archive);
   const listings = ["master-0", "master-1", "master-2"].map((host) => runScriptOn(host, "ls /backup/*/"));
   const there = (await Promise.all(listings)).flatMap(({ output }) => output.trim().split("\n"));
-  assert.deepEqual(there.toSorted(), here.map((file) => basename(file.archive)).toSorted());
+  assert.deepEqual(
+    there.toSorted(),
+    here.flatMap((file) => (file.kind === "project" ? [] : basename(file.archive))).toSorted(),
+  );
+  const setsWith = (wanted: string) => here.flatMap(({ kind, set }) => (kind === wanted ? set : [])).toSorted();
+  assert.deepEqual(setsWith("project"), setsWith("etcd-snapshot"));
   return backupSetsOf(here, Date.now()).map(({ name }) => name);
 }
 

@@ -13,16 +13,21 @@ import {
   prerequisitesProbe,
   parseMissingSoftware,
 } from "../../cluster/master/prerequisites.ts";
-import { type Unknown, isReachable } from "../../formats/facts.ts";
+import { ifKnown, isReachable, type Unknown } from "../../formats/facts.ts";
 import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
+import type { SavedImages } from "../project/format.ts";
 
-/** Lists the packages and images that the archived master had and the new machine lacks. Throws if it is unreachable. */
+/**
+ * Lists the packages and images that the archived master had and the new machine lacks. Throws if it is unreachable.
+ * @param saved what the peers reported at the last backup, if there are none now
+ */
 export async function collectPrerequisites(
   host: RemoteHost,
   peers: readonly RemoteHost[],
   archivedSoftware: { readonly packages: string; readonly images: readonly string[] },
+  saved?: SavedImages,
 ): Promise<{ lacks: MissingPrerequisites; notes: string[] }> {
-  const nodeImages = await probeNodeImages(peers);
+  const nodeImages = saved?.node ?? (await probeNodeImages(peers));
   const { pod, daemonSetImages }: NodeImages = "unknown" in nodeImages ? { daemonSetImages: [] } : nodeImages;
   const neededImages = [...archivedSoftware.images, ...daemonSetImages];
   const options = { what: "listing packages and images", deadline: 300, limit: 2 ** 24 };
@@ -34,7 +39,7 @@ export async function collectPrerequisites(
       `Could not check whether ${host.name} has the packages and images that the restore needs. The archive itself is intact and usable. Fix the following error and try again. Cause: ${missingSoftware.unreachable}`,
     );
   const { tool, images, ...packages } = missingSoftware;
-  const digests = await probeDigests(peers, images);
+  const digests = saved ? new Map(Object.entries(saved.digests)) : await probeDigests(peers, images);
   return {
     lacks: {
       ...packages,
@@ -50,6 +55,13 @@ export async function collectPrerequisites(
   };
 }
 
+/** Asks one master what a new machine would ask its peers. A hung runtime must not hold up the backup for long. */
+export async function collectImagesToSave(master: RemoteHost, podImages: readonly string[]): Promise<SavedImages> {
+  const node = ifKnown(await probeNodeImages([master]));
+  const images = [podImages, node?.daemonSetImages ?? [], node?.pod ?? []].flat();
+  return { node, digests: Object.fromEntries(await probeDigests([master], [...new Set(images)], 20)) };
+}
+
 async function probeNodeImages(peers: readonly RemoteHost[]): Promise<NodeImages | Unknown> {
   let images: NodeImages | Unknown = { unknown: "No other master is reachable." };
   for (const peer of peers) {
@@ -60,9 +72,13 @@ async function probeNodeImages(peers: readonly RemoteHost[]): Promise<NodeImages
 }
 
 /** Takes each image's digest from the first master that has one. */
-async function probeDigests(peers: readonly RemoteHost[], images: readonly string[]): Promise<Map<string, string>> {
+async function probeDigests(
+  peers: readonly RemoteHost[],
+  images: readonly string[],
+  deadline = 120,
+): Promise<Map<string, string>> {
   if (images.length === 0) return new Map();
-  const options = { what: "reading image digests", deadline: 120 };
+  const options = { what: "reading image digests", deadline };
   const answers = await Promise.all(
     peers.map((peer) => queryHost(peer, digestsProbe(images), options, (stdout) => parseDigests(stdout, images))),
   );

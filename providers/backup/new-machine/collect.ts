@@ -11,6 +11,9 @@ import {
   predictRestoredFacts,
   settingsNotBackedUp,
 } from "../../cluster/archive/master-files.ts";
+import { linkResolver } from "../../cluster/drill/archived-files.ts";
+import { kubeletCertificatePaths } from "../../cluster/master/certificate-summary.ts";
+import { expiryOf, parsePemCertificates, type CertificateFacts } from "../../cluster/master/certificates.ts";
 import { probeConfiguredPaths } from "../../cluster/master/collect.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
@@ -23,10 +26,13 @@ import { explanationText, messageOf } from "../../formats/text/explained-error.t
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
-import { fetchLastArchives } from "../off-site/apply-fetch.ts";
-import { probeFiles } from "../restore/apply.ts";
+import { fetchLastArchives, offSiteOf } from "../off-site/apply-fetch.ts";
+import { newestSavedProject } from "../project/apply.ts";
+import type { SavedImages } from "../project/format.ts";
+import { probeFiles, type VerifiedBackup } from "../restore/apply.ts";
 import { type EntriesToRestore, type FileDifference, compareFiles, entriesToRestore } from "../restore/compare.ts";
-import { archivesOfMaster, readArchivedFiles, skippedArchives } from "../store/master-archives.ts";
+import { archivesOfMaster, readArchivedFiles, readVerifiedFiles, skippedArchives } from "../store/master-archives.ts";
+import { decryptionOptionsFor } from "../store/open-archive.ts";
 import { collectPrerequisites } from "./collect-prerequisites.ts";
 
 /** A restore keeps the machine's own multipath.conf, as openshift-ansible does. It may be needed to boot from a SAN. */
@@ -55,14 +61,20 @@ export async function collectNewMachine(
       ({ entry, state }) => `/${entry.path}` === multipathConf && state === "differs",
     );
     const paths = all.filter((path) => path !== multipathConf || !keepsMultipath);
-    const { lacks, notes } = await collectPrerequisites(host, otherMasters, {
-      packages: texts.get(packageListPath)?.text ?? "",
-      images: imagesOf(manifestsIn(texts)),
-    });
+    const software = { packages: texts.get(packageListPath)?.text ?? "", images: imagesOf(manifestsIn(texts)) };
+    const isAlone = otherMasters.length === 0;
+    const saved = isAlone ? await savedImagesOf(session) : undefined;
+    const { lacks, notes } = await collectPrerequisites(host, otherMasters, software, saved);
+    const certificates = [
+      ...restoredFacts.certificates,
+      ...(isAlone ? await kubeletCertificateIn(backup, session) : []),
+    ];
     const missingSettings = settingsNotBackedUp(entries, texts);
     if (missingSettings.length > 0)
       notes.push(
-        `Before you run \`${pulumiCli("up")}\`, copy ${missingSettings.join(", ")} from another master to ${host.name}. Skip any path that the other master does not have. The older openshift-masters release that backed up ${host.name} did not save these settings.`,
+        isAlone
+          ? `The archive of ${host.name} is from an older release, and lacks ${missingSettings.join(", ")}. Set these up manually, if the master had them.`
+          : `Before you run \`${pulumiCli("up")}\`, copy ${missingSettings.join(", ")} from another master to ${host.name}. Skip any path that the other master does not have. The older openshift-masters release that backed up ${host.name} did not save these settings.`,
       );
     if (keepsMultipath)
       notes.push(
@@ -70,11 +82,33 @@ export async function collectNewMachine(
       );
     return {
       archive: { archive, takenAt, paths, passedOver: skipReasons, lacks, notes },
-      facts: restoredFacts,
+      facts: { ...restoredFacts, certificates },
     };
   } catch (error) {
     return { archive: { unknown: messageOf(error) }, facts };
   }
+}
+
+/** Without these, the plan says which images and digests are unknown. */
+const savedImagesOf = (context: ProbeContext): Promise<SavedImages | undefined> =>
+  context.once("saved images", async () => {
+    const { store } = await offSiteOf(context);
+    const decryption = decryptionOptionsFor(context.settings.backup.identity);
+    const newest = await newestSavedProject(
+      { archive: context.archive, store, decryption },
+      { needsImages: true },
+    ).catch(() => undefined);
+    return newest?.found?.project.images;
+  });
+
+/** A kubelet whose certificate has expired starts no pod until an API server has given it a new one. */
+async function kubeletCertificateIn(backup: VerifiedBackup, { settings }: ProbeContext): Promise<CertificateFacts[]> {
+  const path = kubeletCertificatePaths.client;
+  const target = linkResolver(backup.entries)(path) ?? path;
+  if (!backup.entries.some((entry) => `/${entry.path}` === target && entry.type === "file")) return [];
+  const [file] = await readVerifiedFiles(backup, [target], settings);
+  const [certificate] = parsePemCertificates(file?.bytes.toString() ?? "");
+  return [{ path, ends: certificate && expiryOf(certificate) }];
 }
 
 /**

@@ -86,7 +86,7 @@ export function streamFromAsync(open: () => Promise<Readable>): Readable {
 export const gunzipStream = (bytes: Readable): Readable => pipeline(bytes, createGunzip(), () => undefined);
 
 /** After a key has been replaced, the file also needs the old one for the older sets. */
-async function readAgeKeys(path: string, file: string | undefined): Promise<string[]> {
+export async function readAgeKeys(path: string, file: string | undefined): Promise<string[]> {
   if (file === undefined)
     throw new Refusal("backup-identity", {
       summary: `${path} is encrypted, but no private key is configured.`,

@@ -78,7 +78,7 @@ export async function receiveFile(
 
 /** Extracts `<date>-<run>` from the name of a finished or partial backup file. Undefined for any other name. */
 const backupSetIdOf = (name: string): string | undefined =>
-  /^.*-(\d{8}-[a-z0-9-]+)\.(?:tar|tar\.gz|db)(?:\.age)?(?:\.json)?(?:\.part)?$/.exec(name)?.[1];
+  /^.*-(\d{8}-[a-z0-9-]+)\.(?:tar|tar\.gz|db|json\.gz)(?:\.age)?(?:\.json)?(?:\.part)?$/.exec(name)?.[1];
 
 /**
  * Deletes the partial files that a killed run left in this folder. We hold the cluster's lock, so no other run is

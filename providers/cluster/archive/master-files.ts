@@ -3,6 +3,7 @@ import { type ArchiveEntry, caSerialFiles } from "../../formats/archive-entries.
 import { mapValues } from "../../formats/collections.ts";
 import type { FileFacts } from "../../formats/facts.ts";
 import { isWithin } from "../../formats/host-paths.ts";
+import { servingPortOf } from "../../formats/master-config.ts";
 import { linkResolver } from "../drill/archived-files.ts";
 import { certificateFactsOf, certificatePaths, trustedHashes } from "../master/certificates.ts";
 import type { MasterFacts } from "../master/facts.ts";
@@ -106,6 +107,7 @@ export function predictRestoredFacts(
   return {
     ...facts,
     files: { ...facts.files, ...files },
+    apiPort: servingPortOf(texts.get(masterConfig)?.text ?? "") ?? facts.apiPort,
     manifests: manifestsIn(texts),
     disabledPods: [...new Set([...facts.disabledPods, ...disabledManifests])],
     nodeService: { active: false, enabled: false, stale: false, ...facts.nodeService, unit },

@@ -1,13 +1,17 @@
 /** Collects an inventory's files, variables, git state and backup copies, and checks inventory edits with Ansible. */
 import { homedir } from "node:os";
+import { posix, resolve } from "node:path";
 import { type FileReplacement, type Unreachable, isReachable } from "../../formats/facts.ts";
 import { type Variables, noVarsFiles } from "../../formats/inventory/model/inventory.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
+import type { Settings } from "../../formats/settings.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { encodeLikeOriginal, originalBytes } from "../../remote/host/files.ts";
 import { type ScriptRunner, queryHost } from "../../remote/host/host.ts";
+import { expandHome } from "../../remote/machine/home.ts";
 import { envWithoutSecrets, localRunner } from "../../remote/machine/local-host.ts";
 import { maxFileBytes } from "../host/framed-output.ts";
+import { parseFramedOutput } from "../host/sections.ts";
 import {
   type AnsibleVerdict,
   type AnsibleCheck,
@@ -17,6 +21,7 @@ import {
   ansibleTimeoutSeconds,
   parseAnsibleVerdict,
 } from "./ansible-check.ts";
+import { defaultInventory } from "./collect-default.ts";
 import {
   type InventoryFacts,
   type InventoryFileFacts,
@@ -30,6 +35,39 @@ import {
 } from "./facts.ts";
 import { gitProbe, parseGitFacts } from "./git.ts";
 import { ansibleVariablesScript, environmentAsInput, parseAnsibleVariables } from "./variables/ansible.ts";
+import { variableEntriesIn } from "./variables/files.ts";
+
+const readOptions = { what: "reading the inventory", deadline: 60, limit: 10 * maxFileBytes };
+
+/** Returns where the configured inventory is. `through` says how it was found, if it has no configured path. */
+export function locateInventory(session: {
+  readonly settings: Settings;
+  host(name: string, address: string): ScriptRunner;
+}): { machine: ScriptRunner; path: string; through?: string } {
+  const { path, host, address } = session.settings.inventory;
+  const location = path === undefined ? defaultInventory() : { path };
+  return host === undefined
+    ? { ...location, machine: localRunner, path: resolve(expandHome(location.path)) }
+    : { ...location, machine: session.host(host, address ?? host) };
+}
+
+/** Returns the inventory's files and variable files by their paths in its folder. An unread file has no content. */
+export async function readInventoryTree(
+  machine: ScriptRunner,
+  path: string,
+): Promise<{ isFolder: boolean; files: Record<string, Buffer | undefined> }> {
+  const { stdout } = await machine.ask(inventoryProbe(path), readOptions);
+  const facts = parseInventoryFacts(stdout, path);
+  if (!isReachable(facts)) throw new Error(facts.unreachable);
+  const sections = parseFramedOutput(stdout);
+  const files = new Map<string, Buffer | undefined>();
+  for (const file of inventoryFiles(facts))
+    files.set(posix.relative(facts.folder ?? posix.dirname(path), file.path), Buffer.from(originalBytes(file)));
+  for (const { path: name, part } of variableEntriesIn(sections))
+    if (part.state !== "absent") files.set(name, part.state === "present" ? part.bytes : undefined);
+  if (sections.text("vars-cut") !== "") files.set("remaining variable files", undefined);
+  return { isFolder: facts.folder !== undefined, files: Object.fromEntries(files) };
+}
 
 /** Reads an inventory, and never throws. Ansible is run only if variable files exist and `previous` is out of date. */
 export async function probeInventory(
@@ -38,9 +76,8 @@ export async function probeInventory(
   pattern = "",
   previous?: InventoryTexts,
 ): Promise<InventoryFacts | Unreachable> {
-  const options = { what: "reading the inventory", deadline: 60, limit: 10 * maxFileBytes };
   const read = (stdout: string) => parseInventoryFacts(stdout, path, previous);
-  const facts = await queryHost(machine, inventoryProbe(path, pattern), options, read);
+  const facts = await queryHost(machine, inventoryProbe(path, pattern), readOptions, read);
   if (!isReachable(facts)) return facts;
   const { files, varsFiles } = facts.texts;
   if (varsFiles === noVarsFiles || varsFiles.byAnsible !== undefined) return facts;

@@ -1,10 +1,9 @@
 /** Collects the facts of all hosts, and caches them until they expire or a step invalidates them. */
-import { resolve } from "node:path";
 import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { clockDifference } from "../../cluster/host/facts.ts";
 import { hostPatterns } from "../../cluster/host/patterns.ts";
-import { defaultInventory } from "../../cluster/inventory/collect-default.ts";
+import { locateInventory } from "../../cluster/inventory/collect.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { SearchTarget } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
@@ -14,7 +13,6 @@ import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type HaproxySettings, haproxiesIn } from "../../formats/settings.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
-import { expandHome } from "../../remote/machine/home.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
 import { probeBalancerApi } from "../model/api-ports.ts";
 import { withLeaving } from "../model/change-edits.ts";
@@ -301,20 +299,18 @@ export class FactCache {
   }
 
   async #probeInventory(change: Change): Promise<InventoryFacts | Unreachable> {
-    const { path, host, address } = this.#session.settings.inventory;
-    const location = path === undefined ? orUnreachable(defaultInventory) : { path };
+    const location = orUnreachable(() => locateInventory(this.#session));
     if ("unreachable" in location) return location;
-    const fullPath = host === undefined ? resolve(expandHome(location.path)) : location.path;
-    const machine = host === undefined ? localRunner : this.#session.host(host, address ?? host);
+    const { machine, path, through } = location;
     const patterns = [...fullyLeavingHosts(change), ...Object.keys(returningMasters(change))].map(
       (name) => hostPatterns(name, identityOf(name, change).addresses, allWithRole(change, "master")).whole,
     );
-    const facts = await this.#probes.inventory(machine, fullPath, patterns.join("|"), this.#inventoryTexts);
+    const facts = await this.#probes.inventory(machine, path, patterns.join("|"), this.#inventoryTexts);
     if ("unreachable" in facts) return facts;
     this.#inventoryTexts = facts.texts;
     const fullFacts =
       missingMasters(facts, change).length > 0 ? await this.#probes.inventoryCopies(machine, facts) : facts;
-    return { ...fullFacts, ...("through" in location && { through: location.through }) };
+    return { ...fullFacts, ...(through !== undefined && { through }) };
   }
 
   #cachedCluster(change: Change): Promise<ClusterFacts | Unreachable> {

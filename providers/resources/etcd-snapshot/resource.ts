@@ -7,6 +7,7 @@
 import { applyPrune } from "../../backup/apply-prune.ts";
 import { inactiveLeavingHosts } from "../../backup/in-service.ts";
 import { changesMembers, singleCopyNotes } from "../../backup/plan.ts";
+import { withSavedProject } from "../../backup/project/apply.ts";
 import { pruneStep } from "../../backup/retention.ts";
 import { describeLostBackups } from "../../backup/store/local-archive.ts";
 import {
@@ -69,7 +70,7 @@ export const etcdSnapshot = {
   isNeededAgain: changesMembers,
   planNotes: singleCopyNotes,
   actions: {
-    snapshot: { apply: applySnapshot, changes: "nothing" },
+    snapshot: { apply: (context, step) => withSavedProject(context, applySnapshot(context, step)), changes: "nothing" },
     drill: { apply: applyBackupDrill, changes: "nothing" },
     prune: { apply: applyPrune, changes: "nothing" },
   },

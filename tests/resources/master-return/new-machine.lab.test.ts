@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { locateOnHost } from "../../../providers/backup/collect-credentials.ts";
 import { collectNewMachine } from "../../../providers/backup/new-machine/collect.ts";
+import { writeSavedProject } from "../../../providers/backup/project/apply.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { openTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
@@ -17,6 +18,7 @@ import { parseMissingSoftware, prerequisitesProbe } from "../../../providers/clu
 import type { MasterArchive, NewMachineFacts } from "../../../providers/cluster/master/return-facts.ts";
 import type { FactSource } from "../../../providers/engine/lifecycle/fact-access.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
+import { ifKnown } from "../../../providers/formats/facts.ts";
 import type { CommandOptions, RemoteHost } from "../../../providers/remote/host/host.ts";
 import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { portCheckScript } from "../../../providers/resources/master-return/new-machine/apply-first-start.ts";
@@ -81,7 +83,7 @@ async function archived(name: string, year: number, more = ""): Promise<string> 
 }
 
 /** Collects the facts of a machine that has no files, no OpenShift packages and no images. */
-function collectEmptyMachine(name: string, hasMultipathConf = false): Promise<NewMachineFacts> {
+function collectEmptyMachine(name: string, hasMultipathConf = false, hasPeer = true): Promise<NewMachineFacts> {
   const own = `file 600 0 0 ${"0".repeat(64)}`;
   const files = (list: Buffer): string =>
     [...String(list).matchAll(/(\d+)\0([^\0]*)\0[^\0]*\0/g)]
@@ -106,12 +108,12 @@ function collectEmptyMachine(name: string, hasMultipathConf = false): Promise<Ne
         stdout: probeOutput({ sandbox: rowsPart(), "openshift-sdn": rowsPart(), "openshift-node": rowsPart() }),
       }),
   } as unknown as RemoteHost;
-  const session = { settings, archive: top } as FactSource;
+  const session = { settings, archive: top, once: (_name, work) => work() } as FactSource;
   return collectNewMachine(
     session,
     { name, ask } as unknown as RemoteHost,
     parseMasterFacts(probeOutput(emptyHostParts())),
-    [peer],
+    hasPeer ? [peer] : [],
   );
 }
 
@@ -121,6 +123,31 @@ async function archiveFor(name: string, hasMultipathConf = false): Promise<Maste
 }
 
 describe("the archive", () => {
+  it("without a peer, gives the API's port and the kubelet's expiry, and a saved project gives the images", async () => {
+    await archived(
+      "alone",
+      2025,
+      `put etc/origin/master/master-config.yaml 'servingInfo: { bindAddress: "[::]:443" }'
+      cd etc/origin/node/certificates; ln -s /etc/origin/node/certificates/c.pem kubelet-client-current.pem
+      openssl req -x509 -newkey ed25519 -nodes -keyout k.pem -out c.pem -subj /CN=n -days 3 2>/dev/null; cd ../../../..`,
+    );
+    const collect = () => collectEmptyMachine("alone", false, false);
+    const { facts, archive } = await collect();
+    const days = ((facts.certificates.at(-1)?.ends ?? 0) - Date.now() / 1000) / 86_400;
+    assert.deepEqual(
+      [facts.apiPort, Math.round(days), ifKnown(archive)?.lacks.images],
+      [443, 3, ["docker pull r/cp:v3.11"]],
+    );
+    const images = { node: { daemonSetImages: ["r/node:1"] }, digests: { "r/cp:v3.11": "r/cp@sha256:ab" } };
+    const place = { archive: top, directory: "/backup", date: "20250101", run: "000000-abcdef" };
+    await writeSavedProject({ format: 1, settings: {}, gaps: [], images }, "alone", place);
+    await writeSavedProject({ format: 1, settings: {}, gaps: [] }, "alone", { ...place, date: "20250102" });
+    assert.deepEqual(ifKnown((await collect()).archive)?.lacks.images, [
+      "docker pull r/cp@sha256:ab && docker tag r/cp@sha256:ab r/cp:v3.11",
+      "docker pull r/node:1",
+    ]);
+  });
+
   it("says where to look for etcd data that survived the reinstallation", async () => {
     await archived("g", 2025);
     assert.equal((await collectEmptyMachine("g")).facts.etcdData, true);

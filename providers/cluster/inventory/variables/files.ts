@@ -45,14 +45,18 @@ interface VariableEntry {
   readonly part: Section;
 }
 
+export function variableEntriesIn(sections: Sections): VariableEntry[] {
+  const paths = sections.counted("vars-path").map((path) => sections.text("vars-path", path));
+  return sections.counted("vars-file").map((part, at) => ({ path: paths[at] ?? "", part }));
+}
+
 /** Parses `host_vars` and `group_vars`. Returns `previous`, including Ansible's output, if no file has changed. */
 export function parseVarsFiles(
   sections: Sections,
   inventoryHashes: readonly string[],
   previous?: VarsFiles,
 ): VarsFiles {
-  const paths = sections.counted("vars-path").map((path) => sections.text("vars-path", path));
-  const entries = sections.counted("vars-file").map((part, at): VariableEntry => ({ path: paths[at] ?? "", part }));
+  const entries = variableEntriesIn(sections);
   if (entries.every(({ part }) => part.state === "absent")) return noVarsFiles;
   const folder = sections.text("beside");
   const contents = entries.map(({ path, part }) => [path, part.state, printedBy(part)]);

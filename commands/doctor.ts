@@ -6,7 +6,11 @@ import { lastDrillsIn } from "../providers/backup/drill/collect-last-drills.ts";
 import { lastCompleteBackups } from "../providers/backup/store/stored-sets.ts";
 import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";
 import { collectProfiles } from "../providers/checks/master-comparison/collect.ts";
-import { describeUncheckedHosts, refuseAfterRecovery } from "../providers/checks/recovery/later-runs.ts";
+import {
+  describeUncheckedHosts,
+  refuseAfterRecovery,
+  refuseLostControlPlane,
+} from "../providers/checks/recovery/later-runs.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { lastRecovery } from "../providers/engine/model/recovered-cluster.ts";
 import { filterKeys } from "../providers/formats/collections.ts";
@@ -93,7 +97,10 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
     ]);
     const { world, change } = await session.collectFacts(noChangeOf(settings), undefined, ["sdn", "allNodes"]);
     const all = { hosts: { ...cutOffHosts, ...world.hosts } };
-    const urgent = [...refusalTexts(refuseAfterRecovery(all)), ...describeUncheckedHosts(all)];
+    const urgent = [
+      ...refusalTexts([...refuseAfterRecovery(all), ...refuseLostControlPlane(all, settings)]),
+      ...describeUncheckedHosts(all),
+    ];
     return { retirements, profiles, world, change, certificates, urgent };
   };
   const { retirements, profiles, world, change, certificates, urgent } = await (isQuiet

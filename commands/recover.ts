@@ -79,10 +79,10 @@ export async function recoverCommand(args: readonly string[]): Promise<number> {
     return 0;
   }
   const done = await inSession(settings, "recover", (session) => recover(session, request, options, log)).catch(
-    showRefusals,
+    (error: unknown) => showRefusals(error, stack.acknowledge),
   );
   if (done === undefined) return 1;
-  const backupError = await inSession(settings, "backup", (session) => backUpRecovered(session, done.plan, log)).catch(
+  const backupError = await inSession(stack, "backup", (session) => backUpRecovered(session, done.plan, log)).catch(
     messageOf,
   );
   process.stdout.write(`\n${done.summary}`);
@@ -94,9 +94,9 @@ export async function recoverCommand(args: readonly string[]): Promise<number> {
   });
 }
 
-function showRefusals(error: unknown): undefined {
+function showRefusals(error: unknown, acceptedRisks: readonly string[]): undefined {
   if (!(error instanceof RefusedCheck)) throw error;
-  console.error(escapeControls(renderRefusals(error.errors, { columns: terminalColumns() }), true));
+  console.error(escapeControls(renderRefusals(error.errors, { columns: terminalColumns(), acceptedRisks }), true));
 }
 
 /** Returns undefined if the user declines. */

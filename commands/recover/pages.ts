@@ -1,6 +1,7 @@
 /** The pages of `recover`: the survey, the plan, the summary and a failure. */
 import type { BuildResult } from "../../providers/actions/recovery/apply.ts";
 import {
+  emptyMasters,
   isOwnSet,
   missingHosts,
   newestSource,
@@ -10,6 +11,7 @@ import {
   type RecoverySurvey,
 } from "../../providers/actions/recovery/survey.ts";
 import { keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
+import { notesOnArchive } from "../../providers/checks/list-of-masters/new-machines.ts";
 import {
   describeLosses,
   describeNodeChanges,
@@ -45,7 +47,7 @@ import {
   verbatim,
 } from "../../providers/formats/text/explained-error.ts";
 import { pulumiCli } from "../../providers/formats/text/own-command.ts";
-import { escapeControls } from "../../providers/formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
 import { refusalTexts } from "../../providers/formats/text/refusal.ts";
 import { combinedError } from "../../providers/remote/machine/concurrently.ts";
 import type { RecoveryPlan } from "./run.ts";
@@ -65,6 +67,11 @@ function describeHost(name: string, survey: RecoverySurvey): string {
     return `${name} ${state}.${sign === undefined ? "" : ` It is still running: ${sign}.`}`;
   }
   const data = sourceDataOf(name, survey);
+  const archive = survey.world.returnFacts?.archives?.[name];
+  if (archive && "unknown" in archive)
+    return `${name} is an empty machine, and cannot be restored: ${escapeAsOneLine(archive.unknown)}`;
+  if (archive && "unknown" in data)
+    return `${name} is an empty machine. Its newest usable archive is from ${formatUtcMinute(archive.takenAt)}.`;
   if ("unknown" in data) return `${name} answers, but cannot be the source: ${data.unknown}.`;
   return `${name} has revision ${data.revision}, last written ${formatUtcMinute(new Date(data.written * 1000).toISOString())}.`;
 }
@@ -88,8 +95,11 @@ export function recommendedRequest(survey: RecoverySurvey): RecoveryRequest | un
   const gone = Object.keys(missingHosts(survey)).toSorted();
   const record = unfinishedRecovery(world);
   const [healthy] = Object.keys(filterKeys(survivingMembers(world), (_name, facts) => seesLeader(facts)));
-  // The quorum has come back by itself, so its data is better than the recorded source.
-  if (healthy !== undefined && record?.isRestored === false && !record.request.rollBack)
+  // The quorum has come back by itself, or only the masters were lost. No other source has better data.
+  if (
+    healthy !== undefined &&
+    (record ? !record.isRestored && !record.request.rollBack : emptyMasters(world).length > 0)
+  )
     return { source: { member: healthy }, gone, leaveOut: [], rollBack: false };
   if (record !== undefined && (record.members[0] ?? "") in survivingMembers(world))
     return { ...record.request, gone, leaveOut: record.request.leaveOut.filter((name) => !gone.includes(name)) };
@@ -147,6 +157,8 @@ function planRows({ steps, input: { backup, lost, leftOut, change } }: RecoveryP
   const removed = formatHosts([...Object.keys(lost), ...leftOut], change);
   const texts: Readonly<Record<string, string>> = {
     "back up": "the masters and etcd, as they are now",
+    "set up": "restore the master's files; start the node service",
+    "start flannel": "start flanneld and restart docker, one at a time",
     prepare: "copy etcd's programs out of its image",
     build: backup
       ? "restore the backup beside the current data, and verify it"
@@ -172,7 +184,11 @@ export function recoveryPlanPage(plan: RecoveryPlan): string {
   const { survey, input } = plan;
   const { record, leftOut, backup } = input;
   const earlier = input.isContinued ? undefined : unfinishedRecovery(survey.world);
-  const title = input.isContinued ? `Continue the recovery ${record.id}` : "Recover etcd";
+  const title = input.isContinued
+    ? `Continue the recovery ${record.id}`
+    : record.rebuilt.length > 0
+      ? "Rebuild the control plane"
+      : "Recover etcd";
   return toPage([
     ...wrapText(`${title} from ${describeSource(record.request.source)}`, pageColumns),
     "",
@@ -187,6 +203,7 @@ export function recoveryPlanPage(plan: RecoveryPlan): string {
     ...labelledItems("notes", [
       ...(earlier ? [`This replaces the unfinished recovery ${earlier.id}.`] : []),
       ...(leftOut.length > 0 ? [`etcd stays stopped on ${leftOut.join(", ")}.`] : []),
+      ...record.rebuilt.flatMap((name) => notesOnArchive(name, survey.world)),
       ...(backup ? describeNodeChanges(survey, backup.nodes) : []),
     ]),
     ...labelledItems("manual steps", manualRecoverySteps(input)),
@@ -215,7 +232,9 @@ export function recoverySummaryPage(
       ...(built?.wasCompacted
         ? ["The data had an alarm or exceeded its quota. It was compacted and defragmented, and has no alarm now."]
         : []),
-      "The old data is beside the new on each member, as member.before-recovery-*.",
+      record.rebuilt.length > 0
+        ? `These masters were rebuilt from their archives: ${record.rebuilt.join(", ")}.`
+        : "The old data is beside the new on each member, as member.before-recovery-*.",
       ...copies.map((path) => `A copy of it is in ${path}.`),
       `Retention keeps this recovery's backup sets until you delete ${keptSetsPath(archive, record.id)}.`,
     ]),

@@ -80,7 +80,10 @@ export function isNewIdAccepted(
 }
 
 /** Returns the machine at a master's address, if the user has acknowledged exactly that machine. */
-export function confirmedMachine(name: string, { ledger, world, change }: DecisionInput): MachineIdentity | undefined {
+export function confirmedMachine(
+  name: string,
+  { ledger, world, change }: Pick<DecisionInput, "ledger" | "world" | "change">,
+): MachineIdentity | undefined {
   const machine = ifReachable(world.hosts[name])?.identity;
   if (machine === undefined) return undefined;
   const others = [

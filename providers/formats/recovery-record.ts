@@ -32,6 +32,8 @@ const recordSchema = z.object({
   members: z.array(nameSchema).min(1),
   /** The manifests of the API server and the controllers that each master had enabled. */
   pods: z.record(nameSchema, z.array(z.string().regex(/^\w+\.yaml$/))),
+  /** The masters that this recovery sets up on empty machines. */
+  rebuilt: z.array(nameSchema).default([]),
   /** The hosts that this or an earlier recovery has cut off. `since` is in seconds since the epoch. */
   lost: z.record(nameSchema, z.object({ address: nameSchema, since: z.number() })),
   /** Each host's member id when the recovery finished. */

@@ -3,7 +3,6 @@ import { type BackupRecord, backupSetNameOf, reportSingleCopy } from "../../prov
 import { credentialsOf } from "../../providers/cluster/credentials/table.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { remoteHostOf } from "../../providers/engine/lifecycle/step-context.ts";
-import { returningHosts } from "../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { ClusterVerification } from "../../providers/engine/pages/summary-page.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
@@ -88,14 +87,19 @@ export const fileSteps: SimulatedSteps<
     const { content } = archiveAt(scope, archive);
     for (const path of paths) scope.cluster.write(scope.connect(host), path, textOf(content, path));
   },
-  "restore-master": (scope, { host, archive }) => {
+  "restore-master": (scope, { host, archive, machine: confirmed }) => {
     const machine = scope.connect(host);
-    if (!isSameMachine(machineIdsOf(machine), returningHosts(scope.context.change)[host]?.machine))
+    if (!isSameMachine(machineIdsOf(machine), confirmed))
       throw new Refusal("restore-other-machine", {
         summary: `${host} is a different machine now, so no files were restored.`,
         details: `Its machine id is ${machine.id}.`,
       });
     restoreArchive(machine, archiveAt(scope, archive), scope.cluster.tick());
+    // The manifests are written last.
+    const { manifests } = machine;
+    machine.manifests = {};
+    scope.checkpoint();
+    machine.manifests = manifests;
   },
   "edit-inventory": ({ cluster, context }, { edit: { before, after } }) => {
     const { inventory } = cluster;

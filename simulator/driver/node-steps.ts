@@ -1,13 +1,13 @@
 /** Simulates the steps that change Nodes, their pods, and the services on a host. */
 import { infraWorkloadOf, workloadKey } from "../../providers/actions/drain/capacity.ts";
 import { namespacedName } from "../../providers/actions/drain/dry-run.ts";
+import type { SdnHost } from "../../providers/actions/plan-machine.ts";
 import { planEgressRestore } from "../../providers/actions/remembered-egress.ts";
 import { controllerKey } from "../../providers/cluster/api/facts.ts";
 import { nodeNameOf } from "../../providers/engine/model/identity.ts";
 import { memberOfHost } from "../../providers/engine/model/members.ts";
 import { isLeavingNode } from "../../providers/engine/model/nodes.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
-import type { SdnHost } from "../../providers/resources/master-return/plan-host.ts";
 import { egressFactsOf, sdnFactsOf } from "../model/facts.ts";
 import { type Component, type Unit, isActive, isStarted } from "../model/machine.ts";
 import { podWithHungVolume } from "../model/sickness.ts";

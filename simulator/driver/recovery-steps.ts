@@ -44,7 +44,9 @@ export const recoverySteps: SimulatedSteps<keyof typeof recoveryActions> = {
       scope.checkpoint();
     }
   },
-  "copy-programs": (scope, { host }) => void scope.connect(host),
+  "copy-programs": (scope, { host }) => {
+    if (!isActive(scope.connect(host), nodeUnit)) throw new Error(`${host} cannot start a pod`);
+  },
   "stop-pods": (scope, { host, manifests }) => {
     for (const manifest of components.filter((name) => manifests.includes(name))) {
       scope.cluster.setManifest(scope.connect(host), manifest, "disabled");
@@ -84,6 +86,12 @@ export const recoverySteps: SimulatedSteps<keyof typeof recoveryActions> = {
     if (isService) cluster.startService(machine, "etcd");
     else cluster.setManifest(machine, "etcd.yaml", "enabled");
     requireLeader(cluster, machine);
+  },
+  "start-flannel": (scope, { host }) => {
+    if (!scope.cluster.hasQuorum) throw new Error(`flanneld on ${host} waits for etcd`);
+    scope.cluster.startService(scope.connect(host), "flanneld", false);
+    scope.checkpoint();
+    scope.cluster.startService(scope.connect(host), "flanneld");
   },
   "verify-write": (scope, { host }) => scope.requireApi(host),
   "restart-kubelet": (scope, { host }) => {

@@ -31,10 +31,10 @@ import { fileFacts, parseHaproxy, parseServers } from "./parsed.ts";
 import { etcdManifestFile, haproxyPath, shortName } from "./texts.ts";
 import { podsOn } from "./workloads.ts";
 
-const identityFacts = ({ now }: Cluster, { name, id, uuid }: Machine): IdentityFacts => ({
+const identityFacts = ({ now }: Cluster, { name, id, uuid, clockOffset = 0 }: Machine): IdentityFacts => ({
   hostname: name,
   ...machineOf(id, uuid),
-  time: now,
+  time: now + clockOffset,
 });
 
 const readinessFacts = (ready: boolean): Readiness => ({

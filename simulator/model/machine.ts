@@ -121,6 +121,8 @@ export interface Machine extends MachineFiles {
   versions?: { readonly imageId?: string; readonly nodePackage?: string };
   /** The packages and images that are missing for restoring a master on this machine. */
   lacks?: MissingPrerequisites;
+  /** The seconds by which the time that this machine reports is ahead. */
+  clockOffset?: number;
 }
 
 export const noFiles = (): MachineFiles => ({

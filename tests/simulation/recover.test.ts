@@ -11,8 +11,6 @@ import { masterPaths } from "../../providers/cluster/paths.ts";
 import { requireMasterFacts } from "../../providers/engine/model/planner.ts";
 import { recoverCommandLine, type RecoveryRequest } from "../../providers/formats/recovery-record.ts";
 import { messageOf } from "../../providers/formats/text/explained-error.ts";
-import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
-import { refusalTexts } from "../../providers/formats/text/refusal.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
 import { describeStep } from "../../simulator/describe.ts";
 import { killAt } from "../../simulator/interruption.ts";
@@ -20,9 +18,9 @@ import { addNode, reinstall, setPower, site } from "../../simulator/model/instal
 import { components, type Machine } from "../../simulator/model/machine.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { RecoveryRun } from "../../simulator/recovery.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { isFullRun, sampleOf } from "../support/samples.ts";
+import { assertRecoveryRefused, fromSet, recommended, recovered, withEmptyMasters } from "./recoveries.ts";
 import { assertAdviceResolves, requestedOperations } from "./requests.ts";
 import {
   assertNoAction,
@@ -44,15 +42,7 @@ const withoutTwo: RecoveryRequest = { ...noOptions, source: fromSecond, gone: [f
 
 const threeMasters = (): Promise<Stack> => adoptedStack({ masters: 3 });
 const twoLost = async (): Promise<Stack> => powerOff(powerOff(await threeMasters(), first), third);
-const fromSet = ({ cluster }: Stack, more: Partial<RecoveryRequest> = {}): RecoveryRequest => ({
-  ...noOptions,
-  source: { set: cluster.archives.find(({ etcd }) => etcd)?.set ?? "" },
-  ...more,
-});
 const namesOf = (machines: readonly Machine[]): string[] => machines.map(({ name }) => name).sort();
-const recommended = async (stack: Stack): Promise<RecoveryRequest> =>
-  recommendedRequest(await stack.survey()) ?? assert.fail("no recovery is recommended");
-
 /** These cases take minutes, so only `npm run test:all` tries all of them. */
 const someOf = <T>(cases: readonly T[]): T[] => cases.filter((_case, at) => isFullRun || at % 8 === 4);
 
@@ -62,20 +52,6 @@ function sicken(stack: Stack, sickness: Sickness, ...names: readonly string[]): 
 }
 
 const allDamaged = async (): Promise<Stack> => sicken(await threeMasters(), "etcd-damaged", first, second, third);
-
-async function recovered(stack: Stack, request: RecoveryRequest): Promise<RecoveryRun> {
-  const run = await stack.recover(request);
-  assert.deepEqual([refusalTexts(run.refusals), run.error], [[], ""]);
-  assert.equal(stack.cluster.voters.length, stack.cluster.members.length);
-  assert.notDeepEqual(stack.cluster.servingMasters, []);
-  return { ...run, plan: oneLineOf(run.plan), summary: oneLineOf(run.summary) };
-}
-
-async function assertRefused(stack: Stack, request: RecoveryRequest, code: RefusalCode, text = /./): Promise<void> {
-  const { refusals, steps, error } = await stack.recover(request);
-  assert.deepEqual([[...new Set(refusals.map((each) => each.code))], steps, error], [[code], [], ""]);
-  assert.match(refusals[0]?.message ?? "", text);
-}
 
 function deleteGone(stack: Stack, gone: readonly string[]): Stack {
   for (const name of gone) stack.deleteLine(name);
@@ -92,6 +68,7 @@ const situations: Readonly<Record<string, () => Promise<[Stack, RecoveryRequest]
     twoLost().then((stack) => [stack, fromSet(stack, { gone: [first, third] })]),
   "all data is damaged": () => allDamaged().then((stack) => [stack, fromSet(stack)]),
   "a healthy cluster is rolled back": () => threeMasters().then((stack) => [stack, fromSet(stack, { rollBack: true })]),
+  "every master is an empty machine": () => threeMasters().then((stack) => [withEmptyMasters(stack), fromSet(stack)]),
   "one dedicated etcd host is lost, and one is damaged": async () => {
     const stack = await adoptedStack({ masters: 3, members: [0, 1, 2].map(site.etcd) });
     return [sicken(powerOff(stack, etcdName(0)), "etcd-damaged", etcdName(1)), await recommended(stack)];
@@ -116,6 +93,7 @@ for (const [title, prepare] of Object.entries(situations))
       const outcomeOf = ({ cluster }: Stack) => [
         filesOfSite(cluster),
         cluster.machines.map(startedOn),
+        cluster.machines.map(({ services }) => services.flanneld?.enabled),
         cluster.restores.length,
       ];
       assert.deepEqual(outcomeOf(stack), outcomeOf(whole), JSON.stringify(stop));
@@ -164,7 +142,7 @@ describe("after a recovery", () => {
     const old = stack.cluster.machine(first);
     setPower(stack.cluster, old, true);
     assert.match(await refusalOfUp(stack), /gone-host-revived/);
-    await assertRefused(stack, { ...noOptions, source: { member: first } }, "gone-host-revived");
+    await assertRecoveryRefused(stack, { ...noOptions, source: { member: first } }, "gone-host-revived");
     await deleteGone(powerOff(stack, first), withoutTwo.gone).mustUp();
     setPower(stack.cluster, old, true);
     assert.match(diagnosisText(await stack.doctor()), /^Urgent:\n {2}- master-0\S+ is running again/);
@@ -240,7 +218,7 @@ describe("a recovery that cannot go on as planned", () => {
     const stack = await twoLost();
     await stack.recover(fromSet(stack, { gone: [first, third] }), { stop: killAt("stop-pods") });
     for (const name of [first, third]) setPower(stack.cluster, stack.cluster.machine(name), true);
-    await assertRefused(stack, fromSet(stack), "quorum-present", /pass a healthy member to --from-member/);
+    await assertRecoveryRefused(stack, fromSet(stack), "quorum-present", /pass a healthy member to --from-member/);
     assert.match((await recovered(stack, await recommended(stack))).plan, /This replaces the unfinished recovery/);
     assert.deepEqual([stack.cluster.voters.length, stack.cluster.restores], [3, []]);
   });
@@ -268,8 +246,13 @@ describe("the survey", () => {
       oneLineOf(surveyPage(await stack.survey(), 0)),
       /Try this first:.* master-1\S+ is still a member, start its etcd/,
     );
-    await assertRefused(powerOff(stack, third), withoutTwo, "recovery-source-unusable", /may have been removed/);
-    await assertRefused(stack, fromSet(stack, { gone: [first, third] }), "recovery-no-host");
+    await assertRecoveryRefused(
+      powerOff(stack, third),
+      withoutTwo,
+      "recovery-source-unusable",
+      /may have been removed/,
+    );
+    await assertRecoveryRefused(stack, fromSet(stack, { gone: [first, third] }), "recovery-no-host");
     setEtcd("enabled");
     await recovered(stack, withoutTwo);
   });
@@ -279,16 +262,16 @@ describe("a recovery is refused", () => {
   it("while etcd has a quorum", async () => {
     const stack = powerOff(await threeMasters(), first);
     for (const source of [fromSecond, fromSet(stack).source])
-      await assertRefused(stack, { ...noOptions, source, gone: [first] }, "quorum-present");
+      await assertRecoveryRefused(stack, { ...noOptions, source, gone: [first] }, "quorum-present");
     await recovered(stack, fromSet(stack, { gone: [first], rollBack: true }));
   });
 
   it("until every missing member is off and named, even one whose entry was deleted", async () => {
     const stack = sicken(powerOff(await threeMasters(), first), "etcd-damaged", third).deleteLine(first);
-    await assertRefused(stack, withoutTwo, "usage", /master-2\S+ is named with --gone, but it answers/);
+    await assertRecoveryRefused(stack, withoutTwo, "usage", /master-2\S+ is named with --gone, but it answers/);
     stack.cluster.machine(third).ssh = false;
-    await assertRefused(stack, withoutTwo, "gone-host-answers", /gets an answer from 192.168.55.13:8443/);
-    await assertRefused(
+    await assertRecoveryRefused(stack, withoutTwo, "gone-host-answers", /gets an answer from 192.168.55.13:8443/);
+    await assertRecoveryRefused(
       powerOff(stack, third),
       { ...withoutTwo, gone: [third] },
       "gone-not-confirmed",
@@ -302,7 +285,7 @@ describe("a recovery is refused", () => {
     const replace = (from: string, to: string) =>
       stack.cluster.edit(stack.cluster.machine(second), masterPaths.etcdConf, (text) => text.replace(from, to));
     replace("ETCD_INITIAL_CLUSTER=", "ETCD_INITIAL_CLUSTER=no-url,");
-    await assertRefused(stack, fromSet(stack), "initial-member-invalid", /master-1.*etcd\.conf/);
+    await assertRecoveryRefused(stack, fromSet(stack), "initial-member-invalid", /master-1.*etcd\.conf/);
     replace("no-url,", "");
     await recovered(stack, fromSet(stack));
   });
@@ -321,7 +304,7 @@ describe("a recovery is refused", () => {
     const request = fromSet(stack);
     for (const machine of [first, second, third].map((name) => stack.cluster.machine(name))) {
       machine.pki = { ...machine.pki, trust: { ...machine.pki.trust, etcd: ["other"] } };
-      await assertRefused(
+      await assertRecoveryRefused(
         stack,
         request,
         "recovery-other-cluster",
@@ -340,7 +323,7 @@ describe("a recovery is refused", () => {
     it(`with ${sickness} on a member, until that is left out`, async () => {
       const stack = sicken(await threeMasters(), sickness as Sickness, third);
       const request = fromSet(stack, { rollBack: true });
-      await assertRefused(stack, request, code);
+      await assertRecoveryRefused(stack, request, code);
       if (code === "member-unhealthy") await recovered(stack, { ...request, leaveOut: [third] });
       else await recovered(powerOff(stack, third), { ...request, gone: [third] });
     });

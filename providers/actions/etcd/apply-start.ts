@@ -16,6 +16,10 @@ export async function startMember(context: StepContext, { host, isService }: Ste
   const options = { what: `starting ${etcdUnit}`, deadline: quorumSeconds };
   if (isService) await remoteHostOf(context, host).run(`${startEtcdServiceCommand} 2>&1`, options);
   else await moveManifestBack(context, host, etcdPod.manifest);
+  await awaitStartedMember(context, host, isService);
+}
+
+export async function awaitStartedMember(context: StepContext, host: string, isService: boolean): Promise<void> {
   const logs = etcdLogsCommand(isService);
   const fix = `Run \`${logs}\` on ${host}, and check etcd on the other hosts. Then run \`${pulumiCli("up")}\` again.`;
   await pollUntilDone(context, { what: `the etcd member on ${host} is healthy`, fix }, quorumSeconds, async () => {

@@ -7,11 +7,12 @@ import {
   type DecryptionOptions,
 } from "../../backup/store/open-archive.ts";
 import { groupLinesByKey } from "../../cluster/archive/script.ts";
-import { etcdLogsCommand, masterLogsCommand } from "../../cluster/commands.ts";
+import { etcdLogsCommand, masterLogsCommand, unitCommand } from "../../cluster/commands.ts";
 import { parentsOfMemberFolders } from "../../cluster/etcd/folders.ts";
 import { summarizeOutput } from "../../cluster/host/sections.ts";
+import { firstStartScript, lateFlannelCommands } from "../../cluster/master/first-start.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
-import { etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
+import { etcdPod, etcdUnit, masterPaths, unitLinksFolder } from "../../cluster/paths.ts";
 import {
   buildMemberScript,
   buildSeconds,
@@ -43,6 +44,7 @@ import { sha256Hex } from "../../formats/text/sha256.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
+import { awaitStartedMember } from "../etcd/apply-start.ts";
 import { queryMember } from "../etcd/apply-view.ts";
 import { memberAddedText, requestMemberChange } from "../etcd/apply.ts";
 import { moveManifestBack, moveManifestScript } from "../static-pods/apply.ts";
@@ -165,6 +167,13 @@ async function addMember(
   });
 }
 
+async function startFlannel(context: StepContext, { host, isMember }: Step<"start-flannel">): Promise<void> {
+  const remote = remoteHostOf(context, host);
+  await remote.run(firstStartScript(lateFlannelCommands), { what: "starting flanneld", deadline: 600 });
+  if (isMember) await awaitStartedMember(context, host, false);
+  await remote.run(unitCommand("enable", "flanneld"), { what: "enabling flanneld", deadline: 60 });
+}
+
 async function verifyWrite(context: StepContext, { host, id }: Step<"verify-write">): Promise<void> {
   const fix = `Run \`${masterLogsCommand("api")}\` on ${host} to find the cause.`;
   await pollUntilDone(context, { what: "the API accepts a write", fix }, 120, async () => {
@@ -205,6 +214,7 @@ export const recoveryActions = {
     needs: ({ host, folders }) => writeNeeds(host, ...parentsOfMemberFolders(folders)),
   },
   "add-member": { apply: addMember, needs: ({ host }) => [{ is: "pod can start", host, manifest: etcdPod.manifest }] },
+  "start-flannel": { apply: startFlannel, needs: ({ host }) => writeNeeds(host, unitLinksFolder) },
   "verify-write": { apply: verifyWrite },
   "restart-kubelet": { apply: restartKubelet },
 } satisfies Partial<StepActions>;

@@ -22,6 +22,7 @@ import { startMemberStep } from "../etcd/stopped-members.ts";
 import { portOfPod } from "../fitness/problems.ts";
 import { disableManifestCommands, isStaticPodActive } from "../static-pods/plan.ts";
 import { clientUrlSteps, planCutOff } from "./plan-cut-off.ts";
+import { planFlannelStarts, planMachines } from "./plan-machines.ts";
 import { hostsWithPod, type RecoveryScope } from "./scope.ts";
 import type { RecoverySurvey } from "./survey.ts";
 
@@ -62,11 +63,17 @@ export function planRecovery(input: RecoveryInput): Step[] {
   const isBuilding = input.buildFrom !== undefined;
   const copy = memberDataBackupStep(first, world);
   const confs = planEtcdConfs(input);
+  const { restores, starts } = planMachines(input);
+  // Only the record tells a half-restored machine from a master that someone has stopped.
+  const [early, late] =
+    restores.length > 0 ? [[recordStep(input, record.phase)], []] : [[], [recordStep(input, record.phase)]];
   return [
+    ...early,
+    ...inRow("set up", [...together(restores), ...starts]),
     ...inRow("prepare", isBuilding ? programSteps(first, world) : []),
     // Building from a backup is also its test restore, so it comes before anything is stopped.
     ...inRow("build", input.backup ? [buildStep(first, input)] : []),
-    recordStep(input, record.phase),
+    ...late,
     ...inRow("stop", stopSteps(input)),
     ...inRow("build", isBuilding && !input.backup ? together([copy, buildStep(first, input)]) : []),
     ...(isBuilding ? [recordStep(input, "built")] : []),
@@ -75,6 +82,7 @@ export function planRecovery(input: RecoveryInput): Step[] {
       : [...inRow("start etcd", [...together(confs.before), ...replaceSteps(input)]), recordStep(input, "joining")]),
     ...inRow("join", [...record.members.slice(1).map((host) => addStep(host, input)), ...together(confs.after)]),
     ...inRow("cut off", planCutOff(input).steps),
+    ...inRow("start flannel", planFlannelStarts(input)),
     ...inRow("start API", startSteps(input)),
     ...inRow("restart", restartSteps(input)),
     recordStep(input, "finished"),

@@ -9,7 +9,15 @@ import { filterKeys, mapValues, sortedKeysJson } from "../../formats/collections
 import type { HostAddresses } from "../../formats/facts.ts";
 import type { RecoveryRecord, RecoveryRequest } from "../../formats/recovery-record.ts";
 import type { ClusterHost } from "../../formats/roles.ts";
-import { missingHosts, survivingHosts, survivingMembers, type RecoverySurvey } from "./survey.ts";
+import { mastersWithoutEtcd } from "../../formats/settings.ts";
+import {
+  archivedPods,
+  emptyMasters,
+  missingHosts,
+  survivingHosts,
+  survivingMembers,
+  type RecoverySurvey,
+} from "./survey.ts";
 
 export interface RecoveryScope {
   /** The record with which this run begins. Its phase says which steps remain. */
@@ -17,7 +25,7 @@ export interface RecoveryScope {
   readonly isContinued: boolean;
   /** What the first member is built from. Undefined once it is built. */
   readonly buildFrom: RecoveryRequest["source"] | undefined;
-  /** The hosts that are gone or were reinstalled. */
+  /** The hosts that are gone, or were reinstalled and are left to a later `up`. */
   readonly lost: HostAddresses;
   /** The surviving hosts that have etcd installed, and get no member. */
   readonly leftOut: readonly string[];
@@ -30,7 +38,12 @@ export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, ne
   const { world, change } = survey;
   const { source } = request;
   const [last, unfinished, hosts] = [lastRecovery(world), unfinishedRecovery(world), survivingHosts(world)];
-  const available = Object.keys(survivingMembers(world)).filter((name) => !request.leaveOut.includes(name));
+  // An archive may be from before the master's member was removed.
+  const excluded = [
+    ...request.leaveOut,
+    ...mastersWithoutEtcd(change.settings).filter((name) => emptyMasters(world).includes(name)),
+  ];
+  const available = Object.keys(survivingMembers(world)).filter((name) => !excluded.includes(name));
   const isSameSource = sortedKeysJson(unfinished?.request.source) === sortedKeysJson(source);
   const continued = isSameSource && available.includes(unfinished?.members[0] ?? "") ? unfinished : undefined;
   const preferred = continued?.members ?? ("member" in source ? [source.member] : []);
@@ -43,7 +56,7 @@ export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, ne
   const phase = continued === undefined || hasLostMember ? "begun" : continued.phase;
   const pods = mapValues(hosts, (facts, name) =>
     [apiPod.manifest, controllersPod.manifest].filter((manifest) =>
-      [...facts.pods, ...(unfinished?.pods[name] ?? [])].includes(manifest),
+      [...facts.pods, ...archivedPods(name, world), ...(unfinished?.pods[name] ?? [])].includes(manifest),
     ),
   );
   const lost = {
@@ -66,6 +79,9 @@ export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, ne
       isRestored,
       members,
       pods,
+      rebuilt: Object.keys(hosts).filter((name) =>
+        [...emptyMasters(world), ...(unfinished?.rebuilt ?? [])].includes(name),
+      ),
       lost: filterKeys(last?.lost ?? {}, (name) => !members.includes(name)),
       memberIds: {},
     },

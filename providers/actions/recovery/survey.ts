@@ -1,5 +1,6 @@
 /** What is left of a cluster: its hosts, the data of its members, and its backups. */
 import { shortHash } from "../../backup/off-site/objects.ts";
+import { hasApiManifest } from "../../cluster/archive/master-files.ts";
 import { quorum } from "../../cluster/etcd/quorum.ts";
 import { isFreshInstall, runsEtcd, seesLeader, type MasterFacts } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
@@ -7,12 +8,14 @@ import type { MemberDisk } from "../../cluster/recovery/survey-scripts.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { matchingMembers } from "../../engine/model/members.ts";
+import { requireMasterFacts } from "../../engine/model/planner.ts";
 import {
   configuredPeers,
   lastRecovery,
   revivedHosts,
   unfinishedRecovery,
 } from "../../engine/model/recovered-cluster.ts";
+import { pendingArchive } from "../../engine/model/returns.ts";
 import type { Observation, World } from "../../engine/model/world.ts";
 import { bracketIpv6, isAddressOf } from "../../formats/addresses.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
@@ -33,7 +36,27 @@ export interface RecoverySurvey extends Observation, SnapshotSets {
 const isEmptyMachine = (facts: MasterFacts): boolean =>
   isFreshInstall(facts) && !facts.etcdData && !runsEtcd(facts) && facts.trust.etcd.length === 0;
 
-/** Returns the masters and etcd hosts that answer, and that were not reinstalled. */
+/** Returns the masters that need their files from an archive. While another master survives, `up` replaces them later. */
+export function mastersToRestore({ world, change }: Observation): Record<string, MasterFacts> {
+  const { rebuilt = [], isRestored = false } = unfinishedRecovery(world) ?? {};
+  const masters = mapValues(stayingAs(change, "master"), (_address, name) => ifReachable(world.hosts[name]));
+  const empty = filterKeys(
+    masters,
+    (name, facts) =>
+      isFreshInstall(facts) || (rebuilt.includes(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods])),
+  );
+  const isUnderWay = rebuilt.length > 0 && !isRestored;
+  return isUnderWay || Object.keys(masters).every((name) => name in empty) ? empty : {};
+}
+
+/** Returns the hosts of `mastersToRestore`, from a survey in which their facts are already predicted. */
+export const emptyMasters = ({ returnFacts }: World): string[] => Object.keys(returnFacts?.archives ?? {});
+
+/** Returns the manifests that were enabled when the archive of an empty master was taken. */
+export const archivedPods = (name: string, world: World): readonly string[] =>
+  pendingArchive(name, world) ? requireMasterFacts(world, name).disabledPods : [];
+
+/** Returns the masters and etcd hosts that answer, and that have their files or will get them from an archive. */
 export const survivingHosts = ({ hosts }: World): Record<string, MasterFacts> =>
   mapValues(hosts, (facts) => (isReachable(facts) && !isEmptyMachine(facts) ? facts : undefined));
 
@@ -42,7 +65,9 @@ export function survivingMembers(world: World): Record<string, MasterFacts> {
   const [stopped, revived] = [unfinishedRecovery(world)?.members ?? [], revivedHosts(world)];
   return filterKeys(
     survivingHosts(world),
-    (name, facts) => (runsEtcd(facts) || stopped.includes(name)) && !revived.includes(name),
+    (name, facts) =>
+      (runsEtcd(facts) || stopped.includes(name) || archivedPods(name, world).includes(etcdPod.manifest)) &&
+      !revived.includes(name),
   );
 }
 

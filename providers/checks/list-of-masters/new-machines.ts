@@ -6,6 +6,7 @@ import { returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightResult, mergeCheckResults } from "../../engine/model/check-result.ts";
 import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
+import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { lostMemberOf, lostMemberRemoval, pendingArchive } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
@@ -20,7 +21,7 @@ import { identityRiskOf } from "../host-identities.ts";
 import { checkMachineAdvice, scaleUpAdvice } from "./advice.ts";
 
 /** A freshly installed machine gets the cluster's keys only after the user has acknowledged its machine id. */
-function refuseUnconfirmedId(name: string, address: string, { identity }: MasterFacts): Refusal {
+export function refuseUnconfirmedId(name: string, address: string, { identity }: MasterFacts): Refusal {
   const details = `The machine at ${address} looks freshly installed. It has no master-config.yaml and no static pod manifests.`;
   if (!/^[0-9a-f]{32}$/.test(identity.machineId))
     return new Refusal(
@@ -53,6 +54,43 @@ function refuseUnconfirmedId(name: string, address: string, { identity }: Master
   );
 }
 
+/** Refuses a machine that is in use or has no archive. @param withoutArchive follows "If no usable archive exists," */
+export function refuseRestoreOn(
+  name: string,
+  address: string,
+  world: World,
+  withoutArchive: string,
+): Refusal | undefined {
+  const [facts, archive] = [requireMasterFacts(world, name), world.returnFacts?.archives?.[name]];
+  if (facts.nodeService?.active === true)
+    return new Refusal(
+      "restore-occupied",
+      {
+        summary: `${name} cannot be restored onto a machine that runs a node service.`,
+        details: `${facts.nodeService.unit} is running on the machine at ${address}, so that machine may be in use.`,
+        fix: [
+          `If the machine is not a node of any cluster, run \`systemctl disable --now ${facts.nodeService.unit}\` on it.`,
+          "If the machine is in use, leave the service running. The restore then needs another, freshly installed machine.",
+        ],
+      },
+      { about: name },
+    );
+  if (archive !== undefined && "unknown" in archive)
+    return new Refusal(
+      "restore-no-archive",
+      {
+        summary: `${name} cannot be restored onto the new machine yet.`,
+        details: [
+          `The new machine at ${address} needs the master's files from a backup archive, but there is a problem:`,
+          escapeControls(archive.unknown, true),
+        ],
+        fix: ["Fix the problem above if you can, and try again.", `If no usable archive exists, ${withoutArchive}`],
+      },
+      { about: name, remedies: [{ do: "manual" }, "delete-entry"] },
+    );
+  return undefined;
+}
+
 /** Refuses a freshly installed machine that is unacknowledged or has no backup. Other errors would follow from this. */
 export function refuseFreshMachines(world: World, change: Change, before?: HostAddresses): Refusal[] {
   const stayingRefusals = Object.entries(stayingAs(change, "master")).flatMap(([name, address]) => {
@@ -64,44 +102,17 @@ export function refuseFreshMachines(world: World, change: Change, before?: HostA
     return isEmpty && wasMaster ? [refuseUnconfirmedId(name, address, facts)] : [];
   });
   const returnRefusals = Object.entries(returningHosts(change)).flatMap(([name, { address, machine }]) => {
-    const [facts, archive] = [ifReachable<MasterFacts>(world.hosts[name]), world.returnFacts?.archives?.[name]];
-    if (facts === undefined || archive === undefined) return [];
-    if (facts.nodeService?.active === true)
-      return new Refusal(
-        "restore-occupied",
-        {
-          summary: `${name} cannot be restored onto a machine that runs a node service.`,
-          details: `${facts.nodeService.unit} is running on the machine at ${address}, so that machine may be in use.`,
-          fix: [
-            `If the machine is not a node of any cluster, run \`systemctl disable --now ${facts.nodeService.unit}\` on it.`,
-            "If the machine is in use, leave the service running. The restore then needs another, freshly installed machine.",
-          ],
-        },
-        { about: name },
-      );
-    if ("unknown" in archive)
-      return new Refusal(
-        "restore-no-archive",
-        {
-          summary: `${name} cannot be restored onto the new machine yet.`,
-          details: [
-            `The new machine at ${address} needs the master's files from a backup archive, but there is a problem:`,
-            escapeControls(archive.unknown, true),
-          ],
-          fix: [
-            "Fix the problem above if you can, and try again.",
-            `If no usable archive exists, you must reinstall the master. ${scaleUpAdvice(name)}`,
-          ],
-        },
-        { about: name, remedies: [{ do: "manual" }, "delete-entry"] },
-      );
+    const facts = ifReachable<MasterFacts>(world.hosts[name]);
+    if (facts === undefined || world.returnFacts?.archives?.[name] === undefined) return [];
+    const obstacle = refuseRestoreOn(name, address, world, `you must reinstall the master. ${scaleUpAdvice(name)}`);
+    if (obstacle !== undefined) return obstacle;
     return isSameMachine(facts.identity, machine) ? [] : refuseUnconfirmedId(name, address, facts);
   });
   return [...stayingRefusals, ...returnRefusals];
 }
 
 /** Refuses a new machine with the wrong host name, because its kubelet would register under the wrong Node name. */
-function refuseWrongHostName(name: string, world: World, change: Change): Refusal[] {
+export function refuseWrongHostName(name: string, world: World, change: Change, ifWrongMachine: string): Refusal[] {
   const identity = ifReachable(world.hosts[name])?.identity;
   if (identity === undefined || identity.hostname === "") return [];
   if ([name, ...identityOf(name, change).addresses].some((known) => hasHostName(identity, known))) return [];
@@ -113,10 +124,7 @@ function refuseWrongHostName(name: string, world: World, change: Change): Refusa
       {
         summary: `The new machine for ${name} has the wrong host name.`,
         details: `Its host name is ${escapeControls(identity.hostname)}, so it would not register as Node ${node}.`,
-        fix: [
-          `If it is the right machine, run \`${command}\` on it.`,
-          `If it is the wrong machine, delete the entry of ${name} from \`openshift-masters:masters\`. ${name} is then treated as retired, and is not restored.`,
-        ],
+        fix: [`If it is the right machine, run \`${command}\` on it.`, `If it is the wrong machine, ${ifWrongMachine}`],
       },
       { about: name, remedies: [{ do: "run", host: name, command }, "delete-entry"] },
     ),
@@ -131,7 +139,7 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
   const memberResult = { refusals: shouldCheckMember ? etcdRefusals(world, lostMemberRemoval(name, change)) : [] };
   const archive = pendingArchive(name, world);
   if (archive === undefined) return memberResult;
-  const { packages, images, withoutDigest = [], optionalMissing } = archive.lacks;
+  const { packages, images, withoutDigest = [] } = archive.lacks;
   const refuseMissing = (what: string, commands: readonly string[], moreAdvice: readonly string[] = []): Refusal[] => {
     const explanation = {
       summary: `The new machine for ${name} is missing ${what}.`,
@@ -160,12 +168,16 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
     details: `Node ${name} is still Ready. A Node becomes NotReady within a minute after its machine stops.`,
     fix: "Power off the old machine permanently, and wait until the Node is NotReady.",
   };
-  const holdsCa = (ifReachable(world.hosts[name])?.authority.length ?? 0) > 0;
   return mergeCheckResults([
     memberResult,
     {
       refusals: [
-        ...refuseWrongHostName(name, world, change),
+        ...refuseWrongHostName(
+          name,
+          world,
+          change,
+          `delete the entry of ${name} from \`openshift-masters:masters\`. ${name} is then treated as retired, and is not restored.`,
+        ),
         ...refuseMissing("packages that the old machine had", packages === undefined ? [] : [packages]),
         ...refuseMissing("images that a master needs", images, tagWarnings),
       ],
@@ -173,18 +185,25 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
         clusterTraceOf(name, world, change).node?.ready === true
           ? [new Refusal("restore-still-alive", stillRunning, { about: name })]
           : [],
-      notes: [
-        `The files of ${name}${holdsCa ? ", including the serial numbers of its CAs," : ""} will be restored from the backup of ${archive.takenAt.slice(0, 10)}. Later changes are not included.`,
-        ...archive.passedOver.map(
-          (reason) => `A newer backup archive of ${name} was skipped: ${escapeAsOneLine(reason)}`,
-        ),
-        ...(archive.notes ?? []).map((note) => escapeAsOneLine(note)),
-        ...(optionalMissing.length === 0
-          ? []
-          : [
-              `The new machine for ${name} lacks ${pluralize(optionalMissing.length, "optional package")} that the old one had: ${truncatedList(optionalMissing, 5)}. The full list is in packages.txt in the backup archive.`,
-            ]),
-      ],
+      notes: notesOnArchive(name, world),
     },
   ]);
+}
+
+/** Says how old the restored files will be, and what the new machine will lack. */
+export function notesOnArchive(name: string, world: World): string[] {
+  const archive = pendingArchive(name, world);
+  if (archive === undefined) return [];
+  const { optionalMissing } = archive.lacks;
+  const holdsCa = (ifReachable(world.hosts[name])?.authority.length ?? 0) > 0;
+  return [
+    `The files of ${name}${holdsCa ? ", including the serial numbers of its CAs," : ""} will be restored from the backup of ${archive.takenAt.slice(0, 10)}. Later changes are not included.`,
+    ...archive.passedOver.map((reason) => `A newer backup archive of ${name} was skipped: ${escapeAsOneLine(reason)}`),
+    ...(archive.notes ?? []).map((note) => escapeAsOneLine(note)),
+    ...(optionalMissing.length === 0
+      ? []
+      : [
+          `The new machine for ${name} lacks ${pluralize(optionalMissing.length, "optional package")} that the old one had: ${truncatedList(optionalMissing, 5)}. The full list is in packages.txt in the backup archive.`,
+        ]),
+  ];
 }

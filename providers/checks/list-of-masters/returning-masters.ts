@@ -1,6 +1,7 @@
 /** Checks whether a retired master can return. */
 import { refuseExpiringCerts } from "../../actions/etcd/health.ts";
 import { memberJoinRefusals } from "../../actions/etcd/join-refusals.ts";
+import { trustsAll } from "../../cluster/master/certificates.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
 import { imagesOf, repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
@@ -189,8 +190,7 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
     [masterPaths.etcdCa, hasEtcd ? (etcdHostFacts?.trust.etcd ?? []) : [], facts.trust.etcd],
   ] as const;
   for (const [path, peerValues, ownHashes] of caFiles)
-    // The first hash covers the whole CA file. Skip it if hashes of the individual certificates follow.
-    if (!peerValues.slice(peerValues.length > 1 ? 1 : 0).every((hash) => ownHashes.includes(hash)))
+    if (!trustsAll(ownHashes, peerValues))
       yield refusal("restore-outdated", path, {
         summary: `${name} cannot be restored, because it has an outdated CA.`,
         details: `Its ${path} does not contain the CA that the cluster uses now.`,
@@ -246,7 +246,7 @@ function refuseBusyPorts({ name, facts, hasEtcd }: HostAndPeer): Refusal[] {
 }
 
 /** Returns pairs of this master's image and the peer's image where the versions differ, as after an upgrade. */
-function differingImages(facts: MasterFacts, peerFacts: MasterFacts): [string, string][] {
+export function differingImages(facts: MasterFacts, peerFacts: MasterFacts): [string, string][] {
   const peerValues = imagesOf(peerFacts.manifests);
   return imagesOf(facts.manifests).flatMap((image) => {
     const other = peerValues.find((candidate) => repositoryOfImage(candidate) === repositoryOfImage(image));

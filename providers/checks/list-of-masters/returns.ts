@@ -23,6 +23,7 @@ import { staysAs } from "../../engine/model/change-hosts.ts";
 import { clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { hasMember } from "../../engine/model/members.ts";
 import { isOutOfPool } from "../../engine/model/pools.ts";
+import { isCutOff } from "../../engine/model/recovered-cluster.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
@@ -156,7 +157,9 @@ function asArchiveRestore(name: string, operation: ReturnOperation, input: Decis
 
 function rolesOf(name: string, hadMember: boolean, { world, change }: DecisionInput): ReturnOperation["roles"] {
   const facts = ifReachable(world.hosts[name]);
-  const canRunEtcd = hadMember || (facts !== undefined && hasEtcdManifest(facts));
+  // A state that is newer than the recovery has never seen the member.
+  const wasMember = hadMember || (isCutOff(name, world) && Object.keys(change.settings.etcd.hosts).length === 0);
+  const canRunEtcd = wasMember || (facts !== undefined && hasEtcdManifest(facts));
   const needsMember =
     hasMember(name, world, change) === true || (canRunEtcd && !mastersWithoutEtcd(change.settings).includes(name));
   return masterRoles.filter((role) => role !== "etcd" || needsMember);

@@ -5,6 +5,7 @@ import { planCutOff } from "../../actions/recovery/plan-cut-off.ts";
 import type { RecoveryInput } from "../../actions/recovery/plan.ts";
 import { hostsWithPod, type RecoveryScope } from "../../actions/recovery/scope.ts";
 import {
+  emptyMasters,
   majorityOf,
   newestSource,
   quorumStatus,
@@ -23,13 +24,15 @@ import { canonicalAddress } from "../../formats/addresses.ts";
 import { sortedKeysJson } from "../../formats/collections.ts";
 import { ifKnown, ifReachable } from "../../formats/facts.ts";
 import type { RecoveryRecord, RecoveryRequest } from "../../formats/recovery-record.ts";
-import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
+import { cliCommand, manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
 
 /** Lists repairs that could bring the quorum back with all data. There are none unless most members have their data. */
 export function smallerRepairs({ world, disks }: RecoverySurvey): string[] {
-  const hosts = Object.entries(survivingHosts(world)).filter(([name]) => ifKnown(disks[name]));
+  const hosts = Object.entries(survivingHosts(world)).filter(
+    ([name]) => ifKnown(disks[name]) && !emptyMasters(world).includes(name),
+  );
   if (quorumStatus(world) === "present" || unfinishedRecovery(world) || hosts.length < majorityOf(world)) return [];
   const repairs = hosts.flatMap(([name, facts]) => {
     if (!runsEtcd(facts)) return `If ${name} is still a member, start its etcd: \`${startEtcdCommand(facts)}\`.`;
@@ -133,6 +136,7 @@ export function stepsAfterRecovery({ change }: RecoverySurvey, { lost, leftOut, 
       ...sentence(paused, (list) => `Set \`etcd: false\` for ${list}.`),
       ...sentence(risks, (list) => `Add ${list} to \`openshift-masters:acknowledge\`.`),
       `Run ${up}, which also records the recovery ${record.id} in the stack.`,
+      ...sentence(record.rebuilt, () => `Then remove the machine-changed risks, and run \`${cliCommand("backup")}\`.`),
     ].join(" "),
     ...sentence(paused, (list) => `Repair ${list}. Remove \`etcd: false\` from one entry at a time, and run ${up}.`),
     ...sentence(

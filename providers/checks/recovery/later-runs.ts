@@ -1,4 +1,5 @@
 /** What `up` and `doctor` refuse during and after a `recover`, and what they accept because of it. */
+import { isFreshInstall } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { fieldByHost, withField, type Ledger } from "../../engine/ledger/ledger.ts";
 import { stayingEtcd } from "../../engine/model/members.ts";
@@ -7,7 +8,9 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { hasAnswered, isReachable } from "../../formats/facts.ts";
 import { recoverCommandLine } from "../../formats/recovery-record.ts";
+import type { Settings } from "../../formats/settings.ts";
 import { verbatim } from "../../formats/text/explained-error.ts";
+import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 export const refuseRevivedHosts = (world: Pick<World, "hosts">): Refusal[] =>
@@ -45,6 +48,21 @@ export function refuseAfterRecovery(world: Pick<World, "hosts">): Refusal[] {
     fix: ["Continue it with this command:", verbatim(recoverCommandLine(record.request))],
   });
   return [...refuseRevivedHosts(world), unfinished];
+}
+
+/** `up` replaces a master only beside a working one. */
+export function refuseLostControlPlane({ hosts }: Pick<World, "hosts">, { masters }: Settings): Refusal[] {
+  const isEmpty = (name: string): boolean => {
+    const facts = hosts[name];
+    return isReachable(facts) && isFreshInstall(facts) && facts.nodeService?.active !== true;
+  };
+  if (!Object.keys(masters).every(isEmpty)) return [];
+  return [
+    new Refusal("machine-empty", {
+      summary: "Every master is an empty machine.",
+      fix: `If their addresses are correct, rebuild them with \`${cliCommand("recover")}\`. See ${manualPathInProject("docs/how-to/rebuild-the-control-plane.md")}.`,
+    }),
+  ];
 }
 
 /** Replaces the stored ids of the members that the last recovery created, and that still exist. */

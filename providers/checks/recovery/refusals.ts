@@ -5,6 +5,7 @@ import type { RecoveryInput } from "../../actions/recovery/plan.ts";
 import { hostsWithPod, type RecoveryScope } from "../../actions/recovery/scope.ts";
 import {
   controlPlanePorts,
+  emptyMasters,
   isOwnSet,
   missingHosts,
   quorumStatus,
@@ -27,6 +28,7 @@ import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import { describeSpace } from "../backups.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
 import { refuseRevivedHosts } from "./later-runs.ts";
+import { refuseEmptyMasters } from "./machines.ts";
 
 /** Checks the request against the survey. The steps can be planned only if this returns nothing. */
 export function refuseRecovery(survey: RecoverySurvey, scope: RecoveryScope): Refusal[] {
@@ -35,6 +37,7 @@ export function refuseRecovery(survey: RecoverySurvey, scope: RecoveryScope): Re
     refuseWithQuorum,
     refuseUnknownPeers,
     refuseUnfenced,
+    refuseEmptyMasters,
     refuseMixedClusters,
     refuseSource,
     refuseWithoutHosts,
@@ -59,12 +62,13 @@ function* refuseUnknownNames({ world }: RecoverySurvey, { record: { request }, l
 }
 
 function* refuseWithQuorum({ world }: RecoverySurvey, { record, buildFrom }: RecoveryScope) {
-  const status = quorumStatus(world);
+  const [status, hasNoMaster] = [quorumStatus(world), emptyMasters(world).length > 0];
   if (buildFrom === undefined || status === "lost" || ("set" in buildFrom && record.request.rollBack)) return;
   if ("member" in buildFrom) {
-    // A member of the quorum has all data, so it is the way to end a recovery that is no longer needed.
+    // A member of the quorum has all data, so it is the way to end a recovery that is no longer needed,
+    // and to rebuild the masters of a healthy external etcd.
     const source = ownValue(survivingMembers(world), buildFrom.member);
-    if (status === "unknown" || (unfinishedRecovery(world) && source && seesLeader(source))) return;
+    if (status === "unknown" || ((unfinishedRecovery(world) ?? hasNoMaster) && source && seesLeader(source))) return;
   }
   yield new Refusal("quorum-present", {
     summary:
@@ -73,8 +77,8 @@ function* refuseWithQuorum({ world }: RecoverySurvey, { record, buildFrom }: Rec
         : "etcd may have a quorum: most members are running, but do not answer.",
     details: "A recovery would discard data that the cluster still has.",
     fix: [
-      unfinishedRecovery(world)
-        ? "To end the unfinished recovery with the current data, pass a healthy member to --from-member."
+      (unfinishedRecovery(world) ?? hasNoMaster)
+        ? `To ${hasNoMaster ? "rebuild the masters" : "end the unfinished recovery"} with the current data, pass a healthy member to --from-member.`
         : `To repair or replace a failed member, follow \`${cliCommand("doctor")}\`.`,
       "To take the whole cluster back to a backup, use --from with --roll-back.",
     ],
@@ -209,7 +213,7 @@ function* refuseWithoutHosts({ world }: RecoverySurvey, { record }: RecoveryScop
       yield new Refusal("recovery-no-host", {
         summary: `No surviving host has ${what} enabled.`,
         details: "A recovery starts only what it has stopped itself.",
-        fix: `If you stopped it, move its manifest back to ${masterPaths.pods}, or enable its service.`,
+        fix: `If you stopped it, move its manifest back to ${masterPaths.pods}, or enable its service. If all such hosts are lost, see ${manualPathInProject("docs/how-to/rebuild-the-control-plane.md")}.`,
       });
   for (const name of hostsWithPod(record, apiPod.manifest))
     if (requireMasterFacts(world, name).files.masterConfig === undefined)

@@ -78,6 +78,10 @@ export function trustedHashes(file: FileFacts | undefined): string[] {
   return [...new Set([file.sha256, ...hashes])];
 }
 
+/** Compares two results of `trustedHashes`. The hash of the whole file counts only if no other follows. */
+export const trustsAll = (own: readonly string[], other: readonly string[]): boolean =>
+  other.slice(other.length > 1 ? 1 : 0).every((hash) => own.includes(hash));
+
 const splitPemBlocks = (text: string): string[] =>
   text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
 

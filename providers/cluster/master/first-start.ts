@@ -46,6 +46,8 @@ const noteOnFailure = (command: string, note: string): string => `${command} || 
 
 const restartIfRunning = (unit: string): string => sh`! systemctl -q is-active ${unit} || systemctl restart ${unit}`;
 
+const restartRuntimeCommands = ["docker.service", "crio.service"].map(restartIfRunning);
+
 /** Enables and starts a unit if `path` exists. A unit that is masked or not installed is skipped. */
 const startIfConfigured = (path: string, unit: string, verb: "start" | "restart"): string =>
   noteOnFailure(
@@ -100,5 +102,8 @@ export const firstStartCommands = (hasFlannel: boolean): string[] => [
   "! systemctl -q is-active firewalld.service || firewall-cmd --reload",
   ...["iptables.service", "dnsmasq.service"].map(restartIfRunning),
   ...(hasFlannel ? ["systemctl enable flanneld.service", "systemctl restart flanneld.service"] : []),
-  ...["docker.service", "crio.service"].map(restartIfRunning),
+  ...restartRuntimeCommands,
 ];
+
+/** The runtime takes its subnet from flanneld when it starts. */
+export const lateFlannelCommands = ["systemctl start flanneld.service", ...restartRuntimeCommands];

@@ -1,4 +1,5 @@
 /** Removes a returning master's stale CNI file, and waits until OpenShift SDN works there. */
+import type { SdnHost } from "../../actions/plan-machine.ts";
 import { probeSdnPods } from "../../cluster/api/collect.ts";
 import { sdnNamespace } from "../../cluster/api/sdn.ts";
 import { kubeletQueryCommand } from "../../cluster/commands.ts";
@@ -9,7 +10,6 @@ import { nodeNameOf } from "../../engine/model/identity.ts";
 import { explanationText } from "../../formats/text/explained-error.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { queryHost } from "../../remote/host/host.ts";
-import type { SdnHost } from "./plan-host.ts";
 
 const networkTimeoutSeconds = 300;
 

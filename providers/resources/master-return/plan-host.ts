@@ -2,16 +2,17 @@
 import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
 import { disableEtcdSteps } from "../../actions/etcd/plan.ts";
 import { flannelSteps } from "../../actions/plan-flannel.ts";
+import { restoreSteps, startServiceSteps, type SdnHost } from "../../actions/plan-machine.ts";
 import { planEgressRestore } from "../../actions/remembered-egress.ts";
 import { disableManifestSteps } from "../../actions/static-pods/plan.ts";
 import { type HostEgress, patchSubnetArgs } from "../../cluster/api/egress.ts";
 import { returnedAnnotation } from "../../cluster/api/node-labels.ts";
 import { usesOpenShiftSdn } from "../../cluster/api/sdn.ts";
-import { enableManifestCommand, ocCommand, unitCommand } from "../../cluster/commands.ts";
+import { enableManifestCommand, ocCommand } from "../../cluster/commands.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
-import { type FirstStart, clusterDnsName, formatFirstStart, optionalPorts } from "../../cluster/master/first-start.ts";
+import { clusterDnsName, optionalPorts } from "../../cluster/master/first-start.ts";
 import type { ArchivedCredentials } from "../../cluster/master/return-facts.ts";
-import { apiPod, controllersPod, etcdPod, sdnCniFile } from "../../cluster/paths.ts";
+import { apiPod, controllersPod, etcdPod } from "../../cluster/paths.ts";
 import { withRejoining } from "../../engine/model/change-edits.ts";
 import { type ReturningMaster, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { deviationsOf, keepsControllersOff } from "../../engine/model/deviations.ts";
@@ -33,19 +34,12 @@ import { hostApiPort } from "../../formats/addresses.ts";
 import { type FileFacts, ifKnown, ifReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { escapeControls, sh, truncatedList } from "../../formats/text/quote.ts";
-import { disableInPoolsSteps, planFirstStart, removeLostMemberSteps, restoreSteps } from "./new-machine/plan.ts";
+import { disableInPoolsSteps, planFirstStart, removeLostMemberSteps } from "./new-machine/plan.ts";
 import { withCurrentClientUrls, withCurrentEndpoints, withCurrentNoProxy } from "./own-lists.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
     "restore-credentials": Pick<ArchivedCredentials, "archive" | "paths">;
-    /** If `sdn` is set, the step first removes a stale CNI file. */
-    "start-node-service": {
-      readonly unit: string;
-      readonly staysDisabled?: true;
-      readonly first?: FirstStart;
-      readonly sdn?: SdnHost;
-    };
     /** If `sdn` is set, the step first waits for the pod network. */
     "enable-manifest": { readonly manifest: string; readonly port: number; readonly sdn?: SdnHost };
     /** `first` has the `oc` commands to run once the Node is registered. `last` is run once the Node is Ready. */
@@ -90,7 +84,7 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
   const hasControllers = facts.listeners.some((listener) => listener.port === controllersPod.port);
   return [
     ...withSummaryLabel("prepare host", [
-      ...restoreSteps(name, world),
+      ...restoreSteps(name, world, master.machine),
       ...fileSteps,
       ...stopUnusedEtcdSteps(name, facts, world, change),
       ...preJoinSteps,
@@ -163,41 +157,6 @@ function credentialSteps(host: string, world: World): Step[] {
   return [{ do: "restore-credentials", host, archive, paths, title, commands, ...notes }];
 }
 
-function startServiceSteps(
-  host: string,
-  { nodeService }: MasterFacts,
-  first: FirstStart | undefined,
-  sdnHost: SdnHost | undefined,
-  staysDisabled: true | undefined,
-): Step[] {
-  if (nodeService === undefined || (nodeService.active && (nodeService.enabled || staysDisabled))) return [];
-  const { unit, active } = nodeService;
-  // The CNI file is kept if the kubelet is running: it has read the file, and its `sdn` pod would not write it again.
-  const sdn = active ? undefined : sdnHost;
-  const commands = [
-    ...(first ? formatFirstStart(first) : []),
-    ...(sdn ? [sh`rm -f ${sdnCniFile}   # skipped if this host still has an sdn pod`] : []),
-    ...(staysDisabled ? [] : [unitCommand("enable", unit)]),
-    unitCommand("start", unit),
-  ];
-  const titlePrefix = first
-    ? `load the restored system settings, and restart the network services and the container runtime; verify that ${first.from} can reach ${host} on ${first.ports.length === 1 ? "port" : "ports"} ${first.ports.join(", ")}; then `
-    : "";
-  const title = `${titlePrefix}${staysDisabled ? "" : "enable and "}start ${unit}`;
-  return [
-    {
-      do: "start-node-service",
-      host,
-      unit,
-      title,
-      commands,
-      ...(staysDisabled && { staysDisabled }),
-      ...(first && { first }),
-      ...(sdn && { sdn }),
-    },
-  ];
-}
-
 const manifestStep = (host: string, manifest: string, port: number): Step<"enable-manifest"> => ({
   do: "enable-manifest",
   host,
@@ -259,12 +218,6 @@ function restoreNodeStep(node: string, master: ReturningMaster, world: World, ch
     title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}${marks ? ", restore its labels and taints" : ""}${egress ? ", restore its egress IPs" : ""}, and ${cordoned ? "keep it cordoned" : "uncordon it"}`,
     commands: [...first, ...(egress ? [patchSubnetArgs(nodeName, egress)] : []), finalPatchArgs].map(ocCommand),
   };
-}
-
-export interface SdnHost {
-  readonly name: string;
-  /** The remaining master on which `oc` is run to list the `sdn` pods. */
-  readonly through: string;
 }
 
 /** Returns undefined if the cluster uses a network plugin other than OpenShift SDN. */

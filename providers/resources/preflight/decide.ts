@@ -5,7 +5,7 @@ import { decideAdoptions } from "../../checks/list-of-masters/adoptions.ts";
 import { decideRetirements, refuseOutdatedState } from "../../checks/list-of-masters/departures.ts";
 import { decideReturns, decideUnfinishedReturns } from "../../checks/list-of-masters/returns.ts";
 import { decideNodes } from "../../checks/nodes/departures.ts";
-import { refuseAfterRecovery, withRecoveredMembers } from "../../checks/recovery/later-runs.ts";
+import { refuseAfterRecovery, refuseLostControlPlane, withRecoveredMembers } from "../../checks/recovery/later-runs.ts";
 import { combineOperations } from "../../checks/shared-runs.ts";
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
 import type { Decision, DecisionFacts, DecisionInput } from "../../engine/ledger/decision.ts";
@@ -107,7 +107,10 @@ export function decide(oldLedger: Ledger, facts: DecisionFacts, context: Decisio
     ledger: combinedPlan.ledger,
     oldLedger,
     acknowledged: context.acknowledged,
-    refusals: [refuseAfterRecovery(world), refusals].find(({ length }) => length > 0) ?? combinedPlan.refusals,
+    refusals:
+      [refuseAfterRecovery(world), refuseLostControlPlane(world, settings), refusals].find(
+        ({ length }) => length > 0,
+      ) ?? combinedPlan.refusals,
     migrationRefusals: resumeRefusals,
     remarks: {
       notes: [...resumeRefusals.map(({ message }) => message), ...nodeDecision.notes],

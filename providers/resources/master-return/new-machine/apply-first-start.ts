@@ -10,7 +10,7 @@ import {
 } from "../../../cluster/master/first-start.ts";
 import type { StepContext } from "../../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../../engine/lifecycle/step-context.ts";
-import { returningHosts } from "../../../engine/model/change-hosts.ts";
+import { addressInChange } from "../../../engine/model/change-hosts.ts";
 import { messageOf } from "../../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../../formats/text/own-command.ts";
 import { escapeControls, sh } from "../../../formats/text/quote.ts";
@@ -81,7 +81,7 @@ export const portCheckScript = (address: string, ports: readonly number[]): stri
   case $said in open) echo "$port open" ;; *"Connection refused"*) echo "$port free" ;; *) echo "$port shut" ;; esac
 done`;
 
-const addressOf = ({ change }: StepContext, name: string): string => returningHosts(change)[name]?.address ?? name;
+const addressOf = ({ change }: StepContext, name: string): string => addressInChange(name, change) ?? name;
 
 async function checkPorts(
   context: StepContext,

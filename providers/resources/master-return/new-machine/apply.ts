@@ -10,7 +10,6 @@ import { hasApiManifest, manifestPaths } from "../../../cluster/archive/master-f
 import { masterPaths } from "../../../cluster/paths.ts";
 import type { StepContext } from "../../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../../engine/lifecycle/step-context.ts";
-import { returningHosts } from "../../../engine/model/change-hosts.ts";
 import type { Step } from "../../../engine/model/step.ts";
 import { pluralize } from "../../../engine/pages/layout.ts";
 import { type MachineIdentity, whyNotSameMachine } from "../../../formats/machines.ts";
@@ -22,7 +21,7 @@ export async function restoreOnNewMachine(context: StepContext, step: Step<"rest
   const { session, change } = context;
   await unpackMaster(remoteHostOf(context, step.host), step, {
     settings: change.settings,
-    machine: returningHosts(change)[step.host]?.machine,
+    machine: step.machine,
     run: session.set,
   });
 }

@@ -1,0 +1,45 @@
+/** Helpers for the tests of `recover`. */
+import assert from "node:assert/strict";
+import { recommendedRequest } from "../../commands/recover/pages.ts";
+import type { RecoveryRequest } from "../../providers/formats/recovery-record.ts";
+import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
+import { refusalTexts } from "../../providers/formats/text/refusal.ts";
+import { newMachineRisk } from "../../simulator/config.ts";
+import { reinstall } from "../../simulator/model/install.ts";
+import type { RecoveryRun } from "../../simulator/recovery.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import { oneLineOf } from "./support.ts";
+
+export const fromSet = ({ cluster }: Stack, more: Partial<RecoveryRequest> = {}): RecoveryRequest => ({
+  gone: [],
+  leaveOut: [],
+  rollBack: false,
+  source: { set: cluster.archives.find(({ etcd }) => etcd)?.set ?? "" },
+  ...more,
+});
+
+export const recommended = async (stack: Stack): Promise<RecoveryRequest> =>
+  recommendedRequest(await stack.survey()) ?? assert.fail("no recovery is recommended");
+
+export async function recovered(stack: Stack, request: RecoveryRequest): Promise<RecoveryRun> {
+  const run = await stack.recover(request);
+  assert.deepEqual([refusalTexts(run.refusals), run.error], [[], ""]);
+  assert.equal(stack.cluster.voters.length, stack.cluster.members.length);
+  assert.notDeepEqual(stack.cluster.servingMasters, []);
+  return { ...run, plan: oneLineOf(run.plan), summary: oneLineOf(run.summary) };
+}
+
+export async function assertRecoveryRefused(
+  stack: Stack,
+  request: RecoveryRequest,
+  code: RefusalCode,
+  text = /./,
+): Promise<void> {
+  const { refusals, steps, error } = await stack.recover(request);
+  assert.deepEqual([[...new Set(refusals.map((each) => each.code))], steps, error], [[code], [], ""]);
+  assert.match(refusals[0]?.message ?? "", text);
+}
+
+/** Replaces every master with an empty machine, which the user confirms. */
+export const withEmptyMasters = (stack: Stack): Stack =>
+  stack.acknowledge(...stack.cluster.servingMasters.map((old) => newMachineRisk(reinstall(stack.cluster, old))));

@@ -137,21 +137,27 @@ export const pulumiCommandHelp = {
 
 const ownCommandHelp = {
   init: {
-    what: "Create a project from an Ansible inventory",
+    what: "Create a project from an Ansible inventory or a backup",
     description: [
       "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore. Existing files are never overwritten, but missing patterns are appended to .gitignore. If you are not logged in to a Pulumi backend, the folder state/ is created for the Pulumi state.",
       "If any host is missing from your known_hosts files, the SSH host keys of all hosts are saved in ./known_hosts.",
       "The SSH settings are imported from the inventory, host_vars and group_vars. Missing settings come from the ANSIBLE_* environment variables and ansible.cfg.",
       "One bastion can be imported from ProxyJump, -J or `ProxyCommand ssh -W` in Ansible's SSH arguments. If the connection needs ~/.ssh/config or a file given with `ssh -F`, this command adds `ssh.config` to the stack configuration.",
       "Each host's IP address is looked up in this order: the `kubernetes` Service, openshift_ip, the Node object, the host itself. If a host has several IP addresses, the address closest to the first master's subnet is used.",
+      "With --from-backup, the settings, host keys and inventory come from a backup set instead. They are used only after you have approved them.",
     ],
-    usage: "[--inventory <path>] [--stack <name>]\n    [--user <name>] [--key <file>] [--yes] [--cwd <folder>]",
+    usage:
+      "[--inventory <path>] [--stack <name>]\n    [--user <name>] [--key <file>] [--yes] [--cwd <folder>]\n    [--from-backup <source> [--identity <file>] [--set <set>] [--approved <id>]]",
     options: {
       "--inventory <path>": "The inventory file or folder. Defaults to the inventory that Ansible would use.",
       "-s, --stack <name>": "The name of the new stack. Defaults to prod.",
       "--user <name>": "Log in as this SSH user instead of Ansible's user.",
       "--key <file>": "Log in with this private key instead of Ansible's key.",
       "--yes": "Accept the fingerprints of unknown SSH host keys without asking.",
+      "--from-backup <source>": "The old `backup.remote`, or a folder with a copy of `backup.archive`.",
+      "--identity <file>": "The private key that decrypts the backups.",
+      "--set <set>": "Take the project from this set instead of the newest.",
+      "--approved <id>": "Accept the project that has this ID without asking. Required without a terminal.",
       ...cwdHelp,
     },
     example: "--inventory /etc/ansible/hosts",
@@ -325,7 +331,7 @@ const ownCommandHelp = {
   recover: {
     what: "Bring etcd back after it has lost its quorum",
     description: [
-      "Without a source, shows what has survived and which command to run, and changes nothing. With a source, shows a plan and asks before it rebuilds etcd. No data is deleted. If it is interrupted, run it again.",
+      "Without a source, shows what has survived and which command to run, and changes nothing. With a source, shows a plan and asks before it rebuilds etcd. If every master is an empty machine, it restores the masters too. No data is deleted. If it is interrupted, run it again.",
     ],
     usage: `[--from-member <host> | --from <set>]\n    [--gone <host>]… [--leave-out <host>]… [--roll-back] [--approved <id>]\n    [--identity <file>] [--diff]\n    ${stackUsage}`,
     options: {

@@ -1,37 +1,44 @@
-/** The `init` command creates a project from an Ansible inventory and its hosts. It never overwrites a file. */
+/** The `init` command creates a project from an Ansible inventory or a backup. It never overwrites a file. */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { defaultInventory, expandAnsiblePath } from "../providers/cluster/inventory/collect-default.ts";
+import { sh } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { backupKeyName, ignoreInGit, ignoreState } from "../providers/remote/machine/git-ignore.ts";
 import { pulumiProgram } from "../tools/engine.ts";
-import { flagOption, stackName, stackOption, textOption, withUsage } from "./command-line.ts";
+import {
+  flagOption,
+  pathOption,
+  promptToConfirm,
+  stackName,
+  stackOption,
+  textOption,
+  withUsage,
+} from "./command-line.ts";
 import { configText, ignoreText, programText, projectText } from "./init/files.ts";
+import { unpackProject } from "./init/from-backup.ts";
+import { restoredPaths } from "./init/saved-settings.ts";
 import { findProjectSetup } from "./init/setup.ts";
 
-interface InitOptions {
-  readonly inventory: string;
-  readonly stack: string;
-  readonly user: string | undefined;
-  readonly key: string | undefined;
-  readonly yes: boolean;
-}
-
-const initOptions = (args: readonly string[]): InitOptions =>
+const initOptions = (args: readonly string[]) =>
   withUsage("init", () => {
+    const backupOnly = { identity: textOption, set: textOption, approved: textOption };
     const options = { inventory: textOption, stack: stackOption, user: textOption, key: textOption, yes: flagOption };
-    const { values } = parseArgs({ args: [...args], options });
-    const { inventory = defaultInventory().path, user, key, yes } = values;
-    return {
-      inventory: resolve(expandAnsiblePath(inventory)),
-      stack: stackName(values.stack) ?? "prod",
-      user,
-      key,
-      yes,
-    };
+    const { values } = parseArgs({
+      args: [...args],
+      options: { ...options, ...backupOnly, "from-backup": textOption },
+    });
+    const { inventory, user, key, yes, identity, set, approved, "from-backup": source } = values;
+    const stray = Object.keys(backupOnly).find((name) => name in values);
+    if (source === undefined && stray !== undefined) throw new Error(`The option --${stray} needs --from-backup.`);
+    const locate = (path: string): string => resolve(expandAnsiblePath(path));
+    const common = { stack: stackName(values.stack) ?? "prod", user, key, yes };
+    return source === undefined
+      ? { ...common, source, inventory: locate(inventory ?? defaultInventory().path) }
+      : { ...common, source, inventory: inventory && locate(inventory), identity: pathOption(identity), set, approved };
   });
 
 export async function initCommand(args: readonly string[]): Promise<number> {
@@ -43,7 +50,22 @@ export async function initCommand(args: readonly string[]): Promise<number> {
       details: "Existing files are never overwritten. Nothing was changed.",
       fix: "Choose another stack name with --stack, or run the command in another folder.",
     });
-  const setup = await findProjectSetup(options);
+  if (options.source === undefined) {
+    await createProject(options.stack, config, configText(await findProjectSetup(options)));
+    console.log(`Created ${config}. Review it, then run \`npx openshift-masters preview\`.`);
+    return 0;
+  }
+  const { text, secrets } = await unpackProject(options);
+  await createProject(options.stack, config, text);
+  // An inventory often has passwords.
+  ignoreInGit(".", [`${restoredPaths.inventory.slice(1)}/`]);
+  await askForSecrets(options.stack, secrets);
+  console.log(`Created ${config}. Run \`npx openshift-masters recover\` to see what is left of the cluster.`);
+  return 0;
+}
+
+/** Writes the stack's file last, so that an interrupted command can be repeated. */
+async function createProject(stack: string, config: string, text: string): Promise<void> {
   const write = (name: string, text: string): void => {
     const exists = existsSync(name);
     if (!exists) writeFileSync(name, text, { mode: 0o644, flag: "wx" });
@@ -56,12 +78,22 @@ export async function initCommand(args: readonly string[]): Promise<number> {
   write(".gitignore", ignoreText);
   ignoreInGit(".", ["node_modules/", `/${backupKeyName}`]);
   ignoreState(process.cwd());
-  await createStack(options.stack);
+  await createStack(stack);
   // Keep what pulumi has just written to the file, which is the salt for the stack's secrets.
   const salt = existsSync(config) ? readFileSync(config, "utf8") : "";
-  writeFileSync(config, `${salt}${configText(setup)}`);
-  console.log(`Created ${config}. Review it, then run \`npx openshift-masters preview\`.`);
-  return 0;
+  writeFileSync(config, `${salt}${text}`);
+}
+
+/** Pulumi reads each value itself, without an echo. */
+async function askForSecrets(stack: string, paths: readonly string[]): Promise<void> {
+  const { program, env } = await pulumiProgram();
+  for (const path of paths) {
+    const args = ["config", "set", "--stack", stack, "--secret", "--path", `openshift-masters:${path}`];
+    const isWanted =
+      process.stdin.isTTY && (await promptToConfirm(`The old stack had the secret ${path}. Enter it now?`));
+    if (!isWanted || spawnSync(program, args, { stdio: "inherit", env }).status !== 0)
+      console.log(`To set the secret ${path}, run:\n  ${sh`npx openshift-masters ${args}`}`);
+  }
 }
 
 /** Checks whether pulumi already has a state backend, from the environment or from `pulumi login`. */

@@ -56,10 +56,12 @@ function writeRemoteId(file: string, id: string): void {
   }
 }
 
+export const newRemoteId = (): string => `cluster-${randomBytes(6).toString("hex")}`;
+
 /** @throws Refusal with the line to add, if the stack file cannot be edited */
 export function ensureRemoteId(settings: Settings, choice: StackChoice, notify: (text: string) => void): Settings {
   if (settings.backup.remote === undefined || settings.backup.remoteId !== undefined) return settings;
-  const remoteId = `cluster-${randomBytes(6).toString("hex")}`;
+  const remoteId = newRemoteId();
   const { file } = chooseStack(readProject(projectFolder()), choice, process.env["PULUMI_STACK"]);
   try {
     writeRemoteId(realpathSync(file), remoteId);

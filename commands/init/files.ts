@@ -1,8 +1,12 @@
 /** Generates the contents of a new project's files. */
 import { homedir } from "node:os";
 import { isAbsolute, relative } from "node:path";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
+import { ownValue, sortedKeysJson } from "../../providers/formats/collections.ts";
+import { settingKeys, type Settings } from "../../providers/formats/settings.ts";
 import { stackSchemaPath } from "../../providers/formats/text/own-command.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
+import { isYamlMapping } from "../../providers/remote/machine/yaml-file.ts";
 import type { HostLogIn, SshSettings } from "../../providers/remote/ssh/settings.ts";
 import type { InventoryGroup } from "./hosts.ts";
 
@@ -44,6 +48,26 @@ export interface ProjectSetup {
 const retireNodesHint =
   "  # To retire a node when you delete its entry, uncomment the next line. Otherwise, deleting the entry leaves the node in the cluster.\n  # openshift-masters:retireNodes: true\n";
 
+const configHeader = `# yaml-language-server: $schema=./node_modules/openshift-masters/${stackSchemaPath}
+# To retire a master, delete its entry from openshift-masters:masters, then run \`npx openshift-masters preview\`.
+`;
+
+/** Renders Pulumi.<stack>.yaml for complete settings, without their defaults, and with one line for each host. */
+export function configTextOf(settings: Settings): string {
+  const linesOf = (key: string, value: unknown, standard: unknown, depth: number): string[] => {
+    if (value === undefined || sortedKeysJson(value) === sortedKeysJson(standard)) return [];
+    const label = `${"  ".repeat(depth)}${key}:`;
+    if (!isYamlMapping(value) || (depth > 1 && standard === undefined)) return [`${label} ${yamlFlow(value)}\n`];
+    const inner = Object.entries(value).flatMap(([name, each]) =>
+      linesOf(yamlScalar(name), each, isYamlMapping(standard) ? ownValue(standard, name) : undefined, depth + 1),
+    );
+    return [`${label}\n`, ...inner];
+  };
+  // The two required keys are written even if they have only defaults.
+  const defaults = { ...checkSettings({ masters: settings.masters, inventory: {} }), masters: {}, inventory: {} };
+  return `${configHeader}config:\n${settingKeys.flatMap((key) => linesOf(`openshift-masters:${key}`, settings[key], defaults[key], 1)).join("")}`;
+}
+
 /** Renders Pulumi.<stack>.yaml. */
 export function configText({ inventory, ssh, comments, hosts, notes }: ProjectSetup): string {
   const group = (key: string, members: readonly HostLine[], indent = "    "): string =>
@@ -60,9 +84,7 @@ export function configText({ inventory, ssh, comments, hosts, notes }: ProjectSe
   const sshLines = Object.entries(ssh)
     .filter(([, value]) => value !== false)
     .map(([key, value]) => `    ${key}: ${yamlFlow(value)}${yamlComment(comments[key])}\n`);
-  return `# yaml-language-server: $schema=./node_modules/openshift-masters/${stackSchemaPath}
-# To retire a master, delete its entry from openshift-masters:masters, then run \`npx openshift-masters preview\`.
-${notes.map((note) => `${yamlComment(note).trim()}\n`).join("")}config:
+  return `${configHeader}${notes.map((note) => `${yamlComment(note).trim()}\n`).join("")}config:
   openshift-masters:ssh:
 ${sshLines.join("")}${group("openshift-masters:masters", masters)}${
     loadBalancers.length === 0
@@ -83,6 +105,7 @@ const yamlComment = (text: string | undefined): string =>
 function yamlFlow(value: unknown): string {
   if (typeof value === "string") return yamlScalar(value);
   if (typeof value !== "object" || value === null) return String(value);
+  if (Array.isArray(value)) return `[${value.map(yamlFlow).join(", ")}]`;
   const pairs = Object.entries(value).map(([key, inner]) => `${key}: ${yamlFlow(inner)}`);
   return `{ ${pairs.join(", ")} }`;
 }

@@ -9,7 +9,7 @@ import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { type HostKeyCheck, keyFingerprint, loadHostKeyCheck } from "../../providers/remote/ssh/host-key.ts";
-import { type HostKeyVerdict, keyType, knownHostsName } from "../../providers/remote/ssh/known-hosts.ts";
+import { findKnownKeys, keyType, knownHostsName, type HostKeyVerdict } from "../../providers/remote/ssh/known-hosts.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
 import { promptToConfirm } from "../command-line.ts";
 import { initConcurrency } from "./hosts.ts";
@@ -31,23 +31,66 @@ export async function confirmedKeys(
   earlier: string,
   yes: boolean,
 ): Promise<string | undefined> {
-  const hops = [...new Map(routes.flatMap(hopsOf).map((hop) => [hopsOf(hop).map(entryNames).join(" "), hop])).values()];
+  const hops = distinctHops(routes);
   const checks = await runConcurrently(hops, initConcurrency, (hop) => knownKeysOf(hop));
   if (checks.every(({ keyTypes }) => keyTypes.length > 0)) return undefined;
+  return (
+    (await scanHops(
+      hops,
+      (hop) => knownKeysOf(hop, earlier),
+      (scanned) => confirm(scanned, yes),
+    )) || undefined
+  );
+}
+
+/**
+ * Returns the known_hosts file of a backup with the hosts' current keys. A key that has changed is expected here, and
+ * is confirmed like an unknown one. @throws Refusal if a key is revoked, or the user does not confirm
+ */
+export async function renewedKeys(routes: readonly SshRoute[], savedFile: string, yes: boolean): Promise<string> {
+  const hops = distinctHops(routes);
+  const asNew = (key: ScannedKey): ScannedKey => (key.verdict === "mismatch" ? { ...key, verdict: "unknown" } : key);
+  const current = await scanHops(
+    hops,
+    (hop) => knownKeysOf(withKnownHostsFile(hop, savedFile)),
+    (scanned) => confirm(scanned.map(asNew), yes),
+  );
+  const saved = readFileSync(savedFile, "utf8");
+  const replaced = new Set(
+    hops.flatMap(({ hostKey: { names, port } }) => findKnownKeys(saved, names, port).lineNumbers),
+  );
+  return (
+    current +
+    saved
+      .split("\n")
+      .filter((_line, at) => !replaced.has(at + 1))
+      .join("\n")
+  );
+}
+
+const distinctHops = (routes: readonly SshRoute[]): SshRoute[] => [
+  ...new Map(routes.flatMap(hopsOf).map((hop) => [hopsOf(hop).map(entryNames).join(" "), hop])).values(),
+];
+
+async function scanHops(
+  hops: readonly SshRoute[],
+  checkOf: (hop: SshRoute) => Promise<HostKeyCheck>,
+  confirmLayer: (scanned: readonly ScannedKey[]) => Promise<void>,
+): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "openshift-masters-init-"));
   const confirmed = join(folder, "known_hosts");
   const connections = new ConnectionPool({ become: false });
   const scan = async (hop: SshRoute) =>
-    scanHostKey(connections, withKnownHostsFile(hop, confirmed), await knownKeysOf(hop, earlier));
+    scanHostKey(connections, withKnownHostsFile(hop, confirmed), await checkOf(hop));
   try {
     writeFileSync(confirmed, "");
     for (const layer of groupBy(hops, (hop) => hopsOf(hop).length).values()) {
       const scanned = (await runConcurrently(layer, initConcurrency, scan)).flat();
-      await confirm(scanned, yes);
+      await confirmLayer(scanned);
       for (const { route, key } of scanned)
         appendFileSync(confirmed, `${entryNames(route)} ${keyType(key) ?? ""} ${key.toString("base64")}\n`);
     }
-    return readFileSync(confirmed, "utf8") || undefined;
+    return readFileSync(confirmed, "utf8");
   } finally {
     await connections.close();
     rmSync(folder, { recursive: true });
@@ -105,7 +148,7 @@ async function confirm(scanned: readonly ScannedKey[], yes: boolean): Promise<vo
   const unknownKeys = scanned.filter(({ verdict }) => verdict === "unknown");
   if (unknownKeys.length === 0) return;
   console.log(
-    "These hosts are not in known_hosts yet. To verify a fingerprint, run `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on the host:",
+    "These host keys are not in known_hosts yet. To verify a fingerprint, run `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on the host:",
   );
   for (const { route, key } of unknownKeys)
     console.log(`  ${describeHop(route)}  ${keyType(key) ?? ""}  ${keyFingerprint(key)}`);

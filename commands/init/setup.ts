@@ -113,7 +113,7 @@ function ignoredOnRoute(route: SshRoute): string[] {
       ];
 }
 
-const ownKnownHosts = "./known_hosts";
+export const ownKnownHosts = "./known_hosts";
 
 /** Appends the new entries, and keeps those from an earlier run. */
 function addKnownHosts(text: string): void {

@@ -1,0 +1,178 @@
+/** Unpacks the project in a backup set into this folder. Nothing from the set is used before the user has approved it. */
+import { constants, existsSync, readFileSync } from "node:fs";
+import { copyFile, mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { basename, dirname, join, resolve } from "node:path";
+import { identityToRecipient } from "age-encryption";
+import type { SavedProject } from "../../providers/backup/project/format.ts";
+import { manifestPath } from "../../providers/backup/store/local-archive.ts";
+import { readAgeKeys } from "../../providers/backup/store/open-archive.ts";
+import { compareWithManifest, storedBackups } from "../../providers/backup/store/stored-sets.ts";
+import { truncateItems } from "../../providers/engine/pages/layout.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
+import { sortedKeysJson } from "../../providers/formats/collections.ts";
+import type { Settings } from "../../providers/formats/settings.ts";
+import { verbatim } from "../../providers/formats/text/explained-error.ts";
+import { escapeControls } from "../../providers/formats/text/quote.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { sha256Hex } from "../../providers/formats/text/sha256.ts";
+import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
+import { SshRoutes } from "../../providers/remote/ssh/route.ts";
+import { promptToConfirm } from "../command-line.ts";
+import { findSavedProject, type BackupChoice, type FoundProject } from "./backup-source.ts";
+import { configTextOf } from "./files.ts";
+import { renewedKeys } from "./host-keys.ts";
+import { initConcurrency } from "./hosts.ts";
+import {
+  describeCommandSettings,
+  restoredPaths,
+  secretPathsOf,
+  settingsForNewProject,
+  sshTargetsOf,
+  type OwnChoices,
+} from "./saved-settings.ts";
+import { ownKnownHosts } from "./setup.ts";
+
+interface FromBackupOptions extends BackupChoice, OwnChoices {
+  readonly approved: string | undefined;
+  readonly yes: boolean;
+}
+
+/** Returns the text of the stack's file, and the secrets that it lacks. @throws Refusal */
+export async function unpackProject(options: FromBackupOptions): Promise<{ text: string; secrets: string[] }> {
+  const work = await mkdtemp(join(tmpdir(), "openshift-masters-init-"));
+  try {
+    const found = await findSavedProject(options, work);
+    const { project } = found;
+    const saved = readSavedSettings(found);
+    const settings = settingsForNewProject(saved, found, options);
+    const inventory = options.inventory === undefined ? project.inventory?.base64 : undefined;
+    const files = new Map(
+      Object.entries(inventory ?? {}).map(([path, base64]) => [
+        join(restoredPaths.inventory, path),
+        Buffer.from(base64, "base64"),
+      ]),
+    );
+    const notes = [
+      ...project.gaps.map((gap) => `The copy of the project is incomplete. ${gap}`),
+      ...(inventory && saved.inventory.host !== undefined
+        ? [`The inventory was on ${saved.inventory.host}. The new project uses a local copy.`]
+        : []),
+      ...(inventory
+        ? [
+            `An inventory can make Ansible run commands. Read ${restoredPaths.inventory} before the first \`preview\`, \`doctor\` or playbook.`,
+          ]
+        : []),
+    ];
+    if (options.identity !== undefined)
+      files.set(restoredPaths.publicKey, Buffer.from(`${await publicKeyOf(options.identity, project)}\n`));
+    requireFreePaths(files);
+    await requireReview(found, settings, notes, options.approved);
+    const routes = new SshRoutes(settings.ssh);
+    const savedKeys = join(work, "known_hosts");
+    await writeFile(savedKeys, project.knownHosts ?? "");
+    const targets = await runConcurrently(sshTargetsOf(settings), initConcurrency, (target) => routes.routeTo(target));
+    files.set(ownKnownHosts, Buffer.from(await renewedKeys(targets, savedKeys, options.yes)));
+    requireFreePaths(files);
+    for (const [path, bytes] of files) await createWhole(path, (part) => writeFile(part, bytes, { mode: 0o600 }));
+    if (found.origin === undefined) await copyBackups(options.source);
+    return { text: configTextOf(settings), secrets: secretPathsOf(saved) };
+  } finally {
+    await rm(work, { recursive: true });
+  }
+}
+
+function readSavedSettings({ set, project }: FoundProject): Settings {
+  try {
+    return checkSettings(project.settings);
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    throw new Refusal("settings", {
+      summary: `The stack configuration in backup set ${set} is not valid.`,
+      details: error.explanation.details,
+      fix: "Use the release that took the backup or a later one, or choose another set with --set.",
+    });
+  }
+}
+
+/** The set only chooses among the user's own keys. */
+async function publicKeyOf(identity: string, { recipient }: SavedProject): Promise<string> {
+  const keys = await Promise.all((await readAgeKeys(identity, identity)).map((key) => identityToRecipient(key))).catch(
+    (error: unknown) => {
+      // The error of age would quote the secret key.
+      throw error instanceof Refusal
+        ? error
+        : new Refusal("backup-identity", {
+            summary: `A key in ${identity} is malformed.`,
+            fix: "Check that it is complete and has no typos.",
+          });
+    },
+  );
+  return keys.find((key) => key === recipient) ?? keys[0] ?? "";
+}
+
+async function requireReview(
+  { set, project }: FoundProject,
+  settings: Settings,
+  notes: readonly string[],
+  approved: string | undefined,
+): Promise<void> {
+  const commands = describeCommandSettings(settings);
+  const lines = [
+    `Backup set ${set} has this project. Anybody who can write to the backups could have forged it, so check every address and command.`,
+    "",
+    ...configTextOf({ ...settings, backup: { ...settings.backup, remoteId: undefined } })
+      .split("\n")
+      .filter((line) => line.startsWith(" ")),
+    "",
+    commands.length === 0 ? "No setting runs a command." : "These settings run commands:",
+    ...commands.map((text) => `  - ${text}`),
+    ...truncateItems(notes.map((note) => note.slice(0, 400)).toReversed(), 7, "more files are missing"),
+  ];
+  for (const line of lines) console.log(escapeControls(line));
+  // The ID is long, so that nobody can prepare a second set that has the same one.
+  const id = sha256Hex(sortedKeysJson([lines, project])).slice(0, 32);
+  if (
+    approved === undefined ? process.stdin.isTTY && (await promptToConfirm("Is this your project?")) : approved === id
+  )
+    return;
+  throw new Refusal("not-approved", {
+    summary: `${approved === undefined ? "The project was not approved" : "This is not the project that was approved"}. Nothing was written, and no host was contacted.`,
+    fix: [
+      "To use another set, pass it to --set. If this one is correct, run the command again with:",
+      verbatim(`--approved ${id}`),
+    ],
+  });
+}
+
+/** A file that already has the right content is from an interrupted run. */
+function requireFreePaths(files: ReadonlyMap<string, Buffer>): void {
+  for (const [path, bytes] of files)
+    if (existsSync(path) && !readFileSync(path).equals(bytes))
+      throw new Refusal("usage", {
+        summary: `${escapeControls(resolve(path))} already exists.`,
+        details: "Existing files are never overwritten. Nothing was changed.",
+        fix: "Move that file away, or run the command in another folder.",
+      });
+}
+
+async function createWhole(path: string, write: (part: string) => Promise<void>): Promise<void> {
+  if (existsSync(path)) return;
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+  await write(`${path}.part`);
+  await rename(`${path}.part`, path);
+}
+
+/** The new project works on copies, because its retention must not delete from what may be the only backup. */
+async function copyBackups(source: string): Promise<void> {
+  console.log(`Copying the backups to ${restoredPaths.archive} …`);
+  for (const file of await storedBackups(source)) {
+    if (!(await compareWithManifest(file)).hasManifestSize)
+      console.log(`Skipped ${file.archive}, which does not match its manifest.`);
+    else
+      for (const path of [file.archive, manifestPath(file.archive)])
+        await createWhole(join(restoredPaths.archive, file.host, basename(path)), (part) =>
+          copyFile(path, part, constants.COPYFILE_FICLONE),
+        );
+  }
+}

@@ -9,7 +9,9 @@ import { codeFolder } from "../../providers/formats/text/own-command.ts";
 const isNotSource = /^docs\/|^tests\/grid\/faults\.json$|^(?!tests\/).*\.md$/;
 
 /** Stories run the code blocks of these pages, so those blocks count as source. */
-const executedPages = ["install", "restore-a-cluster", "work-in-a-team"].map((name) => `docs/how-to/${name}.md`);
+const executedPages = ["install", "rebuild-the-control-plane", "restore-a-cluster", "work-in-a-team"].map(
+  (name) => `docs/how-to/${name}.md`,
+);
 
 /** Lists the files that git tracks or would track, relative to the checkout. */
 export const checkoutFiles = (checkout = codeFolder): string[] =>

@@ -16,8 +16,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after } from "node:test";
-import { everyHost, isMasterName, labHosts, qualifiedName, sshAddress } from "../../lab/cluster.ts";
+import { everyHost, isMasterName, labHosts, qualifiedName, sshAddress, workerHosts } from "../../lab/cluster.ts";
 import { labEnvironment } from "../../lab/lab.ts";
+import { hasAddedNodes } from "../../lab/nodes.ts";
 import { savedOptions, stackFiles } from "../../lab/stack.ts";
 import { checkoutFiles, hashOfFiles } from "../../scripts/testing/source-tree.ts";
 import { cacheFolder } from "../../tools/requirements.ts";
@@ -189,7 +190,7 @@ export async function projectFromInit(): Promise<string> {
   const original = readFileSync(stackFiles.inventory, "utf8")
     .replace(/(?<=ansible_host=)\S+/g, (address) => sshAddress(address, shape))
     .replace("[OSEv3:vars]\n", `[OSEv3:vars]\nansible_ssh_private_key_file=${stackFiles.key}\n`);
-  const reached = Object.entries(labHosts(masters, shape))
+  const reached = Object.entries({ ...labHosts(masters, shape), ...(hasAddedNodes() && workerHosts) })
     .filter(([host]) => original.includes(host.replace(/\d+$/, "")))
     .map(([host, address]) => `${qualifiedName(host)} ansible_host=${sshAddress(address, shape)}\n`);
   const isNamed = shape.includes("short-names") ? reached.filter((line) => !isMasterName(line)) : reached;

@@ -172,7 +172,7 @@ test("a secret passphrase comes from the environment, and a typo in the configur
     set: "s",
     verify: "v",
     apiPort: 8443,
-    environment: {},
+    environment: { F5_PASSWORD: "" },
   });
   writeFileSync(secret, text.replace("masters:backup", "masters:bakcup"));
   assert.throws(() => readSettingsOf(secret, {}), /Unknown key in the stack configuration: openshift-masters:bakcup/);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { surveyPage } from "../../commands/recover/pages.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
+import { editsOfStep } from "../../providers/engine/pages/steps.ts";
 import { parseBackupSetId } from "../../providers/formats/backup-names.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
 import { killAt } from "../../simulator/interruption.ts";
@@ -79,6 +80,28 @@ it("gives no keys to a machine that has taken the place of the confirmed one, or
   await assertRecoveryRefused(stack, fromSet(stack), "restore-occupied");
   stack.cluster.stopService(machine, nodeUnit);
   await assertRebuilds(stack);
+});
+
+it("accepts a master whose entry is an alias only if its archive has the machine's host name", async () => {
+  const stack = await allLost();
+  const { cluster, config } = stack;
+  stack
+    .deleteLine(first)
+    .putLine("alias", { address: site.master(0).address })
+    .acknowledge(...config.acknowledge.map((risk) => risk.replace(first, "alias")));
+  cluster.archives = cluster.archives.map((archive) =>
+    archive.host === first ? { ...archive, host: "alias" } : archive,
+  );
+  await assertRecoveryRefused(stack, fromSet(stack), "restore-other-name");
+  cluster.archives = cluster.archives.map(({ content, ...archive }) => {
+    const certificates = content.pki.certificates.map((each) => ({ ...each, names: [first] }));
+    return { ...archive, content: { ...content, pki: { ...content.pki, certificates } } };
+  });
+  const { steps } = await assertRebuilds(stack);
+  assert.deepEqual(
+    steps.flatMap(editsOfStep).filter(({ before }) => before.path !== masterPaths.etcdConf),
+    [],
+  );
 });
 
 it("refuses expired certificates until the clocks are set as it advises", async () => {

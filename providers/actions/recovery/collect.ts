@@ -4,24 +4,27 @@ import { changeOf } from "../../engine/ledger/change.ts";
 import { emptyLedger } from "../../engine/ledger/ledger.ts";
 import type { Session } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
-import type { Observation, World } from "../../engine/model/world.ts";
+import { withObservedNames } from "../../engine/model/host-names.ts";
+import type { Observation } from "../../engine/model/world.ts";
 import { filterKeys, mapValues, mapValuesAsync } from "../../formats/collections.ts";
 import { ifReachable, isReachable, orUnreachable } from "../../formats/facts.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { controlPlanePorts, mastersToRestore, missingHosts, survivingHosts, type RecoverySurvey } from "./survey.ts";
 
 /** Describes each empty master as it will be once its archive is restored. */
-async function withRestoredMasters(session: Session, { world, change }: Observation): Promise<World> {
+async function withRestoredMasters(session: Session, { world, change }: Observation): Promise<Observation> {
   const machines = await mapValuesAsync(mastersToRestore({ world, change }), (facts, name) =>
     session.facts.once(`new machine ${name}`, () =>
       session.driver.probes.newMachine(session, remoteHostOf({ session, change }, name), facts, []),
     ),
   );
-  return {
+  if (Object.keys(machines).length === 0) return { world, change };
+  const restored = {
     ...world,
     hosts: { ...world.hosts, ...mapValues(machines, ({ facts }) => facts) },
     returnFacts: { kept: {}, credentials: {}, archives: mapValues(machines, ({ archive }) => archive) },
   };
+  return { world: restored, change: withObservedNames(restored, change) };
 }
 
 export async function surveyCluster(session: Session): Promise<RecoverySurvey> {
@@ -29,7 +32,7 @@ export async function surveyCluster(session: Session): Promise<RecoverySurvey> {
   session.replaceProbes({ cluster: notNeeded, inventory: notNeeded });
   const { probes } = session.driver;
   const found = await session.collectFacts(changeOf(emptyLedger, session.settings), undefined, ["allNodes"]);
-  const observed = { ...found, world: await withRestoredMasters(session, found) };
+  const observed = await withRestoredMasters(session, found);
   const { world, change } = observed;
   const hostOf = (name: string): RemoteHost => remoteHostOf({ session, change }, name);
   const endpoints = Object.values(missingHosts(observed)).flatMap((address) => controlPlanePorts(address, world));

@@ -3,6 +3,7 @@ import type { RecoveryScope } from "../../actions/recovery/scope.ts";
 import { emptyMasters, type RecoverySurvey } from "../../actions/recovery/survey.ts";
 import { etcdCertificatePaths, trustsAll } from "../../cluster/master/certificates.ts";
 import { emptyLedger } from "../../engine/ledger/ledger.ts";
+import { withHostNames } from "../../engine/model/change-edits.ts";
 import { addressInChange } from "../../engine/model/change-hosts.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { pendingArchive } from "../../engine/model/returns.ts";
@@ -30,7 +31,14 @@ export function* refuseEmptyMasters({ world, change }: RecoverySurvey, { record 
     if (obstacle !== undefined) yield obstacle;
     else if (confirmedMachine(name, { ledger: emptyLedger, world, change }) === undefined)
       yield refuseUnconfirmedId(name, address, requireMasterFacts(world, name));
-    yield* refuseWrongHostName(name, world, change, `put the right one at ${address}.`);
+    // The entry may be an alias. Without a state or an API, only the archive's certificate has the old host name.
+    const others = requireMasterFacts(world, name).certificates.flatMap(({ names = [] }) => names);
+    yield* refuseWrongHostName(
+      name,
+      world,
+      withHostNames(change, { [name]: { others } }),
+      `put the right one at ${address}.`,
+    );
   }
   yield* refuseOutdatedArchives(world);
 }

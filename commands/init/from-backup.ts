@@ -97,17 +97,14 @@ function readSavedSettings({ set, project }: FoundProject): Settings {
 
 /** The set only chooses among the user's own keys. */
 async function publicKeyOf(identity: string, { recipient }: SavedProject): Promise<string> {
-  const keys = await Promise.all((await readAgeKeys(identity, identity)).map((key) => identityToRecipient(key))).catch(
-    (error: unknown) => {
-      // The error of age would quote the secret key.
-      throw error instanceof Refusal
-        ? error
-        : new Refusal("backup-identity", {
-            summary: `A key in ${identity} is malformed.`,
-            fix: "Check that it is complete and has no typos.",
-          });
-    },
-  );
+  const secretKeys = await readAgeKeys(identity, identity);
+  const keys = await Promise.all(secretKeys.map((key) => identityToRecipient(key))).catch(() => {
+    // The error of age would quote the secret key.
+    throw new Refusal("backup-identity", {
+      summary: `A key in ${identity} is malformed.`,
+      fix: "Check that it is complete and has no typos.",
+    });
+  });
   return keys.find((key) => key === recipient) ?? keys[0] ?? "";
 }
 

@@ -64,7 +64,11 @@ export async function collectNewMachine(
     const software = { packages: texts.get(packageListPath)?.text ?? "", images: imagesOf(manifestsIn(texts)) };
     const isAlone = otherMasters.length === 0;
     const saved = isAlone ? await savedImagesOf(session) : undefined;
-    const { lacks, notes } = await collectPrerequisites(host, otherMasters, software, saved);
+    const { lacks, notes } = await collectPrerequisites(host, otherMasters, software, saved?.images);
+    const unreadDigests = (saved?.unread ?? [])
+      .slice(0, 3)
+      .map((reason) => `Saved image digests could not be read: ${reason}`);
+    notes.push(...unreadDigests);
     const certificates = [
       ...restoredFacts.certificates,
       ...(isAlone ? await kubeletCertificateIn(backup, session) : []),
@@ -81,7 +85,7 @@ export async function collectNewMachine(
         `${multipathConf} will not be restored on ${host.name}. The new machine has its own settings in this file, and may need them to boot. No action is needed.`,
       );
     return {
-      archive: { archive, takenAt, paths, passedOver: skipReasons, lacks, notes },
+      archive: { archive, takenAt, paths, passedOver: skipReasons, lacks, notes, unreadDigests },
       facts: { ...restoredFacts, certificates },
     };
   } catch (error) {
@@ -89,16 +93,16 @@ export async function collectNewMachine(
   }
 }
 
-/** Without these, the plan says which images and digests are unknown. */
-const savedImagesOf = (context: ProbeContext): Promise<SavedImages | undefined> =>
+/** A project that cannot be read does not stop a rebuild. `unread` has the reasons. */
+const savedImagesOf = (context: ProbeContext): Promise<{ images: SavedImages | undefined; unread: string[] }> =>
   context.once("saved images", async () => {
-    const { store } = await offSiteOf(context);
+    const { store, failure } = await offSiteOf(context);
     const decryption = decryptionOptionsFor(context.settings.backup.identity);
-    const newest = await newestSavedProject(
+    const { found, skipped } = await newestSavedProject(
       { archive: context.archive, store, decryption },
       { needsImages: true },
-    ).catch(() => undefined);
-    return newest?.found?.project.images;
+    ).catch((error: unknown) => ({ found: undefined, skipped: [messageOf(error)] }));
+    return { images: found?.project.images, unread: skipped.concat(failure?.message ?? []) };
   });
 
 /** A kubelet whose certificate has expired starts no pod until an API server has given it a new one. */

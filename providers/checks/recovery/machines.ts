@@ -53,10 +53,12 @@ function* refuseMissingSoftware(world: World): Generator<Refusal> {
   const byTag = [...new Set(machines.flatMap(({ withoutDigest }) => withoutDigest))];
   yield new Refusal("restore-not-installed", {
     summary: "The new machines lack packages or images that the masters need.",
-    details:
-      byTag.length === 0
+    details: [
+      ...(byTag.length === 0
         ? []
-        : `The backups have no digest for ${escapeControls(byTag.join(", "))}. A tag may point to another image by now.`,
+        : [`No digest is known for ${byTag.join(", ")}. A tag may point to another image by now.`]),
+      ...new Set(machines.flatMap(({ name }) => pendingArchive(name, world)?.unreadDigests ?? [])),
+    ].map((text) => escapeControls(text, true)),
     fix: [...groupBy(machines, ({ commands }) => commands.join()).values()].flatMap((same) => [
       `Run this on ${same.map(({ name }) => name).join(", ")}:`,
       ...same[0].commands.map((command) => verbatim(escapeControls(command))),

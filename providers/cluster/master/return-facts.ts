@@ -31,6 +31,8 @@ export interface MasterArchive {
   /** For each newer backup archive that was not chosen, the reason why it is unusable. */
   readonly passedOver: readonly string[];
   readonly lacks: MissingPrerequisites;
+  /** Why `lacks` may be missing digests that a backup has. */
+  readonly unreadDigests?: readonly string[];
   /** Notes for the plan about what is not restored or could not be checked. */
   readonly notes?: readonly string[];
 }

@@ -146,6 +146,11 @@ describe("the archive", () => {
       "docker pull r/cp@sha256:ab && docker tag r/cp@sha256:ab r/cp:v3.11",
       "docker pull r/node:1",
     ]);
+    appendFileSync(join(top, "alone/project-alone-20250101-000000-abcdef.json.gz"), "altered");
+    assert.match(
+      ifKnown((await collect()).archive)?.unreadDigests?.join() ?? "",
+      /20250101.* does not match its manifest/,
+    );
   });
 
   it("says where to look for etcd data that survived the reinstallation", async () => {

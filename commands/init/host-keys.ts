@@ -3,15 +3,17 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { groupBy } from "../../providers/formats/collections.ts";
-import { messageOf } from "../../providers/formats/text/explained-error.ts";
+import { linesOfParagraphs, messageOf } from "../../providers/formats/text/explained-error.ts";
 import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { type HostKeyCheck, keyFingerprint, loadHostKeyCheck } from "../../providers/remote/ssh/host-key.ts";
 import { findKnownKeys, keyType, knownHostsName, type HostKeyVerdict } from "../../providers/remote/ssh/known-hosts.ts";
+import { loadIdentity } from "../../providers/remote/ssh/private-key.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
 import { promptToConfirm } from "../command-line.ts";
+import { passphraseVariable } from "../stack-settings.ts";
 import { initConcurrency } from "./hosts.ts";
 
 interface ScannedKey {
@@ -48,12 +50,16 @@ export async function confirmedKeys(
  * is confirmed like an unknown one. @throws Refusal if a key is revoked, or the user does not confirm
  */
 export async function renewedKeys(routes: readonly SshRoute[], savedFile: string, yes: boolean): Promise<string> {
+  const sshPassphrase = process.env[passphraseVariable];
   const hops = distinctHops(routes);
+  for (const bastion of distinctHops(hops.flatMap(({ through }) => through ?? [])))
+    await requireBastionKey(bastion, sshPassphrase);
   const asNew = (key: ScannedKey): ScannedKey => (key.verdict === "mismatch" ? { ...key, verdict: "unknown" } : key);
   const current = await scanHops(
     hops,
     (hop) => knownKeysOf(withKnownHostsFile(hop, savedFile)),
     (scanned) => confirm(scanned.map(asNew), yes),
+    sshPassphrase,
   );
   const saved = readFileSync(savedFile, "utf8");
   const replaced = new Set(
@@ -68,6 +74,20 @@ export async function renewedKeys(routes: readonly SshRoute[], savedFile: string
   );
 }
 
+/** Without a login there, the hosts behind the bastion would keep the keys of the lost machines. */
+async function requireBastionKey(bastion: SshRoute, passphrase: string | undefined): Promise<void> {
+  try {
+    await loadIdentity(bastion.keys, passphrase);
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    throw new Refusal("private-key", {
+      summary: `There is no usable SSH key for the bastion ${describeHop(bastion)}, so no file was written.`,
+      details: [error.explanation.summary, ...linesOfParagraphs(error.explanation.details)],
+      fix: `Put the key back in its old place, or pass it to --key. If it has a passphrase, put that in the environment variable ${passphraseVariable}.`,
+    });
+  }
+}
+
 const distinctHops = (routes: readonly SshRoute[]): SshRoute[] => [
   ...new Map(routes.flatMap(hopsOf).map((hop) => [hopsOf(hop).map(entryNames).join(" "), hop])).values(),
 ];
@@ -76,10 +96,11 @@ async function scanHops(
   hops: readonly SshRoute[],
   checkOf: (hop: SshRoute) => Promise<HostKeyCheck>,
   confirmLayer: (scanned: readonly ScannedKey[]) => Promise<void>,
+  sshPassphrase?: string,
 ): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "openshift-masters-init-"));
   const confirmed = join(folder, "known_hosts");
-  const connections = new ConnectionPool({ become: false });
+  const connections = new ConnectionPool({ become: false, sshPassphrase });
   const scan = async (hop: SshRoute) =>
     scanHostKey(connections, withKnownHostsFile(hop, confirmed), await checkOf(hop));
   try {

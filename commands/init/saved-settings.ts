@@ -1,6 +1,6 @@
 /** Adapts the settings in a backup to a new project, and describes them for review. */
 import { checkSettings } from "../../providers/formats/check-settings.ts";
-import { mapValues } from "../../providers/formats/collections.ts";
+import { filterKeys, mapValues } from "../../providers/formats/collections.ts";
 import { declaredHosts, hostLoginSettings, type Settings } from "../../providers/formats/settings.ts";
 import type { SshTarget } from "../../providers/remote/ssh/settings.ts";
 import { newRemoteId } from "../backup/remote-id.ts";
@@ -36,17 +36,27 @@ export function settingsForNewProject(
   const { remote, remoteId } = origin ?? saved.backup;
   const savedInventory = project.inventory && [restoredPaths.inventory, project.inventory.file ?? []].flat().join("/");
   const formerRemoteIds = [...new Set([remoteId ?? [], saved.backup.formerRemoteIds ?? []].flat())];
+  const logIn = {
+    ...(user !== undefined && { user }),
+    ...(user === "root" && { become: false }),
+    ...(key !== undefined && { privateKeyPath: key }),
+  };
+  // As with an inventory, --user and --key apply to every host.
+  const withoutOwnLogIn = (entry: object) => filterKeys({ ...entry }, (name) => !(name in logIn));
   return checkSettings({
     ...saved,
     ssh: {
       ...saved.ssh,
-      ...(user !== undefined && { user }),
-      ...(key !== undefined && { privateKeyPath: key, agent: undefined }),
+      ...logIn,
+      ...(key !== undefined && { agent: undefined }),
       sshPassphrase: undefined,
       knownHosts: ownKnownHosts,
     },
+    masters: mapValues(saved.masters, withoutOwnLogIn),
+    nodes: mapValues(saved.nodes, withoutOwnLogIn),
+    etcd: { ...saved.etcd, hosts: mapValues(saved.etcd.hosts, withoutOwnLogIn) },
     loadBalancers: mapValues(saved.loadBalancers, (entry) =>
-      entry.kind === "command" ? { ...entry, environment: {} } : entry,
+      entry.kind === "command" ? { ...entry, environment: {} } : withoutOwnLogIn(entry),
     ),
     inventory: {
       path: inventory ? portablePath(inventory) : savedInventory,

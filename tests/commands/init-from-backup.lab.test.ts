@@ -1,16 +1,16 @@
 /** Saves a project in a set, and unpacks it from a folder and through rclone. A temporary sshd is every host. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, readdirSync, statSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, relative } from "node:path";
 import { after, beforeEach, it, mock } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { unpackProject } from "../../commands/init/from-backup.ts";
-import { secretPathsOf } from "../../commands/init/saved-settings.ts";
+import { secretPathsOf, sshTargetsOf } from "../../commands/init/saved-settings.ts";
 import { readStackConfig } from "../../commands/stack-file.ts";
-import { settingsFromConfig } from "../../commands/stack-settings.ts";
+import { passphraseVariable, settingsFromConfig } from "../../commands/stack-settings.ts";
 import { uploadBackups } from "../../providers/backup/off-site/apply-upload.ts";
 import { writeSavedProject } from "../../providers/backup/project/apply.ts";
 import { collectProject } from "../../providers/backup/project/collect.ts";
@@ -23,6 +23,7 @@ import { messageOf } from "../../providers/formats/text/explained-error.ts";
 import { sh } from "../../providers/formats/text/quote.ts";
 import { loadEncryptionKeys } from "../../providers/remote/machine/encryption.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
+import { sshSettingsFor } from "../../providers/remote/ssh/settings.ts";
 import { pulumiProgram } from "../../tools/engine.ts";
 import { filesBelow } from "../backup/off-site/project.ts";
 import { damageFile, setOfDay } from "../backup/stored-files.ts";
@@ -164,6 +165,34 @@ it("saves no SSH key and no secret setting, and restores the rest after an appro
   await approvedSettings();
   putInHome({ "new/inventory/hosts": "mine" });
   await assert.rejects(unpack({ approved }), /inventory\/hosts already exists/);
+});
+
+it("--user and --key also apply to a host that had its own", async () => {
+  const own = { address: "127.0.0.1", user: "ops", become: true, privateKeyPath: "/lost" };
+  const [hosts, etcd] = [{ m0: own }, { hosts: { e0: { ...own, address: "127.0.0.2" } } }];
+  await save(1, {}, checkSettings({ ...oldSettings(), masters: hosts, nodes: {}, etcd, loadBalancers: hosts }));
+  const settings = await approvedSettings({ user: "root", key: sshd.clientKey });
+  for (const { logIn } of sshTargetsOf(settings)) {
+    const { user, become, privateKeyPath } = sshSettingsFor(settings.ssh, logIn);
+    assert.deepEqual([user, become, privateKeyPath], ["root", false, sshd.clientKey]);
+  }
+  assert.equal(sshTargetsOf(settings).length, 2);
+});
+
+it("gets the new keys through a bastion, and asks for that login's key and passphrase first", async (context) => {
+  const key = inHome("encrypted");
+  copyFileSync(sshd.clientKey, key);
+  execFileSync("ssh-keygen", ["-q", "-p", "-a", "1", "-N", "hunter2", "-f", key]);
+  const old = oldSettings();
+  const bastion = { host: "127.0.0.2", user: testUser, port: sshd.port };
+  await save(1, {}, checkSettings({ ...old, ssh: { ...old.ssh, bastion } }));
+  await assert.rejects(approvedSettings(), /no usable SSH key for the bastion[^]*\/lost[^]*--key/);
+  await assert.rejects(approvedSettings({ key }), new RegExp(`needs a passphrase[^]*${passphraseVariable}`));
+  assert.deepEqual(readdirSync("."), []);
+  process.env[passphraseVariable] = "hunter2";
+  context.after(() => Reflect.deleteProperty(process.env, passphraseVariable));
+  await approvedSettings({ key });
+  assert.equal(/^\[m0\]\S+ (.*)$/m.exec(readFileSync("known_hosts", "utf8"))?.[1], sshd.hostKey("ed25519"));
 });
 
 it("an approval holds only for its set, and a damaged project or one with a dangerous path is skipped", async () => {

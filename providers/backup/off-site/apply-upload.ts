@@ -178,7 +178,7 @@ export async function markDrilled(
   { set, at }: Pick<DrillSummary, "set" | "at">,
   keys: EncryptionKeys,
 ): Promise<void> {
-  const { files: [file] = [], drilledAt = 0 } = store.sets.find(({ name }) => name === set) ?? {};
+  const { files: [file] = [], drilledAt = 0 } = store.ownSets.find(({ name }) => name === set) ?? {};
   if (file !== undefined && drilledAt < Date.parse(at))
     await writeMarker(store, `${uploadOf(file.data)}/${drilledMarker(Date.parse(at))}`, keys);
 }

@@ -166,7 +166,12 @@ test("an earlier project's sets are fetched, but not uploaded again, counted or 
     .configure({ remoteId: "new", formerRemoteIds: ["own"], remoteKeep: 2, identity: project.key })
     .loseLocalFolder();
   assert.equal(project.cli("backup", "fetch", first).status, 0);
+  const drill = (set: string) =>
+    saveDrillResult(project.archive, { at: new Date().toISOString(), set, result: "passed", says: "" });
+  await drill(first);
   assert.deepEqual((await project.night(2)).uploaded, [second]);
-  assert.deepEqual([(await project.night(3)).deleted, (await project.night(4)).deleted], [[], [second]]);
+  assert.deepEqual((await project.night(3)).deleted, []);
+  await drill(setOfDay(3));
+  assert.deepEqual((await project.night(4)).deleted, [second]);
   assert.deepEqual(filesBelow(join(bucket, "own")), before);
 });

@@ -52,6 +52,7 @@ test("the data from before the roll-back comes back as the manual describes", as
   await onMembers(`mv ${manifest} ${disabled}`, "systemctl stop etcd");
   await onMembers("cd /var/lib/etcd && flock -w 120 member/snap/db mv member member.undone");
   await runInHost("master-0", "cd /var/lib/etcd && mv member.before-recovery-* member");
+  for (const host of ["master-1", "etcd-2"]) await runInHost(host, "touch /var/lib/etcd/member");
   await onMembers(`mv ${disabled} ${manifest}`, "systemctl --no-block start etcd");
   await mustRecover(stack, "--from-member", qualifiedName("master-0"));
   await assertHealthyMembers("master-0", "master-1", "etcd-2");

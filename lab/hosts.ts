@@ -83,8 +83,9 @@ export async function startHosts(
   { shape = [], ...contents }: HostContents & { shape?: readonly Shape[] } = {},
 ): Promise<void> {
   const called = (host: string) => (shape.includes("short-names") && isMasterName(host) ? host : qualifiedName(host));
+  const networks = shape.includes("two-networks") ? [labNetwork, sshNetwork] : [labNetwork];
   // An internal network has no default route and is not forwarded. Its gateway is only this machine's address on it.
-  for (const { name, subnet, gateway } of shape.includes("two-networks") ? [labNetwork, sshNetwork] : [labNetwork])
+  for (const { name, subnet, gateway } of networks)
     await runCommand("bash", [
       "-c",
       `podman network exists ${name} || podman network create ${name} --internal --disable-dns --subnet ${subnet} --gateway ${gateway}`,
@@ -94,8 +95,14 @@ export async function startHosts(
       startHost({ host, address, ssh: sshAddress(address, shape), called: called(host) }, programs, trees, contents),
     ),
   );
+  // A bridge otherwise takes the lowest MAC of its ports, which may change whenever a host is added or removed.
+  for (const { name, gateway } of networks)
+    await runCommand("ip", ["link", "set", await bridgeOf(name), "address", macOf(gateway)]);
   raiseCpuShares();
 }
+
+export const bridgeOf = async (network: string): Promise<string> =>
+  (await podman("network", "inspect", network, "--format", "{{.NetworkInterface}}")).trim();
 
 /**
  * Podman puts all containers in one cgroup, which gets the CPU share of one user session. On a busy machine the lab
@@ -106,11 +113,13 @@ function raiseCpuShares(): void {
   if (existsSync(shares)) writeFileSync(shares, "2048");
 }
 
-/** Derives the MAC from the IP. With a new MAC, a replacement machine would be unreachable until ARP entries expire. */
-function attachment(network: string, address: string): string {
+/** Derives the MAC from the IP. With a new MAC, a machine would be unreachable until ARP entries expire. */
+function macOf(address: string): string {
   const bytes = address.split(".").map((part) => Number(part).toString(16).padStart(2, "0"));
-  return `${network}:ip=${address},mac=02:00:${bytes.join(":")}`;
+  return `02:00:${bytes.join(":")}`;
 }
+
+const attachment = (network: string, address: string): string => `${network}:ip=${address},mac=${macOf(address)}`;
 
 async function startHost(
   { host, address, ssh, called }: Readonly<Record<"host" | "address" | "ssh" | "called", string>>,

@@ -12,6 +12,7 @@ import { createSecureContext } from "node:tls";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { runCommand } from "../tools/command.ts";
 import { buildOutputs, labNetwork } from "./cluster.ts";
+import { bridgeOf } from "./hosts.ts";
 import { sendAtFixedRate } from "./steady-client.ts";
 
 /** This machine adds these addresses while the load runs, so that `balance source` picks different servers. */
@@ -59,9 +60,7 @@ export async function startLoad(
   balancers: readonly string[],
   { fresh = 200, kept = 0, reads = 0, watches = false, limit = 1800 }: LoadRates = {},
 ): Promise<RunningLoad> {
-  const bridge = (
-    await runCommand("podman", ["network", "inspect", labNetwork.name, "--format", "{{.NetworkInterface}}"])
-  ).trim();
+  const bridge = await bridgeOf(labNetwork.name);
   const ip = (verb: string) =>
     Promise.all(
       sourceAddresses.map((source) =>

@@ -102,6 +102,8 @@ getent hosts kubernetes.default.svc.cluster.local | cut -d ' ' -f 1`;
 
 test("one run adopts a master that was scaled up, completes it, and retires another", async () => {
   const added = await scaleUpMaster();
+  // If a new host changed this machine's MAC, the load balancers would answer the clients at the old one for a while.
+  assert.match(await outputOn("lb-1", "cat /proc/net/arp"), /^192\.168\.55\.1 .* 02:00:c0:a8:37:01 /m);
   await addSdn([added]);
   const after = ["master-0", "master-2", added];
   // Other stories restart the API servers.

@@ -77,8 +77,10 @@ export async function makeKubernetes(): Promise<void> {
 /** The official release. The hash is from CHANGELOG-1.24.md in kubernetes/kubernetes. */
 const officialRelease = {
   url: `https://dl.k8s.io/v${version}/kubernetes-server-linux-amd64.tar.gz`,
-  sha512:
-    "617aae6612a3eccf39dec4132cfb84cedbb0a39120551b34ff4680b33ad08912ac5d952442d19c1e8679d8a9ab0e77f3e286543f119710f88fab5839cc476e8b",
+  checksum: {
+    sha512:
+      "617aae6612a3eccf39dec4132cfb84cedbb0a39120551b34ff4680b33ad08912ac5d952442d19c1e8679d8a9ab0e77f3e286543f119710f88fab5839cc476e8b",
+  },
   files: kubernetesPrograms.map((name) => `kubernetes/server/bin/${name}`),
 };
 

@@ -1,6 +1,6 @@
 /** Downloads an official release archive, verifies it against its published hash, and extracts selected files. */
 import { createHash } from "node:crypto";
-import { createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { createWriteStream, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { Failed, runCommand, stopSignal } from "./command.ts";
@@ -10,8 +10,8 @@ import { runExclusively } from "./run-exclusively.ts";
 export interface ReleaseArchive {
   /** The URL of a `.tar.gz` file. */
   url: string;
-  /** The expected hash, in hexadecimal. */
-  sha512: string;
+  /** The expected SHA-512 in hexadecimal, or the URL of the release's list of SHA-256 hashes. */
+  checksum: { sha512: string } | { list: string };
   /** The paths in the archive to extract. */
   files: readonly string[];
 }
@@ -46,7 +46,7 @@ export async function downloadRelease(
 }
 
 async function unpackRelease(
-  { url, sha512, files }: ReleaseArchive,
+  { url, checksum, files }: ReleaseArchive,
   folder: string,
   workFolder: string,
   limits: NetworkLimits,
@@ -55,9 +55,13 @@ async function unpackRelease(
   mkdirSync(workFolder, { recursive: true });
   try {
     const archive = join(workFolder, "archive.tar.gz");
-    const found = await fetchInto(archive, url, limits);
-    if (found !== sha512)
-      throw new Failed(`${url} has the wrong checksum. Its SHA-512 is ${found}, but the published value is ${sha512}.`);
+    const [bits, expected] =
+      "sha512" in checksum ? [512, checksum.sha512] : [256, await listedHash(checksum.list, url, workFolder, limits)];
+    const found = await fetchInto(archive, url, limits, `sha${bits}`);
+    if (found !== expected)
+      throw new Failed(
+        `${url} has the wrong checksum. Its SHA-${bits} is ${found}, but the published value is ${expected}.`,
+      );
     const args = ["--no-same-owner", "-xzf", archive, "-C", workFolder, ...files];
     await runCommand("tar", args, { as: `unpacking ${url}` });
     mkdirSync(folder, { recursive: true });
@@ -67,34 +71,43 @@ async function unpackRelease(
   }
 }
 
-/** Throws `Failed` if the URL's server does not respond within `answer` seconds. */
-export async function requireReachable(url: string, { answer } = defaultLimits()): Promise<void> {
-  const timeout = AbortSignal.timeout(answer * 1000);
-  try {
-    await fetch(url, { method: "HEAD", signal: timeout });
-  } catch (error) {
-    throw timeout.aborted
-      ? new Failed(`${new URL(url).host} did not respond within ${answer} s.`)
-      : withFetchCause(error, url);
-  }
+/** Finds the archive's hash in a list in the format of `sha256sum`. */
+async function listedHash(
+  listUrl: string,
+  archiveUrl: string,
+  workFolder: string,
+  limits: NetworkLimits,
+): Promise<string> {
+  const [file, name] = [join(workFolder, "checksums.txt"), basename(archiveUrl)];
+  await fetchInto(file, listUrl, limits);
+  const entries = [...readFileSync(file, "utf8").matchAll(/^([0-9a-f]{64}) [ *](\S+)/gm)];
+  const hash = entries.find((entry) => entry[2] === name)?.[1];
+  if (hash === undefined) throw new Failed(`${listUrl} has no checksum for ${name}.`);
+  return hash;
 }
 
 /** fetch's own error message is only "fetch failed" or "terminated". The reason is in its `cause`. */
 const withFetchCause = (error: unknown, url: string): unknown =>
   error instanceof TypeError && error.cause instanceof Error
-    ? new Failed(`Could not download ${url}: ${error.cause.message}`)
+    ? new Failed(`Could not download ${url}: ${innermostMessage(error)}`)
     : error;
 
-/** Downloads the URL to `file` and returns its SHA-512. */
-async function fetchInto(file: string, url: string, limits: NetworkLimits): Promise<string> {
+const innermostMessage = (error: Error): string =>
+  (error.cause instanceof Error && innermostMessage(error.cause)) || error.message;
+
+/** Downloads the URL to `file` and returns its hash. Unlike Node's own fetch, it uses the proxy variables. */
+async function fetchInto(file: string, url: string, limits: NetworkLimits, algorithm = "sha256"): Promise<string> {
+  // Loaded here, because every command imports this file, and hardly any downloads.
+  const { EnvHttpProxyAgent, fetch } = await import("undici");
+  const dispatcher = new EnvHttpProxyAgent();
   const controller = new AbortController();
   const abort = (reason: string) => controller.abort(new Failed(`${new URL(url).host} ${reason}`));
   const signal = AbortSignal.any([controller.signal, stopSignal()].filter((signal) => signal !== undefined));
-  const hash = createHash("sha512");
+  const hash = createHash(algorithm);
   let timer = setTimeout(() => abort(`did not respond within ${limits.answer} s.`), limits.answer * 1000);
   try {
     // The hash is of the archive itself, so the server must not compress it again.
-    const answer = await fetch(url, { signal, headers: { "accept-encoding": "identity" } });
+    const answer = await fetch(url, { dispatcher, signal, headers: { "accept-encoding": "identity" } });
     clearTimeout(timer);
     if (!answer.ok || answer.body === null) throw new Failed(`Could not download ${url}: HTTP ${answer.status}`);
     let received = 0;
@@ -115,5 +128,6 @@ async function fetchInto(file: string, url: string, limits: NetworkLimits): Prom
     throw signal.aborted ? signal.reason : withFetchCause(error, url);
   } finally {
     clearInterval(timer);
+    await dispatcher.destroy();
   }
 }

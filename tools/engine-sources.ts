@@ -1,21 +1,10 @@
-import {
-  accessSync,
-  chmodSync,
-  constants,
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  renameSync,
-  rmSync,
-} from "node:fs";
+import { accessSync, chmodSync, constants, copyFileSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { isCheckout } from "../providers/formats/text/own-command.ts";
-import { Failed, runCommand, runTogether } from "./command.ts";
-import { requireReachable } from "./download.ts";
+import { runTogether } from "./command.ts";
+import { type NetworkLimits, downloadRelease } from "./download.ts";
 import { goBuild } from "./go-build.ts";
-import { cacheFolder, hasGo } from "./requirements.ts";
+import { cacheFolder } from "./requirements.ts";
 
 // Ways to get the Pulumi engine if it is not on PATH. Each returns a folder with `pulumi` and its Node language host,
 // or throws `Failed` or `MissingRequirement`.
@@ -26,7 +15,7 @@ export const DYNAMIC_PROVIDER = "pulumi-resource-pulumi-nodejs";
 /** The SDK's folder. It has a copy of the dynamic provider, a shell script that starts the program's own SDK. */
 export const sdkFolder = dirname(fileURLToPath(import.meta.resolve("@pulumi/pulumi/package.json")));
 
-const packageFolder = fileURLToPath(new URL("..", import.meta.url));
+const enginePrograms = ["pulumi", "pulumi-language-nodejs"];
 const officialFolder = () => join(cacheFolder(), `pulumi-${ENGINE_VERSION}-official`);
 const builtEngineFolder = `pulumi-${ENGINE_VERSION}`;
 
@@ -43,36 +32,22 @@ export function cachedEngine(): CachedEngine | undefined {
   return hasEnginePrograms(built) ? { bin: withDynamicProvider(built), origin: "build" } : undefined;
 }
 
-/** Uses a child process, because `PulumiCommand.install` has no timeout and would leave sh and curl running. */
-export async function downloadEngine(): Promise<string> {
-  mkdirSync(cacheFolder(), { recursive: true });
-  const temporary = mkdtempSync(join(cacheFolder(), "pulumi-unfinished-"));
-  const program = `
-    import { PulumiCommand } from "@pulumi/pulumi/automation/index.js";
-    PulumiCommand.install({ root: process.argv[1] }).catch((error) => { console.error(error.message); process.exit(1); });`;
-  // A checkout with Go can build the engine, so its timeout is short. Everyone else depends on the download.
-  const timeoutSeconds = isCheckout && hasGo() ? 60 : 600;
-  try {
-    await requireReachable("https://get.pulumi.com/install.sh");
-    await runCommand(process.execPath, ["--input-type=module", "--eval", program, temporary], {
-      cwd: packageFolder,
-      timeoutSeconds,
-    });
-    if (!hasEnginePrograms(join(temporary, "bin")))
-      throw new Failed(
-        "The downloaded Pulumi release does not contain its Node language host, pulumi-language-nodejs.",
-      );
-    if (!existsSync(officialFolder())) renameSync(temporary, officialFolder());
-    return join(officialFolder(), "bin");
-  } finally {
-    rmSync(temporary, { recursive: true, force: true });
-  }
+const releaseUrl = `https://github.com/pulumi/pulumi/releases/download/v${ENGINE_VERSION}`;
+const archiveName = `pulumi-v${ENGINE_VERSION}-${process.platform}-${process.arch}.tar.gz`;
+
+/** Downloads the official release, and verifies it against the checksums that are published with it. */
+export async function downloadEngine(from = releaseUrl, limits?: NetworkLimits): Promise<string> {
+  const bin = join(officialFolder(), "bin");
+  const checksum = { list: `${from}/pulumi-${ENGINE_VERSION}-checksums.txt` };
+  const files = enginePrograms.map((name) => `pulumi/${name}`);
+  await downloadRelease({ url: `${from}/${archiveName}`, checksum, files }, bin, limits);
+  return withDynamicProvider(bin);
 }
 
 /** Returns instructions for installing the engine manually. */
 export const manualInstallHelp = (): string =>
-  `Install the Pulumi CLI ${ENGINE_VERSION} on PATH. Or unpack pulumi-v${ENGINE_VERSION}-linux-x64.tar.gz and move ` +
-  `its programs to ${join(officialFolder(), "bin")}. Then run this command again.`;
+  `If this machine needs a proxy, set HTTPS_PROXY. Or install the Pulumi CLI ${ENGINE_VERSION} on PATH. Or unpack ` +
+  `${archiveName} and move its programs to ${join(officialFolder(), "bin")}. Then run this command again.`;
 
 /**
  * Builds from two Go module graphs. The language host is built from 3.68.0, the last release that has it in the SDK's
@@ -120,7 +95,7 @@ function withDynamicProvider(bin: string): string {
 }
 
 function hasEnginePrograms(bin: string): boolean {
-  return ["pulumi", "pulumi-language-nodejs"].every((name) => isExecutable(join(bin, name)));
+  return enginePrograms.every((name) => isExecutable(join(bin, name)));
 }
 
 export function isExecutable(path: string): boolean {

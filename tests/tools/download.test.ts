@@ -13,18 +13,20 @@ import {
   writeFileSync,
 } from "node:fs";
 import { type RequestListener, createServer } from "node:http";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
 import { reserveClosedPort } from "../../lab/ports.ts";
 import { runTogether } from "../../tools/command.ts";
-import { type NetworkLimits, downloadRelease, requireReachable } from "../../tools/download.ts";
+import { type NetworkLimits, downloadRelease } from "../../tools/download.ts";
+import { ENGINE_VERSION, downloadEngine } from "../../tools/engine-sources.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "download-test-"));
-const cacheBefore = process.env["XDG_CACHE_HOME"];
+const environmentBefore = { ...process.env };
 const cache = join(folder, "cache", "openshift-masters");
 const target = join(cache, "kubernetes-1");
+const proxyVariables = ["http_proxy", "https_proxy", "no_proxy"].flatMap((name) => [name, name.toUpperCase()]);
 let archive = Buffer.alloc(0);
 let answer: RequestListener = () => undefined;
 const server = createServer((request, response) => answer(request, response));
@@ -40,10 +42,13 @@ before(async () => {
   assert.equal(made.status, 0);
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
 });
-beforeEach(() => rmSync(target, { recursive: true, force: true }));
+beforeEach(() => {
+  rmSync(target, { recursive: true, force: true });
+  for (const name of proxyVariables) Reflect.deleteProperty(process.env, name);
+});
 after(() => {
-  if (cacheBefore === undefined) delete process.env["XDG_CACHE_HOME"];
-  else process.env["XDG_CACHE_HOME"] = cacheBefore;
+  for (const name of ["XDG_CACHE_HOME", ...proxyVariables]) Reflect.deleteProperty(process.env, name);
+  Object.assign(process.env, environmentBefore);
   server.closeAllConnections();
   server.close();
   rmSync(folder, { recursive: true });
@@ -52,7 +57,7 @@ after(() => {
 const files = ["kubernetes/server/bin/kubelet", "kubernetes/server/bin/kubectl"];
 const release = () => ({
   url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/server.tar.gz`,
-  sha512: createHash("sha512").update(archive).digest("hex"),
+  checksum: { sha512: createHash("sha512").update(archive).digest("hex") },
   files,
 });
 /** These limits are so high that even a busy machine does not reach them. */
@@ -155,12 +160,37 @@ test("stops when a parallel task fails", async () => {
   assert.deepEqual(readdirSync(join(cache, "src")), []);
 });
 
-test("distinguishes a reachable server from an unreachable one", async () => {
-  answer = (_, response) => response.writeHead(404).end();
-  await requireReachable(release().url, highLimits);
-  answer = () => undefined;
-  await assert.rejects(
-    requireReachable(release().url, { ...highLimits, answer: 0.2 }),
-    /did not respond within 0\.2 s\.$/,
-  );
+test("downloads Pulumi through a proxy, and only if the release's list has its checksum", async (t) => {
+  mkdirSync(join(folder, "pulumi"));
+  for (const name of ["pulumi", "pulumi-language-nodejs"])
+    writeFileSync(join(folder, "pulumi", name), "", { mode: 0o755 });
+  const release = spawnSync("tar", ["-czf", "-", "-C", folder, "pulumi"]).stdout;
+  const name = `pulumi-v${ENGINE_VERSION}-${process.platform}-${process.arch}.tar.gz`;
+  const serveWith = (list: string): void => {
+    answer = ({ url }, response) => response.end(url === `/pulumi-${ENGINE_VERSION}-checksums.txt` ? list : release);
+  };
+  const { port } = server.address() as AddressInfo;
+  const tunnels: string[] = [];
+  const proxy = createServer().on("connect", ({ url = "" }, client) => {
+    tunnels.push(url);
+    const target = connect(port, "127.0.0.1", () => client.write("HTTP/1.1 200 OK\r\n\r\n"));
+    for (const socket of [client, target]) socket.on("error", () => undefined);
+    client.pipe(target).pipe(client);
+  });
+  await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
+  t.after(() => proxy.close());
+  process.env["HTTP_PROXY"] = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  const download = () => downloadEngine(`http://127.0.0.1:${port}`, highLimits);
+
+  serveWith(`${"0".repeat(64)}  other.tar.gz\n`);
+  await assert.rejects(download(), /has no checksum for pulumi-v/);
+  serveWith(`${"0".repeat(64)}  ${name}\n`);
+  await assert.rejects(download(), /has the wrong checksum\. Its SHA-256 is/);
+  serveWith(`${createHash("sha256").update(release).digest("hex")}  ${name}\n`);
+  assert.deepEqual(readdirSync(await download()).sort(), [
+    "pulumi",
+    "pulumi-language-nodejs",
+    "pulumi-resource-pulumi-nodejs",
+  ]);
+  assert.deepEqual(tunnels, Array<string>(5).fill(`127.0.0.1:${port}`));
 });

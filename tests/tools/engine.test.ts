@@ -112,7 +112,7 @@ suite("without pulumi on PATH", () => {
     await assert.rejects(findEngine({ path: "/nowhere", download: noNetwork, build: never, canBuild: false }), {
       name: "Missing",
       message:
-        /the download failed: no network\nInstall the Pulumi CLI .*-official\/bin\. Then run this command again\.$/,
+        /the download failed: no network\n.*HTTPS_PROXY\. Or install the Pulumi CLI .*-official\/bin\. Then run this command again\.$/,
     });
     const progress = written.mock.calls.map((call) => String(call.arguments[0])).join("");
     assert.match(progress, /downloading pulumi/);

@@ -2,9 +2,10 @@
 import { existsSync, readdirSync } from "node:fs";
 import { basename } from "node:path";
 import { refuseUnknownKeys } from "../providers/formats/check-settings.ts";
+import { isYamlMapping } from "../providers/formats/config-yaml.ts";
 import { Refusal, withRefusalContext } from "../providers/formats/text/refusal.ts";
 import { type PulumiProject, stackFileOf } from "../providers/remote/machine/project-files.ts";
-import { isYamlMapping, readYamlMapping } from "../providers/remote/machine/yaml-file.ts";
+import { readYamlMapping } from "../providers/remote/machine/yaml-file.ts";
 
 export interface StackChoice {
   /** The stack's name. */

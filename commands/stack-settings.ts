@@ -1,7 +1,13 @@
 /** Loads and validates a stack's settings for commands that run without the engine. */
 import { renderExplanation } from "../providers/engine/pages/error-page.ts";
-import { checkSettings, parseConfigValue, readSettings } from "../providers/formats/check-settings.ts";
+import {
+  type SettingsSource,
+  checkSettings,
+  parseConfigValue,
+  readSettings,
+} from "../providers/formats/check-settings.ts";
 import { mapValues } from "../providers/formats/collections.ts";
+import { isYamlMapping, settingsSource } from "../providers/formats/config-yaml.ts";
 import { findInlineKeys } from "../providers/formats/inline-keys.ts";
 import { findMisplacedSettings } from "../providers/formats/misplaced-settings.ts";
 import { envVariableName, settingKeys, type Settings } from "../providers/formats/settings.ts";
@@ -12,7 +18,7 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { ignoreProjectSecrets } from "../providers/remote/machine/git-ignore.ts";
 import { misplacedSettingsIn, readProject } from "../providers/remote/machine/project-files.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
-import { isYamlMapping, readConfigText } from "../providers/remote/machine/yaml-file.ts";
+import { readConfigText } from "../providers/remote/machine/yaml-file.ts";
 import { queryPulumi } from "../tools/engine.ts";
 import { projectFolder } from "./project.ts";
 import { type StackChoice, chooseStack, readStackConfig } from "./stack-file.ts";
@@ -31,6 +37,7 @@ export interface StackOptions extends StackChoice {
 export function settingsFromConfig(
   config: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,
+  source?: SettingsSource,
 ): Settings {
   const raw = Object.fromEntries(
     settingKeys.map((key) => {
@@ -40,7 +47,7 @@ export function settingsFromConfig(
     }),
   );
   const loadBalancers = withEmptyEnvironments(raw["loadBalancers"]);
-  return checkSettings({ ...raw, loadBalancers, ssh: withPassphrase(raw["ssh"], environment) });
+  return checkSettings({ ...raw, loadBalancers, ssh: withPassphrase(raw["ssh"], environment) }, source);
 }
 
 export const passphraseVariable = "OPENSHIFT_MASTERS_SSH_PASSPHRASE";
@@ -48,7 +55,9 @@ export const passphraseVariable = "OPENSHIFT_MASTERS_SSH_PASSPHRASE";
 function withPassphrase(ssh: unknown, environment: Readonly<Record<string, string | undefined>>): unknown {
   if (typeof ssh !== "object" || ssh === null || !("sshPassphrase" in ssh)) return ssh;
   const { sshPassphrase, ...rest } = ssh;
-  const given = environment[passphraseVariable] ?? (typeof sshPassphrase === "string" ? sshPassphrase : undefined);
+  // A value that is not encrypted, such as a number, is left for the schema to check.
+  const isEncrypted = isYamlMapping(sshPassphrase) && "secure" in sshPassphrase;
+  const given = environment[passphraseVariable] ?? (isEncrypted ? undefined : sshPassphrase);
   if (given === undefined && !("agent" in rest && rest.agent === true))
     throw new Refusal("settings", {
       summary: "This command cannot decrypt the passphrase of the SSH key.",
@@ -99,7 +108,12 @@ async function loadSettings(options: StackOptions, environment: NodeJS.ProcessEn
   process.chdir(folder);
   // The audit record reads the names from these variables, as it does under the engine.
   Object.assign(process.env, { PULUMI_STACK: name, PULUMI_NODEJS_PROJECT: project.name });
-  if (config["openshift-masters:masters"] !== undefined) return settingsFromConfig(config, environment);
+  if (config["openshift-masters:masters"] !== undefined)
+    return settingsFromConfig(
+      config,
+      environment,
+      settingsSource(file, () => text),
+    );
   const refusal = (details: string, fixIfSetInCode: string): Refusal =>
     new Refusal("settings", {
       summary: `\`openshift-masters:masters\` is not set in ${file}.`,

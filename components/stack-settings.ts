@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { pulumiIndent, renderError } from "../providers/engine/pages/error-page.ts";
 import { readSettings, refuseUnknownKeys, unknownKeys } from "../providers/formats/check-settings.ts";
+import { settingsSource } from "../providers/formats/config-yaml.ts";
 import { findInlineKeys } from "../providers/formats/inline-keys.ts";
 import { type Settings, settingKeys } from "../providers/formats/settings.ts";
 import { explanationText } from "../providers/formats/text/explained-error.ts";
@@ -15,6 +16,7 @@ import {
   findProjectFolder,
   misplacedSettingsIn,
   readProject,
+  rereadConfigText,
   stackFileOf,
 } from "../providers/remote/machine/project-files.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
@@ -56,7 +58,12 @@ export function stackSettings(given: ControlPlaneSettings): {
     );
   const config = new pulumi.Config("openshift-masters");
   const read = settingsReader(given, (key) => config.get(key));
-  const settings = withRunError(() => readSettings(read));
+  const settings = withRunError(() =>
+    readSettings(
+      read,
+      settingsSource(configFile, () => rereadConfigText(configFile)),
+    ),
+  );
   refuseMistakes(verb, findInlineKeys(settings));
   ignoreProjectSecrets(folder, settings);
   const missing = missingCommandPlugin(settings, process.env);

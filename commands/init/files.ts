@@ -3,10 +3,10 @@ import { homedir } from "node:os";
 import { isAbsolute, relative } from "node:path";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { ownValue, sortedKeysJson } from "../../providers/formats/collections.ts";
+import { isYamlMapping } from "../../providers/formats/config-yaml.ts";
 import { settingKeys, type Settings } from "../../providers/formats/settings.ts";
 import { stackSchemaPath } from "../../providers/formats/text/own-command.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
-import { isYamlMapping } from "../../providers/remote/machine/yaml-file.ts";
 import type { HostLogIn, SshSettings } from "../../providers/remote/ssh/settings.ts";
 import type { InventoryGroup } from "./hosts.ts";
 

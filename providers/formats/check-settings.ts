@@ -1,5 +1,5 @@
 /** Reads the stack's configuration, validates it against the schema, and reports each problem. */
-import type { z } from "zod";
+import { z } from "zod";
 import { canonicalAddress } from "./addresses.ts";
 import { filterKeys, ownValue } from "./collections.ts";
 import { hiddenKey, hideInlineKeys, isPrivateKeyText } from "./inline-keys.ts";
@@ -13,14 +13,27 @@ import {
 } from "./settings.ts";
 import { escapeControls } from "./text/quote.ts";
 import { Refusal } from "./text/refusal.ts";
+import { findSimilarWord } from "./text/similar-word.ts";
 
 /**
  * Reads and validates the stack's configuration.
  * @param getConfigText returns the JSON text of a key under `openshift-masters:`, or undefined or "" if the key is not set
  * @throws Refusal with one line for each problem
  */
-export const readSettings = (getConfigText: (key: string) => string | undefined): Settings =>
-  checkSettings(Object.fromEntries(settingKeys.map((key) => [key, parseConfigValue(getConfigText(key))])));
+export const readSettings = (getConfigText: (key: string) => string | undefined, source?: SettingsSource): Settings =>
+  checkSettings(Object.fromEntries(settingKeys.map((key) => [key, parseConfigValue(getConfigText(key))])), source);
+
+/** The file from which the settings were read. */
+export interface SettingsSource {
+  readonly file: string;
+  /** @param path a key after `openshift-masters:`, and the keys below it */
+  lineOf(path: readonly PropertyKey[]): number | undefined;
+}
+
+function suggestKey(typed: string, validKeys: readonly string[]): string {
+  const meant = findSimilarWord(typed, validKeys);
+  return meant === undefined ? "" : `Did you mean \`${meant}\`?`;
+}
 
 /** Finds unknown keys under `openshift-masters:`, so that a typo does not silently select a default. */
 export const unknownKeys = (keys: readonly string[]): string[] =>
@@ -42,7 +55,7 @@ export function refuseUnknownKeys(keys: readonly string[]): void {
   const misspelledKeys = findMisspelledKeys(keys);
   if (misspelledKeys.length > 0)
     throw new Refusal("settings", {
-      summary: `The stack configuration has a misspelled prefix in ${misspelledKeys.join(", ")}.`,
+      summary: `The stack configuration has a misspelled prefix in ${escapeControls(misspelledKeys.join(", "))}.`,
       details: "The key would be ignored, because only keys that start with `openshift-masters:` are read.",
       fix: "Change the prefix to `openshift-masters:`.",
     });
@@ -51,7 +64,7 @@ export function refuseUnknownKeys(keys: readonly string[]): void {
     throw new Refusal("settings", {
       summary: `Unknown ${unknownKeyNames.length === 1 ? "key" : "keys"} in the stack configuration: ${unknownKeyNames.join(", ")}.`,
       details: `The valid keys after \`openshift-masters:\` are ${settingKeys.join(", ")}.`,
-      fix: "Correct the name, or remove the key.",
+      fix: [...unknownKeys(keys).map((key) => suggestKey(key, settingKeys)), "Correct the name, or remove the key."],
     });
 }
 
@@ -66,7 +79,13 @@ export function parseConfigValue(text: string | undefined): unknown {
 }
 
 /** Validates the value of each key and fills in the defaults. @throws Refusal with one line for each problem */
-export function checkSettings(rawValues: Readonly<Record<string, unknown>>): Settings {
+export function checkSettings(rawValues: Readonly<Record<string, unknown>>, source?: SettingsSource): Settings {
+  const tooDeep = Object.keys(rawValues).find((key) => exceedsDepth(rawValues[key], maxDepth));
+  if (tooDeep !== undefined)
+    throw new Refusal("settings", {
+      summary: `\`openshift-masters:${tooDeep}\` is nested more than ${maxDepth} levels deep.`,
+      fix: "Correct its brackets. If it has a YAML alias that refers to itself, remove the alias.",
+    });
   const definedValues = filterKeys(hideInlineKeys(rawValues), (_key, value) => value !== undefined && value !== null);
   const rawConfig: Record<string, unknown> = {
     ssh: {},
@@ -74,7 +93,7 @@ export function checkSettings(rawValues: Readonly<Record<string, unknown>>): Set
     ...definedValues,
     etcd: normalizeEtcdHosts(definedValues["etcd"]),
   };
-  const result = settingsSchema.safeParse(rawConfig, { error: describeWrongType });
+  const result = settingsSchema.safeParse(rawConfig, { error: describeRawIssue });
   const problems = result.success
     ? [
         ...duplicateHostErrors(result.data),
@@ -83,15 +102,23 @@ export function checkSettings(rawValues: Readonly<Record<string, unknown>>): Set
         ...testRestoreHostErrors(result.data),
         ...remoteErrors(result.data),
       ]
-    : result.error.issues.flatMap((issue) => describeIssue(issue, rawConfig));
+    : result.error.issues.flatMap((issue) => describeIssue(issue, rawConfig, source));
   if (!result.success || problems.length > 0)
     throw new Refusal("settings", {
       summary: "The stack configuration is not valid.",
       details: problems.map((problem) => `- ${problem}`),
-      fix: `Correct ${problems.length === 1 ? "this key" : "these keys"} in \`Pulumi.<stack>.yaml\`.`,
+      fix: `Correct ${problems.length === 1 ? "this key" : "these keys"} in \`${escapeControls(source?.file ?? "Pulumi.<stack>.yaml")}\`.`,
     });
   return result.data;
 }
+
+const maxDepth = 20;
+
+/** Stops at the first value that is too deep, so a cycle ends quickly. */
+const exceedsDepth = (value: unknown, depth: number): boolean =>
+  typeof value === "object" &&
+  value !== null &&
+  (depth === 0 || Object.values(value).some((inner) => exceedsDepth(inner, depth - 1)));
 
 /** Treats `etcd.hosts` without a value as no hosts. That is what remains when the user deletes its last entry. */
 const normalizeEtcdHosts = (etcd: unknown): unknown =>
@@ -112,28 +139,46 @@ const typeNames: Readonly<Record<string, string>> = {
   record: "a mapping",
 };
 
-const describeWrongType = (issue: z.core.$ZodRawIssue): string | undefined =>
-  issue.code === "invalid_type" ? `expected ${typeNames[issue.expected] ?? issue.expected}` : undefined;
+/** Only the raw issue has its schema, so the message for unknown keys is the list of the valid ones. */
+function describeRawIssue(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code === "unrecognized_keys")
+    return issue.inst instanceof z.ZodObject ? Object.keys(issue.inst.shape).join() : "-";
+  return issue.code === "invalid_type" ? `expected ${typeNames[issue.expected] ?? issue.expected}` : undefined;
+}
 
-function describeIssue(issue: Issue, rawConfig: unknown): string[] {
+function describeIssue(issue: Issue, rawConfig: unknown, source: SettingsSource | undefined): string[] {
   if (issue.code === "invalid_union" && issue.errors.length > 0) {
     const kind = (valueAt(rawConfig, issue.path) as { kind?: unknown } | undefined)?.kind;
     const unionIssues = issue.errors[kind === "command" ? 0 : issue.errors.length - 1] ?? [];
-    return unionIssues.flatMap((inner) => describeIssue({ ...inner, path: [...issue.path, ...inner.path] }, rawConfig));
+    return unionIssues.flatMap((inner) =>
+      describeIssue({ ...inner, path: [...issue.path, ...inner.path] }, rawConfig, source),
+    );
   }
+  const withLine = (text: string, path: readonly PropertyKey[]): string => {
+    const line = source?.lineOf(path);
+    return line === undefined ? text : `line ${line}: ${text}`;
+  };
   const subkeys = issue.path.slice(1).map((key) => (typeof key === "number" ? `[${key}]` : `.${String(key)}`));
-  const location = `openshift-masters:${String(issue.path[0] ?? "")}${subkeys.join("")}`;
-  if (issue.code === "unrecognized_keys")
-    return issue.keys.map((key) => `${location}${location.endsWith(":") ? "" : "."}${maskedKey(key)}: unknown key`);
+  const location = escapeControls(`openshift-masters:${String(issue.path[0] ?? "")}${subkeys.join("")}`);
+  if (issue.code !== "unrecognized_keys")
+    return [withLine(`${location}: ${describeWrongValue(issue, rawConfig)}`, issue.path)];
+  return issue.keys.map((key) => {
+    const problem = ["unknown key", suggestKey(key, issue.message.split(","))].filter(Boolean).join(". ");
+    return withLine(`${location}${location.endsWith(":") ? "" : "."}${maskedKey(key)}: ${problem}`, [
+      ...issue.path,
+      key,
+    ]);
+  });
+}
+
+function describeWrongValue(issue: Issue, rawConfig: unknown): string {
   if (issue.code === "invalid_key")
-    return [
-      `${location}: ${issue.issues.map(({ message }) => message).join(", ")}, but found ${maskedValue(issue.path.at(-1))}`,
-    ];
+    return `${issue.issues.map(({ message }) => message).join(", ")}, but found ${maskedValue(issue.path.at(-1))}`;
   const value = valueAt(rawConfig, issue.path);
-  if (value === undefined) return [`${location}: this key is required, but is not set`];
+  if (value === undefined) return "this key is required, but is not set";
   // zod starts its own messages with a label, as in "Too small: expected number to be >=10".
   const expectation = issue.message.replace(/^[A-Z][a-z ]+: (?=expected)/, "");
-  return [`${location}: ${expectation}${issue.path.some(isSecret) ? "" : `, but found ${maskedValue(value)}`}`];
+  return `${expectation}${issue.path.some(isSecret) ? "" : `, but found ${maskedValue(value)}`}`;
 }
 
 const valueAt = (rawConfig: unknown, path: readonly PropertyKey[]): unknown =>
@@ -157,7 +202,7 @@ function maskedValue(value: unknown): string {
   const maskSecret = (key: string, inner: unknown): unknown => (isSecret(key) ? "(not shown)" : inner);
   const json = JSON.stringify(value, maskSecret).replace(secretPattern, " (not shown)");
   if (isPrivateKeyText(json)) return hiddenKey;
-  return json.length > 80 ? `${json.slice(0, 80)}…` : json;
+  return escapeControls(json.length > 80 ? `${json.slice(0, 80)}…` : json);
 }
 
 type HostMap = Settings["nodes"];

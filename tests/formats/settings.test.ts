@@ -39,7 +39,7 @@ const commandWithEnvironment = (variables: unknown): RawSettings => command({ en
 
 describe("an invalid value is reported with the key's path, the expected form and the actual value", () => {
   const cases: [what: string, raw: RawSettings, line: RegExp][] = [
-    ["an unknown key of the stack", withKey("mastres", {}), /^mastres: unknown key$/],
+    ["an unknown key of the stack", withKey("mastres", {}), /^mastres: unknown key\. Did you mean `masters`\?$/],
     ["an unknown key of ssh", withKey("ssh", { hostKeyCheck: false }), /^ssh\.hostKeyCheck: unknown key$/],
     [
       "an unknown key of a master",

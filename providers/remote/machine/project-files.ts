@@ -2,10 +2,11 @@
 import { existsSync, statSync } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { mapValues } from "../../formats/collections.ts";
+import { isYamlMapping } from "../../formats/config-yaml.ts";
 import { findMisplacedSettings } from "../../formats/misplaced-settings.ts";
 import { isCheckout, programRoot } from "../../formats/text/own-command.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
-import { isYamlMapping, readConfigText, readYamlMapping } from "./yaml-file.ts";
+import { readConfigText, readYamlMapping } from "./yaml-file.ts";
 
 /** Tries the file extensions in the same order as pulumi. */
 const projectFileIn = (folder: string): string | undefined =>
@@ -56,8 +57,9 @@ export function readProject(folder: string): PulumiProject {
 export const stackFileOf = ({ stackFolder, ending }: PulumiProject, stack: string): string =>
   join(stackFolder, `Pulumi.${stack.replace(/^.*\//, "")}${ending}`);
 
-/** Checks a file that has already been read. A pipe is skipped, because it can be read only once. */
+/** Reads a file that has already been read. A pipe counts as empty, because it can be read only once. */
+export const rereadConfigText = (file: string): string =>
+  existsSync(file) && statSync(file).isFile() ? readConfigText(file) : "";
+
 export const misplacedSettingsIn = (file: string | undefined): Refusal[] =>
-  file !== undefined && existsSync(file) && statSync(file).isFile()
-    ? findMisplacedSettings(file, readConfigText(file))
-    : [];
+  file === undefined ? [] : findMisplacedSettings(file, rereadConfigText(file));

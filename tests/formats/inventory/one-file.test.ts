@@ -139,6 +139,7 @@ describe("invalid input is refused", () => {
     ["[g]\nm[1:]", /line 2 .*start:end/],
     ["[g]\nm[3:1]", /line 2 .*start must not be after its end/],
     ["[g]\nm[01:3]", /line 2 .*must have the same length/],
+    ["[g]\nm[0:999999999]", /line 2 .*expands to more than 10000 hosts/],
     ["[g]\nm[a:3]", /line 2 .*start must not be after its end/],
     ["[g]\nm[1:3:0]", /line 2 /],
     ["[g]\nm[1:999999999]", /line 2 /],

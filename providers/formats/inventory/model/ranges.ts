@@ -72,7 +72,7 @@ function rangeValues(rangeText: string, pattern: string): { values: string[]; st
   const values = /\d/.test(start) ? numberRange(start, end, step) : letterRange(start, end, step);
   if (!values)
     throw new RangeError(
-      `The host range ${pattern} is invalid. Its start must not be after its end, and zero-padded numbers must have the same length.`,
+      `The host range ${pattern} is invalid. Its start must not be after its end, its step must not be 0, and zero-padded numbers must have the same length.`,
     );
   return { values, step };
 }
@@ -90,6 +90,10 @@ function letterRange(start: string, end: string, step: number): string[] | undef
 }
 
 function countUpTo(start: number, end: number, step: number): number[] | undefined {
-  if (end < start || step < 1 || (end - start) / step >= MAX_HOSTS) return undefined;
-  return Array.from({ length: Math.floor((end - start) / step) + 1 }, (_, index) => start + index * step);
+  if (end < start || step < 1) return undefined;
+  // One value more than the limit is enough for the range to be refused for its size.
+  return Array.from(
+    { length: Math.min(Math.floor((end - start) / step), MAX_HOSTS) + 1 },
+    (_, index) => start + index * step,
+  );
 }

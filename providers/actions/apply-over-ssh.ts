@@ -2,6 +2,7 @@
 import { intactOrLaterArchive } from "../backup/apply-archive.ts";
 import { probeProfile } from "../backup/collect-compared-files.ts";
 import { collectCredentials } from "../backup/collect-credentials.ts";
+import { probeBackupStatus } from "../backup/collect-status.ts";
 import { findDrillProblem } from "../backup/drill/apply-drill.ts";
 import { collectNewMachine } from "../backup/new-machine/collect.ts";
 import { fetchLastArchives } from "../backup/off-site/apply-fetch.ts";
@@ -104,6 +105,7 @@ const probes: Probes = {
   local: probeThisMachine,
   archivedCas: findCaArchives,
   verifiedBackups: verifiedArchiveKinds,
+  backupStatus: probeBackupStatus,
   fetchArchives: fetchLastArchives,
   snapshotSets: snapshotSetsAnywhere,
   verifySnapshotSet: fetchSnapshotSet,

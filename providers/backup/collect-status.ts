@@ -1,4 +1,5 @@
 /** What `backup list`, `backup check` and `doctor` know about the sets. No host of the cluster is contacted. */
+import type { BackupStatus } from "../engine/lifecycle/probes.ts";
 import { sumOf } from "../formats/collections.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
@@ -14,7 +15,13 @@ import {
 } from "./off-site/collect.ts";
 import type { OffSiteSet } from "./off-site/objects.ts";
 import { backupSetsOf, backupSetTime, isCompleteSet, type BackupSet, type ListedBackup } from "./sets.ts";
-import { compareWithManifest, isIntactLocally, newestIntactSet, storedBackups } from "./store/stored-sets.ts";
+import {
+  compareWithManifest,
+  isIntactLocally,
+  lastCompleteBackups,
+  newestIntactSet,
+  storedBackups,
+} from "./store/stored-sets.ts";
 
 type CopyState = "whole" | "partial" | "damaged" | "none" | "unknown";
 
@@ -172,3 +179,13 @@ const isIntactOffSite = (store: OffSiteStore, { files }: OffSiteSet): Promise<bo
 export const backupProblemsOf = ({ local, offSite }: Awaited<ReturnType<typeof checkBackupSets>>): string[] => [
   ...new Set([...local.problems, ...(offSite?.problems ?? [])]),
 ];
+
+export async function probeBackupStatus(folder: BackupFolder, masters: readonly string[]): Promise<BackupStatus> {
+  const now = Date.now();
+  const checked = await checkBackupSets(folder, { maxAgeSeconds: defaultMaxAgeHours * 3600, now, quick: true });
+  return {
+    lastBackups: await lastCompleteBackups(folder.archive, masters, now),
+    problems: backupProblemsOf(checked),
+    drills: await lastDrillsIn(folder.archive),
+  };
+}

@@ -16,7 +16,7 @@ import { balancerWarning } from "../engine/model/declared-hosts.ts";
 import { nodeNameOf, stayingEtcdHosts } from "../engine/model/identity.ts";
 import { currentEtcdMembers, hasMember, stayingEtcd } from "../engine/model/members.ts";
 import { type Change, type World, memberDownRisk } from "../engine/model/world.ts";
-import { type HostAddresses, isReachable } from "../formats/facts.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { hasSeparateEtcd } from "../formats/roles.ts";
 import { cliCommand, pulumiCli } from "../formats/text/own-command.ts";
 import { type Remedy, missingRisks } from "../formats/text/refusal.ts";
@@ -52,7 +52,7 @@ export const assumeReportedHealthy = (
 export type Advice = Readonly<{ text: string; remedies: readonly Remedy[]; risks?: readonly string[] }>;
 export const noAdvice: Advice = { text: "", remedies: [] };
 
-const memberCountRisks = ["below-three-masters", "even-members"];
+export const memberCountRisks = ["below-three-masters", "even-members"];
 
 /** Returns the advice to retire the broken masters instead of repairing them. Empty if they cannot be retired. */
 export function retireInsteadAdvice(world: World, change: Change, previousMasters: HostAddresses | undefined): Advice {
@@ -120,11 +120,20 @@ function membersToRemoveFirst(
   return quorumState(members).tolerance >= 0 ? [...failed, own] : undefined;
 }
 
-/** Spells out the commands for a healthy member, because etcdctl needs certificates, and may exist only in the pod. */
-function describeEtcdctlCalls(calls: readonly string[][], world: World, change: Change): string {
+/**
+ * Spells out the commands, because etcdctl needs certificates, and may exist only in the pod.
+ * @param member the host whose member they are for; by default, any healthy one
+ */
+export function describeEtcdctlCalls(
+  calls: readonly string[][],
+  world: World,
+  change: Change,
+  member?: string,
+): string {
   const view = stayingEtcd(world, change);
   if (view === undefined) return "";
-  const { host, etcd } = view;
+  const host = member ?? view.host;
+  const etcd = ifReachable(world.hosts[host])?.etcd ?? view.etcd;
   const target = {
     endpoint: clientUrl(addressInChange(host, change) ?? host),
     pod: etcdPodName(nodeNameOf(host, change)),

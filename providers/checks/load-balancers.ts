@@ -37,7 +37,7 @@ import { findBrokenHosts } from "./broken-hosts.ts";
 export const isFailingServer = (facts: World["hosts"][string]): boolean =>
   isReachable(facts) && !facts.readiness.ready && facts.listeners.some(({ port }) => port === facts.apiPort);
 
-export const checkLoadBalancers: PreflightCheck = (world, change) => {
+export const checkLoadBalancers = (world: World, change: Change): Partial<PreflightResult> => {
   const { withApiDown } = findBrokenHosts(world, change);
   const hasFailingServer = Object.values(world.hosts).some(isFailingServer);
   const results = Object.entries(world.balancers).map(([name, facts]) => {

@@ -322,6 +322,13 @@ export function localProbes(cluster: Cluster): LocalProbes {
           .filter(({ host, machine }) => host === name && describeMachineChange(machine, id) === undefined)
           .map(({ kind }) => kind),
       ),
+    backupStatus: () => {
+      const newestLast = cluster.archives.filter(({ kind }) => kind === "master").toReversed();
+      return Promise.resolve({
+        lastBackups: Object.fromEntries(newestLast.map(({ host, takenAt }) => [host, Date.parse(takenAt)])),
+        problems: newestLast.length > 0 ? [] : ["There is no usable backup set on this machine."],
+      });
+    },
     hasSnapshotBetween: (_folder, _hosts, from) =>
       Promise.resolve(
         cluster.archives.some(({ kind, takenAt }) => kind === "etcd-snapshot" && Date.parse(takenAt) >= from),

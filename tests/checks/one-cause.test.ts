@@ -1,6 +1,7 @@
 /** Tests that one fault gives exactly one refusal, despite its side effects on other components. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { memberCountRisks } from "../../providers/checks/broken-hosts.ts";
 import { allWithRole } from "../../providers/engine/model/change-hosts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
@@ -18,7 +19,6 @@ import {
 } from "../support/world.ts";
 
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
-const memberCountRisks = ["below-three-masters", "even-members"];
 const notReady = { ready: false, asked: "/healthz/ready", seen: "HTTP 500" };
 
 /** Marks master `n` as DOWN in the pools, and removes it from the kubernetes service. */
@@ -93,7 +93,7 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
       );
       return { ...stopped, cluster: { unreachable: "no API answers" } };
     },
-    /^etcd does not respond on any remaining host\. .*\nRepair etcd first/s,
+    /^etcd seems to have lost its quorum: .*\nRun `[^`]*recover`/s,
   ],
   [
     "a load balancer that cannot be reached",

@@ -48,7 +48,7 @@ describe("a leaving host that cannot do its steps", () => {
     const stack = sick(await adoptedStack(), m0, "disk-read-only").deleteLine(m0);
     assert.match(
       await refusalOfUp(stack),
-      /writes to \/etc\/origin\/node\/pods.* 1\. Save what can be read.*--host master-0\S+=192\.168\.55\.8.* 2\. Power master-0\S+ off.* 3\. Add `host-gone:master-0/,
+      /affects \/etc\/origin\/node\/pods.* 1\. Save what can be read.*--host master-0\S+=192\.168\.55\.8.* 2\. Power master-0\S+ off.* 3\. Add `host-gone:master-0/,
     );
   });
 

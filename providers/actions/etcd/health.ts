@@ -81,6 +81,9 @@ interface CertificateExpiry {
 const certificateNote = ({ text, days }: CertificateExpiry): string =>
   `${text} ${days === undefined ? "Check this manually." : "Renew the certificate with openshift-ansible."}`;
 
+export const renewalAdvice = (role: "etcd" | "master"): string =>
+  `Renew the ${role} certificates with openshift-ansible: \`ansible-playbook playbooks/openshift-${role}/redeploy-certificates.yml\`.`;
+
 const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal => {
   const about = `${host} ${path}`;
   const remedies = [{ do: "repair", hosts: [host] }, { do: "manual" }] as const;
@@ -90,7 +93,7 @@ const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal =>
         {
           summary: text,
           details: `With an expired certificate, etcd on ${host} stops working.`,
-          fix: "Renew the etcd certificates first, with the openshift-ansible playbook playbooks/openshift-etcd/redeploy-certificates.yml.",
+          fix: renewalAdvice("etcd"),
         },
         { about, remedies },
       )
@@ -99,7 +102,7 @@ const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal =>
         {
           summary: text,
           details: `With an expired certificate, the API server on ${host} would not start again after a restart.`,
-          fix: "Renew the master certificates first, with the openshift-ansible playbook playbooks/openshift-master/redeploy-certificates.yml.",
+          fix: renewalAdvice("master"),
         },
         { about, remedies },
       );

@@ -66,7 +66,7 @@ const initialPeerUrls = (world: World, change: Change): string[] =>
     .flatMap(configuredPeers)
     .map(({ url }) => url);
 
-/** `doctor` has no state, so it does not query a host whose entry was deleted. Only the other members name it. */
+/** Without the state, a host whose entry was deleted is not queried. Only the other members name it. */
 function undeclaredPeers(world: World, change: Change): string[] {
   const [list] = memberLists(world, change);
   const urls = list?.flatMap(({ peerURLs }) => peerURLs.slice(0, 1)) ?? initialPeerUrls(world, change);

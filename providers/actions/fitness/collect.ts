@@ -5,16 +5,19 @@ import type { FactCollector, FactSource } from "../../engine/lifecycle/fact-acce
 import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
 import { type Chain, type StepContext, actionOf } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import { stayingAs } from "../../engine/model/change-hosts.ts";
 import { changeToPlan } from "../../engine/model/declared-hosts.ts";
+import { stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { type HostNeed, type Need, type NeedVerdict, isHostNeed, writeNeeds } from "../../engine/model/need.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Observation, World } from "../../engine/model/world.ts";
-import { groupBy, mapValuesAsync } from "../../formats/collections.ts";
+import { groupBy, mapValues, mapValuesAsync } from "../../formats/collections.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
 import { findHostProblems, fitnessQuery } from "./problems.ts";
+import { needsOfRoles } from "./role-needs.ts";
 
 type PlanningChain = StackResourceKinds<ResourceKind> & Chain;
 
@@ -66,6 +69,22 @@ export async function collectFitnessForSteps(
     const host = name === localRunner.name ? localRunner : remoteHostOf({ session, change }, name);
     const query = fitnessQuery(work, ifReachable(world.hosts[name]));
     return { ...work, facts: await session.driver.probes.fitness(host, query) };
+  });
+  return { fitness };
+}
+
+/** Asks each remaining master and etcd host for everything that its roles need, whatever the plan. */
+export async function examineHosts(session: FactSource, { world, change }: Observation): Promise<Partial<World>> {
+  const hosts = mapValues({ ...stayingAs(change, "master"), ...stayingEtcdHosts(change) }, (address, name) => {
+    const host = ifReachable(world.hosts[name]);
+    return host && { address, host };
+  });
+  const fitness = await mapValuesAsync(hosts, async ({ address, host }, name) => {
+    const work = { needs: needsOfRoles(name, host, { world, change }), steps: [] };
+    return {
+      ...work,
+      facts: await session.driver.probes.fitness(session.host(name, address), fitnessQuery(work, host)),
+    };
   });
   return { fitness };
 }

@@ -84,7 +84,8 @@ function peersToReach(work: HostWork, host: MasterFacts | undefined): string[] {
       );
     return hasStep(work, "enable-manifest") ? clientUrls(plannedText(work, host?.files.masterConfig)) : [];
   });
-  return (urls ?? []).filter((url) => /^https?:/.test(url)).slice(0, 7);
+  const needed = work.needs.flatMap((need) => (need.is === "peers can be reached" ? need.urls : []));
+  return [...needed, ...(urls ?? [])].filter((url) => /^https?:/.test(url)).slice(0, 7);
 }
 
 export function fitnessQuery(work: HostWork, host: MasterFacts | undefined): FitnessQuery {
@@ -160,27 +161,27 @@ function* diskProblems(
     writes.map(({ path }) => path),
     faultAt,
   )) {
-    const details = `The plan writes to ${listPaths(paths)}.`;
+    const details = `This affects ${listPaths(paths)}.`;
     if (fault === "read-only")
       yield {
         code: "disk-read-only",
-        summary: `Files that must be changed on ${name} are read-only.`,
+        summary: `Files on ${name} are read-only.`,
         details,
-        fix: "Make these paths writable. If the file system became read-only by itself, `dmesg` shows the disk errors.",
+        fix: `Run \`dmesg\` on ${name} to look for disk errors. If the disk is intact, make these paths writable.`,
       };
     else if (fault === "hung")
       yield {
         code: "mount-hung",
         summary: `A file system on ${name} does not respond.`,
         details,
-        fix: "Repair that mount.",
+        fix: `Find that mount with \`findmnt\` on ${name}, and repair it.`,
       };
     else if (fault !== undefined)
       yield {
         code: "disk-full",
         summary: `A disk of ${name} has no free ${fault}.`,
         details,
-        fix: `Delete files on that disk. \`df ${fault === "space" ? "-h" : "-i"}\` shows its usage.`,
+        fix: `Run \`df ${fault === "space" ? "-h" : "-i"}\` on ${name}, and delete files on the full disk.`,
       };
   }
 }
@@ -198,13 +199,13 @@ function kubeletProblem({ name, work, facts: { runtimeError }, host, node }: Che
   const { unit = "atomic-openshift-node", active = true, isStarting = false } = host.nodeService ?? {};
   // The node service starts a stopped runtime with it.
   const willStart = !active && hasStep(work, "start-node-service");
-  const details = "The plan stops or starts pods on this host, which needs a working kubelet and container runtime.";
+  const details = "Pods on this host cannot be stopped or started.";
   if (runtimeError !== undefined && (active || runtimeError === describeExitCode(124)))
     return {
       code: "runtime-down",
       summary: `The container runtime on ${name} does not respond.`,
       details: `${details} Listing the containers failed: ${runtimeError}`,
-      fix: `Repair docker or CRI-O on ${name}. Restarting docker also restarts the pods on that host, including etcd.`,
+      fix: `Run \`systemctl status docker crio\` on ${name}, and repair or restart the runtime. Restarting docker also restarts the pods on that host, including etcd.`,
     };
   if (willStart) return undefined;
   const problem = {
@@ -246,7 +247,7 @@ function* networkProblems({ name, work, facts, host }: CheckedHost): Generator<H
       code: "host-cut-off",
       summary: `${name} cannot reach any etcd member.`,
       details: `It could not connect to ${listPaths(peersToReach(work, host))}.`,
-      fix: "Repair the network or the firewalls between these hosts.",
+      fix: `Repair the network or the firewalls between these hosts. Begin with \`iptables -S\` and \`ip route\` on ${name}.`,
     };
 }
 

@@ -2,7 +2,7 @@
 import { shortHash } from "../../backup/off-site/objects.ts";
 import { hasApiManifest } from "../../cluster/archive/master-files.ts";
 import { quorum } from "../../cluster/etcd/quorum.ts";
-import { isFreshInstall, runsEtcd, seesLeader, type MasterFacts } from "../../cluster/master/facts.ts";
+import { isFreshInstall, listensForEtcd, runsEtcd, seesLeader, type MasterFacts } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import type { MemberDisk } from "../../cluster/recovery/survey-scripts.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
@@ -120,9 +120,7 @@ export const majorityOf = (world: World): number =>
 export function quorumStatus(world: World): "present" | "lost" | "unknown" {
   const members = Object.values(survivingMembers(world));
   if (members.some(seesLeader)) return "present";
-  const silent = members.filter(
-    ({ etcd, listeners }) => !etcd?.status && listeners.some(({ port }) => port === etcdPod.port),
-  );
+  const silent = members.filter((facts) => !facts.etcd?.status && listensForEtcd(facts));
   return silent.length >= majorityOf(world) ? "unknown" : "lost";
 }
 

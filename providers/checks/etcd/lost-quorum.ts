@@ -1,4 +1,4 @@
-/** Decides whether a run starts the member that an earlier run stopped, because etcd has since lost its quorum. */
+/** Recognizes a lost quorum, and decides whether a run starts the member that an earlier run stopped. */
 import {
   reachableEtcdHosts,
   memberLists,
@@ -6,8 +6,9 @@ import {
   stoppedMembers,
 } from "../../actions/etcd/stopped-members.ts";
 import { findHostProblems } from "../../actions/fitness/problems.ts";
+import { quorumStatus } from "../../actions/recovery/survey.ts";
 import { faultTolerance, quorum } from "../../cluster/etcd/quorum.ts";
-import { runsEtcd, seesLeader } from "../../cluster/master/facts.ts";
+import { listensForEtcd, runsEtcd, seesLeader } from "../../cluster/master/facts.ts";
 import type { Recovery } from "../../engine/ledger/decision.ts";
 import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
 import {
@@ -25,12 +26,32 @@ import { matchingMembers } from "../../engine/model/members.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { describeMachineChange } from "../../formats/machines.ts";
 import { asEtcdMembers } from "../../formats/roles.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
+import { cliCommand, pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+
+export const hasReadyApi = ({ hosts }: World): boolean =>
+  Object.values(hosts).some((facts) => ifReachable(facts)?.readiness.ready);
+
+/** Returns one sentence if the hosts show that etcd has no quorum. A ready API server shows the opposite. */
+export function describeLostQuorum(world: World, change: Change): string | undefined {
+  const hosts = Object.values(reachableEtcdHosts(world, change));
+  if (hosts.length === 0 || hasReadyApi(world) || hosts.some(seesLeader)) return undefined;
+  const total = memberLists(world, change)[0]?.length ?? Object.keys(allEtcdHosts(change)).length;
+  const running = hosts.filter(listensForEtcd).length;
+  const count = `${running} of ${pluralize(total, "member")} ${running === 1 ? "is" : "are"}`;
+  if (running < quorum(total)) return `etcd has lost its quorum: ${count} left.`;
+  return quorumStatus(world) === "lost"
+    ? `etcd has lost its quorum: ${count} running, but there is no leader.`
+    : `etcd seems to have lost its quorum: ${count} running, but none responds.`;
+}
+
+export const recoverAdvice = (): string =>
+  `Run \`${cliCommand("recover")}\`, which shows what has survived and changes nothing. If you can repair enough members instead, no data is lost.`;
 
 /** True for an unfinished removal that began while the member ran, and for the unfinished reversal of one. */
 function mayHaveStoppedMember(operation: Operation | undefined): boolean {

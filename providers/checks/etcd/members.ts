@@ -1,12 +1,13 @@
 /** Checks that the etcd members match the declared hosts, and that the remaining members are healthy. */
+import { renewalAdvice } from "../../actions/etcd/health.ts";
 import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { etcdDownRefusal } from "../../actions/etcd/stopped-members.ts";
 import { etcdLogsCommand } from "../../cluster/commands.ts";
 import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
-import { type MasterFacts, hasEtcdService, runsEtcd } from "../../cluster/master/facts.ts";
+import { type MasterFacts, hasEtcdService, listensForEtcd, runsEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { leavingHostNames, stayingAs, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
-import { type PreflightCheck, catchRefusals } from "../../engine/model/check-result.ts";
+import { type PreflightCheck, type PreflightResult, catchRefusals } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
 import { allEtcdHosts } from "../../engine/model/identity.ts";
 import { matchingMembers, memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
@@ -24,6 +25,7 @@ import { Refusal, type Remedy, undefinedIfRefused } from "../../formats/text/ref
 import { memberDownAdvice, noAdvice, retireInsteadAdvice } from "../broken-hosts.ts";
 import { refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/half-retired.ts";
+import { describeLostQuorum, recoverAdvice } from "./lost-quorum.ts";
 
 /** Refuses if no remaining master runs etcd and no etcd host is declared. No other etcd check is possible then. */
 export function refuseNoRemainingEtcd(world: World, change: Change): Refusal[] {
@@ -121,12 +123,12 @@ export const expiredEtcdCertificates = ({ certificates, identity }: MasterFacts)
 /** etcdctl reports most faults as the same timeout. These apply while the other members have a quorum. */
 export function likelyCauses(name: string, facts: MasterFacts): string[] {
   const expired = expiredEtcdCertificates(facts);
-  if (expired.length > 0) return [`These certificates have expired: ${expired.join(", ")}.`];
+  if (expired.length > 0) return [`These certificates have expired: ${expired.join(", ")}. ${renewalAdvice("etcd")}`];
   if (facts.etcd?.status?.leaderId === "0")
     return [
       `The member sees no leader, although the others have one. ${name} may be cut off from their port ${etcdPod.peerPort}.`,
     ];
-  if (!runsEtcd(facts) || facts.listeners.some(({ port }) => port === etcdPod.port)) return [];
+  if (!runsEtcd(facts) || listensForEtcd(facts)) return [];
   const logs = etcdLogsCommand(hasEtcdService(facts));
   return [`etcd is enabled but does not run. It may be crash-looping, for example on damaged data: see \`${logs}\`.`];
 }
@@ -138,7 +140,11 @@ function listAlternatives(advice: readonly string[]): string[] {
     : ["If you cannot, choose one of these options:", ...options.map((option) => `- ${option}`)];
 }
 
-export const checkMembers: PreflightCheck = (world, change, previousMasters) => ({
+export const checkMembers = (
+  world: World,
+  change: Change,
+  previousMasters?: HostAddresses,
+): Partial<PreflightResult> => ({
   refusals: [...refuseMembers(world, change, previousMasters)],
 });
 
@@ -232,15 +238,18 @@ function refuseEtcdDown(world: World, change: Change): Refusal[] {
     const facts = world.hosts[name];
     return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdOutput}`] : [];
   });
+  const lostQuorum = describeLostQuorum(world, change);
   const explanation = {
-    summary: "etcd does not respond on any remaining host.",
+    summary: lostQuorum ?? "etcd does not respond on any remaining host.",
     details: [
       "The list of etcd members could not be read:",
       ...errors.slice(0, 7).map((error) => `- ${error}`),
       ...(errors.length > 7 ? [`- and ${errors.length - 7} more`] : []),
     ],
   };
-  const lastResort = `Repair etcd first. If that is not possible, run \`${cliCommand("recover")}\`, which shows what has survived.`;
+  const lastResort = lostQuorum
+    ? recoverAdvice()
+    : `Repair etcd first. If that is not possible, run \`${cliCommand("recover")}\`, which shows what has survived.`;
   return errors.length === 0 ? [] : [etcdDownRefusal(world, change, explanation, lastResort)];
 }
 

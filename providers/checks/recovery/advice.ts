@@ -13,7 +13,7 @@ import {
   type RecoverySurvey,
 } from "../../actions/recovery/survey.ts";
 import { etcdLogsCommand } from "../../cluster/commands.ts";
-import { hasEtcdManifest, hasEtcdService, runsEtcd } from "../../cluster/master/facts.ts";
+import { hasEtcdManifest, hasEtcdService, listensForEtcd, runsEtcd } from "../../cluster/master/facts.ts";
 import { apiPod, etcdPod } from "../../cluster/paths.ts";
 import { forgottenBalancerRisk } from "../../engine/ledger/shared-balancers.ts";
 import { stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
@@ -37,7 +37,7 @@ export function smallerRepairs({ world, disks }: RecoverySurvey): string[] {
   const repairs = hosts.flatMap(([name, facts]) => {
     if (!runsEtcd(facts)) return `If ${name} is still a member, start its etcd: \`${startEtcdCommand(facts)}\`.`;
     if (expiredEtcdCertificates(facts).length > 0) return `Renew the expired etcd certificates of ${name}.`;
-    if (facts.listeners.some(({ port }) => port === etcdPod.port)) return [];
+    if (listensForEtcd(facts)) return [];
     if (hasEtcdManifest(facts) && facts.nodeService?.active === false) return `Start the node service on ${name}.`;
     const logs = etcdLogsCommand(hasEtcdService(facts));
     return `etcd does not start on ${name}. Check for a full disk with \`df -h\`, and read \`${logs}\`.`;

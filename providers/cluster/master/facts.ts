@@ -135,11 +135,12 @@ export interface NodeFacts {
 export const hasEtcdService = ({ etcdService }: MasterFacts): boolean =>
   etcdService !== undefined && (etcdService.active || etcdService.enabled);
 
+export const listensForEtcd = ({ listeners }: MasterFacts): boolean =>
+  listeners.some(({ port }) => port === etcdPod.port);
+
 /** Checks whether etcd is running, or is configured to run and may be crash-looping. */
 export const runsEtcd = (facts: MasterFacts): boolean =>
-  hasEtcdService(facts) ||
-  facts.pods.includes(etcdPod.manifest) ||
-  facts.listeners.some(({ port }) => port === etcdPod.port);
+  hasEtcdService(facts) || facts.pods.includes(etcdPod.manifest) || listensForEtcd(facts);
 
 export const seesLeader = ({ etcd }: MasterFacts): boolean =>
   etcd?.healthy === true || (etcd?.status?.leaderId ?? "0") !== "0";

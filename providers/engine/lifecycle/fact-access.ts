@@ -1,7 +1,7 @@
 /** The interface and the helpers that fact collectors use to query hosts. */
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { mapValues } from "../../formats/collections.ts";
-import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
+import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { stayingAs } from "../model/change-hosts.ts";
@@ -26,9 +26,10 @@ export type FactCollectors = Readonly<Record<ExtraFacts, FactCollector>>;
 export const reachableMasters = (world: World, change: Change): [name: string, address: string][] =>
   Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
 
-/** Returns the master through which to query the cluster, or undefined if the cluster's API is unreachable. */
+/** Returns the master through which to query the cluster, preferably one whose API is ready. Undefined if none works. */
 export function masterToQuery(session: FactSource, world: World, change: Change): RemoteHost | undefined {
-  const [master] = isReachable(world.cluster) ? reachableMasters(world, change) : [];
+  const masters = isReachable(world.cluster) ? reachableMasters(world, change) : [];
+  const master = masters.find(([name]) => ifReachable(world.hosts[name])?.readiness.ready) ?? masters[0];
   return master && session.host(...master);
 }
 

@@ -45,6 +45,14 @@ export interface ProbeContext {
   once<T>(name: string, work: () => Promise<T>): Promise<T>;
 }
 
+export interface BackupStatus {
+  /** The time of each master's newest complete backup on this machine, in milliseconds since the epoch. */
+  readonly lastBackups: Readonly<Record<string, number>>;
+  readonly problems: readonly string[];
+  /** The results of the last drills, as they are stored. Undefined if the backups cannot be drilled. */
+  readonly drills?: object;
+}
+
 /** A probe changes nothing. It reports an unreachable host instead of throwing. */
 export interface HostProbes {
   /** Probes a master, an etcd host, or a node that is being retired. */
@@ -128,6 +136,8 @@ export interface LocalProbes {
   hasSnapshotBetween(folder: string, hosts: readonly string[], from: number, to: number): Promise<boolean>;
   /** Reads the log of earlier runs in `folder`, to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
+  /** Checks the newest backups, as `backup check --quick` does. */
+  backupStatus(context: ProbeContext, masters: readonly string[]): Promise<BackupStatus>;
   /** Lists the sets that have an etcd snapshot, newest first. */
   snapshotSets(context: ProbeContext): Promise<SnapshotSets>;
   /** @throws Refusal if the set cannot be restored */

@@ -15,6 +15,7 @@ interface HostNeeds {
   "pod can start": { readonly host: string; readonly manifest: string };
   /** `pods` are given as `namespace/name`. */
   "pods can be evicted": { readonly host: string; readonly pods: readonly string[] };
+  "peers can be reached": { readonly host: string; readonly urls: readonly string[] };
 }
 
 export interface Needs extends HostNeeds {
@@ -39,6 +40,7 @@ const hostNeedKinds: Record<keyof HostNeeds, true> = {
   "pod can stop": true,
   "pod can start": true,
   "pods can be evicted": true,
+  "peers can be reached": true,
 };
 
 export const isHostNeed = (need: Need): need is HostNeed => need.is in hostNeedKinds;

@@ -13,6 +13,7 @@ import {
   stayingMasters,
 } from "../model/change-hosts.ts";
 import { cordonedMasters, findMasterFaults } from "../model/health/health.ts";
+import { workingBalancers } from "../model/health/pools.ts";
 import { currentEtcdMembers } from "../model/members.ts";
 import { isLeavingNode } from "../model/nodes.ts";
 import type { Change, World } from "../model/world.ts";
@@ -75,13 +76,21 @@ function describeToleranceChange(before: number, after: number): string {
 export function describeCurrentStatus(world: World, change: Change): string {
   const etcd = currentEtcdMembers(world, change);
   const masters = stayingMasters(change);
-  const degradedCount = new Set(findMasterFaults(world, change).map(({ master }) => master)).size;
+  // A load balancer that is down is counted on its own, because the masters may all be serving.
+  const balancers = workingBalancers(world);
+  const degradedCount = new Set(findMasterFaults({ ...world, balancers }, change).map(({ master }) => master)).size;
   const cordonedNames = cordonedMasters(world, change);
   const cordonedText = cordonedNames.length === masters.length ? "all" : shortNames(cordonedNames, masters).join(", ");
   const cordonSuffix = cordonedNames.length === 0 ? "" : ` (${cordonedText} cordoned)`;
   const nodeCount = ifReachable(world.cluster)?.nodes ?? [];
   const parts = [`${masters.length - degradedCount} of ${pluralize(masters.length, "master")} ready${cordonSuffix}`];
-  if (etcd !== undefined) parts.push(`${countHealthy(etcd)} of ${pluralize(etcd.length, "etcd member")} healthy`);
+  if (etcd !== undefined) {
+    const unchecked = etcd.filter(({ name, started }) => started && !(name in world.hosts)).length;
+    const suffix = unchecked === 0 ? "" : ` (${unchecked} more not checked)`;
+    parts.push(`${countHealthy(etcd)} of ${pluralize(etcd.length - unchecked, "etcd member")} healthy${suffix}`);
+  }
+  const [working, all] = [Object.keys(balancers).length, Object.keys(world.balancers).length];
+  if (working < all) parts.push(`${working} of ${pluralize(all, "load balancer")} working`);
   if (nodeCount.length > 0)
     parts.push(`${nodeCount.filter((node) => node.ready).length} of ${pluralize(nodeCount.length, "node")} ready`);
   return parts.join(", ");

@@ -19,7 +19,7 @@ export const pulumiIndent = 4;
 const maxReasons = 12;
 
 /** Wraps prose and list items, and sets verbatim text apart with empty lines. */
-function renderParagraphs(lines: readonly string[], columns: number): string[] {
+export function renderParagraphs(lines: readonly string[], columns: number): string[] {
   return lines.flatMap((line, at) => {
     const previous = lines[at - 1];
     const gap = previous !== undefined && isVerbatim(previous) !== isVerbatim(line) ? [""] : [];

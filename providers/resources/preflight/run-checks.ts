@@ -5,6 +5,7 @@
 import { checkEtcdHealth } from "../../actions/etcd/health.ts";
 import { checkBackupSpace } from "../../checks/backups.ts";
 import { checkCapacity } from "../../checks/capacity.ts";
+import { withoutSymptoms } from "../../checks/causes/refusals.ts";
 import { checkCaHandOver } from "../../checks/certificate-authorities.ts";
 import { checkCordonedMasters, checkDegradedMasters } from "../../checks/degraded-masters.ts";
 import { checkReturningKeepalived } from "../../checks/dependents/addresses.ts";
@@ -143,7 +144,10 @@ export function runPreflightChecks(
     runCheck("checkDependents", () => checkDependents(world, forRoles(everyRole, change), resumedHosts)),
     runCheck("sameHosts", () => checkChangedHosts(world, forRoles(controlPlaneRoles, change), lastUp)),
   ]);
-  const [refusals, transient] = [dedupeRefusals(mergedResult.refusals), dedupeRefusals(mergedResult.transient)];
+  const { refusals, transient } = withoutSymptoms({
+    refusals: dedupeRefusals(mergedResult.refusals),
+    transient: dedupeRefusals(mergedResult.transient),
+  });
   const isTemporary = isElectingLeader(world, change);
   return {
     ...mergedResult,

@@ -72,7 +72,7 @@ function assertMessages(found: readonly string[] = [], sentences: readonly RegEx
 }
 
 const renew =
-  "Renew the etcd certificates first, with the openshift-ansible playbook playbooks/openshift-etcd/redeploy-certificates\\.yml\\.$";
+  "Renew the etcd certificates with openshift-ansible: `ansible-playbook playbooks/openshift-etcd/redeploy-certificates\\.yml`\\.$";
 const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[], notes: RegExp[]][] = [
   ["a healthy cluster whose members were not surveyed", world, [], [], []],
   ["a healthy cluster", withSurvey(), [], [], []],

@@ -7,7 +7,7 @@ import {
   isStatsRowOf,
   runtimeCommand,
 } from "../../../cluster/haproxy/server-state.ts";
-import { groupBy } from "../../../formats/collections.ts";
+import { filterKeys, groupBy } from "../../../formats/collections.ts";
 import { isReachable } from "../../../formats/facts.ts";
 import { type ServerFileEntry, apiLines } from "../../../formats/haproxy/edit.ts";
 import { pulumiCli } from "../../../formats/text/own-command.ts";
@@ -22,6 +22,9 @@ interface PoolFault {
   readonly state: string;
   readonly fix: string;
 }
+
+export const workingBalancers = ({ balancers }: World): World["balancers"] =>
+  filterKeys(balancers, (_name, facts) => isReachable(facts) && facts.active);
 
 /** Finds a master's faults in the haproxy pools. A fault that several load balancers have is reported once. */
 export function findPoolFaults(master: string, world: World, change: Change): ComponentFault[] {

@@ -8,6 +8,7 @@ import { repeatedVariableNotes, unreadVariableNotes } from "../cluster/inventory
 import {
   allWithRole,
   fullyLeavingHosts,
+  halfRestoredMasters,
   hasOperation,
   leavingHostNames,
   leavingMasters,
@@ -85,14 +86,19 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       ...repeatedVariableNotes(texts.read()),
       ...unreadFileNotes,
       ...unlistedHosts,
-      ...(hasOperation(change, "rejoin", "return") ? inventoryReturnNotes(world, change) : []),
+      ...(hasOperation(change, "rejoin", "return") || halfRestoredMasters(change).length > 0
+        ? inventoryReturnNotes(world, change)
+        : []),
     ].map(withHostPrefix),
     ...ansibleMessages,
   ];
   // A new master that the inventory lacks is refused only in the first run, or if another master leaves.
   const isRefused = ({ about }: Refusal): boolean =>
     before === undefined || (!(about in before) && leavingMasters(change).some((name) => name in before));
-  const unlistedNotes = refusalTexts(unlistedRefusals.filter((refusal) => !isRefused(refusal)));
+  // A half-restored master gets its lines back in this run, or else a note of its own.
+  const unlistedNotes = refusalTexts(
+    unlistedRefusals.filter((refusal) => !isRefused(refusal) && !halfRestoredMasters(change).includes(refusal.about)),
+  );
   return { refusals: unlistedRefusals.filter(isRefused), notes: [...unlistedNotes, ...notes], routine: routineNotes };
 };
 

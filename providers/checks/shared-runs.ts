@@ -171,7 +171,12 @@ const hostsOf = (operations: readonly RunOperation[]): string[] => operations.ma
 const namesOf = (operations: readonly RunOperation[]): string => truncatedList(hostsOf(operations), 3);
 
 const describeOperations = (operations: readonly RunOperation[]): string =>
-  [...groupBy(operations, ({ kind }) => kindTitles[kind])]
+  [
+    ...groupBy(
+      operations,
+      ({ kind, operation }) => kindTitles[kind === "completion" && isReturn(operation) ? "return" : kind],
+    ),
+  ]
     .map(([title, group]) => `${title} of ${namesOf(group)}`)
     .join(" and ");
 

@@ -49,10 +49,10 @@ function keepalivedActions({ name, floatingAddresses = [] }: FormerHost): Follow
   return [newAction("remove-references", "Disable keepalived on the retired host", fields)];
 }
 
-export const upCommand = cliCommand("pulumi", "up");
+export const upCommand = (): string => cliCommand("pulumi", "up");
 
 export const finishRetirementAction = (name: string, details: readonly string[] = []): FollowUpAction =>
-  newAction("finish-retirement", "Finish the retirement", { retired: [name], details, commands: [upCommand] });
+  newAction("finish-retirement", "Finish the retirement", { retired: [name], details, commands: [upCommand()] });
 
 const recheckAction = (name: string, reason: string): FollowUpAction =>
   newAction("check-again", "Check the retired host again", {

@@ -69,7 +69,9 @@ function deletionActions(host: string, search: ReferenceSearch, context: Referen
         on: [host],
         details: wasCleaned
           ? []
-          : [`Run the command below on each host that is listed above. Alternatively, ${firstStep} \`${upCommand}\`.`],
+          : [
+              `Run the command below on each host that is listed above. Alternatively, ${firstStep} \`${upCommand()}\`.`,
+            ],
         // sed keeps a copy of the file with this suffix. If the master returns, its entries are restored from that copy.
         commands: [
           sh`sed -r ${`-i.before-${context.timestamp}`} ${expressions.flatMap((script) => ["-e", script])} ${path}`,

@@ -38,7 +38,7 @@ export function followUpReport(facts: FollowUpFacts, settings: Pick<Settings, "e
       details: [
         `Set \`openshift-masters:restart: now\` and run the following command. It restarts the API server on ${mastersToRestart.join(", ")}, one master at a time.`,
       ],
-      commands: [upCommand],
+      commands: [upCommand()],
     },
   );
   const actions = groupActions([

@@ -1,8 +1,8 @@
 /** Pulumi's `diff` for one resource: decides whether it needs an update. */
-import { sortedKeysJson } from "../../formats/collections.ts";
+import { filterKeys, sortedKeysJson } from "../../formats/collections.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { withoutOpenOperations } from "../ledger/change.ts";
-import { type Ledger, isReturn, listOperations } from "../ledger/ledger.ts";
+import { type Ledger, isReturn, listOperations, removalsOn } from "../ledger/ledger.ts";
 import { withObservedNames } from "../model/host-names.ts";
 import { hasNoOperations } from "../model/planner.ts";
 import { unreachableIn } from "./read.ts";
@@ -39,10 +39,11 @@ export async function hasOutdatedOutputs(call: ResourceCall): Promise<boolean> {
   return outputs.some(([key, value]) => sortedKeysJson(value) !== sortedKeysJson(olds[key]));
 }
 
-/** Shows notes about drift, except for a returning master, whose missing files are about to be restored. */
+/** Shows notes about drift, except for a master that is being retired, or whose missing files are about to be restored. */
 function showNotes({ session }: ResourceCall, notes: readonly string[], ledger: Ledger): void {
-  const returnedNames = openReturnsIn(ledger);
-  for (const note of notes) if (!returnedNames.some((name) => note.startsWith(`${name} `))) session.pages.addNote(note);
+  const leavingNames = Object.keys(filterKeys(removalsOn(ledger, "master"), (_name, { state }) => state === "open"));
+  const names = [...leavingNames, ...openReturnsIn(ledger)];
+  for (const note of notes) if (!names.some((name) => note.startsWith(`${name} `))) session.pages.addNote(note);
 }
 
 const openReturnsIn = (ledger: Ledger): string[] =>

@@ -10,6 +10,7 @@ import { changeToPlan } from "../model/declared-hosts.ts";
 import { type Inputs, type Outputs, addressesOfInput, resourceLabel } from "../model/inputs.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, Observation } from "../model/world.ts";
+import { sendProgress } from "./progress-events.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 import { storedLedger, unprocessedOperations } from "./resource-ledger.ts";
 import type { Session } from "./session.ts";
@@ -110,6 +111,7 @@ export class ResourceCall {
 
   showProgress(text: string): void {
     const { urn } = this.news;
+    sendProgress({ is: "status", resource: this.label, text });
     this.session.pages.log.progress(typeof urn === "string" ? urn : undefined, this.label, text);
   }
 }

@@ -3,6 +3,7 @@ import { filterKeys } from "../../formats/collections.ts";
 import { formatDuration } from "../../formats/text/duration.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import {
+  halfRestoredMasters,
   leavingMembers,
   rejoiningMasters,
   retiringHosts,
@@ -26,11 +27,13 @@ import {
   goneMasterWarnings,
   newlyAdoptedMasters,
   newlyLeavingHosts,
+  outlineRows,
 } from "../pages/outline.ts";
 import { renderPlan } from "../pages/plan-page.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { type ClusterVerification, renderRunSummary } from "../pages/summary-page.ts";
 import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";
+import { displayRowOf, isDisplayed, sendProgress } from "./progress-events.ts";
 import { loadStepEstimator } from "./step-durations.ts";
 
 interface ResourcePlan extends PlannedResource {
@@ -140,6 +143,7 @@ export class RunPages {
   async showPlan(plan: Plan, id: string, labels: readonly string[]): Promise<void> {
     const diffHint = this.log.command.showsDiff ? [] : ["add --diff to see every file edit and command"];
     const page = renderPlan(plan, [`plan ${id}`, ...diffHint].join(" · "));
+    sendProgress({ is: "plan", id, rows: outlineRows(plan).map(displayRowOf) });
     const details = sortByLabel(this.#details, labels).map(({ label, text }) => withLabel(label, text));
     await this.log.print([...details, ...(details.length === 0 ? [] : [""]), page].join("\n"));
   }
@@ -161,9 +165,9 @@ export class RunPages {
     if (slowestStep === undefined) return;
     const { step, left } = slowestStep;
     const timeHint = left > 1 ? ` (about ${formatDuration(left, "estimate")} more)` : "";
-    await this.log.print(
-      `Interrupted. Waiting for the running step to finish${timeHint} on ${stepLabel(step)}. No further step will start. Run \`${pulumiCli("up")}\` to continue.`,
-    );
+    const text = `Interrupted. Waiting for the running step to finish${timeHint} on ${stepLabel(step)}. No further step will start. Run \`${pulumiCli("up")}\` to continue.`;
+    if (isDisplayed()) sendProgress({ is: "interrupted", text });
+    else await this.log.print(text);
   }
   stepFinished(label: string, step: Step): void {
     this.#stepStartTimes.delete(step);
@@ -201,7 +205,10 @@ export class RunPages {
       retiredNodes: leavingNodeNames(change),
       outOfEtcd: leavingMembers(change).filter((name) => staysAs(name, change, "master")),
       joined: rejoiningMasters(change),
-      returned: Object.keys(filterKeys(returningHosts(change), (_name, { isReinstalled }) => !isReinstalled)),
+      returned: [
+        ...Object.keys(filterKeys(returningHosts(change), (_name, { isReinstalled }) => !isReinstalled)),
+        ...halfRestoredMasters(change),
+      ],
       replaced: Object.keys(filterKeys(returningHosts(change), (_name, { isReinstalled }) => Boolean(isReinstalled))),
       adopted: before === undefined ? stayingMasters(change) : [],
       added: newlyAdoptedMasters(change, before),

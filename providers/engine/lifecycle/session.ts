@@ -117,6 +117,8 @@ export interface StepContext {
   readonly sharedFacts: SharedFacts;
   /** Shows one line of progress under the resource's name. */
   readonly log: (text: string) => void;
+  /** Shows what the step is waiting for, but only in the progress display, which has no lines to scroll. */
+  readonly showWait?: (text: string) => void;
   /** Copied from the running step. */
   readonly duringOutage?: Step["duringOutage"];
 }

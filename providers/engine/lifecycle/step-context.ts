@@ -67,12 +67,11 @@ export async function pollUntilDone<T>(
         details: `Last status: ${result.seen}`,
         fix,
       });
+    const status = `waiting until ${what} (${Math.round(elapsed)} s of at most ${timeoutSeconds} s); status: ${result.seen}`;
     if (Date.now() - reportedAt > 15_000) {
       reportedAt = Date.now();
-      context.log(
-        `waiting until ${what} (${Math.round(elapsed)} s of at most ${timeoutSeconds} s); status: ${result.seen}`,
-      );
-    }
+      context.log(status);
+    } else context.showWait?.(status);
     await waitSeconds(typeof interval === "number" ? interval : interval(pauseCount));
   }
 }

@@ -1,4 +1,4 @@
-/** Estimates the duration of a step from earlier runs on this cluster, or else from measurements on a lab cluster. */
+/** Estimates the duration of a step from earlier runs on this cluster, or else from measurements with the binaries of 3.11. */
 import { median } from "../../formats/collections.ts";
 import type { RecordEntry } from "../../remote/record/entries.ts";
 import type { Step } from "../model/step.ts";
@@ -22,14 +22,14 @@ const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
   "stop-leader": 10,
   "remove-member": 6,
   "start-member": 20,
-  "join-member": 20,
+  "join-member": 10,
   "restore-credentials": 3,
   "restore-master": 8,
   "take-out": 4,
   "remove-lost-member": 8,
-  "enable-manifest": 12,
+  "enable-manifest": 10,
   "restore-node": 5,
-  "restart-master": 17,
+  "restart-master": 36,
   "restart-flannel": 1,
   "await-endpoints": 5,
   "delete-node": 2,
@@ -55,7 +55,10 @@ function parseDoneStep(line: string): { kind: string; seconds: number } | undefi
   try {
     const entry = JSON.parse(line) as RecordEntry;
     if (entry.kind !== "step" || entry.state !== "end") return undefined;
-    return { kind: entry.resource === "Controllers" ? "leases" : entry.does, seconds: entry.seconds };
+    return {
+      kind: entry.resource === "Controllers" && entry.does === "disable-manifest" ? "leases" : entry.does,
+      seconds: entry.seconds,
+    };
   } catch {
     return undefined;
   }

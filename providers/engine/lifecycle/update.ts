@@ -9,6 +9,7 @@ import type { Step, StepRecord } from "../model/step.ts";
 import type { Change, Observation, World } from "../model/world.ts";
 import { renderFailure } from "../pages/error-page.ts";
 import { pluralize } from "../pages/layout.ts";
+import { type OutlineRow, outlineRows } from "../pages/outline.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { type FreshPlan, applyPlanWithReadBack } from "./apply-read-back.ts";
 import { describeClusterAfterFailure, isSkipped, newStepProgress, type PlannedSteps } from "./apply-steps.ts";
@@ -23,6 +24,7 @@ import {
   postponedHosts,
   refusalOfUnshownEdit,
 } from "./outcome.ts";
+import { displayRowOf, sendProgress } from "./progress-events.ts";
 import type { ResourceCall, StoredWork } from "./resource-call.ts";
 import { ledgerWithoutDecision, mustBeRetried, storedLedger } from "./resource-ledger.ts";
 
@@ -56,7 +58,7 @@ export class ResourceUpdate {
 
   /** Work that is already done is not repeated. @returns the outputs to store */
   async run({ observe = (ledger) => this.#call.observe(ledger), afterSteps }: UpdateHooks = {}): Promise<Outputs> {
-    const { kind, session } = this.#call;
+    const { kind, session, label } = this.#call;
     const sentBefore = new Map(session.connections.sentTo);
     try {
       await this.#applySteps(await observe(this.#ledger));
@@ -65,12 +67,14 @@ export class ResourceUpdate {
       this.#showVerified(sentBefore);
       const postponed = this.#postpone(result.world, undone);
       session.record.ended(kind.type);
+      sendProgress({ is: "end", resource: label, hasFailed: false });
       await afterSteps?.(this.#ledger, this.#progress.records);
       const endTime = new Date(session.driver.clock.now()).toISOString();
       for (const retirement of Object.values(this.#record)) retirement.at ||= endTime;
       return this.#outputs({ ...(await this.#call.liveOutputs(result)), ...postponed }, this.#returned);
     } catch (error) {
       session.record.ended(kind.type, error);
+      sendProgress({ is: "end", resource: label, hasFailed: true });
       throw await this.#errorForPulumi(error);
     } finally {
       await session.connections.flushJournals();
@@ -86,16 +90,21 @@ export class ResourceUpdate {
     this.#steps = this.#call.plan({ world, change });
     if (this.#steps.length > 0) refuseSkippedResources(session, label);
     session.pages.startTimer();
-    const context = { session, change, sharedFacts: session.sharedFacts, log: this.#showDetail };
+    const showWait = (text: string): void => sendProgress({ is: "status", resource: label, text });
+    const context = { session, change, sharedFacts: session.sharedFacts, log: this.#showDetail, showWait };
     const replan = kind.always === true ? undefined : this.#replan;
     for (;;) {
-      const stillDue = await applyPlanWithReadBack(context, this.#remainingPlan(), this.#progress, replan);
+      const parts = [
+        { type: kind.type, label, steps: this.#steps, ...(kind.summarize && { summarize: kind.summarize }) },
+      ];
+      const rows = outlineRows({ world, change, parts, secondsOf: () => 0 });
+      const stillDue = await applyPlanWithReadBack(context, this.#remainingPlan(rows), this.#progress, replan);
       if (stillDue === undefined) return;
       this.#steps = [...this.#progress.doneSteps, ...stillDue];
     }
   }
 
-  #remainingPlan(): PlannedSteps {
+  #remainingPlan(rows: readonly OutlineRow[]): PlannedSteps {
     const { kind, session, label, work } = this.#call;
     return {
       resource: kind.type,
@@ -105,6 +114,8 @@ export class ResourceUpdate {
         if (step !== undefined) session.pages.stepStarted(step);
         this.#position = position;
         this.#call.showProgress(text);
+        const row = rows.find(({ steps }) => step === undefined || steps.includes(step));
+        if (row) sendProgress({ is: "step", resource: label, row: displayRowOf(row), text });
       },
       note: (step, took) => {
         const entry = { step: `${kind.type}: ${step.title}`, host: step.host, took, result: "done" };
@@ -121,11 +132,12 @@ export class ResourceUpdate {
     return { ...current, due: this.#call.plan(current) };
   };
 
-  /** Shows progress within a step, on a terminal or with `--diff`. */
+  /** Shows progress within a step. Pulumi gets it only on a terminal or with `--diff`. */
   readonly #showDetail = (text: string): void => {
     const { log } = this.#call.session.pages;
     if (log.isVerbose) this.#call.showProgress(text);
     else if (log.command.isTty) this.#call.showProgress(`${this.#position} ${text.trim()}`.trim());
+    else sendProgress({ is: "status", resource: this.#call.label, text });
   };
 
   /** Plans again. @returns the steps that are still needed @throws ExplainedError unless they can be postponed */

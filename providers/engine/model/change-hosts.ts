@@ -116,6 +116,10 @@ export const leavingNodes = selector(({ operations }) => operations?.nodeRemoval
 export const returningHosts = selector(({ operations }) => operations?.return);
 export const rejoiningMasters = nameSelector(({ operations }) => operations?.rejoin);
 export const adoptedMasters = nameSelector(({ operations }) => operations?.adoption);
+/** These masters work again, but their restore stopped before it added them to all lists. An adoption's steps do that. */
+export const halfRestoredMasters = nameSelector(
+  ({ operations }) => operations?.adoption?.after === "return" || undefined,
+);
 export const membersDown = nameSelector(({ isMemberDown }) => isMemberDown);
 export const deletedSharedBalancers = nameSelector(({ lost }) => lost?.balancer);
 export const retiredMasters = selector(({ lost }) => lost?.master);

@@ -7,6 +7,7 @@ import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import {
   type KnownHosts,
+  halfRestoredMasters,
   rejoiningMasters,
   returningHosts,
   returningMasters,
@@ -44,9 +45,7 @@ export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): Mi
     );
     return [...new Set(names)].filter((name) => !listedNames.includes(name)).map((name) => ({ name, group }));
   };
-  const halfReturnedMasters = Object.keys(stayingAs(change, "etcd")).filter(
-    (name) => change.hosts[name]?.operations?.adoption?.after === "return",
-  );
+  const halfReturnedMasters = halfRestoredMasters(change).filter((name) => name in stayingAs(change, "etcd"));
   const members = [
     ...rejoiningMasters(change),
     ...halfReturnedMasters,

@@ -35,12 +35,12 @@ export function truncateLines(lines: readonly string[], limit: number, width: nu
   return [...lines.slice(0, limit - 1), [...lastLineWords, "…"].join(" ")];
 }
 
-/** Formats a label with items to its right, each cut to `limit` lines. An overlong line is indented less, to fit. */
-export function labelledItems(label: string, items: readonly string[], limit = Infinity): string[] {
+/** Formats a label with items to its right. An overlong line is indented less, to fit. */
+export function labelledItems(label: string, items: readonly string[]): string[] {
   const [margin, extraIndent] = [18, 2];
   const width = pageColumns - margin - extraIndent;
   const lines = items.flatMap((item) =>
-    truncateLines(wrapText(item, width), limit, width).map((line, at) => {
+    wrapText(item, width).map((line, at) => {
       const indent = at === 0 ? margin : margin + extraIndent;
       return " ".repeat(Math.max(6, Math.min(indent, pageColumns - line.length))) + line;
     }),

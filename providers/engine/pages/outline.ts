@@ -5,6 +5,7 @@ import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import {
   adoptedMasters,
+  halfRestoredMasters,
   hasOperation,
   leavesAs,
   leavingHosts,
@@ -31,6 +32,7 @@ import { pluralize, shortNames } from "./layout.ts";
 export interface PlannedResource {
   /** The resource's type. Resources of the same type share a row in the plan summary. */
   readonly type: string;
+  readonly label?: string;
   /** The resource type that runs in parallel with this one. */
   readonly beside?: string | undefined;
   readonly steps: readonly Step[];
@@ -58,6 +60,10 @@ export interface Plan extends Observation {
 
 /** One row of the plan summary, with the work of all resources of one type. */
 export interface OutlineRow {
+  /** Identifies the row between a preview and its update. */
+  readonly key: string;
+  /** The labels of the resources that have work in this row. */
+  readonly resources: readonly string[];
   readonly brief: RowSummary;
   readonly steps: readonly Step[];
   readonly open: readonly string[];
@@ -80,6 +86,9 @@ export interface Outline {
   readonly accepted: readonly string[];
 }
 
+/** The time that each row takes besides its steps: collecting facts before and after them, and Pulumi's own work. */
+export const checkSeconds = 2;
+
 export function outlineOf(plan: Plan): Outline {
   const { world, change, before } = plan;
   const parts = outlineRows(plan);
@@ -90,7 +99,7 @@ export function outlineOf(plan: Plan): Outline {
     warnings: parts.length === 0 ? [] : nodeWarnings(plan),
     standing: describeStatusAfter(world, change, leavingNames),
     parts,
-    seconds: sumOf(parts, ({ seconds }) => seconds) - overlapSeconds(plan),
+    seconds: sumOf(parts, ({ seconds }) => seconds + checkSeconds) - overlapSeconds(plan),
     restoreFrom: removalIndex < 0 ? undefined : removalIndex + 1,
     goingBack: describeUndo(plan, leavingNames),
     accepted:
@@ -137,7 +146,9 @@ export const newlyLeavingHosts = (change: Change, before: HostAddresses | undefi
 ];
 
 export const newlyAdoptedMasters = (change: Change, before: HostAddresses | undefined): string[] =>
-  stayingMasters(change).filter((name) => adoptedMasters(change).includes(name) || (before && !(name in before)));
+  stayingMasters(change)
+    .filter((name) => adoptedMasters(change).includes(name) || (before && !(name in before)))
+    .filter((name) => !halfRestoredMasters(change).includes(name));
 
 /** Describes what depends on the retired hosts. A message that applies to several hosts is listed once. */
 export const dependentsInChange = (change: Change): string[] => [
@@ -179,8 +190,10 @@ function headline({ change, before }: Plan, leavingNames: readonly string[]): st
   const retiringNames = leavingNames.filter((name) => retiringHosts(change).includes(name));
   const roleSuffix = (name: string): string => (leavingMembers(change).includes(name) ? ", an etcd host" : "");
   const etcdOnlyNames = leavingNames.filter((name) => !retiringNames.includes(name));
+  const halfRestoredNames = halfRestoredMasters(change);
   const adoptedNames = newlyAdoptedMasters(change, before);
   const sentences = [
+    ...(halfRestoredNames.length === 0 ? [] : [`Finish restoring ${halfRestoredNames.join(", ")}`]),
     ...(adoptedNames.length === 0 ? [] : [`Adopt ${adoptedNames.join(", ")}`]),
     ...(retiringNames.length === 0
       ? []
@@ -223,7 +236,12 @@ function nodesHeadline(change: Change): string[] {
   return [`Retire ${names.length} nodes: ${truncatedList(items, limit)}`];
 }
 
-function outlineRows({ world, change, parts, secondsOf }: Plan): OutlineRow[] {
+export function outlineRows({
+  world,
+  change,
+  parts,
+  secondsOf,
+}: Pick<Plan, "world" | "change" | "parts" | "secondsOf">): OutlineRow[] {
   const isDue = ({ steps, open = [] }: PlannedResource): boolean => steps.length + open.length > 0;
   const types = [...new Set(parts.filter(isDue).map(({ type }) => type))];
   const lines = types.flatMap((type) => groupIntoRows(parts.filter((part) => part.type === type)));
@@ -235,15 +253,18 @@ function outlineRows({ world, change, parts, secondsOf }: Plan): OutlineRow[] {
       on: firstTitle,
     };
     const seconds = secondsForType(group, { change, secondsOf });
-    return { brief, steps, open, seconds };
+    const key = `${group[0]?.type ?? ""} ${steps[0]?.line ?? ""}`;
+    return { key, resources: group.filter(isDue).flatMap(({ label }) => label ?? []), brief, steps, open, seconds };
   });
 }
 
-/** Groups the resources of one type into rows of the plan summary: one row, unless their steps set `line`. */
+/** Groups the resources of one type into rows of the plan summary: one row, unless a step sets `line` to begin another. */
 function groupIntoRows(parts: readonly PlannedResource[]): (readonly PlannedResource[])[] {
   const [part] = parts;
-  if (part?.steps[0]?.line === undefined) return [parts];
-  return [...groupBy(part.steps, ({ line }) => line).values()].map((steps) => [{ ...part, steps, open: [] }]);
+  if (!part?.steps.some(({ line }) => line !== undefined)) return [parts];
+  let current: string | undefined;
+  const rows = groupBy(part.steps, ({ line }) => (current = line ?? current));
+  return [...rows.values()].map((steps) => [{ ...part, steps, open: [] }]);
 }
 
 /** Estimates the duration for all resources of one type. Several load balancers are worked on in parallel batches. */

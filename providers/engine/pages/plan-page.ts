@@ -1,44 +1,29 @@
 /** Renders the whole plan on one screen. A preview shows it last, just above Pulumi's confirmation prompt. */
 import { formatDuration } from "../../formats/text/duration.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
-import { labelledItems, pageColumns, truncateItems, truncateLines, wrapSegments, wrapText } from "./layout.ts";
+import { labelledItems, pageColumns, truncateLines, wrapSegments, wrapText } from "./layout.ts";
 import { type Plan, dependentsInChange, goneMasterWarnings, outlineOf } from "./outline.ts";
-import { degradedLines } from "./summary-page.ts";
+import { degradedLines, dependentLines } from "./summary-page.ts";
 
 const numberWidth = 4;
 const actionWidth = 14;
 const timeWidth = 8;
+/** 40 lines, without the footer and the empty lines. */
+const maxBodyLines = 37;
 
 const wrapWithIndent = (text: string): string[] =>
   wrapText(text, pageColumns - 1).map((line, index) => (index === 0 ? line : `  ${line}`));
 
-/** Even on a full page, this many notes are shown. */
-const minNotes = 4;
-
-function shortenNotes(notes: readonly string[], spareLines: number): string[] {
-  const firstNotes = truncateItems(
-    notes,
-    Math.max(minNotes, spareLines - 1),
-    `see \`${cliCommand("plan", "--json")}\``,
-  );
-  return (
-    [Infinity, 4, 3, 2]
-      .map((limit) => labelledItems("notes", notes, limit))
-      .find(({ length }) => length <= spareLines) ?? labelledItems("notes", firstNotes, 1)
-  );
-}
-
-/** Renders the plan summary in 80 columns. Notes are shortened to fit 40 lines; risks and manual steps never are. */
+/**
+ * Renders the plan summary in 80 columns. The rows of steps are shortened to fit 40 lines. Nothing below them is, because
+ * any note may be about a danger.
+ */
 export function renderPlan(plan: Plan, footer?: string): string {
   const { title, warnings, standing, parts, seconds, goingBack, accepted } = outlineOf(plan);
   const { notes, left, degraded = [] } = plan;
+  const tasks = [...labelledItems("manual steps", left), ...labelledItems("notes", notes)];
   if (parts.length === 0)
-    return [
-      ...wrapWithIndent(`${title}: ${standing}.`),
-      ...degradedLines(degraded),
-      ...labelledItems("manual steps", left),
-      ...labelledItems("notes", notes.slice(0, 4), 4),
-    ].join("\n");
+    return [...wrapWithIndent(`${title}: ${standing}.`), ...degradedLines(degraded), ...tasks].join("\n");
   const renderRows = (maxLines: number): string[] =>
     parts.flatMap(({ brief, seconds }, index) => {
       const width = pageColumns - numberWidth - actionWidth - timeWidth;
@@ -49,19 +34,13 @@ export function renderPlan(plan: Plan, footer?: string): string {
           : `${" ".repeat(numberWidth + actionWidth)}${text}`,
       );
     });
-  const requiredItems = [
+  const itemLines = [
     ...labelledItems("warning", goneMasterWarnings(plan)),
     ...degradedLines(degraded),
-    ...labelledItems(
-      "dependents",
-      truncateItems(dependentsInChange(plan.change), 2, `see \`${cliCommand("plan", "--json")}\``),
-      3,
-    ),
-    ...labelledItems("capacity", plan.room ?? [], 4),
-  ];
-  const tasks = [
+    ...dependentLines(dependentsInChange(plan.change), cliCommand("plan", "--json")),
+    ...labelledItems("capacity", plan.room ?? []),
     ...labelledItems("risks", accepted.length === 0 ? [] : [`acknowledged: ${accepted.join(", ")}`]),
-    ...labelledItems("manual steps", left),
+    ...tasks,
   ];
   const header = [
     ...wrapWithIndent(title),
@@ -72,10 +51,8 @@ export function renderPlan(plan: Plan, footer?: string): string {
       .map((line) => `    ${line}`),
     "",
   ];
-  const spareLinesAfter = (lines: readonly string[]): number =>
-    35 - header.length - lines.length - requiredItems.length;
-  const table = spareLinesAfter(renderRows(2)) < -1 ? renderRows(1) : renderRows(2);
-  const itemLines = [...requiredItems, ...tasks, ...shortenNotes(notes, spareLinesAfter([...table, ...tasks]))];
+  const fits = header.length + renderRows(2).length + itemLines.length <= maxBodyLines;
+  const table = renderRows(fits ? 2 : 1);
   return [
     ...header,
     ...table,

@@ -49,6 +49,7 @@ export function renderRunSummary(summary: RunSummaryInput): string {
   ];
   const fallback = adopted.length > 0 ? `${pluralize(adopted.length, "master")} adopted` : "Drift repaired";
   const headline = achievements.join("; ") || fallback;
+  const reportHint = cliCommand("report");
   const followUp = summarizeFollowUp(reports);
   const postponedLines = Object.entries(postponed).map(([host, reason]) => `${host}: ${reason}`);
   return [
@@ -58,20 +59,22 @@ export function renderRunSummary(summary: RunSummaryInput): string {
     ...labelledItems("problems", troubles),
     ...labelledItems("notes", summary.notes ?? []),
     ...labelledItems("warning", warnings),
-    ...labelledItems("dependents", truncateItems(summary.dependents ?? [], maxListItems, `see \`${reportHint}\``)),
+    ...dependentLines(summary.dependents ?? [], reportHint),
     ...labelledItems("backups", backupDir === undefined ? [] : [backupDir]),
     ...labelledItems("postponed", truncateItems(postponedLines, maxListItems, "the next run retries all of them")),
-    ...labelledItems("follow-up", followUp === "" ? [] : [followUp, `for details, run \`${reportHint}\``], 4),
+    ...labelledItems("follow-up", followUp === "" ? [] : [followUp, `for details, run \`${reportHint}\``]),
   ].join("\n");
 }
 
 export const degradedLines = (faults: readonly string[]): string[] =>
   labelledItems("degraded", truncateItems(faults, maxListItems, `see \`${cliCommand("doctor")}\``));
 
+/** A hundred nodes may leave at once. A dependent that would be lost is also among the risks, which are never cut. */
+export const dependentLines = (dependents: readonly string[], commandForAll: string): string[] =>
+  labelledItems("dependents", truncateItems(dependents, 10, `see \`${commandForAll}\``));
+
 const describeHosts = (names: readonly string[], state: string): string[] =>
   names.length === 0 ? [] : [`${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${state}`];
-
-const reportHint = cliCommand("report");
 
 export interface ClusterVerification {
   readonly troubles: readonly string[];

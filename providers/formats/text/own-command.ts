@@ -9,11 +9,20 @@ export const codeFolder = import.meta.filename.split("/").slice(0, -4).join("/")
 /** The root of the checkout or of the installed package. The package keeps its compiled files in a subfolder. */
 export const programRoot = isCheckout ? codeFolder : codeFolder.slice(0, codeFolder.lastIndexOf("/"));
 
+let projectOption: readonly string[] = [];
+
+/** Makes every suggested command select this project, and not the checkout's own. Called at startup. */
+export function suggestProject(quotedFolder: string): void {
+  projectOption = ["--cwd", quotedFolder];
+}
+
 /** `cliCommand("lock", "show")` gives `npm run lock -- show` or `npx openshift-masters lock show`. */
-export const cliCommand = (verb: string, ...words: readonly string[]): string =>
-  isCheckout
+export function cliCommand(verb: string, ...args: readonly string[]): string {
+  const words = [...args, ...projectOption];
+  return isCheckout
     ? ["npm", "run", verb, ...(words.length === 0 ? [] : ["--", ...words])].join(" ")
     : ["npx", "openshift-masters", ...(verb === "pulumi" ? [] : [verb]), ...words].join(" ");
+}
 
 /** Our command line sets this variable, which pulumi and the providers inherit. */
 export const ownCliVariable = "OPENSHIFT_MASTERS_CLI";

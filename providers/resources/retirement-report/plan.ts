@@ -57,7 +57,7 @@ export const planReport = (world: World, change: Change, plans: ResourcePlans): 
         findings: allFindings.filter(({ leaving }) => leaving === host),
         notSwept: unsearchedPlaces(world),
         gone: unreachableReason,
-        ...(needsShred ? { destroyed: true } : index === 0 && { beside: true }),
+        ...(needsShred ? { destroyed: true, line: "report" } : index === 0 && { beside: true }),
         ...(retiredRole !== "master" && { as: retiredRole }),
         title:
           retiredRole === "staying master"
@@ -72,6 +72,7 @@ function destroyStep(host: string, change: Change): Step {
   const { directory, archive } = change.settings.backup;
   return {
     do: "destroy-credentials",
+    line: "credentials",
     host,
     title: `destroy the credential files on this host, but only those that have a verified backup in ${archive}/${host}/ on the local machine`,
     commands: plannedShredCommands(

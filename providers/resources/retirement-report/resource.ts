@@ -11,7 +11,7 @@ import { retiringHosts } from "../../engine/model/change-hosts.ts";
 import { writeNeeds } from "../../engine/model/need.ts";
 import { everyRole, leavingNodeNames } from "../../engine/model/nodes.ts";
 import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
-import { formatHosts } from "../../engine/pages/outline.ts";
+import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { destroyCredentials } from "./apply-destroy-credentials.ts";
 import { reportRetirement, verifyCluster } from "./apply.ts";
@@ -30,6 +30,8 @@ export const retirementReport = {
     ...planRecordFinished(change),
   ],
   summarize: (steps, _world, change) => {
+    if (steps[0]?.do === "destroy-credentials")
+      return { what: "credentials", on: `destroy the credentials on ${formatStepHosts(steps, change)}` };
     const retiredHosts = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));
     if (retiredHosts.length === 0) return { what: "verify", on: "check that Nodes and controllers are healthy" };
     if ([...retiringHosts(change), ...leavingNodeNames(change)].length === 0)
@@ -38,17 +40,10 @@ export const retirementReport = {
         on: `check cluster health; list what still refers to the etcd member of ${formatHosts(retiredHosts, change)}`,
       };
     const hostList = retiredHosts.length > 2 ? "the retired hosts" : formatHosts(retiredHosts, change);
-    const shreddedHosts = steps.flatMap(({ do: what, host }) => (what === "destroy-credentials" ? [host] : []));
-    const shreddedList = shreddedHosts.length === retiredHosts.length ? hostList : formatHosts(shreddedHosts, change);
-    const isSingle = retiredHosts.length === 1;
-    // Destroying is mentioned first, because a long row is cut off.
-    return {
-      what: "verify",
-      on:
-        shreddedHosts.length === 0
-          ? `check cluster health; list what still refers to ${hostList}, and ${isSingle ? "its" : "their"} credentials`
-          : `destroy the credentials on ${shreddedList}; check cluster health; list references to ${isSingle ? hostList : "the hosts"}`,
-    };
+    const listing = `list what still refers to ${hostList}, and ${retiredHosts.length === 1 ? "its" : "their"} credentials`;
+    return steps[0]?.do === "report"
+      ? { what: "report", on: listing }
+      : { what: "verify", on: `check cluster health; ${listing}` };
   },
   always: true,
   endsRun: true,

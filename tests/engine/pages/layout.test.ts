@@ -15,20 +15,15 @@ const item = fc.array(fc.oneof({ weight: 4, arbitrary: anyWord }, { weight: 1, a
 describe("a list on a page", () => {
   it("keeps each name, path and command in one piece, on lines that fit the screen", () => {
     fc.assert(
-      fc.property(fc.array(item, { minLength: 1, maxLength: 4 }), fc.constantFrom(Infinity, 1, 2, 4), (items, most) => {
+      fc.property(fc.array(item, { minLength: 1, maxLength: 4 }), (items) => {
         const lines = labelledItems(
           label,
           items.map((pieces) => pieces.join(" ")),
-          most,
         );
         const all = new Set(items.flat());
         const texts = lines.join("\n").replace(label, "").split("\n");
         const shown = texts.flatMap((line) => line.match(/`[^`]*`|\S+/g) ?? []);
-        assert.deepEqual(
-          shown.filter((piece) => piece !== "…" && !all.has(piece)),
-          [],
-        );
-        if (most === Infinity) assert.deepEqual(shown, items.flat());
+        assert.deepEqual(shown, items.flat());
         for (const line of lines) assert.ok(line.length <= pageColumns || all.has(line.trim()), line);
       }),
       { numRuns: 300, seed: 20261224 },

@@ -3,7 +3,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planDocument } from "../../../providers/engine/pages/document.ts";
 import { renderRefusals } from "../../../providers/engine/pages/error-page.ts";
-import { type PlannedResource, goneMasterWarnings, outlineOf } from "../../../providers/engine/pages/outline.ts";
+import {
+  type PlannedResource,
+  checkSeconds,
+  goneMasterWarnings,
+  outlineOf,
+} from "../../../providers/engine/pages/outline.ts";
 import { renderPlan } from "../../../providers/engine/pages/plan-page.ts";
 import { renderRunSummary } from "../../../providers/engine/pages/summary-page.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
@@ -81,7 +86,7 @@ describe("the plan", () => {
       `Adopt 4 masters: only backups are taken
 
     4 of 4 masters ready, 4 of 4 etcd members healthy, 5 of 5 nodes ready
-    takes about 5 s
+    takes about 9 s
 
   1 back up       4 masters, saved on each host and in ./backups        5 s
   2 back up etcd  snapshot on master-3, /etc/etcd of every member       5 s
@@ -136,7 +141,8 @@ describe("the plan", () => {
       steps: [{ do: "restart-flannel", host, title: String(seconds) }],
     });
     const secondsFor = (...parts: PlannedResource[]): number =>
-      outlineOf(planOf(world, change, mastersOf(4), { parts, secondsOf: ({ title }) => Number(title) })).seconds;
+      outlineOf(planOf(world, change, mastersOf(4), { parts, secondsOf: ({ title }) => Number(title) })).seconds -
+      checkSeconds * new Set(parts.map(({ type }) => type)).size;
     const pools = Object.keys(change.settings.loadBalancers).map((name, n) =>
       part("LoadBalancerPool", 4 + n, "Controllers", name),
     );
@@ -153,20 +159,14 @@ describe("the plan", () => {
       renderPlan(planOf(healthyWorld(4), changeWithout(4, []), mastersOf(4), { left: ["restart them"] })),
       `${nothingToDo}\n    manual steps  restart them`,
     ));
-  it("fits on one screen, however many notes there are", () => {
-    const { world, change } = removalPlanOf(6, [3, 4, 5], ["below-three-masters", "even-members"]);
-    const many = Array.from({ length: 50 }, (_, n) => `${n} ${"a long sentence about a host ".repeat(10)}`);
-    const page = renderPlan(planOf(world, change, mastersOf(6), { notes: many }), "more");
-    fits(page);
-    assert.match(page, /^Retire master-3\.example\.com .*\n/);
-    assert.match(page, / {18}and \d+ more: see `.* --json`\n/);
-  });
   for (const leaving of [[3], []])
-    it(`prints every manual step whole, with ${leaving.length} masters leaving`, () => {
+    it(`prints every manual step and note whole, with ${leaving.length} masters leaving`, () => {
       const { world, change } = removalPlanOf(4, leaving);
       const left = Array.from({ length: 9 }, (_, n) => `${"A sentence about a host. ".repeat(10)}Run \`step ${n}\`.`);
-      const page = renderPlan(planOf(world, change, mastersOf(4), { left }));
-      assert.ok(page.replace(/\s+/g, " ").includes(left.join(" ")), page);
+      for (const items of [{ left }, { notes: left }]) {
+        const page = renderPlan(planOf(world, change, mastersOf(4), items));
+        assert.ok(page.replace(/\s+/g, " ").includes(left.join(" ")), page);
+      }
     });
 });
 

@@ -29,7 +29,6 @@ import { machineOf, systemUuidPath } from "../../../providers/formats/machines.t
 import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
-import { retirementReport } from "../../../providers/resources/retirement-report/resource.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import {
   master,
@@ -451,15 +450,6 @@ describe("the plan", () => {
     const backups = (of: Change) => planBackups(before.world, of).map((step) => step.withCredentials === true);
     assert.deepEqual(backups(change), [true, false, false, false]);
     assert.deepEqual(backups(keeps), [false, false, false, false]);
-  });
-  it("the plan's summary line mentions the destruction", () => {
-    const line = (of: Change) =>
-      retirementReport.summarize(planReport(before.world, of, resourceChain), before.world, of).on;
-    assert.equal(line(keeps), "check cluster health; list what still refers to master-3, and its credentials");
-    assert.equal(
-      line(change),
-      "destroy the credentials on master-3; check cluster health; list references to master-3",
-    );
   });
   it("the setting is not an input of any resource, so changing it alone causes no update", () => {
     const inputs = (settings: Change["settings"]) =>

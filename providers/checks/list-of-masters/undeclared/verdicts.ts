@@ -252,7 +252,6 @@ const unreachableHostNote = (host: UndeclaredHost, risk: string, reason: string)
 
 function staleReferenceNote(host: UndeclaredHost): string {
   const finding = `${describeHost(host)} is not in the stack configuration, and is not an active master or etcd member. It is still listed in ${describePlaces(host)}.`;
-  // The second run is mentioned first, because the plan cuts off a long note.
   return isFormerMember(host) && !isListedAsMaster(host)
     ? `This first run only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards to remove old references. ${finding}`
     : `${finding} Remove these references manually if the host is gone.`;

@@ -29,15 +29,17 @@ function sharedQueries({ facts }: Session) {
 export function cachedFactProbes(session: Session, masters: readonly string[]): Partial<Probes> {
   const { queryOnce, fromCluster } = sharedQueries(session);
   const { probes } = session.driver;
+  /** Adds the hosts whose retirement is pending, which are no longer declared. */
+  const withMasters = (nodes: readonly string[]): string[] => [...new Set([...masters, ...nodes])];
   return {
     cluster: async (host, nodes, known) => {
       // The Node names are part of the cache key, so that the query is repeated if a master's Node name is corrected.
-      const key = `cluster ${JSON.stringify(nodeNamesByHost(masters, known))}`;
-      const facts = await fromCluster(key, host.name, () => probes.cluster(host, masters, known));
+      const key = `cluster ${JSON.stringify(nodeNamesByHost(withMasters(nodes), known))}`;
+      const facts = await fromCluster(key, host.name, () => probes.cluster(host, withMasters(nodes), known));
       return isReachable(facts) ? { ...facts, pods: filterKeys(facts.pods, (name) => nodes.includes(name)) } : facts;
     },
-    budgets: (host, _nodes, known) =>
-      fromCluster("budgets", host.name, () => probes.budgets(host, masters, known, true)),
+    budgets: (host, nodes, known) =>
+      fromCluster("budgets", host.name, () => probes.budgets(host, withMasters(nodes), known, true)),
     capacity: (host) => fromCluster("capacity", host.name, () => probes.capacity(host)),
     storage: (host, capacity) => fromCluster("storage", host.name, () => probes.storage(host, capacity)),
     egress: (host) => fromCluster("egress", host.name, () => probes.egress(host)),

@@ -1,9 +1,9 @@
-/** The read-only `doctor` command checks that the masters are healthy and consistent, and could be retired now. */
+/** The read-only `doctor` command finds what is wrong with the cluster, and whether each master could be retired now. */
 import { parseArgs } from "node:util";
-import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
-import { backupProblemsOf, checkBackupSets, defaultMaxAgeHours } from "../providers/backup/collect-status.ts";
-import { lastDrillsIn } from "../providers/backup/drill/collect-last-drills.ts";
-import { lastCompleteBackups } from "../providers/backup/store/stored-sets.ts";
+import { examineHosts } from "../providers/actions/fitness/collect.ts";
+import { lastDrillsSchema } from "../providers/backup/drill/collect-last-drills.ts";
+import { causeOfRefusal } from "../providers/checks/causes/cause.ts";
+import { type DiagnosedCause, findCauses } from "../providers/checks/causes/in-cluster.ts";
 import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";
 import { collectProfiles } from "../providers/checks/master-comparison/collect.ts";
 import {
@@ -11,15 +11,18 @@ import {
   refuseAfterRecovery,
   refuseLostControlPlane,
 } from "../providers/checks/recovery/later-runs.ts";
+import { type Ledger, emptyLedger } from "../providers/engine/ledger/ledger.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { lastRecovery } from "../providers/engine/model/recovered-cluster.ts";
 import { filterKeys } from "../providers/formats/collections.ts";
-import { cachedFactProbes, cachedSearchProbes } from "./doctor-probes.ts";
 import { loadStepEstimator } from "../providers/engine/lifecycle/step-durations.ts";
+import { allWithRole, leavingHostNames } from "../providers/engine/model/change-hosts.ts";
 import { withObservedNames } from "../providers/engine/model/host-names.ts";
 import { leavingPatterns } from "../providers/engine/model/search-patterns.ts";
 import { describeCurrentStatus } from "../providers/engine/pages/cluster-status.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
+import { escapeAsOneLine } from "../providers/formats/text/quote.ts";
 import { Refusal, refusalTexts } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
@@ -28,7 +31,7 @@ import {
   type DocumentFormat,
   chosenFormat,
   renderDocument,
-  failWithManualLink,
+  flagOption,
   formatOptions,
   pathOption,
   printOrWrite,
@@ -37,92 +40,147 @@ import {
   stackOptionsOf,
   withUsage,
 } from "./command-line.ts";
+import { findPendingRemovals } from "./doctor-pending.ts";
+import { cachedFactProbes, cachedSearchProbes } from "./doctor-probes.ts";
 import { diagnosisHtml, diagnosisText } from "./documents/diagnosis-page.ts";
-import { type Diagnosis, checkRetirement, hostStates, noChangeOf, retirementOf } from "./documents/diagnosis.ts";
+import {
+  type Diagnosis,
+  checkRetirement,
+  hostStates,
+  noChangeOf,
+  problemOf,
+  retirementOf,
+} from "./documents/diagnosis.ts";
 import { driftAndCertificates } from "./documents/findings.ts";
+import { topicsNeedingAttention, verdictOf } from "./documents/verdict.ts";
+import { projectDriver } from "./project.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
+import { readStoredRetirements } from "./stack-state.ts";
 
 interface DoctorOptions extends StackOptions {
   readonly form: DocumentFormat;
   readonly output: string | undefined;
+  readonly strict: boolean;
 }
 
 export const doctorOptions = (args: readonly string[]): DoctorOptions =>
   withUsage("doctor", () => {
-    const { values } = parseArgs({ args: [...args], options: { ...formatOptions, ...stackOptions } });
-    return { form: chosenFormat(values), output: pathOption(values.output), ...stackOptionsOf(values) };
+    const { values } = parseArgs({
+      args: [...args],
+      options: { ...formatOptions, ...stackOptions, strict: flagOption },
+    });
+    const { output, strict } = values;
+    return { form: chosenFormat(values), output: pathOption(output), strict, ...stackOptionsOf(values) };
   });
 
 export async function doctorCommand(args: readonly string[]): Promise<number> {
   const options = doctorOptions(args);
   requireWritable(options.output);
-  const session = new Session(retirementChain, await openStack(options), sshDriver);
-  const diagnosis = await diagnose(session, options.quiet).finally(() => session.close());
+  const settings = await openStack(options);
+  const stack = process.env["PULUMI_STACK"] ?? "";
+  const session = new Session(retirementChain, settings, await projectDriver());
+  const check = () => diagnose(session, async () => (await readStoredRetirements(stack)).ledger);
+  const found = await (options.quiet ? check() : withProgress("checking the cluster", check)).finally(() =>
+    session.close(),
+  );
+  const diagnosis = { ...found, ...(stack !== "" && { stack }) };
   printOrWrite(renderDocument(options.form, diagnosis, { text: diagnosisText, html: diagnosisHtml }), options.output);
-  if (diagnosis.urgent === undefined && diagnosis.masters.every(({ answer }) => answer !== "no")) return 0;
-  return failWithManualLink(options.form, "change-refused");
+  return doctorExitStatus(diagnosis, options.strict);
 }
 
-export async function diagnose(session: Session, isQuiet: boolean): Promise<Diagnosis> {
+export function doctorExitStatus({ urgent, masters, attention = [] }: Diagnosis, isStrict: boolean): number {
+  const isBlocked = urgent !== undefined || masters.some(({ answer }) => answer === "no");
+  return isBlocked || (isStrict && attention.length > 0) ? 1 : 0;
+}
+
+/** @param readLedger reads the ledger from the Pulumi state */
+export async function diagnose(session: Session, readLedger: () => Promise<Ledger>): Promise<Diagnosis> {
   const { settings } = session;
-  const names = Object.keys(settings.masters);
-  if (names.length === 0)
+  if (Object.keys(settings.masters).length === 0)
     throw new Refusal("settings", {
       summary: "The stack configuration has no masters to check.",
       fix: "Add an entry for each master to `openshift-masters:masters`.",
     });
   const secondsOf = await loadStepEstimator(session.archive);
-  const collect = async () => {
-    session.replaceProbes(cachedFactProbes(session, names));
-    const initial = await session.collectFacts(noChangeOf(settings));
-    const searched = names.flatMap((name) =>
-      leavingPatterns(initial.world, withObservedNames(initial.world, retirementOf(name, settings))),
-    );
-    session.replaceProbes(cachedSearchProbes(session, searched));
-    // A host that a recovery cut off is a danger even after it has been retired.
-    const cutOff = filterKeys(
-      addressesOf(lastRecovery(initial.world)?.lost ?? {}),
-      (name) => !(name in initial.world.hosts),
-    );
-    const [cutOffHosts, retirements, profiles, certificates] = await Promise.all([
-      session.hosts(cutOff),
-      Promise.all(
-        names.map(async (name) => ({
-          name,
-          ...(await session.collectFacts(retirementOf(name, settings), undefined, preflight.extraFacts)),
-        })),
-      ),
-      collectProfiles(session, initial.world, addressesOf(settings.masters)),
-      collectCertificateReport(session, initial.world),
-    ]);
-    const { world, change } = await session.collectFacts(noChangeOf(settings), undefined, ["sdn", "allNodes"]);
-    const all = { hosts: { ...cutOffHosts, ...world.hosts } };
-    const urgent = [
-      ...refusalTexts([...refuseAfterRecovery(all), ...refuseLostControlPlane(all, settings)]),
-      ...describeUncheckedHosts(all),
-    ];
-    return { retirements, profiles, world, change, certificates, urgent };
-  };
-  const { retirements, profiles, world, change, certificates, urgent } = await (isQuiet
-    ? collect()
-    : withProgress("checking the cluster", collect));
-  const masters = retirements.map((each) => checkRetirement(each.name, each.world, each.change, secondsOf));
+  const unreadState: string[] = [];
+  const { retirements, profiles, certificates, cutOffHosts, ...observed } = await collectForDoctor(session, () =>
+    readLedger().catch((error: unknown) => {
+      unreadState.push(`Could not check for a pending retirement. ${escapeAsOneLine(messageOf(error))}`);
+      return emptyLedger;
+    }),
+  );
+  const { world, change } = observed;
+  const all = { hosts: { ...cutOffHosts, ...world.hosts } };
+  const refusals = [...refuseAfterRecovery(all), ...refuseLostControlPlane(all, settings)];
+  const uncheckedHosts = describeUncheckedHosts(all);
+  const urgent = [...refusalTexts(refusals), ...uncheckedHosts];
+  const causes = withUrgentCauses(refusals, uncheckedHosts, () => findCauses(observed));
   const made = new Date(session.driver.clock.now());
-  const backups = await lastCompleteBackups(session.archive, names, made.getTime());
-  const backupCheck = await checkBackupSets(session, {
-    maxAgeSeconds: defaultMaxAgeHours * 3600,
-    now: made.getTime(),
-    quick: true,
-  });
-  return {
+  const { lastBackups, ...backups } = await session.driver.probes.backupStatus(
+    session,
+    Object.keys(allWithRole(change, "master")),
+  );
+  const findings = driftAndCertificates(profiles, certificates, made);
+  const diagnosis: Diagnosis = {
     format: 1,
     made: made.toISOString(),
     ...(urgent.length > 0 && { urgent }),
+    problems: causes.map(problemOf),
+    pending: leavingHostNames(change),
     standing: describeCurrentStatus(world, change),
-    hosts: hostStates(world, change, backups),
-    masters,
-    ...driftAndCertificates(profiles, certificates, made),
-    backupProblems: backupProblemsOf(backupCheck),
-    drills: await lastDrillsIn(session.archive),
+    hosts: hostStates(world, change, lastBackups),
+    masters: retirements.map((each) => checkRetirement(each.name, each, secondsOf, causes)),
+    ...findings,
+    unchecked: [...unreadState, ...findings.unchecked],
+    backupProblems: [...backups.problems],
+    ...(backups.drills && { drills: lastDrillsSchema.parse(backups.drills) }),
   };
+  return { ...diagnosis, summary: verdictOf(diagnosis).summary, attention: topicsNeedingAttention(diagnosis) };
+}
+
+async function collectForDoctor(session: Session, readLedger: () => Promise<Ledger>) {
+  const { settings } = session;
+  session.replaceProbes(cachedFactProbes(session, Object.keys(settings.masters)));
+  const pending = await findPendingRemovals(await session.collectFacts(noChangeOf(settings)), readLedger);
+  const current = noChangeOf(settings, pending);
+  const names = Object.keys(allWithRole(current, "master"));
+  const initial = await session.collectFacts(current);
+  const searched = names.flatMap((name) =>
+    leavingPatterns(initial.world, withObservedNames(initial.world, retirementOf(name, settings, pending))),
+  );
+  session.replaceProbes(cachedSearchProbes(session, [...new Map(searched.map((host) => [host.name, host])).values()]));
+  // A host that a recovery cut off is a danger even after it has been retired.
+  const cutOff = filterKeys(
+    addressesOf(lastRecovery(initial.world)?.lost ?? {}),
+    (name) => !(name in initial.world.hosts),
+  );
+  const [cutOffHosts, retirements, profiles, certificates, examination] = await Promise.all([
+    session.hosts(cutOff),
+    Promise.all(
+      names.map(async (name) => ({
+        name,
+        ...(await session.collectFacts(retirementOf(name, settings, pending), undefined, preflight.extraFacts)),
+      })),
+    ),
+    collectProfiles(session, initial.world, addressesOf(settings.masters)),
+    collectCertificateReport(session, initial.world),
+    examineHosts(session, initial),
+  ]);
+  const { world, change } = await session.collectFacts(current, undefined, ["sdn", "allNodes"]);
+  return { retirements, profiles, certificates, cutOffHosts, world: { ...world, ...examination }, change };
+}
+
+/** During and after a recovery, the hosts may describe different clusters, so no other cause can be trusted. */
+function withUrgentCauses(
+  refusals: readonly Refusal[],
+  uncheckedHosts: readonly string[],
+  otherCauses: () => DiagnosedCause[],
+): DiagnosedCause[] {
+  const unchecked = uncheckedHosts.map((summary) => ({ code: "gone-host-revived" as const, explanation: { summary } }));
+  const urgent = [...refusals, ...unchecked].map((refusal): DiagnosedCause => ({
+    ...causeOfRefusal(refusal, [], []),
+    isOutage: true,
+    effects: [],
+  }));
+  return refusals.length > 0 ? urgent : [...urgent, ...otherCauses()];
 }

@@ -1,7 +1,8 @@
 /** A Pulumi stack on a simulated cluster. A scenario edits its configuration, changes the cluster, and runs `up`. */
 import { diagnose } from "../commands/doctor.ts";
 import type { Diagnosis } from "../commands/documents/diagnosis.ts";
-import { checkRetiredHosts, retirementsInState } from "../commands/report.ts";
+import { checkRetiredHosts } from "../commands/report.ts";
+import { retirementsInState } from "../commands/stack-state.ts";
 import { surveyCluster } from "../providers/actions/recovery/collect.ts";
 import type { RecoverySurvey } from "../providers/actions/recovery/survey.ts";
 import type { StoredRetirements } from "../providers/checks/follow-up/collect.ts";
@@ -201,7 +202,8 @@ export class Stack {
   }
 
   doctor(probes?: UpOptions["probes"]): Promise<Diagnosis> {
-    return this.#runCommand((session) => diagnose(session, true), probes);
+    const readLedger = () => Promise.resolve(storedRetirementsOf(this.state).ledger);
+    return this.#runCommand((session) => diagnose(session, readLedger), probes);
   }
 
   report(hosts: readonly string[] = [], probes?: UpOptions["probes"]): Promise<FollowUpReport> {

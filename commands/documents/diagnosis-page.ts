@@ -1,37 +1,36 @@
 /** Renders the result of `doctor` as text for a terminal, and as a self-contained HTML page. */
 import type { DrillSummary } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
-import { formatFault } from "../../providers/engine/model/check-result.ts";
+import { type HealthComponent, capitalizeReason } from "../../providers/engine/model/check-result.ts";
+import { renderParagraphs } from "../../providers/engine/pages/error-page.ts";
 import {
   daysBetween,
   formatUtcMinute,
-  pageColumns,
   pluralize,
   shortNames,
   wrapBullets,
   wrapText,
 } from "../../providers/engine/pages/layout.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
-import { cliCommand } from "../../providers/formats/text/own-command.ts";
+import { joinSentences } from "../../providers/formats/text/explained-error.ts";
+import {
+  type ManualLocation,
+  cliCommand,
+  manualPathInProject,
+  pulumiCli,
+} from "../../providers/formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
 import { alignColumns } from "../../providers/remote/record/show.ts";
-import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
+import type { Diagnosis, HostState, Problem, RetirementAnswer } from "./diagnosis.ts";
 import { findingSections } from "./findings.ts";
-import { html, htmlList, htmlPage, htmlTable } from "./html.ts";
+import { html, htmlList, htmlPage, htmlTable, prose } from "./html.ts";
+import { describePendingRemovals, verdictOf } from "./verdict.ts";
 
 const columnTitles = ["", "can retire?", "API", "etcd", "pools", "cert expiry", "last backup"] as const;
 
-/** Explains the cells of the table whose column title is too short to do so. */
-const legendOf = ({ hosts, masters }: Diagnosis): string[] => [
-  ...(masters.some(({ seconds }) => seconds !== undefined)
-    ? ['The time under "can retire?" is how long the retirement would take.']
-    : []),
-  ...(hosts.some(({ pools }) => Object.keys(pools).length > 0)
-    ? ['"pools" shows on how many load balancers haproxy sees the master as up.']
-    : []),
-];
+const etcdLabels: Readonly<Record<string, string>> = { leads: "leader", none: "no member", "not healthy": "unhealthy" };
 
-const etcdLabels: Readonly<Record<string, string>> = { leads: "leader", none: "no member" };
+const isUnread = ({ etcd, certificateEnds }: HostState): boolean => etcd === "unknown" && certificateEnds === undefined;
 
 function rowsOf({ hosts, masters, made }: Diagnosis): string[][] {
   const short = shortNames(hosts.map(({ name }) => name));
@@ -39,8 +38,8 @@ function rowsOf({ hosts, masters, made }: Diagnosis): string[][] {
     const answer = masters.find(({ name }) => name === host.name);
     return [
       short[at] ?? host.name,
-      answer === undefined ? "?" : describeAnswer(answer),
-      host.api === "ready" ? "ready" : "not ready",
+      answer === undefined ? "?" : describeAnswer(answer, host),
+      host.api === "ready" ? "ready" : isUnread(host) ? "unknown" : "not ready",
       etcdLabels[host.etcd] ?? host.etcd,
       poolsOf(host),
       daysUntil(made, host.certificateEnds),
@@ -49,13 +48,15 @@ function rowsOf({ hosts, masters, made }: Diagnosis): string[][] {
   });
 }
 
-const describeAnswer = ({ answer, seconds }: RetirementAnswer): string =>
-  seconds === undefined ? answer : `${answer}, ${formatDuration(seconds, "estimate")}`;
+function describeAnswer({ answer, seconds }: RetirementAnswer, { retiring }: HostState): string {
+  if (answer === "with a risk") return answer;
+  return seconds === undefined ? answer : `${retiring ? "pending" : answer}, ${formatDuration(seconds, "estimate")}`;
+}
 
 function poolsOf({ pools }: HostState): string {
   const states = Object.values(pools);
   const up = states.filter((state) => state === "up").length;
-  return states.length === 0 ? "–" : up === states.length ? "up" : `${up} of ${states.length} up`;
+  return states.length === 0 ? "–" : up === states.length ? "up" : `${up}/${states.length} up`;
 }
 
 function daysUntil(made: string, end: string | undefined): string {
@@ -79,15 +80,12 @@ function drillLines({ made, drills }: Diagnosis): string[] {
     const ago = daysBetween(at, made) === 0 ? "" : `, ${pluralize(daysBetween(at, made), "day")} ago`;
     return `${formatUtcMinute(at)}${ago}${set === "" ? "" : `, backup set ${set}`}`;
   };
-  const never =
-    failed === undefined
-      ? [`No backup has been tested on this machine. To test one, run \`${cliCommand("drill")}\`.`]
-      : [];
+  const never = failed === undefined ? [`No backup has been tested. Run \`${cliCommand("drill")}\`.`] : [];
   const withoutPass = damaged === undefined ? never : [`It is not known whether a drill has passed. ${damaged}`];
   return [
     ...(notTried === undefined ? [] : [`COULD NOT RUN on ${describe(notTried)}. Cause: ${notTried.says}`]),
     ...(failed === undefined ? [] : [`FAILED on ${describe(failed)}. Cause: ${failed.says}`]),
-    ...(passed === undefined ? withoutPass : [`Passed on ${describe(passed)}: ${passed.says}`]),
+    ...(passed === undefined ? withoutPass : [`Passed on ${describe(passed)}`]),
   ];
 }
 
@@ -113,91 +111,148 @@ interface PageSection {
   readonly verbatim?: true;
 }
 
-function dependentLines(masters: readonly RetirementAnswer[]): string[] {
-  const free = masters.filter(({ dependents }) => dependents?.length === 0).map(({ name }) => name);
-  const among = masters.map(({ name }) => name);
-  return [
-    ...new Set(masters.flatMap(({ dependents = [] }) => dependents)),
-    ...(free.length === 0
-      ? []
-      : [`No volume, egress IP or workload was found that depends on ${shortNames(free, among).join(", ")}.`]),
-  ];
+const partNames: Readonly<Record<HealthComponent, string | undefined>> = {
+  host: undefined,
+  api: "API server",
+  controllers: "controllers",
+  member: "etcd member",
+  node: "Node",
+  pool: undefined,
+  endpoints: "Endpoints",
+  sdn: "sdn pod",
+};
+
+/** Returns what follows a problem's summary and its next step. */
+function paragraphsOf({ code, details, affects, fix }: Problem): string[] {
+  const parts = affects.flatMap((part) =>
+    part === "member" && code.startsWith("member-") ? [] : (partNames[part] ?? []),
+  );
+  return [...details, ...(parts.length > 0 ? [`Also failing as a result: ${parts.join(", ")}.`] : []), ...fix.slice(1)];
 }
 
-function sectionsOf(diagnosis: Diagnosis): PageSection[] {
-  const { masters } = diagnosis;
+/** Returns the rest of the first problem, whose summary and next step are the verdict. */
+function firstProblemParagraphs({ problems: [problem], hosts }: Diagnosis): string[] {
+  if (problem === undefined) return [];
+  const [name, ...others] = problem.hosts;
+  const canRetire =
+    !problem.outage && others.length === 0 && hosts.length > 1 && hosts.some((host) => host.name === name);
+  const retirement = `If you cannot repair ${name ?? ""}, retire it: delete its entry from \`openshift-masters:masters\`, and run \`${pulumiCli("preview")}\`.`;
+  return [...paragraphsOf(problem), ...(canRetire ? [retirement] : [])];
+}
+
+const manualOf = ({ problems: [problem] }: Diagnosis): string[] =>
+  problem === undefined ? [] : [`See ${manualPathInProject(problem.manual as ManualLocation)}`];
+
+/** Omits the findings that only repeat a problem. In an outage, every check that needs the API has failed. */
+function withoutRepeats(diagnosis: Diagnosis): Diagnosis {
+  const { problems, unchecked, expiringCertificates, masters, made } = diagnosis;
+  const hostsWith = (ending: string): string[] =>
+    problems.flatMap(({ code, hosts }) => (code.endsWith(ending) ? hosts : []));
+  const isNews = (text: string): boolean =>
+    !problems.some(({ outage }) => outage) && !hostsWith("-unreachable").some((name) => text.includes(name));
+  return {
+    ...diagnosis,
+    unchecked: unchecked.filter(isNews),
+    expiringCertificates: expiringCertificates.filter(
+      ({ host = "", expires }) => expires > made || !hostsWith("-certificate-expiry").includes(host),
+    ),
+    masters: masters.map(({ toKnow, dependents = [], ...answer }) => ({
+      ...answer,
+      toKnow: toKnow.filter(isNews),
+      dependents: dependents.filter(isNews),
+    })),
+  };
+}
+
+function sectionsOf(whole: Diagnosis): PageSection[] {
+  const diagnosis = withoutRepeats(whole);
+  const { masters, problems, pending, stack = "<stack>" } = diagnosis;
   const notes = masters[0]?.toKnow.filter((text) => masters.every(({ toKnow }) => toKnow.includes(text))) ?? [];
+  // While a retirement is pending, the other answers are about retiring a second master with it.
+  const asked = masters.some(({ name }) => pending.includes(name))
+    ? masters.filter(({ name }) => pending.includes(name))
+    : masters;
   const accept = groupByMasters(
-    masters,
+    asked,
     (answer) => (answer.accept === undefined ? [] : [answer.accept]),
-    (names) =>
-      `To accept the risks of retiring ${names}, put this line in Pulumi.<stack>.yaml. It replaces your current \`acknowledge\` line, if any, and keeps the risks that you already accepted`,
+    (names) => `To retire ${names}, accept these risks in Pulumi.${stack}.yaml`,
   );
   return [
-    { title: "Degraded masters", lines: diagnosis.hosts.flatMap(({ faults }) => faults.map(formatFault)) },
+    {
+      title: problems[0]?.outage ? "Problems on the hosts" : "Other problems",
+      lines: problems.slice(1).map((each) => joinSentences([each.summary, each.fix[0] ?? "", ...paragraphsOf(each)])),
+    },
+    {
+      title: "Pending",
+      lines:
+        problems.length > 0 && pending.length > 0 ? [`${capitalizeReason(describePendingRemovals(diagnosis))}.`] : [],
+    },
     ...groupByMasters(
-      masters,
-      (answer) => answer.against.filter((text) => diagnosis.urgent?.includes(text) !== true),
-      (names) => `Problems to fix or accept before retiring ${names}`,
+      asked,
+      ({ obstacles }) => obstacles,
+      (names) => `To fix or accept before retiring ${names}`,
     ),
+    ...accept.map((section) => ({ ...section, verbatim: true as const })),
     { title: `Backups need attention (run \`${cliCommand("backup")}\`)`, lines: diagnosis.backupProblems ?? [] },
     ...findingSections(diagnosis, diagnosis.made),
-    { title: "What depends on the masters", lines: dependentLines(masters) },
+    { title: "What depends on the masters", lines: [...new Set(masters.flatMap(({ dependents = [] }) => dependents))] },
     { title: "Last drill (test boot of a backup)", lines: drillLines(diagnosis) },
     { title: "Notes", lines: masters.length > 1 ? notes : [] },
-    ...accept.map((section) => ({ ...section, verbatim: true as const })),
   ].filter(({ lines }) => lines.length > 0);
 }
 
+const textColumns = 79;
+
 export function diagnosisText(diagnosis: Diagnosis): string {
-  const table = alignColumns([columnTitles, ...rowsOf(diagnosis)]).map((line) => `  ${line}`);
+  const { summary, next } = verdictOf(diagnosis);
   const sections = sectionsOf(diagnosis).flatMap(({ title, lines, verbatim }) => [
     "",
-    ...wrapText(`${title}:`, pageColumns),
+    ...wrapText(`${title}:`, textColumns),
     ...(verbatim ? lines : wrapBullets(lines, 2)),
   ]);
-  const legend = legendOf(diagnosis).map((line) => `  ${line}`);
-  const urgent = diagnosis.urgent ? ["Urgent:", ...wrapBullets(diagnosis.urgent, 2), ""] : [];
+  const explanation = [...renderParagraphs(firstProblemParagraphs(diagnosis), textColumns - 2), ...manualOf(diagnosis)];
   const lines = [
-    ...urgent,
-    diagnosis.standing,
-    "",
-    ...table,
-    ...(legend.length === 0 ? [] : ["", ...legend]),
+    ...wrapText(summary, textColumns),
+    ...wrapText(next ?? "", textColumns),
+    ...explanation.map((line) => `  ${line}`.trimEnd()),
+    ...(next === undefined ? [] : [""]),
+    ...wrapText(diagnosis.standing, textColumns),
+    ...alignColumns([columnTitles, ...rowsOf(diagnosis)]).map((line) => `  ${line}`),
     ...sections,
   ];
   return `${lines.map((line) => escapeControls(line)).join("\n")}\n`;
 }
 
 export function diagnosisHtml(diagnosis: Diagnosis): string {
+  const { summary, next } = verdictOf(diagnosis);
   const cells = rowsOf(diagnosis).map(
     ([name = "", ...more]) =>
       html`<tr>
         <th scope="row">${name}</th>
-        ${more.map((cell) => html`<td>${cell}</td>`)}
+        ${more.map((cell, at) => html`<td data-label="${columnTitles[at + 1] ?? ""}">${cell}</td>`)}
       </tr> `,
   );
-  const sections = sectionsOf(diagnosis).map(({ title, lines, verbatim }) => {
-    const items = lines.map(escapeAsOneLine);
-    return verbatim
-      ? html`<h2>${title}</h2>
+  const sections = sectionsOf(diagnosis).map(({ title, lines, verbatim }) =>
+    verbatim
+      ? html`<h2>Risks to accept</h2>
+          <p>${title}:</p>
           <pre>${escapeControls(lines.join("\n"), true)}</pre>`
-      : htmlList(title, items);
-  });
+      : htmlList(title, lines.map(escapeAsOneLine)),
+  );
   const names = diagnosis.hosts.flatMap(({ name, called }) =>
     called.length > 0 ? `${name}: ${called.join(", ")}` : [],
   );
-  const title = "Cluster health and readiness for a retirement";
+  const title = diagnosis.stack === undefined ? "Cluster health" : `Cluster health of the stack ${diagnosis.stack}`;
   return htmlPage(
     title,
     html`<h1>${title}</h1>
-      ${htmlList("Urgent", (diagnosis.urgent ?? []).map(escapeAsOneLine))}
+      <p><strong>${prose(summary)}</strong> ${prose(next ?? "")}</p>
+      ${[...firstProblemParagraphs(diagnosis), ...manualOf(diagnosis)].map((text) => html`<p>${prose(text)}</p>`)}
       <p>
         ${diagnosis.standing}<br />Checked at
         <time datetime="${diagnosis.made}">${formatUtcMinute(diagnosis.made)}</time>
       </p>
-      ${htmlTable(["Master", ...columnTitles.slice(1)], cells)}
-      ${legendOf(diagnosis).map((line) => html`<p>${line}</p>`)}
-      ${sections}${htmlList("For information: other names and addresses of each master, reported by the host or its Node object", names)}`,
+      <div class="cards">${htmlTable(["Master", ...columnTitles.slice(1)], cells)}</div>
+      ${sections}${htmlList("Other names and addresses of the masters", names)}`,
   );
 }

@@ -1,23 +1,29 @@
 /** The result of `doctor`: the state of each master, and whether it could be retired now. */
 import { z } from "zod";
 import { lastDrillsSchema } from "../../providers/backup/drill/collect-last-drills.ts";
+import type { Cause } from "../../providers/checks/causes/cause.ts";
+import type { DiagnosedCause } from "../../providers/checks/causes/in-cluster.ts";
+import { followsFromCauses } from "../../providers/checks/causes/refusals.ts";
+import { memberCountRisks } from "../../providers/checks/broken-hosts.ts";
 import { isServerUp, toggleableApiLines } from "../../providers/cluster/haproxy/server-state.ts";
 import { changeOf, withRetirements } from "../../providers/engine/ledger/change.ts";
-import { emptyLedger } from "../../providers/engine/ledger/ledger.ts";
+import { type Ledger, emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { withSharedBalancers } from "../../providers/engine/ledger/shared-balancers.ts";
 import { declaredResources } from "../../providers/engine/lifecycle/declared-resources.ts";
-import { aliasesByHost, allWithRole } from "../../providers/engine/model/change-hosts.ts";
+import { aliasesByHost, allWithRole, leavesAs } from "../../providers/engine/model/change-hosts.ts";
 import { formatFault, healthComponents } from "../../providers/engine/model/check-result.ts";
 import { cordonedMasters, findMasterFaults } from "../../providers/engine/model/health/health.ts";
+import { allEtcdHosts } from "../../providers/engine/model/identity.ts";
 import { currentEtcdMembers } from "../../providers/engine/model/members.ts";
 import { identityAtBalancer } from "../../providers/engine/model/pools.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
-import type { Change, World } from "../../providers/engine/model/world.ts";
+import type { Change, Observation, World } from "../../providers/engine/model/world.ts";
 import { outlineOf } from "../../providers/engine/pages/outline.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../providers/formats/facts.ts";
 import { addressesOf } from "../../providers/formats/roles.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
+import { linesOfParagraphs } from "../../providers/formats/text/explained-error.ts";
 import {
   acknowledgeLine,
   missingRisks,
@@ -49,11 +55,13 @@ const hostSchema = z.object({
   healthy: z.boolean().describe("True if the master has no faults"),
   faults: z.array(z.object({ part: z.enum(healthComponents), problem: textSchema, fix: textSchema })),
   cordoned: z.boolean().describe("True if the master's Node is unschedulable, which is not a fault"),
+  retiring: z.boolean().describe("True if the master's entry was deleted. Its faults are then not checked"),
 });
 const answerSchema = z.object({
   name: textSchema,
   answer: z.enum(["yes", "with a risk", "no"]),
   against: textsSchema.describe("The problems to fix or accept before the master can be retired"),
+  obstacles: textsSchema.describe("`against`, without what follows from `problems` or from the number of masters"),
   risks: textsSchema.describe("The risks to add to `openshift-masters:acknowledge`"),
   accept: textSchema.optional().describe("The line for `Pulumi.<stack>.yaml` that accepts these risks"),
   seconds: z.number().optional(),
@@ -63,10 +71,25 @@ const answerSchema = z.object({
   leftToYou: textsSchema,
   toKnow: textsSchema,
 });
+const problemSchema = z.object({
+  code: textSchema.describe("An error code, or the `part` of a fault"),
+  hosts: textsSchema.describe("The hosts to repair"),
+  outage: z.boolean().describe("True if the whole cluster is down or in danger"),
+  summary: textSchema,
+  details: textsSchema,
+  fix: textsSchema.describe("Paragraphs, of which the first is the next thing to do"),
+  affects: z.array(z.enum(healthComponents)).describe("The parts of the masters that fail as a result"),
+  manual: textSchema.describe("A page of the manual, relative to the package"),
+});
 export const diagnosisSchema = z
   .object({
     format: z.literal(1),
     made: textSchema,
+    stack: textSchema.optional(),
+    summary: textSchema.optional().describe("The cluster's state in one sentence"),
+    attention: textsSchema.optional().describe("The topics that need attention. `--strict` fails if there are any"),
+    problems: z.array(problemSchema).describe("The causes of all faults, the most urgent first"),
+    pending: textsSchema.describe("The hosts whose retirement or removal from etcd is requested, but not finished"),
     urgent: textsSchema
       .optional()
       .describe("An unfinished recovery, and the hosts that run with data from before a recovery"),
@@ -82,17 +105,38 @@ export const diagnosisSchema = z
   .describe("The result of `openshift-masters doctor`");
 
 export type Diagnosis = z.infer<typeof diagnosisSchema>;
+export type Problem = z.infer<typeof problemSchema>;
 export type HostState = z.infer<typeof hostSchema>;
 export type RetirementAnswer = z.infer<typeof answerSchema>;
 
-/** Returns a Change in which no host is added or removed. */
-export const noChangeOf = (settings: Settings): Change => changeOf(emptyLedger, settings);
+export const problemOf = ({
+  code,
+  hosts,
+  isOutage,
+  summary,
+  details,
+  fix,
+  effects,
+  manual,
+}: DiagnosedCause): Problem => ({
+  code,
+  hosts: [...hosts],
+  outage: isOutage === true,
+  summary,
+  details: linesOfParagraphs(details),
+  fix: linesOfParagraphs(fix),
+  affects: healthComponents.filter((part) => effects.some((effect) => effect.part === part)),
+  manual,
+});
 
-/** Returns the Change that would retire one of the configured masters. */
-export function retirementOf(name: string, settings: Settings): Change {
+/** Returns a Change in which no host is added or removed, except for the `pending` removals. */
+export const noChangeOf = (settings: Settings, pending = emptyLedger): Change => changeOf(pending, settings);
+
+/** Returns the Change that would retire one of the masters, together with the `pending` removals. */
+export function retirementOf(name: string, settings: Settings, pending: Ledger = emptyLedger): Change {
   const masters = filterKeys(settings.masters, (other) => other !== name);
   const leaving = filterKeys(addressesOf(settings.masters), (other) => other === name);
-  return changeOf(withRetirements(withSharedBalancers(emptyLedger, settings, false), leaving), {
+  return changeOf(withRetirements(withSharedBalancers(pending, settings, false), leaving), {
     ...settings,
     masters,
   });
@@ -101,9 +145,9 @@ export function retirementOf(name: string, settings: Settings): Change {
 /** Checks whether this master could be retired. Refusals that remain after accepting all risks need a repair. */
 export function checkRetirement(
   name: string,
-  world: World,
-  change: Change,
+  { world, change }: Observation,
   secondsOf: (step: Step) => number,
+  causes: readonly Cause[] = [],
 ): RetirementAnswer {
   const before = allWithRole(change, "master");
   const result = runPreflightChecks(world, change, before, resourceChain);
@@ -123,10 +167,15 @@ export function checkRetirement(
   const { notes, routine = [], left = [], degraded = [], dependents } = withRisks;
   const seconds =
     faults.length > 0 ? undefined : undefinedIfRefused(() => retirementSeconds(world, accepted, before, secondsOf));
+  const reasons = faults.length > 0 ? faults : against;
+  const obstacles = reasons.filter(
+    (reason) => !memberCountRisks.includes(reason.code) && !followsFromCauses(reason, causes),
+  );
   return {
     name,
     answer: faults.length > 0 ? "no" : risks.length > 0 ? "with a risk" : "yes",
-    against: refusalTexts(faults.length > 0 ? faults : against),
+    against: refusalTexts(reasons),
+    obstacles: refusalTexts(obstacles),
     risks,
     ...(faults.length > 0 || risks.length === 0 ? {} : { accept: acknowledgeLine(acknowledge, risks) }),
     ...(seconds === undefined ? {} : { seconds: Math.round(seconds) }),
@@ -152,12 +201,12 @@ function retirementSeconds(
 
 /** @param backups the time of each host's newest complete backup on this machine, in ms since the epoch */
 export function hostStates(world: World, change: Change, backups: Readonly<Record<string, number>>): HostState[] {
-  const members = currentEtcdMembers(world, change) ?? [];
+  const members = currentEtcdMembers(world, change);
   const [allFaults, cordoned] = [findMasterFaults(world, change), cordonedMasters(world, change)];
   return Object.entries(allWithRole(change, "master")).map(([name, address]) => {
     const facts = world.hosts[name];
     const { node, others = [] } = aliasesByHost(change)[name] ?? {};
-    const member = members.find((candidate) => candidate.name === name);
+    const member = members?.find((candidate) => candidate.name === name);
     const faults = allFaults.flatMap(({ master, ...fault }) => (master === name ? fault : []));
     const common = {
       name,
@@ -170,10 +219,14 @@ export function hostStates(world: World, change: Change, backups: Readonly<Recor
       healthy: faults.length === 0,
       faults,
       cordoned: cordoned.includes(name),
+      retiring: leavesAs(name, change, "master"),
     };
     if (!isReachable(facts)) return { ...common, api: facts?.unreachable ?? "not checked", etcd: "unknown" };
     const ends = facts.certificates.flatMap((certificate) => certificate.ends ?? []);
-    const etcd = member === undefined ? "none" : !member.healthy ? "not healthy" : member.leader ? "leads" : "member";
+    // Without a healthy member there is no member list, so it is not known who is a member.
+    const withoutList = name in allEtcdHosts(change) ? (facts.etcd ? "not healthy" : "unknown") : "none";
+    const inList = member === undefined ? "none" : !member.healthy ? "not healthy" : member.leader ? "leads" : "member";
+    const etcd = members === undefined ? withoutList : inList;
     return {
       ...common,
       api: facts.readiness.ready ? "ready" : facts.readiness.seen,

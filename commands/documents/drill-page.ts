@@ -12,7 +12,7 @@ import {
 import { groupBy } from "../../providers/formats/collections.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { escapeAsOneLine, escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
-import { emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
+import { emptyMarkup, html, htmlList, htmlPage, htmlTable, prose } from "./html.ts";
 import { backupsTable } from "./record-html.ts";
 
 type LabelledLines = readonly [label: string, lines: readonly string[]];
@@ -130,7 +130,7 @@ export function drillHtml(report: DrillReport): string {
       (line) =>
         html`<tr>
           <th scope="row">${label}</th>
-          <td>${escapeAsOneLine(line)}</td>
+          <td>${prose(escapeAsOneLine(line))}</td>
         </tr>`,
     ),
   );

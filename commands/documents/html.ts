@@ -33,12 +33,16 @@ const valueMarkup = (value: MarkupValue): string =>
 
 export const emptyMarkup = new Markup("");
 
+/** Renders a message, with the parts in backticks as code. */
+export const prose = (text: string): Markup =>
+  html`${text.split(/`([^`]+)`/).map((part, at) => (at % 2 === 0 ? html`${part}` : html`<code>${part}</code>`))}`;
+
 /** Renders a heading and a list, or nothing if the list is empty. */
 export function htmlList(title: string, items: readonly string[]): Markup {
   if (items.length === 0) return emptyMarkup;
-  return html`<h2>${title}</h2>
+  return html`<h2>${prose(title)}</h2>
     <ul>
-      ${items.map((item) => html`<li>${item}</li>`)}
+      ${items.map((item) => html`<li>${prose(item)}</li>`)}
     </ul> `;
 }
 
@@ -71,6 +75,8 @@ ol, ul { margin: .3rem 0; padding-left: 1.6rem } summary { cursor: pointer }
 .cluster { display: flex; flex-wrap: wrap; gap: 1rem } .cluster figure { border: 1px solid var(--line); flex: 1 1 20rem; margin: 0; padding: .6rem }
 .cluster ul { display: grid; gap: .5rem; grid-template-columns: repeat(auto-fit, minmax(6rem, 1fr)); list-style: none; padding: 0 } .cluster li { border: 2px solid; border-radius: .4rem; padding: .3rem .5rem }
 .cluster .leaves { border-style: dashed; color: var(--cut) } .cluster small { display: block }
+.cards td { overflow-wrap: normal }
+@media (max-width: 44rem) { .cards thead { display: none } .cards tr { border-bottom: 1px solid var(--line); display: block; padding: .4rem 0 } .cards th, .cards td { border: 0; display: block; padding: 0 } .cards td::before { content: attr(data-label); display: inline-block; opacity: .75; width: 7rem } }
 @media print { body { font-size: 10pt; max-width: none; padding: 0 } details::details-content { block-size: auto; content-visibility: visible } tr, figure { break-inside: avoid } h2, h3 { break-after: avoid } }
 `;
 

@@ -2,7 +2,7 @@
 import { type PlanDocument, type StepDocument, formatUndoHint } from "../../providers/engine/pages/document.ts";
 import { formatUtcMinute, shortNames } from "../../providers/engine/pages/layout.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
-import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
+import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTable, prose } from "./html.ts";
 
 /** @param command the command line that applies exactly this plan */
 export function planHtml(plan: PlanDocument, command: string): string {
@@ -10,9 +10,9 @@ export function planHtml(plan: PlanDocument, command: string): string {
   const about =
     parts.length === 0
       ? emptyMarkup
-      : html`<br />Takes about ${formatDuration(seconds, "estimate")}${formatUndoHint(plan)}.`;
+      : html`<br />Takes about ${formatDuration(seconds, "estimate")}${prose(formatUndoHint(plan))}.`;
   const body = html`<h1>${title}</h1>
-    ${warnings.map((warning) => html`<p class="cut"><strong>Warning:</strong> ${warning}</p>`)}
+    ${warnings.map((warning) => html`<p class="cut"><strong>Warning:</strong> ${prose(warning)}</p>`)}
     <p>${standing}${about}</p>
     <p>Plan <code>${plan.plan}</code>, created <time datetime="${made}">${formatUtcMinute(made)}</time></p>
     ${clusterDrawing(plan)} ${parts.length === 0 ? emptyMarkup : stepsTable(plan)}
@@ -37,7 +37,7 @@ function stepsTable({ parts }: PlanDocument): Markup {
       html`<tr>
         <td>${at + 1}</td>
         <th scope="row"><a href="#step-${at + 1}">${what}</a></th>
-        <td>${on}</td>
+        <td>${prose(on)}</td>
         <td class="time">${formatDuration(seconds, "estimate")}</td>
       </tr> `,
   );
@@ -50,7 +50,7 @@ function stepDetails({ parts }: PlanDocument): Markup {
     ({ what, steps, open }, at) =>
       html`<h3 id="step-${at + 1}">${at + 1} ${what}</h3>
         <ol>
-          ${[...open.map((item) => html`<li>${item}</li>`), ...steps.map(renderStep)]}
+          ${[...open.map((item) => html`<li>${prose(item)}</li>`), ...steps.map(renderStep)]}
         </ol> `,
   );
   return html`<h2>Files and commands</h2>
@@ -58,12 +58,12 @@ function stepDetails({ parts }: PlanDocument): Markup {
 }
 
 function renderStep({ host, title, commands, notes, files }: StepDocument): Markup {
-  const summary = html`<strong>${host}</strong>: ${title}`;
+  const summary = html`<strong>${host}</strong>: ${prose(title)}`;
   if (commands.length + notes.length + files.length === 0) return html`<li>${summary}</li>`;
   return html`<li>
     <details>
       <summary>${summary}</summary>
-      ${notes.map((note) => html`<p>${note}</p>`)}${
+      ${notes.map((note) => html`<p>${prose(note)}</p>`)}${
         commands.length === 0 ? emptyMarkup : html`<pre>${commands.join("\n")}</pre>`
       }${files.map(({ diff }) => html`<pre>${diffLines(diff)}</pre>`)}
     </details>

@@ -5,7 +5,7 @@ import { labelOfStatus } from "../../providers/remote/record/entries.ts";
 import { type RecordedRun, describeRunEnd } from "../../providers/remote/record/read.ts";
 import { changesOfRun, describeRunUser } from "../../providers/remote/record/show.ts";
 import { type RecordVerification, describeUnreadLines } from "../recorded-lines.ts";
-import { type Markup, emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
+import { type Markup, emptyMarkup, html, htmlPage, htmlTable, prose } from "./html.ts";
 
 /** A backup that a run took, as described by its manifest. */
 export interface RunBackup {
@@ -51,7 +51,7 @@ function titleOf({ run, begin }: RecordedRun): string {
 
 export function recordHtml({ runs, isAlive, backups, digest, proof, unread }: RunEvidence): string {
   const title = titleOf(runs[runs.length - 1] ?? runs[0]);
-  const proofLines = proof.lines.map((line) => html`${line}<br />`);
+  const proofLines = proof.lines.map((line) => html`${prose(line)}<br />`);
   const body = html`<h1>${title}</h1>
     ${proof.good ? emptyMarkup : html`<p class="cut">${proofLines}</p>`}
     ${runs.length === 1 ? emptyMarkup : html`<p>This change took ${runs.length} runs. Each run resumed where the previous run stopped.</p>`}
@@ -64,7 +64,7 @@ export function recordHtml({ runs, isAlive, backups, digest, proof, unread }: Ru
       ${proof.good && proof.sealed ? "Each line has a checksum that also covers the previous line of the same run. All checksums are valid." : emptyMarkup}
     </p>
     ${proof.good && proofLines.length > 0 ? html`<p>${proofLines}</p>` : emptyMarkup}
-    ${describeUnreadLines(unread).map((text) => html`<p>${text}</p>`)}`;
+    ${describeUnreadLines(unread).map((text) => html`<p>${prose(text)}</p>`)}`;
   return htmlPage(title, body);
 }
 
@@ -90,7 +90,7 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
       <td>${step.at.slice(11, 19)}</td>
       <th scope="row">${escapeControls(hosts[at] ?? step.host)}</th>
       <td>
-        ${escapeControls(step.title)}${done?.reason === undefined ? emptyMarkup : html`<br />${escapeAsOneLine(done.reason)}`}
+        ${prose(step.title)}${done?.reason === undefined ? emptyMarkup : html`<br />${prose(escapeAsOneLine(done.reason))}`}
       </td>
       <td>${result}</td>
       <td class="time">${formatSeconds(done?.seconds)}</td>

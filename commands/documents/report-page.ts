@@ -11,7 +11,7 @@ import {
 } from "../../providers/engine/pages/layout.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
-import { emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
+import { emptyMarkup, html, htmlPage, htmlTable, prose } from "./html.ts";
 
 const stateLabels: Readonly<Record<ReportedHost["state"], string>> = {
   checked: "checked for remaining manual steps",
@@ -87,12 +87,12 @@ export function reportHtml(report: FollowUpReport): string {
       html`<tr>
         <th scope="row">${host.name}</th>
         <td>${host.address}</td>
-        <td>${statusOf(host)}</td>
+        <td>${prose(statusOf(host))}</td>
       </tr> `,
   );
   const actions = report.actions.map((action, at) => {
-    const items = [...scopeOf(action, report), ...action.details].map((item) => html`<li>${item}</li>`);
-    return html`<h2>${at + 1}. ${action.title}</h2>
+    const items = [...scopeOf(action, report), ...action.details].map((item) => html`<li>${prose(item)}</li>`);
+    return html`<h2>${at + 1}. ${prose(action.title)}</h2>
       <ul>
         ${items}
       </ul>
@@ -106,6 +106,6 @@ export function reportHtml(report: FollowUpReport): string {
         ${headlineOf(report)}<br />Checked at <time datetime="${report.made}">${formatUtcMinute(report.made)}</time>
       </p>
       ${rows.length === 0 ? emptyMarkup : htmlTable(["Host", "Address", "Status"], rows)} ${actions}
-      ${forgottenNotes(report).map((note) => html`<p>${note}</p>`)}`,
+      ${forgottenNotes(report).map((note) => html`<p>${prose(note)}</p>`)}`,
   );
 }

@@ -1,10 +1,13 @@
 /** Tests the HTML pages in a real browser: on a phone, in print, and with a screen reader. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { diagnosisHtml } from "../../commands/documents/diagnosis-page.ts";
 import { planHtml } from "../../commands/documents/plan-html.ts";
 import { planDocument } from "../../providers/engine/pages/document.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { planOf } from "../engine/pages/plan.ts";
 import { onlyWithAll } from "../lab/stack.ts";
+import { masterName, powerOff } from "../simulation/support.ts";
 import { mastersOf, removalPlanOf } from "../support/world.ts";
 import { inBrowser } from "./browser.ts";
 
@@ -40,3 +43,12 @@ test("a plan fits a phone, loads nothing, prints completely, and works with a sc
     assert.equal(await page.ask<number>(folded), 0);
   }),
 );
+
+test("doctor's page fits a phone without breaking a word of its table", onlyWithAll, async () => {
+  const diagnosis = await powerOff(await adoptedStack(), masterName(1)).doctor();
+  await inBrowser(diagnosisHtml(diagnosis), 375, async (page) => {
+    assert.ok((await page.ask<number>("document.documentElement.scrollWidth")) <= 375);
+    const heights = await page.ask<number[]>("[...document.querySelectorAll('td')].map((cell) => cell.offsetHeight)");
+    assert.deepEqual([heights.length, new Set(heights).size], [24, 1]);
+  });
+});

@@ -9,6 +9,7 @@ import {
   diagnosisSchema,
   hostStates,
   noChangeOf,
+  problemOf,
   retirementOf,
 } from "../../commands/documents/diagnosis.ts";
 import { driftAndCertificates } from "../../commands/documents/findings.ts";
@@ -16,6 +17,7 @@ import { html } from "../../commands/documents/html.ts";
 import { planHtml } from "../../commands/documents/plan-html.ts";
 import { planMarkdown } from "../../commands/documents/plan-markdown.ts";
 import { recordHtml } from "../../commands/documents/record-html.ts";
+import { findCauses } from "../../providers/checks/causes/in-cluster.ts";
 import { changedFiles } from "../../providers/engine/lifecycle/approval.ts";
 import { leavingHostNames, leavingNodes } from "../../providers/engine/model/change-hosts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
@@ -187,11 +189,15 @@ describe("the doctor command", () => {
   const found = (count: number, seen = healthyWorld(count)) => {
     const settings = checkSettings(settingsWith(mastersOf(count)));
     const asked = Object.keys(settings.masters).map((name) => ({ name, change: retirementOf(name, settings) }));
-    const answers = asked.map(({ name, change }) => checkRetirement(name, seen, change, () => 5));
+    const causes = findCauses({ world: seen, change: noChangeOf(settings) });
+    const answers = asked.map(({ name, change }) => checkRetirement(name, { world: seen, change }, () => 5, causes));
     const [unchanged, made] = [noChangeOf(settings), new Date(probedAt * 1000)];
     return {
       format: 1 as const,
       made: made.toISOString(),
+      stack: "prod",
+      problems: causes.map(problemOf),
+      pending: [],
       standing: describeCurrentStatus(seen, unchanged),
       hosts: hostStates(seen, unchanged, { "master-1.example.com": (probedAt - 3 * 86_400) * 1000 }),
       masters: answers,
@@ -207,14 +213,11 @@ describe("the doctor command", () => {
     );
     assert.match(
       diagnosisText(four),
-      /^ {2}master-1 {2}yes, 3 min {3}ready {2}member {2}up {5}\d{4}-\d\d-\d\d {3}3 days old$/m,
+      /^ {2}master-1 {2}yes, \d min {3}ready {2}member {2}up {5}\d{4}-\d\d-\d\d {3}3 days old$/m,
     );
     const three = found(3);
     assert.deepEqual(three.masters[0]?.risks, ["below-three-masters", "even-members"]);
-    assert.match(
-      diagnosisText(three),
-      /^Problems to fix or accept before retiring any master:\n {2}- Only 2 masters would remain\.[^-]*`below-three-masters`/m,
-    );
+    assert.match(diagnosisText(three), /^To retire any master, accept these risks in Pulumi\.prod\.yaml:$/m);
     const line = "  openshift-masters:acknowledge: [below-three-masters, even-members]";
     assert.equal(
       diagnosisText(three)
@@ -229,7 +232,7 @@ describe("the doctor command", () => {
       const settings = { ...checkSettings(settingsWith(mastersOf(4))), nodes: {}, retireNodes };
       const asked = retirementOf(master(3), settings);
       assert.deepEqual([leavingHostNames(asked), leavingNodes(asked)], [[master(3)], {}]);
-      return checkRetirement(master(3), { ...healthyWorld(4), nodes: {} }, asked, () => 5);
+      return checkRetirement(master(3), { world: { ...healthyWorld(4), nodes: {} }, change: asked }, () => 5);
     };
     assert.equal(answerWith(true).answer, "yes");
     assert.deepEqual(answerWith(true), answerWith(false));
@@ -255,11 +258,12 @@ describe("the doctor command", () => {
     const text = diagnosisText(page).replaceAll(/\s+/g, " ");
     assert.match(
       text,
-      /Problems to fix or accept before retiring master-0\.example\.com, master-1\.example\.com, master-3\.example\.com: - Could not query etcd on master-2/,
+      /^The cluster is degraded: the etcd member on master-2\S+ is not healthy.* retire it: delete its entry/,
     );
-    assert.match(text, /Degraded masters: - The etcd member on master-2\S+ is not healthy\. Check the logs/);
-    assert.equal(text.match(/ - (?!You can retire|To continue|To keep)/g)?.length, 2, text);
-    assert.match(text, /Make sure that etcd on master-2\S+ runs .*retire master-2\.example\.com/);
+    assert.doesNotMatch(text, /problems|To fix or accept/i);
+    const markup = diagnosisHtml(page);
+    assert.match(markup, /<h1>Cluster health of the stack prod<\/h1>[^]*<code>master-logs etcd etcd<\/code>/);
+    assert.doesNotMatch(markup, /`/);
   });
 });
 

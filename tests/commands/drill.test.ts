@@ -99,6 +99,8 @@ test("doctor reports the last drill that passed, and any failure since", () => {
       format: 1,
       made: "2026-01-06T04:00:00.000Z",
       standing: "",
+      problems: [],
+      pending: [],
       hosts: [],
       masters: [],
       differences: [],
@@ -120,7 +122,7 @@ test("doctor reports the last drill that passed, and any failure since", () => {
   assert.doesNotMatch(doctor({ failed: drillSummaryOf(failed) }), /No backup has been tested/);
   assert.match(
     doctor({ passed: drillSummaryOf(passed), failed: drillSummaryOf(failed) }),
-    /- FAILED .* is damaged - Passed on 2026-01-04 03:00 UTC, 2 days ago, .* ready after 21\.3 s, at etcd revision 812, with 4 Nodes, 70 pods/,
+    /- FAILED .* is damaged - Passed on 2026-01-04 03:00 UTC, 2 days ago, backup set /,
   );
 });
 

@@ -146,7 +146,7 @@ test("a broken set is reported with its cause, and doctor shows the failure", on
   const { output } = await stack.own("doctor");
   assert.match(
     oneLine(output),
-    /Last drill \(test boot of a backup\): - FAILED on .* did not start\. .*- Passed on 20\d\d.* the API server from the backup of master-2\S+ was ready after/,
+    /Last drill \(test boot of a backup\): - FAILED on .* did not start\. .*- Passed on 20\d\d.* backup set /,
   );
 });
 

@@ -5,6 +5,7 @@ import { everyHost, qualifiedName } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { loseMachine } from "../../lab/new-machine.ts";
 import { describeWrites, startWriter } from "../../lab/writer.ts";
+import { assertDiagnosed } from "../simulation/expected-diagnoses.ts";
 import {
   assertHealthyMembers,
   assertOldMastersStayFenced,
@@ -40,7 +41,13 @@ test("the survivor's data brings the API back, with every write from more than a
     const lossTime = Date.now();
     await cutPower(...gone);
 
-    const [backup, survey] = await Promise.all([stack.own("backup"), stack.own("recover")]);
+    const [backup, survey, doctor] = await Promise.all([
+      stack.own("backup"),
+      stack.own("recover"),
+      stack.own("doctor", "--quiet"),
+    ]);
+    console.log(doctor.output);
+    assertDiagnosed(doctor.output, "lost quorum");
     assert.match(backup.output, /no etcd snapshot\. This machine also has the data and \/etc\/etcd of 1 member/);
     assert.ok(survey.output.includes(request.join(" ")), survey.output);
     await mustRecover(stack, ...request);

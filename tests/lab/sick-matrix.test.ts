@@ -1,10 +1,14 @@
-/** Previews each sickness on a leaving and on a remaining master, and compares the refusals with the simulator's. */
+/**
+ * Previews each sickness on a leaving and on a remaining master, and compares the refusals with the simulator's.
+ * `doctor` must name the sickness.
+ */
 import assert from "node:assert/strict";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { before, test } from "node:test";
 import { breakHost, cureHost } from "../../lab/break.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { sicknesses } from "../../lab/sicknesses.ts";
+import { assertDiagnosed } from "../simulation/expected-diagnoses.ts";
 import { simulatedRefusals } from "../simulation/sick-matrix.ts";
 import { TestStack, assertSucceeded } from "./stack.ts";
 
@@ -41,9 +45,12 @@ async function labRefusals(place: Place, ignored: readonly string[] = []): Promi
 }
 
 for (const sickness of sicknesses)
-  test(`${sickness}: the lab and the simulator give the same refusals`, async (t) => {
+  test(`${sickness}: the lab and the simulator give the same refusals, and doctor names the cause`, async (t) => {
     t.after(() => cureHost(sick, sickness));
     await breakHost(sick, sickness);
+    const { output: page } = await stack.own("doctor", "--quiet");
+    console.log(page);
+    assertDiagnosed(page, sickness);
     // The kubelet may switch between the two manifests at any time, which restarts the API server.
     const ignored = sickness === "stray-manifest" ? ["api-not-ready", "api-unreachable-via-balancer"] : [];
     const [leaving, remaining] = await Promise.all([

@@ -474,7 +474,7 @@ describe("doctor", () => {
     const answers = [];
     for (const name of [master2, master3]) {
       const { world, change } = await diagnoseWithout(name, stack);
-      const { answer, risks, dependents } = checkRetirement(name, world, change, () => 1);
+      const { answer, risks, dependents } = checkRetirement(name, { world, change }, () => 1);
       answers.push([answer, risks, dependents]);
     }
     assert.deepEqual(answers, [
@@ -495,11 +495,11 @@ describe("doctor", () => {
         transient.map((refusal) => refusal.code),
         [code],
       );
-      const { answer, dependents } = checkRetirement(master3, without(part), change, () => 1);
+      const { answer, dependents } = checkRetirement(master3, { world: without(part), change }, () => 1);
       assert.equal(answer, "no");
       assert.match(String(dependents), text);
     }
-    const { answer, dependents } = checkRetirement(master3, without("room"), change, () => 1);
+    const { answer, dependents } = checkRetirement(master3, { world: without("room"), change }, () => 1);
     assert.equal(answer, "yes");
     assert.match(
       String(dependents),

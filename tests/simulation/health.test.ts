@@ -114,10 +114,15 @@ describe("a degraded master is reported with its fix, and is not repaired", () =
         [[true], [false, part], [true], [true]],
       );
       const { plan, summary, actions } = await loseBackups(stack).mustUp({ probes });
-      for (const page of [plan, summary, diagnosisText(diagnosis)].map(oneLineOf)) {
+      for (const page of [plan, summary].map(oneLineOf)) {
         assert.match(page, /\b3 of 4 masters ready/);
         assert.match(page, text);
       }
+      assert.match(oneLineOf(diagnosisText(diagnosis)), /^The cluster is degraded: .* 3 of 4 masters ready/);
+      assert.deepEqual(
+        diagnosis.problems.map(({ hosts }) => hosts),
+        [[m1]],
+      );
       assert.deepEqual(actions, []);
     });
 });

@@ -145,7 +145,7 @@ describe("after a recovery", () => {
     await assertRecoveryRefused(stack, { ...noOptions, source: { member: first } }, "gone-host-revived");
     await deleteGone(powerOff(stack, first), withoutTwo.gone).mustUp();
     setPower(stack.cluster, old, true);
-    assert.match(diagnosisText(await stack.doctor()), /^Urgent:\n {2}- master-0\S+ is running again/);
+    assert.match(diagnosisText(await stack.doctor()), /^master-0\S+ is running again/);
     assert.match(
       (await sicken(stack.copy(), "commands-fail", first).doctor()).urgent?.join() ?? "",
       /^master-0\S+ answers again.* could not be checked/,

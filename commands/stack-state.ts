@@ -1,0 +1,48 @@
+/** Reads the retirements from the Pulumi state, for commands that run without the engine. */
+import { z } from "zod";
+import type { StoredRetirements } from "../providers/checks/follow-up/collect.ts";
+import { unhideProperties } from "../providers/engine/lifecycle/provider.ts";
+import { storedLedger } from "../providers/engine/lifecycle/resource-ledger.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
+import { preflight } from "../providers/resources/preflight/resource.ts";
+import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
+import { queryPulumi } from "../tools/engine.ts";
+
+export const readStoredRetirements = async (stack: string): Promise<StoredRetirements> =>
+  retirementsInState(await exportState(stack));
+
+async function exportState(stack: string): Promise<string> {
+  // Without a name, pulumi would export the selected stack.
+  if (stack === "")
+    throw new Refusal("usage", {
+      summary: "The name of the stack is missing.",
+      details: "The list of retired hosts is read from the Pulumi state of the stack.",
+      fix: "Add --stack <name>.",
+    });
+  return queryPulumi(["stack", "export", "--stack", stack]).catch((error: unknown) => {
+    throw new Refusal("usage", {
+      summary: `Could not read the Pulumi state of the stack ${stack}.`,
+      details: messageOf(error),
+      fix: "Check the name of the stack and your access to the state backend.",
+    });
+  });
+}
+
+const properties = z.record(z.string(), z.unknown()).default({});
+const stateSchema = z.object({
+  deployment: z.object({
+    resources: z.array(z.object({ type: z.string(), inputs: properties, outputs: properties })).nullish(),
+  }),
+});
+
+/** @param text the output of `pulumi stack export` */
+export function retirementsInState(text: string): StoredRetirements {
+  const resources = stateSchema.parse(JSON.parse(text)).deployment.resources ?? [];
+  const find = ({ type }: { readonly type: string }) =>
+    resources.find((resource) => resource.type === `pulumi-nodejs:dynamic/openshift:${type}`);
+  return {
+    ledger: storedLedger(preflight, unhideProperties(find(preflight)?.inputs ?? {})),
+    reports: (find(retirementReport)?.outputs["report"] ?? {}) as StoredRetirements["reports"],
+  };
+}

@@ -1,0 +1,185 @@
+/** Tests that `doctor` and the refusals name each cause once, and leave its consequences out. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { doctorExitStatus } from "../../commands/doctor.ts";
+import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
+import { diagnosisSchema } from "../../commands/documents/diagnosis.ts";
+import { type Sickness, sicknesses } from "../../lab/sicknesses.ts";
+import { killAt } from "../../simulator/interruption.ts";
+import { site } from "../../simulator/model/install.ts";
+import { makeSick } from "../../simulator/model/sickness.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import { assertDiagnosed } from "./expected-diagnoses.ts";
+import { etcdName, masterName, nodeName, oneLineOf, powerOff, quickUp } from "./support.ts";
+
+const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
+const threeMasters = (): Promise<Stack> => adoptedStack({ masters: 3 });
+
+function sicken(stack: Stack, sickness: Sickness, ...names: readonly string[]): Stack {
+  for (const name of names) makeSick(stack.cluster, stack.cluster.machine(name), sickness);
+  return stack;
+}
+
+async function examine(stack: Stack) {
+  const diagnosis = diagnosisSchema.parse(await stack.doctor());
+  const page = diagnosisText(diagnosis);
+  const statuses = [false, true].map((isStrict) => doctorExitStatus(diagnosis, isStrict));
+  return { ...diagnosis, page, text: oneLineOf(page), statuses, codes: diagnosis.problems.map(({ code }) => code) };
+}
+
+it("calls a healthy cluster of three healthy, in ten lines", async () => {
+  const { page, statuses } = await examine(await threeMasters());
+  assert.equal(
+    page,
+    `The cluster is healthy.
+3 of 3 masters ready, 3 of 3 etcd members healthy, 4 of 4 nodes ready
+            can retire?  API    etcd    pools  cert expiry  last backup
+  master-0  with a risk  ready  leader  up     2045-12-31   today
+  master-1  with a risk  ready  member  up     2045-12-31   today
+  master-2  with a risk  ready  member  up     2045-12-31   today
+
+To retire any master, accept these risks in Pulumi.<stack>.yaml:
+  openshift-masters:acknowledge: [below-three-masters, even-members]
+`,
+  );
+  assert.deepEqual(statuses, [0, 0]);
+});
+
+for (const sickness of sicknesses)
+  it(`${sickness}: the first five lines have the cause and the next command`, async () => {
+    const { page, problems, statuses } = await examine(sicken(await threeMasters(), sickness, m1));
+    assertDiagnosed(page, sickness);
+    assert.deepEqual([problems.map(({ hosts }) => hosts), statuses[1]], [[[m1]], 1]);
+    assert.doesNotMatch(page, /^(?:To fix or accept|Not checked|Certificates)/m);
+    // Only a command that must be copied whole may be wider than the screen.
+    for (const line of page.split("\n")) assert.ok(line.length <= 80 || /^ *`.*`\.$/.test(line), line);
+  });
+
+describe("without a quorum", () => {
+  it("doctor says so, and shows the SSH error once", async () => {
+    const { page, text, hosts, statuses } = await examine(powerOff(powerOff(await threeMasters(), m1), m2));
+    assertDiagnosed(page, "lost quorum");
+    assert.equal(text.match(/Timed out/g)?.length, 1);
+    assert.match(text, /master-1\S+ is unreachable\. The same applies to master-2/);
+    assert.doesNotMatch(text, /no member|remove-an-etcd-member/);
+    assert.deepEqual(
+      [hosts.map(({ etcd }) => etcd), statuses],
+      [
+        ["not healthy", "unknown", "unknown"],
+        [1, 1],
+      ],
+    );
+  });
+
+  it("doctor lists why the members failed, and does not blame the survivor", async () => {
+    const stack = sicken(sicken(await threeMasters(), "etcd-damaged", m1), "etcd-cert-expired", m2);
+    const { problems } = await examine(stack);
+    assert.deepEqual(
+      problems.map(({ code, hosts }) => [code, ...hosts]),
+      [["etcd-down"], ["member-unhealthy", m1], ["etcd-certificate-expiry", m2]],
+    );
+  });
+
+  it("a refusal begins with it", async () => {
+    const { reasons } = await powerOff(powerOff(await threeMasters(), m1), m2).preflight();
+    assert.deepEqual(
+      reasons.map(({ code }) => code),
+      ["etcd-down", "host-unreachable", "host-unreachable"],
+    );
+    assert.match(reasons[0]?.message ?? "", /^etcd has lost its quorum: 1 of 3 members is left\.[^]*recover`/);
+  });
+
+  it("masters that only refuse commands are not mistaken for that", async () => {
+    assert.deepEqual((await examine(sicken(await threeMasters(), "commands-fail", m1, m2))).codes, [
+      "host-unreachable",
+    ]);
+    assert.match(
+      (await examine(sicken(await threeMasters(), "commands-fail", m0, m1, m2))).text,
+      /^None of the 3 masters could be checked/,
+    );
+  });
+});
+
+describe("a refusal has one error for one cause", () => {
+  for (const [sickness, code] of [
+    ["api-down", "api-not-ready"],
+    ["partitioned", "member-unhealthy"],
+    ["etcd-cert-expired", "member-unhealthy"],
+  ] as const)
+    it(sickness, async () => {
+      const { reasons } = await sicken(await adoptedStack(), sickness, m1)
+        .deleteLine(m0)
+        .preflight();
+      assert.deepEqual(
+        reasons.map((reason) => reason.code),
+        [code],
+      );
+    });
+
+  it("a full disk on which etcd has failed", async () => {
+    const stack = sicken(await adoptedStack({ masters: 6 }), "disk-full", m1);
+    stack.cluster.machine(m1).etcdFault = "crashes";
+    stack.cluster.settle();
+    assert.deepEqual(
+      (await examine(stack)).problems.map(({ code, affects }) => [code, ...affects]),
+      [["disk-full", "member"]],
+    );
+    assert.deepEqual(
+      (await stack.deleteLine(m0).preflight()).reasons.map(({ code }) => code),
+      ["disk-full"],
+    );
+  });
+});
+
+describe("a pending removal", () => {
+  const pending = /^The remaining hosts are healthy, and the retirement of master-3\S+ is pending\. Run `[^`]*preview`/;
+
+  it("is what a deleted entry means, until the retirement is finished", async () => {
+    const stack = (await adoptedStack()).deleteLine(m3);
+    const { text, statuses } = await examine(stack);
+    assert.match(text, pending);
+    assert.match(text, /4 of 4 etcd members healthy.* master-3 pending, \d min/);
+    assert.deepEqual(statuses, [0, 1]);
+    await quickUp(stack, killAt("remove-member"));
+    assert.match((await examine(stack)).text, pending);
+    await quickUp(stack);
+    assert.match((await examine(stack)).text, /^The cluster is healthy\./);
+  });
+
+  it("of a dead master says what it needs", async () => {
+    const { text } = await examine(powerOff(await adoptedStack(), m3).deleteLine(m3));
+    assert.match(text, /is pending.* before retiring master-3\S+: .*`host-gone:master-3/);
+  });
+
+  it("may be that of an etcd member", async () => {
+    assert.match(
+      (await examine((await adoptedStack()).putLine(m3, { etcd: false }))).text,
+      /the removal of master-3\S+ from etcd is pending/,
+    );
+    const separate = (await adoptedStack({ masters: 3, members: [0, 1, 2, 3].map(site.etcd) })).deleteLine(etcdName(3));
+    assert.deepEqual((await examine(separate)).pending, [etcdName(3)]);
+  });
+
+  it("is not assumed for a master that the state does not know", async () => {
+    const { text, codes } = await examine((await adoptedStack()).deleteLine(m3).restoreState());
+    assert.deepEqual(codes, ["member-undeclared"]);
+    assert.match(text, /3 of 3 etcd members healthy \(1 more not checked\)/);
+    assert.doesNotMatch(text, /member remove/);
+  });
+});
+
+it("blames a load balancer that is down, and not the masters", async () => {
+  const { text, codes, standing } = await examine(powerOff(await adoptedStack(), site.balancer(1).name));
+  assert.match(standing, /^4 of 4 masters ready, .* 1 of 2 load balancers working/);
+  assert.deepEqual([codes, text.match(/Timed out/g)?.length], [["balancer-unreachable"], 1]);
+});
+
+it("--strict fails for what does not block a retirement", async () => {
+  const [withoutBackups, withDeadNode] = [await adoptedStack(), powerOff(await adoptedStack(), nodeName(0))];
+  withoutBackups.cluster.archives = [];
+  const { text, statuses } = await examine(withoutBackups);
+  assert.match(text, /^The cluster is healthy, but check the backups below\. Run `[^`]*backup`/);
+  assert.deepEqual(statuses, [0, 1]);
+  assert.match((await examine(withDeadNode)).text, /^The cluster is degraded: the Node node-0\S+ is NotReady/);
+});

@@ -5,10 +5,10 @@ import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
 import { main } from "../tools/progress.ts";
-import { type OwnCommandName, helpByName, isOwnCommand } from "./help-texts.ts";
-import { generalHelp, helpOf, withErrorPage } from "./help.ts";
-import { enterFolder, markOwnCli } from "./project.ts";
-import { takeOption, wantsHelp } from "./pulumi-args.ts";
+import { type OwnCommandName, isOwnCommand } from "./help-texts.ts";
+import { generalHelp, helpOf, refuseMistypedCommand, withErrorPage } from "./help.ts";
+import { beginCommand, requireRealHosts } from "./project.ts";
+import { wantsHelp } from "./pulumi-args.ts";
 
 type SubcommandRun = (args: readonly string[]) => Promise<number>;
 
@@ -27,12 +27,6 @@ const commands: Readonly<Record<OwnCommandName, () => Promise<SubcommandRun>>> =
   lock: async () => (await import("./lock.ts")).lockCommand,
 };
 
-/** Returns the script for `source <(openshift-masters completion)` in bash. In zsh, run `bashcompinit` first. */
-function completion(): string {
-  const verbs = Object.keys(helpByName).map((name) => name.replace(/ .*/, ""));
-  return `complete -W "${[...new Set(verbs), "config", "completion", "help", "version"].join(" ")}" openshift-masters\n`;
-}
-
 const version = (): string => `openshift-masters ${packageVersion()}\n`;
 
 const texts: Readonly<Record<string, () => string>> = {
@@ -42,7 +36,6 @@ const texts: Readonly<Record<string, () => string>> = {
   "-h": generalHelp,
   version,
   "--version": version,
-  completion,
 };
 
 function printText(text: string): number {
@@ -51,9 +44,7 @@ function printText(text: string): number {
 }
 
 async function runCommandLine(): Promise<number> {
-  markOwnCli();
-  const { value: folder, rest: allArgs } = takeOption(process.argv.slice(2), "cwd");
-  if (folder !== undefined) enterFolder(folder);
+  const allArgs = beginCommand(process.argv.slice(2));
   const commandLine = allArgs.join(" ");
   const text = Object.hasOwn(texts, commandLine) ? texts[commandLine] : undefined;
   if (text !== undefined) return printText(text());
@@ -62,11 +53,16 @@ async function runCommandLine(): Promise<number> {
   const [verb = "", args] = [allArgs[at], allArgs.toSpliced(at, 1)];
   const [topic = ""] = args;
   if (verb === "help" && isOwnCommand(topic)) return printText(helpOf(topic));
-  if (!isOwnCommand(verb)) return (await import("./pulumi.ts")).pulumiCommand(allArgs);
+  if (verb === "completion") return printText((await import("./completion.ts")).completionScript(args));
+  if (!isOwnCommand(verb)) {
+    refuseMistypedCommand(verb);
+    return (await import("./pulumi.ts")).pulumiCommand(allArgs);
+  }
   if (wantsHelp(allArgs)) return printText(helpOf(verb));
   const run = await commands[verb]();
   return withErrorPage(verb, () => {
     refuseInlineKey(args);
+    if (!["doctor", "plan", "report", "record"].includes(verb)) requireRealHosts(verb);
     return run(args);
   });
 }

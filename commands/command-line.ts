@@ -1,7 +1,6 @@
-/** Helpers that the commands share, for parsing options, writing output and asking for confirmation. */
+/** Helpers that the commands share, for parsing options and writing output. */
 import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { createInterface } from "node:readline/promises";
 import { explanationsOf, linesOfParagraphs, messageOf } from "../providers/formats/text/explained-error.ts";
 import { manualLink } from "../providers/formats/text/own-command.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
@@ -86,12 +85,4 @@ export const renderDocument = <T>(
 export function failWithManualLink(form: DocumentFormat, code: keyof typeof manualLocationByCode): 1 {
   if (form !== "json") process.stderr.write(`\n${manualLink(manualLocationByCode[code])}\n`);
   return 1;
-}
-
-/** Returns true if the user answers yes. Stdin must be a terminal. */
-export async function promptToConfirm(question: string): Promise<boolean> {
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const answer = await terminal.question(`${question} (yes/no) `);
-  terminal.close();
-  return /^y(es)?$/i.test(answer.trim());
 }

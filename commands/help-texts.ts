@@ -55,13 +55,16 @@ export const pulumiCommandHelp = {
   up: {
     what: "Apply the stack configuration, or resume an interrupted run",
     description: [
-      "Shows the plan, asks for confirmation, and then changes the hosts. After a failure or an interruption, run `up` again to continue.",
+      "Shows the plan, asks for confirmation, and then changes the hosts. On a terminal, it shows the state of each row of the plan. After a failure or an interruption, run `up` again to continue.",
     ],
-    usage: "[--approved <plan>] [--diff] [--yes]\n    [-m <message>] [--suppress-outputs=false] [--stack <name>]",
+    usage:
+      "[--approved <plan>] [--diff | --table] [--yes]\n    [-m <message>] [--suppress-outputs=false] [--stack <name>]",
     options: {
       "--approved <plan>":
         "Apply the change only if it still matches this plan. Pass the plan's ID, or a file written by `plan --json`.",
       "--diff": "Show every file change and command, and print a line for each step.",
+      "--table":
+        "Show Pulumi's table of resources instead of the plan's rows. Most of Pulumi's own options do that too.",
       ...yesHelp,
       "-m <message>": "The message for `stack history`. Defaults to a description of the change.",
       "--suppress-outputs=false": "Print the stack outputs, which are hidden by default.",
@@ -175,15 +178,19 @@ const ownCommandHelp = {
     manual: "docs/how-to/install.md#update-or-uninstall",
   },
   doctor: {
-    what: "Check the masters' health, and whether each can be retired",
+    what: "Find what is wrong, and whether each master can be retired",
     description: [
-      "Also lists degraded masters, differences between the masters, certificates that expire within 90 days, and pending certificate signing requests. Nothing is changed on the hosts.",
+      "Begins with the cluster's state and the next command. Also lists missing backups, differences between the masters, certificates that expire within 90 days, and pending certificate signing requests. Nothing is changed on the hosts.",
     ],
-    usage: `[--html | --json] [--output <file>]\n    ${stackUsage}`,
-    options: { ...formatHelp, ...stackHelp() },
+    usage: `[--strict] [--html | --json] [--output <file>]\n    ${stackUsage}`,
+    options: {
+      "--strict": "Exit with 1 if anything needs attention. Use this for monitoring.",
+      ...formatHelp,
+      ...stackHelp(),
+    },
     exitStatus: {
       0: "You can retire any one master, possibly after you accept a risk.",
-      1: "A problem must be fixed first, or the cluster could not be checked.",
+      1: "A problem must be fixed first, or the cluster could not be checked. With --strict, something needs attention.",
     },
     example: "--html --output doctor.html",
     manual: "docs/how-to/check-the-masters.md",

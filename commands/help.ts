@@ -3,11 +3,16 @@ import { renderError } from "../providers/engine/pages/error-page.ts";
 import { wrapText } from "../providers/engine/pages/layout.ts";
 import { ExplainedError } from "../providers/formats/text/explained-error.ts";
 import { cliCommand, manualLink } from "../providers/formats/text/own-command.ts";
+import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import { findSimilarWord } from "../providers/formats/text/similar-word.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { type CommandName, type HelpTable, helpByName, isOwnCommand } from "./help-texts.ts";
 
 const helpColumns = 80;
+
+export const allOptionsFlag = "--all-options";
+const pulumiOptionsHelp = { [`--help ${allOptionsFlag}`]: "Show Pulumi's own help. Its other options work too." };
 
 /** Returns the command line as the user would type it. A checkout has no npm script for `init` and `migrate`. */
 function commandAsTyped(name: CommandName, args: string): string {
@@ -34,7 +39,7 @@ export function helpOf(name: CommandName): string {
   const parts = [
     ...[`${what}.`, ...description].map((paragraph) => wrapText(paragraph, helpColumns).join("\n")),
     usageOf(name),
-    renderTable("Options", options),
+    renderTable("Options", isOwnCommand(name) ? options : { ...options, ...pulumiOptionsHelp }),
     outputs && renderTable("Outputs", outputs),
     exitStatus && renderTable("Exit status", exitStatus),
     renderExample(commandAsTyped(name, example)),
@@ -53,7 +58,8 @@ Usage:
 ${renderTable("Commands", Object.fromEntries(Object.entries(helpByName).map(([name, { what }]) => [name, what])))}
 
 Any other command is passed to Pulumi. To see a command's options, add --help.
-To enable completion in bash, run: source <(npx openshift-masters completion)
+To enable completion in bash or zsh, run:
+  source <(npx openshift-masters completion)
 
 Exit status:
   0  The command succeeded.
@@ -77,4 +83,21 @@ export async function withErrorPage(name: CommandName | undefined, run: () => Pr
     process.stderr.write(`${renderError(error, terminalColumns(), location)}\n`);
     return 1;
   }
+}
+
+/** The first word of each command that has a help text. */
+export const commandVerbs = (): string[] => [
+  ...new Set(Object.keys(helpByName).map((name) => name.replace(/ .*/, ""))),
+];
+
+/** Pulumi would call these unknown, and point to its own help. @throws Refusal for a typo, or a task that has no command */
+export function refuseMistypedCommand(verb: string): void {
+  const summary = `There is no command \`${escapeControls(verb)}\`.`;
+  if (["retire", "decommission", "remove", "delete", "replace", "apply"].includes(verb))
+    throw new Refusal("usage", {
+      summary,
+      fix: `Edit the stack configuration instead: to retire a host, delete its entry. Then run \`${cliCommand("pulumi", "preview")}\` and \`${cliCommand("pulumi", "up")}\`.`,
+    });
+  const meant = findSimilarWord(verb, commandVerbs());
+  if (meant !== undefined && meant !== verb) throw new Refusal("usage", { summary, fix: `Did you mean \`${meant}\`?` });
 }

@@ -9,19 +9,12 @@ import { sh } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { backupKeyName, ignoreInGit, ignoreState } from "../providers/remote/machine/git-ignore.ts";
 import { pulumiProgram } from "../tools/engine.ts";
-import {
-  flagOption,
-  pathOption,
-  promptToConfirm,
-  stackName,
-  stackOption,
-  textOption,
-  withUsage,
-} from "./command-line.ts";
+import { flagOption, pathOption, stackName, stackOption, textOption, withUsage } from "./command-line.ts";
 import { configText, ignoreText, programText, projectText } from "./init/files.ts";
 import { unpackProject } from "./init/from-backup.ts";
 import { restoredPaths } from "./init/saved-settings.ts";
 import { findProjectSetup } from "./init/setup.ts";
+import { promptToConfirm } from "./prompts.ts";
 
 const initOptions = (args: readonly string[]) =>
   withUsage("init", () => {

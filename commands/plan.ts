@@ -24,6 +24,7 @@ import { planHtml } from "./documents/plan-html.ts";
 import { planMarkdown } from "./documents/plan-markdown.ts";
 import { projectFolder } from "./project.ts";
 import type { StackChoice } from "./stack-file.ts";
+import { relevantOutput } from "./up/pulumi-output.ts";
 
 interface PlanOptions extends StackChoice {
   readonly form: "html" | "markdown" | "json" | "schema";
@@ -72,27 +73,27 @@ function planText(plan: PlanDocument, form: "html" | "markdown" | "json", stack:
 const previewPlan = (stack: readonly string[]): Promise<PlanDocument> =>
   withPlanFile(async (path) => {
     const { program, env } = await pulumiProgram();
-    const failure = await withProgress("planning", async () => {
+    let text = "";
+    await withProgress("planning", async () => {
       const child = spawn(program, ["preview", "--non-interactive", "--suppress-outputs", ...stack], {
         cwd: projectFolder(),
         env: { ...env, [planFileVariable]: path },
         stdio: ["ignore", "pipe", "pipe"],
       });
-      let text = "";
       for (const stream of [child.stdout, child.stderr])
         stream.setEncoding("utf8").on("data", (part: string) => (text += part));
       const code = await new Promise<number | null>((resolve, reject) =>
         child.on("error", reject).on("close", resolve),
       );
-      return code === 0 ? undefined : text.trim();
-    });
-    if (failure !== undefined) {
-      process.stderr.write(`${failure}\n\n`);
+      if (code === 0) return;
       throw new Refusal("change-refused", {
         summary: "The preview failed, so no plan was written.",
         fix: "Fix the errors above, then run this command again.",
       });
-    }
+    }).catch((error: unknown) => {
+      process.stderr.write(`${relevantOutput(text.split("\n"))}\n\n`);
+      throw error;
+    });
     if (!existsSync(path))
       throw new Refusal("change-refused", {
         summary: "The preview succeeded, but did not produce a plan.",

@@ -1,4 +1,5 @@
 /** Edits pulumi's command line: removes our own options, and adds those that keep its output and history readable. */
+import { resolve } from "node:path";
 import { PulumiArgs, isUpdateVerb } from "../providers/formats/pulumi-args.ts";
 
 /** Drops the options that precede the command. */
@@ -41,3 +42,28 @@ export function withDefaultOptions(args: readonly string[], message?: string): s
   const runProgram = parsed.verb === "refresh" && parsed.value("run-program") === undefined ? ["--run-program"] : [];
   return args.toSpliced(parsed.verbIndex + 1, 0, ...displayOptions, ...runProgram);
 }
+
+const displayableOptions = ["stack", "config-file", "message", "yes", "skip-preview", "refresh", "color"];
+
+/** Checks whether our progress display can replace pulumi's table. Any other option may ask for pulumi's own output. */
+export function canDisplayProgress(args: readonly string[], environment: NodeJS.ProcessEnv): boolean {
+  const parsed = new PulumiArgs(args, environment);
+  const fromEnvironment = Object.keys(environment).flatMap((name) =>
+    environment[name] ? (/^PULUMI_OPTION_(.*)/.exec(name)?.[1]?.toLowerCase().replaceAll("_", "-") ?? []) : [],
+  );
+  const names = [...parsed.options.map(({ name }) => name), ...fromEnvironment];
+  // `preview` has neither of these options, so they must not be left for it.
+  const needsPreview = !parsed.isOn("yes") && ["yes", "skip-preview"].some((name) => names.includes(name));
+  return parsed.verb === "up" && !needsPreview && names.every((name) => displayableOptions.includes(name));
+}
+
+const pathOptionPattern =
+  /^--(?:config-file|event-log|file|import-file|plan|policy-pack|policy-pack-config|save-plan)$/;
+
+/** Makes the paths in the arguments absolute, so that they stay valid in another folder. */
+export const withAbsolutePaths = (args: readonly string[], folder: string): string[] =>
+  args.map((arg, at) => {
+    const [, option = args[at - 1] ?? "", path = arg] = /^(--[\w-]+)=(.*)$/s.exec(arg) ?? [];
+    if (!pathOptionPattern.test(option) || path === "" || path.startsWith("-")) return arg;
+    return arg.slice(0, -path.length) + resolve(folder, path);
+  });

@@ -1,38 +1,54 @@
 // Implements `npm run pulumi -- <args>`, which runs the Pulumi engine on the user's own stack.
 import { spawn } from "node:child_process";
-import { constants } from "node:os";
 import { join } from "node:path";
 import { pulumiProgram, queryPulumi } from "../tools/engine.ts";
 import { main } from "../tools/progress.ts";
 import { type CommandName, pulumiCommandHelp } from "./help-texts.ts";
-import { helpOf, withErrorPage } from "./help.ts";
-import { markOwnCli, workingFolder } from "./project.ts";
-import { argsFromCommand, needsHistoryMessage, optionArgs, wantsHelp, withDefaultOptions } from "./pulumi-args.ts";
+import { allOptionsFlag, helpOf, withErrorPage } from "./help.ts";
+import { beginCommand, projectFolder, workingFolder } from "./project.ts";
+import {
+  argsFromCommand,
+  canDisplayProgress,
+  needsHistoryMessage,
+  optionArgs,
+  takeOption,
+  wantsHelp,
+  withAbsolutePaths,
+  withDefaultOptions,
+} from "./pulumi-args.ts";
+import { exitStatusOf } from "./pulumi-process.ts";
 
 /** Replaces this process with pulumi. If that is not possible, runs pulumi as a child and returns its exit status. */
 export async function pulumiCommand(args: readonly string[]): Promise<number> {
-  markOwnCli();
   const helpArgs = args[0] === "help" ? args.slice(1) : wantsHelp(args) ? args : [];
-  const helpTopic = findHelpTopic(helpArgs);
+  const helpTopic = args.includes(allOptionsFlag) ? undefined : findHelpTopic(helpArgs);
   if (helpTopic !== undefined) {
-    // Our help comes last, because pulumi's own help is longer than a screen.
-    const code = await runInProject(args, {});
-    process.stdout.write(`\n${helpOf(helpTopic)}`);
-    return code;
+    process.stdout.write(helpOf(helpTopic));
+    return 0;
   }
   // Not parsed: if `$MESSAGE` is empty, `-m $MESSAGE --approved=ID` must be refused, not run without the approval.
   if (args.some((arg) => arg.startsWith("--approved")))
     return withErrorPage("up", async () => {
-      const { parseApprovedOption: readApprovedOption, upApproved } = await import("./approved.ts");
-      const { approved, rest } = readApprovedOption(args);
+      const { parseApprovedOption, upApproved } = await import("./approved.ts");
+      const { approved, rest } = parseApprovedOption(args);
       return upApproved(approved, (more) => runInProject(rest, more));
     });
-  const { program, env } = await pulumiProgram();
-  const all = await prepareArgs(args);
+  return runInProject(args);
+}
+
+/** @param more additional environment variables. With them, this process waits for pulumi instead of becoming it. */
+async function runInProject(typed: readonly string[], more?: Readonly<Record<string, string>>): Promise<number> {
+  const { program, env: engineEnv } = await pulumiProgram();
+  const env = { ...engineEnv, ...more };
+  const args = await prepareArgs(takeOption(takeOption(typed, "table").rest, "all-options").rest);
+  const isTerminal = process.stdin.isTTY && process.stdout.isTTY && env["TERM"] !== "dumb";
+  if (isTerminal && canDisplayProgress(typed, env)) {
+    const code = await (await import("./up/run.ts")).upWithDisplay({ program, args, env });
+    if (code !== undefined) return code;
+  }
   // With `execve`, pulumi itself handles the terminal, the signals and the exit code.
-  return process.execve === undefined
-    ? spawnPulumi(program, all, env)
-    : process.execve(program, ["pulumi", ...all], env);
+  if (more === undefined && process.execve !== undefined) return process.execve(program, ["pulumi", ...args], env);
+  return exitStatusOf(spawn(program, args, { stdio: "inherit", env }));
 }
 
 /** Returns the pulumi command in these arguments, if we have our own help text for it. */
@@ -41,32 +57,15 @@ function findHelpTopic(args: readonly string[]): CommandName | undefined {
   return (Object.keys(pulumiCommandHelp) as CommandName[]).find((name) => typed.startsWith(`${name} `));
 }
 
-/** Changes to the working folder, and returns the arguments with our default options and history message. */
-async function prepareArgs(args: readonly string[]): Promise<string[]> {
-  process.chdir(workingFolder());
+/** Changes to the project's folder, in which the state's path begins. Adds our default options and history message. */
+async function prepareArgs(typed: readonly string[]): Promise<string[]> {
+  const args = workingFolder() === projectFolder() ? typed : withAbsolutePaths(typed, workingFolder());
+  process.chdir(projectFolder());
   return withDefaultOptions(args, needsHistoryMessage(args) ? await tryHistoryMessage(args) : undefined);
 }
 
-async function runInProject(args: readonly string[], more: Readonly<Record<string, string>>): Promise<number> {
-  const { program, env } = await pulumiProgram();
-  return spawnPulumi(program, await prepareArgs(args), { ...env, ...more });
-}
-
-/** Runs pulumi as a child. A terminal sends its signals to both processes, so those are not forwarded. */
-function spawnPulumi(program: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
-  const child = spawn(program, args, { stdio: "inherit", env });
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const)
-    process.on(signal, () => {
-      if (signal === "SIGTERM" || !process.stdin.isTTY) child.kill(signal);
-    });
-  return new Promise((resolve, reject) => {
-    child.on("error", reject);
-    child.on("exit", (code, signal) => resolve(code ?? 128 + constants.signals[signal ?? "SIGTERM"]));
-  });
-}
-
 if (process.argv[1] === join(import.meta.dirname, "pulumi.ts"))
-  await main(() => withErrorPage(undefined, () => pulumiCommand(process.argv.slice(2))));
+  await main(() => withErrorPage(undefined, () => pulumiCommand(beginCommand(process.argv.slice(2)))));
 
 /** Returns undefined if the stack cannot be read. Pulumi then reports the error itself. */
 async function tryHistoryMessage(args: readonly string[]): Promise<string | undefined> {

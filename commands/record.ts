@@ -32,6 +32,7 @@ import {
   verifyRecord,
   withDetails,
 } from "./recorded-lines.ts";
+import { requireRealHosts } from "./project.ts";
 import { type StackOptions, openStack, passphraseVariable } from "./stack-settings.ts";
 import { transcriptLines } from "./transcript-file.ts";
 
@@ -68,6 +69,7 @@ async function archiveAndSettings(
   options: RecordOptions,
 ): Promise<{ archive: string; settings: Settings | undefined }> {
   if (options.archive !== undefined && !options.journals) return { archive: options.archive, settings: undefined };
+  if (options.journals) requireRealHosts("record --journals");
   // The passphrase is only needed to log in to the hosts.
   const environment = options.journals ? process.env : { [passphraseVariable]: "none" };
   const settings = await openStack(options, environment);

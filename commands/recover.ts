@@ -14,16 +14,9 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { approvedPlanEnvVar } from "../providers/remote/record/origin.ts";
 import { showProgress } from "../tools/progress.ts";
-import {
-  flagOption,
-  pathOption,
-  promptToConfirm,
-  stackOptions,
-  stackOptionsOf,
-  textOption,
-  withUsage,
-} from "./command-line.ts";
+import { flagOption, pathOption, stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
 import { inSession } from "./own-session.ts";
+import { promptToConfirm } from "./prompts.ts";
 import { recoveryFailure, recoveryPlanPage, recoverySummaryPage, surveyPage } from "./recover/pages.ts";
 import { applyRecovery, backUpRecovered, lockRecovery, prepareRecovery, recoverySettings } from "./recover/run.ts";
 import { openStack, type StackOptions } from "./stack-settings.ts";

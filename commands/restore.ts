@@ -36,15 +36,8 @@ import { RunRecord } from "../providers/remote/record/run-record.ts";
 import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 import { withProgress } from "../tools/progress.ts";
 import { backupFolderOf } from "./backup/sets.ts";
-import {
-  flagOption,
-  pathOption,
-  promptToConfirm,
-  stackOptions,
-  stackOptionsOf,
-  textOption,
-  withUsage,
-} from "./command-line.ts";
+import { flagOption, pathOption, stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
+import { promptToConfirm } from "./prompts.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 
 interface RestoreOptions extends StackOptions {

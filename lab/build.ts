@@ -152,6 +152,7 @@ const debianPackages = {
   "/usr/sbin/haproxy": "haproxy",
   "ansible-inventory": "ansible-core",
   shellcheck: "shellcheck",
+  tmux: "tmux",
 };
 
 /** The browser is installed only with `--all`, because it is larger than everything else together. */

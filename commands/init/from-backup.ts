@@ -18,7 +18,7 @@ import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { SshRoutes } from "../../providers/remote/ssh/route.ts";
-import { promptToConfirm } from "../command-line.ts";
+import { promptToConfirm } from "../prompts.ts";
 import { findSavedProject, type BackupChoice, type FoundProject } from "./backup-source.ts";
 import { configTextOf } from "./files.ts";
 import { renewedKeys } from "./host-keys.ts";

@@ -12,7 +12,7 @@ import { type HostKeyCheck, keyFingerprint, loadHostKeyCheck } from "../../provi
 import { findKnownKeys, keyType, knownHostsName, type HostKeyVerdict } from "../../providers/remote/ssh/known-hosts.ts";
 import { loadIdentity } from "../../providers/remote/ssh/private-key.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
-import { promptToConfirm } from "../command-line.ts";
+import { promptToConfirm } from "../prompts.ts";
 import { passphraseVariable } from "../stack-settings.ts";
 import { initConcurrency } from "./hosts.ts";
 

@@ -38,7 +38,7 @@ export function commandReference(): string {
     "Run every command in the project's folder. `--help` prints the same text as this page.",
     summaries.join("\n"),
     "Any other command, such as `config` or `login`, is passed to Pulumi and returns Pulumi's exit status. Our own commands return 0 if they succeed, and 1 if they are refused or fail.",
-    "To enable completion in bash, run `source <(npx openshift-masters completion)`.",
+    "To enable completion in bash or zsh, run `source <(npx openshift-masters completion)`.",
     ...Object.entries(helpByName).flatMap(([name, help]) => renderCommand(name, help)),
   ];
   return `${blocks.join("\n\n")}\n`;

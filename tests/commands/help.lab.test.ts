@@ -5,12 +5,17 @@ import { helpByName, pulumiCommandHelp } from "../../commands/help-texts.ts";
 import { assertHelpEnding, cliOutput } from "./help.ts";
 
 for (const [name, help] of Object.entries(helpByName).filter(([name]) => name in pulumiCommandHelp))
-  test(`${name} --help ends with an example and the path of its page`, () =>
-    // pulumi parses the example's options before it prints help, and rejects unknown ones.
-    assertHelpEnding([...name.split(" "), ...(name === "up" ? [] : help.example.split(" "))], help));
+  test(`${name} --help ends with an example and the path of its page`, () => {
+    assertHelpEnding(name.split(" "), help);
+    // pulumi parses the example's options before it prints its help, and rejects unknown ones.
+    if (name !== "up") assert.equal(cliOutput(...`${name} ${help.example} --help --all-options`.split(" ")).status, 0);
+  });
 
-test("pulumi's own help for a command comes first", () =>
-  assert.match(cliOutput("-s", "prod", "up", "-h").lines.join("\n"), /--skip-preview[^]*\n {2}--approved /));
+test("the help fits a screen, and pulumi's own help is an option", () => {
+  const { lines } = cliOutput("-s", "prod", "up", "-h");
+  assert.ok(lines.length <= 40 && lines.slice(0, -1).every(({ length }) => length <= 80), lines.join("\n"));
+  assert.match(cliOutput("up", "--help", "--all-options").lines.join("\n"), /--skip-preview/);
+});
 
 test("`help up` is `up --help`", () => assert.deepEqual(cliOutput("help", "up"), cliOutput("up", "--help")));
 

@@ -14,12 +14,28 @@ import { cliArgs, writeProject, runCli, stackText } from "./cli.ts";
 
 const project = writeProject({
   "Pulumi.prod.yaml": stackText(),
+  "typo.yaml": stackText("b, kepe: 3"),
+  "escape.yaml": stackText().replace("m0", '"m\\e0"'),
+  "brackets.yaml": "[".repeat(3_800_000),
+  "cycle.yaml": `${stackText()}  openshift-masters:acknowledge: &a [*a]\n`,
+  "aliases.yaml": `a: &a [1, 1]\nb: &b [${"*a, ".repeat(20)}]\nc: [${"*b, ".repeat(20)}]\n`,
   "empty.yaml": "config:\n",
   "noise.tar.gz": "noise",
   "folder/transcript.jsonl/file": "",
 });
 
 const mistakes: [words: string, says: RegExp][] = [
+  ["doctr", /no command `doctr`\.\s+Did you mean `doctor`\?/],
+  ["retire master-3", /no command `retire`\.\s+Edit the stack configuration/],
+  ["completion fish", /no completion for fish/],
+  [
+    "record --config-file typo.yaml",
+    /- line 5: \S+:backup\.kepe: unknown key\. Did you mean `keep`\?\s+Correct this key in `\S+typo\.yaml`/,
+  ],
+  ["record --config-file escape.yaml", /- line 3: \S+:masters\.m\\x1b0: /],
+  ["record --config-file brackets.yaml", /nested more than 100 levels deep at line 1\./],
+  ["record --config-file cycle.yaml", /`openshift-masters:acknowledge` is nested more than 20 levels deep/],
+  ["record --config-file aliases.yaml", /aliases that expand to too many values/],
   [
     "doctor --html --output missing/doctor.html",
     /^Error: Could not write the output file \S+missing\/doctor\.html \(ENOENT\)/,
@@ -65,6 +81,7 @@ const brokenLines: [line: string, says: RegExp][] = [
   ['{ sshPassphrase: "CANARY\\q" }', /at line 2, column \d+ \(bad dq escape\)/],
   ["{ sshPassphrase: *CANARY }", /alias that cannot be resolved/],
   ["{ sshPassphrase:CANARY }", /ssh\.sshPassphrase:\(not shown\): unknown key/],
+  ["{ sshPassphrase: 1234 }", /ssh\.sshPassphrase: expected a string$/m],
   ["{ sshPassphrase CANARY }", /unknown key/],
   ["{ sshPasphrase: CANARY }", /ssh\.sshPasphrase: unknown key/],
   ["sshPassphrase=CANARY", /openshift-masters:ssh: expected a mapping/],
@@ -89,4 +106,10 @@ test("a warning of the YAML parser does not quote the line either", () => {
     "Pulumi.prod.yaml": stackText().replace("{ priv", "{ sshPassphrase: !CANARY x, priv"),
   });
   assert.deepEqual(runCli(["record", "--quiet", "-C", folder], { NODE_NO_WARNINGS: "" }).stderr, "");
+});
+
+test("a pipe is not read beyond the size limit", () => {
+  const script = `exec "$@" record -C '${project}' --config-file <(while :; do echo '# ${"x".repeat(1000)}'; done)`;
+  const { stderr } = spawnSync("bash", ["-c", script, "bash", process.execPath, ...cliArgs], { encoding: "utf8" });
+  assert.match(stderr, /larger\s+than\s+the\s+limit/);
 });

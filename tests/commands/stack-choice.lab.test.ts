@@ -1,6 +1,6 @@
 /** Tests that commands that run without the engine read a stack's configuration as the engine does. */
 import assert from "node:assert/strict";
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { projectText } from "../../commands/init/files.ts";
@@ -43,5 +43,7 @@ config:
     Object.fromEntries(Object.entries(engines).map(([key, { value, objectValue }]) => [key, objectValue ?? value])),
   );
   assert.equal(settingsFromConfig(ours, {}).backup.encrypt, "./backup.pub");
+  const inSubfolder = runCli(["-C", join(folder, "stacks"), "stack", "export", "--file", "state.json"], environment);
+  assert.ok(existsSync(join(folder, "stacks/state.json")), inSubfolder.stderr);
   assert.match(runCli(["record", "-C", folder], environment).stderr, /The project has several stacks/);
 });

@@ -1,0 +1,89 @@
+/** Runs `up` on a terminal, with our progress display in place of pulumi's table. */
+import { spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
+import { PulumiArgs } from "../../providers/formats/pulumi-args.ts";
+import { pulumiCli } from "../../providers/formats/text/own-command.ts";
+import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
+import { withPlanFile } from "../approved.ts";
+import { promptForSecret, promptToConfirm } from "../prompts.ts";
+import { exitStatusOf } from "../pulumi-process.ts";
+import { ProgressDisplay } from "./display.ts";
+import { isPhaseHeading, relevantOutput } from "./pulumi-output.ts";
+
+interface PulumiCall {
+  readonly program: string;
+  readonly args: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+}
+
+interface DisplayedRun {
+  readonly code: number;
+  readonly planId: string | undefined;
+  readonly isInterrupted: boolean;
+  /** What pulumi printed, if it failed before it began. That has not been shown. */
+  readonly startError: string | undefined;
+}
+
+/** @returns pulumi's exit status, or undefined if pulumi could not begin and may have a question for the user */
+export async function upWithDisplay(call: PulumiCall): Promise<number | undefined> {
+  const { program, args, env } = call;
+  const parsed = new PulumiArgs(args, env);
+  const withVerb = (...words: readonly string[]): string[] => args.toSpliced(parsed.verbIndex, 1, ...words);
+  const isConfirmed = parsed.isOn("yes");
+  const first = await runDisplayed({ program, env, args: isConfirmed ? args : withVerb("preview") });
+  if (first.startError !== undefined) {
+    if (!/passphrase must be set/.test(first.startError) || "PULUMI_CONFIG_PASSPHRASE" in env) return undefined;
+    const passphrase = await promptForSecret("Enter the passphrase of the stack: ");
+    if (passphrase === undefined) return 1;
+    return upWithDisplay({ ...call, env: { ...env, PULUMI_CONFIG_PASSPHRASE: passphrase } });
+  }
+  if (isConfirmed || first.code !== 0) return first.code;
+  if (first.isInterrupted || !(await promptToConfirm("Do you want to apply this plan?"))) {
+    console.error("Nothing was changed.");
+    return 1;
+  }
+  // The configuration, the state or a host may have changed during the question, so the plan must be approved.
+  return withPlanFile(async (path) => {
+    const approval = first.planId === undefined ? {} : { [approvedPlanEnvVar]: first.planId, [planFileVariable]: path };
+    const update = await runDisplayed({ program, args: withVerb("up", "--yes"), env: { ...approval, ...env } }, true);
+    if (update.startError !== undefined) console.error(update.startError);
+    return update.code;
+  });
+}
+
+/** @param isPlanShown if true, the output of a successful preview is dropped */
+async function runDisplayed({ program, args, env }: PulumiCall, isPlanShown = false): Promise<DisplayedRun> {
+  const hasColours = !env["NO_COLOR"] && new PulumiArgs(args, env).value("color") !== "never";
+  const display = new ProgressDisplay(process.stdout, hasColours);
+  const child = spawn(program, [...args, "--non-interactive", "--color=never"], {
+    env: { ...env, ...display.environment },
+    stdio: ["ignore", "pipe", "pipe"],
+  });
+  const seen = { lines: [] as string[], phases: 0, isInterrupted: false };
+  for (const stream of [child.stdout, child.stderr])
+    createInterface(stream).on("line", (line) => {
+      if (isPhaseHeading(line) && (seen.phases += 1) > 1) {
+        const preview = relevantOutput(seen.lines.splice(0));
+        if (!isPlanShown) display.print(preview);
+      }
+      seen.lines.push(line);
+    });
+  const code = await exitStatusOf(child, () => {
+    seen.isInterrupted = true;
+    display.showInterruption();
+  }).catch((error: unknown) => {
+    display.finish(false);
+    throw error;
+  });
+  display.finish(code === 0);
+  const { isInterrupted } = seen;
+  const output = relevantOutput(seen.lines);
+  if (code !== 0 && seen.phases === 0 && !display.hasBegun && !isInterrupted)
+    return { code, planId: undefined, isInterrupted, startError: output };
+  display.print(output);
+  // A provider says this itself if it was about to start a step.
+  if (isInterrupted && code !== 0 && !output.includes("The run was interrupted."))
+    display.print(`The run was interrupted.\nRun \`${pulumiCli("up")}\` to continue.`);
+  return { code, planId: display.planId, isInterrupted, startError: undefined };
+}

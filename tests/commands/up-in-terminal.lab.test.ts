@@ -1,0 +1,87 @@
+/** Runs `up` in a real terminal of 80 columns and 24 lines, with the real engine and simulated hosts. */
+import assert from "node:assert/strict";
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { filterKeys } from "../../providers/formats/collections.ts";
+import { programRoot } from "../../providers/formats/text/own-command.ts";
+import { configFor } from "../../simulator/config.ts";
+import { installCluster, site } from "../../simulator/model/install.ts";
+import { SimulatedProject, simulatedStack } from "../../simulator/pulumi-project.ts";
+import { Terminal } from "../support/tmux.ts";
+
+const project = new SimulatedProject(join(programRoot, ".demo-terminal"));
+const cluster = installCluster();
+const config = { ...configFor(cluster), backup: { archive: "./backups" } };
+const cli = `'${process.execPath}' --no-warnings commands/cli.ts -C .demo-terminal`;
+const hasEnded = /^exit status \d+$/m;
+let terminal: Terminal;
+
+const declareAllBut = (n: number): void =>
+  project.writeConfig({ ...config, masters: filterKeys(config.masters, (name) => name !== site.master(n).name) });
+
+async function run(words: string): Promise<string> {
+  await terminal.start(`${cli} ${words}`);
+  await terminal.waitFor(hasEnded);
+  return terminal.screen("-J", "-S-").replaceAll(/\s+/g, " ");
+}
+
+before(async () => {
+  project.create(cluster);
+  const inherited = filterKeys(process.env, (name) => !/^(?:PULUMI_|NO_COLOR$|COLUMNS$|TMUX)/.test(name));
+  const env = { ...inherited, PULUMI_HOME: join(project.folder, "home"), PULUMI_CONFIG_PASSPHRASE: "canary" };
+  terminal = new Terminal(80, 24, programRoot, env);
+  writeFileSync(project.configFile, "");
+  assert.match(await run(`stack init ${simulatedStack}`), /exit status 0/);
+  declareAllBut(9);
+  assert.match(await run("up -yf"), /1 done back up .* 2 done back up etcd .* 4 masters adopted.* exit status 0/);
+});
+
+after(() => {
+  terminal.close();
+  rmSync(project.folder, { recursive: true });
+});
+
+test("a plan that changes during the question is not applied", async () => {
+  declareAllBut(2);
+  await terminal.start(`env -u PULUMI_CONFIG_PASSPHRASE ${cli} up`);
+  await terminal.waitFor(/Enter the passphrase/);
+  terminal.press("canary", "Enter");
+  await terminal.waitFor(/apply this plan\? \(yes\/no\)/);
+  declareAllBut(3);
+  terminal.press("yes", "Enter");
+  assert.match(await terminal.waitFor(hasEnded), /Error code: not-approved[^]*exit status [1-9]/);
+  assert.doesNotMatch(terminal.screen("-S-"), /canary/);
+  assert.equal(project.loadCluster().members.length, 4);
+});
+
+test("the running step and its wait are on the screen, and Ctrl-C says what happens", async () => {
+  project.holdStep("remove-member");
+  await terminal.start(`${cli} up`);
+  await terminal.waitFor(/apply this plan\? \(yes\/no\)/);
+  terminal.press("yes", "Enter");
+  const running = await terminal.waitFor(/waiting until the step is released[^]* 13 waiting verify/);
+  assert.match(running, /^ {2}6 done {4}stop API .* s\n {2}7 running etcd +remove member .* s\n {12}1\/\d master-0/m);
+  assert.ok(terminal.screen("-e").includes("\x1b[32mdone"));
+
+  terminal.press("C-c");
+  await terminal.waitFor(/Interrupted\. Waiting for the running step to finish/);
+  project.holdStep("");
+  const stopped = await terminal.waitFor(hasEnded);
+  assert.match(stopped, /Run `npm run pulumi -- up --cwd \.demo-terminal` to continue\.\s+exit status [1-9]/);
+  assert.match(terminal.screen("-S-"), /^ {2}7 stopped etcd .*\n {2}8 not run restart API/m);
+  assert.equal(terminal.screen("-S-").match(/1 done {4}back up/g)?.length, 1, terminal.screen("-S-"));
+});
+
+test("the next run finishes, without colours if NO_COLOR is set", async () => {
+  assert.match(await run("doctor"), /the retirement of master-3\S+ is pending/);
+  await terminal.start(`NO_COLOR=1 ${cli} up --yes`);
+  assert.match(await terminal.waitFor(hasEnded), /done {4}verify[^]*master-3\S+ is retired[^]*exit status 0/);
+  assert.ok(!terminal.screen("-e", "-S-").includes("\x1b["));
+});
+
+test("the other commands work on the simulated hosts, or refuse", async () => {
+  assert.match(await run("report"), /Destroy the credentials/);
+  assert.match(await run("record"), /to retire: master-3\S+ .*interrupted .* exit status 0/);
+  assert.match(await run("lock show"), /needs real hosts/);
+});

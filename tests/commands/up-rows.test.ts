@@ -1,0 +1,107 @@
+/** Tests the lines of the progress display, and when `up` uses it. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { canDisplayProgress } from "../../commands/pulumi-args.ts";
+import { PlanRows } from "../../commands/up/rows.ts";
+import type { DisplayRow, ProgressEvent } from "../../providers/engine/lifecycle/progress-events.ts";
+
+const planRow = (what: string, ...resources: string[]): DisplayRow => ({
+  key: what,
+  what,
+  on: `the ${what} of master-3`,
+  resources,
+});
+const [backup, pools, drain] = [
+  planRow("backup", "Backup"),
+  planRow("pools", "lb-0", "lb-1"),
+  planRow("drain", "Drain"),
+];
+const step = (row: DisplayRow, resource: string): ProgressEvent => ({ is: "step", row, resource, text: "1/1 work …" });
+const end = (resource: string, hasFailed = false): ProgressEvent => ({ is: "end", resource, hasFailed });
+
+/** The events are one second apart. */
+function rowsAfter(plan: readonly DisplayRow[], ...events: readonly ProgressEvent[]): PlanRows {
+  const rows = new PlanRows();
+  for (const [at, event] of [{ is: "plan", id: "7f3a", rows: plan } as const, ...events].entries())
+    rows.take({ ...event, at: at * 1000 });
+  return rows;
+}
+
+const halfway = [step(backup, "Backup"), end("Backup"), step(pools, "lb-0"), end("lb-0"), step(pools, "lb-1")];
+const statesOf = (rows: PlanRows) => rows.rowLines(79, 9000).map(({ state }) => state);
+
+test("shows each row's state and time, and what the running step waits for", () => {
+  const rows = rowsAfter([backup, pools, drain], ...halfway, {
+    is: "status",
+    resource: "lb-1",
+    text: "waiting for \x1b[2J",
+  });
+  assert.deepEqual(
+    rows.liveLines(64, 24, 20_000, "idle").map(({ text }) => text),
+    [
+      "  1 done    backup        the backup of master-3           1.0 s",
+      "  2 running pools         the pools of master-3             17 s",
+      "            1/1 work",
+      "            waiting for \\x1b[2J",
+      "  3 waiting drain         the drain of master-3",
+    ],
+  );
+});
+
+test("tells a failure from an interruption, and from work that was not needed", () => {
+  const ended = (hasSucceeded: boolean, ...events: ProgressEvent[]) => {
+    const rows = rowsAfter([backup, pools, drain], ...halfway, ...events);
+    rows.finish(hasSucceeded, 9000);
+    return statesOf(rows);
+  };
+  assert.deepEqual(ended(false, end("lb-1", true)), ["done", "failed", "not run"]);
+  assert.deepEqual(ended(false, { is: "interrupted", text: "" }, end("lb-1", true)), ["done", "stopped", "not run"]);
+  assert.deepEqual(ended(true, end("lb-1")), ["done", "done", "skipped"]);
+});
+
+test("without a preview, a row appears when it starts", () =>
+  assert.deepEqual(statesOf(rowsAfter([], ...halfway)), ["done", "running"]));
+
+test("fits any terminal, and keeps the running row on it", () => {
+  const plan = Array.from({ length: 16 }, (_, n) => planRow(`row ${n}`, `r${n}`));
+  const sizes = fc.tuple(
+    fc.integer({ min: 20, max: 200 }),
+    fc.integer({ min: 1, max: 40 }),
+    fc.nat(15),
+    fc.string({ maxLength: 400, size: "max" }),
+  );
+  fc.assert(
+    fc.property(sizes, ([width, height, current, text]) => {
+      const events = plan.slice(0, current + 1).flatMap((row, n) => [step(row, `r${n}`), end(`r${n}`)]);
+      const rows = rowsAfter(plan, ...events.slice(0, -1), { is: "status", resource: `r${current}`, text });
+      const lines = rows.liveLines(width, height, 60_000, "idle");
+      assert.ok(lines.length <= height && lines.every((line) => line.text.length <= width));
+      assert.ok(lines.some(({ state }) => state === "running"));
+    }),
+    { seed: 1 },
+  );
+});
+
+test("pulumi's own output is kept for every option that the display does not know", () => {
+  const isDisplayed = (words: string, environment = {}): boolean => canDisplayProgress(words.split(" "), environment);
+  assert.deepEqual(
+    ["up", "-s prod up -m text", "up -yf"].filter((words) => !isDisplayed(words)),
+    [],
+  );
+  const others = [
+    "preview",
+    "up --table",
+    "up --diff",
+    "up --json",
+    "up -t urn",
+    "up -f",
+    "up --yes=false",
+    "up --non-interactive",
+  ];
+  assert.deepEqual(
+    others.filter((words) => isDisplayed(words)),
+    [],
+  );
+  assert.equal(isDisplayed("up", { PULUMI_OPTION_DIFF: "1" }), false);
+});

@@ -80,7 +80,7 @@ const engine = {
 const nodeTests = { from: "package", package: "node:test", name: ["test", "it", "describe", "suite"] };
 
 export default defineConfig(
-  globalIgnores(["node_modules/", "dist/", ".lab/", ".demo/", "backups/"]),
+  globalIgnores(["node_modules/", "dist/", ".lab/", ".demo*/", "backups/"]),
   eslint.configs.recommended,
   {
     files: ["**/*.ts", "**/*.mts"],

@@ -1,6 +1,7 @@
 /**
  * A Pulumi project for the real engine, whose providers work on a simulated cluster. A stored provider loads
- * `providers/runtime.ts` from its project's folder. This project replaces that file, so the product needs no test mode.
+ * `providers/runtime.ts` from its project's folder. This project replaces that file, and has a driver beside it for our
+ * other commands.
  */
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -59,7 +60,12 @@ export { default } from "${root}/start.mjs";\n`,
       `import { loadBundled } from "../${root}/providers/remote/machine/bundled.ts";
 export const { simulatedProviders: providers } = loadBundled("simulator/pulumi-providers.ts");\n`,
     );
+    writeFileSync(
+      this.#path("providers/driver.ts"),
+      `export { simulatedProjectDriver as driver } from "../${root}/simulator/pulumi-providers.ts";\n`,
+    );
     this.saveCluster(cluster);
+    this.holdStep("");
   }
 
   /** Writes each host on one line, as users do. Keeps the salt that `pulumi stack init` has added. */
@@ -88,6 +94,15 @@ export const { simulatedProviders: providers } = loadBundled("simulator/pulumi-p
   orderKill(order: KillOrder | undefined): void {
     if (order === undefined) rmSync(this.#path("kill.json"), { force: true });
     else writeFileSync(this.#path("kill.json"), JSON.stringify(order));
+  }
+
+  /** Makes each step of this kind wait, until it is released with an empty string. */
+  holdStep(kind: Step["do"] | ""): void {
+    writeFileSync(this.#path("hold"), kind);
+  }
+
+  get heldStep(): string {
+    return readFileSync(this.#path("hold"), "utf8");
   }
 
   /** The id of the process that runs the program. It would keep running forever after the engine is killed. */

@@ -1,6 +1,7 @@
 /** The demo on the lab: it adopts four masters and retires one. It prints a short summary, and logs the details. */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
+import { ProgressDisplay } from "../../commands/up/display.ts";
 import { type LabHosts, qualifiedName, workFolder } from "../../lab/cluster.ts";
 import { labKubectl } from "../../lab/health.ts";
 import { containerName, podman } from "../../lab/hosts.ts";
@@ -13,15 +14,8 @@ import { Failed } from "../../tools/command.ts";
 import { withResumeHint } from "../../tools/first-run.ts";
 import { demoSummary, patchBetween } from "../summary.ts";
 import { type MasterMentions, comparisonTable, mastersByPlace } from "./comparison.ts";
-import { PlanProgress } from "./plan-progress.ts";
 import { type ProgramRun, runProgram, displayCommand } from "./program.ts";
-import {
-  extractDiagnostics,
-  parseInterruption,
-  extractPlanPage,
-  parseResourceRow,
-  countPendingResources,
-} from "./pulumi-output.ts";
+import { extractMessages, extractPlanPage } from "./pulumi-output.ts";
 import { print, printTitle } from "./screen.ts";
 
 /** @param through a remaining master, on which etcdctl is run */
@@ -55,7 +49,7 @@ const appendToLog = (text: string): void => appendFileSync(log, text);
 function requireSuccess(result: ProgramRun): ProgramRun {
   if (result.code === 0) return result;
   throw new Failed(`
-${extractDiagnostics(result.output) || result.output.trimEnd()}
+${extractMessages(result.output)}
 
 \`${result.command}\` failed with exit code ${result.code}. The full output is in ${relativePath(log)}. The lab is still running.
 
@@ -105,8 +99,8 @@ export async function runLabDemo(): Promise<number> {
   const env = await labEnvironment();
   writeFileSync(log, "");
   const took: Record<string, string> = {};
-  const run = async (label: string, args: readonly string[], onLine?: (line: string) => void): Promise<string> => {
-    const result = await runProgram(args, { env, log, onLine });
+  const run = async (label: string, args: readonly string[], more = {}): Promise<string> => {
+    const result = await runProgram(args, { env: { ...env, ...more }, log });
     took[label] = result.took;
     return requireSuccess(result).output;
   };
@@ -116,7 +110,7 @@ export async function runLabDemo(): Promise<number> {
   printTitle(`The cluster: ${Object.keys(hosts).join(", ")}`);
   await run("stack", ["stack", "init", "lab"]);
   print(`$ ${displayCommand(up)}\n`);
-  print(`${extractDiagnostics(await run("adopt", up))}\n`);
+  print(`${extractMessages(await run("adopt", up))}\n`);
   const before = await collectMentions(hosts, stayingHost);
 
   printTitle(`Delete the entry of ${leavingHost} from Pulumi.lab.yaml`);
@@ -124,8 +118,7 @@ export async function runLabDemo(): Promise<number> {
 
   printTitle("Preview the change");
   print(`$ ${displayCommand(previewArgs)}\n`);
-  const previewed = await run("preview", previewArgs);
-  const page = extractPlanPage(previewed);
+  const page = extractPlanPage(await run("preview", previewArgs));
   print(`${page}\n\n    (every file edit and command is listed in ${relativePath(log)})\n`);
 
   printTitle("Apply it while clients call the API through both load balancers");
@@ -134,18 +127,20 @@ export async function runLabDemo(): Promise<number> {
     Object.entries(hosts).flatMap(([host, address]) => (host.startsWith("lb-") ? [address] : [])),
     { fresh: 200, kept: 160, reads: 1000, watches: true },
   );
-  const progress = new PlanProgress(page, countPendingResources(previewed), print);
-  const retired = run("decommission", up, (line) => {
-    const row = parseResourceRow(line);
-    if (row !== undefined) progress.take(row);
-    const interruption = parseInterruption(line);
-    if (interruption !== undefined) progress.log(interruption);
-  });
-  await retired.catch(() => undefined);
-  progress.stop();
+  const display = new ProgressDisplay(process.stdout, !process.env["NO_COLOR"]);
+  const showInterruption = (): void => display.showInterruption();
+  process.on("SIGINT", showInterruption);
+  const retired = run("decommission", up, display.environment);
+  display.finish(
+    await retired.then(
+      () => true,
+      () => false,
+    ),
+  );
+  process.removeListener("SIGINT", showInterruption);
   const loadResult = await load.stop();
   const requests = summarizeLoadResult(loadResult);
-  print(`\n${extractDiagnostics(await retired)}\n`);
+  print(`${extractMessages(await retired)}\n`);
   await run("history", ["stack", "history"]);
 
   const after = await collectMentions(hosts, stayingHost);

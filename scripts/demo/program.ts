@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { exitStatusOf } from "../../commands/pulumi-process.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
 
@@ -18,14 +19,9 @@ const root = join(import.meta.dirname, "../..");
 
 export const displayCommand = (args: readonly string[]): string => cliCommand("pulumi", ...args);
 
-/** @param onLine called with each line of output as it arrives */
 export async function runProgram(
   args: readonly string[],
-  {
-    env,
-    log,
-    onLine,
-  }: { env: Readonly<Record<string, string>>; log: string; onLine: ((line: string) => void) | undefined },
+  { env, log }: { env: Readonly<Record<string, string>>; log: string },
 ): Promise<ProgramRun> {
   const command = displayCommand(args);
   appendFileSync(log, `\n$ ${command}\n`);
@@ -36,25 +32,12 @@ export async function runProgram(
     env: { ...process.env, ...env, PULUMI_STACK: "lab" },
     stdio: ["ignore", "pipe", "pipe"],
   });
-  // Signals are forwarded so that pulumi can finish its current step. A terminal already sends Ctrl-C to the child.
-  const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-  const forwardSignal = (signal: NodeJS.Signals): void => {
-    if (signal !== "SIGINT" || !process.stdin.isTTY) child.kill(signal);
-  };
-  for (const signal of signals) process.on(signal, forwardSignal);
   let output = "";
   for (const stream of [child.stdout, child.stderr])
     createInterface(stream).on("line", (line) => {
       output += `${line}\n`;
       appendFileSync(log, `${line}\n`);
-      onLine?.(line);
     });
-  try {
-    const code = await new Promise<number>((resolve, reject) =>
-      child.on("error", reject).on("close", (status) => resolve(status ?? 1)),
-    );
-    return { command, code, output, took: formatDuration((Date.now() - started) / 1000) };
-  } finally {
-    for (const signal of signals) process.removeListener(signal, forwardSignal);
-  }
+  const code = await exitStatusOf(child);
+  return { command, code, output, took: formatDuration((Date.now() - started) / 1000) };
 }

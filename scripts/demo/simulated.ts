@@ -6,7 +6,8 @@ import { text } from "node:stream/consumers";
 import { withDefaultOptions } from "../../commands/pulumi-args.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
-import { cliCommand, ownCliVariable, programRoot } from "../../providers/formats/text/own-command.ts";
+import { cliCommand, ownCliVariable, programRoot, suggestProject } from "../../providers/formats/text/own-command.ts";
+import { quote } from "../../providers/formats/text/quote.ts";
 import { type StackConfig, configFor } from "../../simulator/config.ts";
 import { installCluster, site } from "../../simulator/model/install.ts";
 import { parseServers } from "../../simulator/model/parsed.ts";
@@ -14,7 +15,7 @@ import { shortName } from "../../simulator/model/texts.ts";
 import { SimulatedProject, simulatedStack } from "../../simulator/pulumi-project.ts";
 import { Failed } from "../../tools/command.ts";
 import { pulumiProgram } from "../../tools/engine.ts";
-import { extractDiagnostics } from "./pulumi-output.ts";
+import { extractMessages } from "./pulumi-output.ts";
 import { print, printTitle } from "./screen.ts";
 
 const passphrase = "demo";
@@ -43,7 +44,7 @@ class SimulatedDemo {
     this.#config = {
       ...configFor(cluster),
       inventory: { path: "/etc/ansible/hosts" },
-      backup: { archive: "/srv/backups" },
+      backup: { archive: "./backups" },
     };
   }
 
@@ -74,10 +75,9 @@ class SimulatedDemo {
     const [command, output] = [cliCommand("pulumi", ...args), stdout + stderr];
     appendFileSync(this.log, `\n$ ${command}\n${output}`);
     const actual = code === null ? "is killed" : code === 0 ? "succeeds" : "fails";
-    if (actual === outcome) return extractDiagnostics(output);
+    if (actual === outcome) return extractMessages(output);
     throw new Failed(
-      `\`${command}\` ${actual}, which the demo did not expect. The full output is in ${this.log}.`,
-      output,
+      `${extractMessages(output)}\n\n\`${command}\` ${actual}, which the demo did not expect. The full output is in ${this.log}.`,
     );
   }
 
@@ -106,6 +106,7 @@ class SimulatedDemo {
 /** @param folder the folder for the project, its state and the log; it is emptied first */
 export async function runSimulatedDemo(folder = join(programRoot, ".demo")): Promise<number> {
   await pulumiProgram();
+  suggestProject(quote(relative(programRoot, folder)));
   const demo = new SimulatedDemo(folder);
   const [third, fourth] = [site.master(2).name, site.master(3).name];
   const displayPath = (path: string): string => relative(process.cwd(), path);
@@ -144,7 +145,9 @@ export async function runSimulatedDemo(folder = join(programRoot, ".demo")): Pro
 
   printTitle("Try it yourself, on the same simulated hosts");
   print(`# edit ${displayPath(demo.project.configFile)}, then\nexport PULUMI_CONFIG_PASSPHRASE=${passphrase}\n`);
-  print(`${cliCommand("pulumi", "--cwd", relative(programRoot, folder), "preview", "--diff")}\n\n`);
+  print(
+    `${[cliCommand("doctor"), cliCommand("pulumi", "up"), cliCommand("report"), cliCommand("record")].join("\n")}\n\n`,
+  );
   print(`The full output is in ${displayPath(demo.log)}.\n`);
   return 0;
 }

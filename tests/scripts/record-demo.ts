@@ -15,10 +15,10 @@ const [env, config] = [await labEnvironment(), readFileSync(stackFiles.config, "
 const up = ["up", "--yes", "--skip-preview"];
 
 /** Runs pulumi with a configuration that lacks these masters. */
-function runWithout(masters: readonly string[], args: readonly string[], fault = "", onLine?: (line: string) => void) {
+function runWithout(masters: readonly string[], args: readonly string[], fault = "") {
   const lines = config.split("\n").filter((line) => !masters.some((master) => line.includes(master)));
   writeFileSync(stackFiles.config, lines.join("\n"));
-  return runProgram(args, { env: { ...env, OPENSHIFT_MASTERS_FAULT: fault }, log: commandLog, onLine });
+  return runProgram(args, { env: { ...env, OPENSHIFT_MASTERS_FAULT: fault }, log: commandLog });
 }
 
 function save(name: string, succeeds: boolean, { code, output }: ProgramRun): void {
@@ -27,26 +27,12 @@ function save(name: string, succeeds: boolean, { code, output }: ProgramRun): vo
   writeFileSync(file, output.replaceAll(dirname(workFolder), "/srv/master"));
 }
 
-const reverseRetirement = async (): Promise<void> => assert.equal((await runWithout([], up)).code, 0);
-
-let isInterrupted = false;
-function interruptDrain(line: string): void {
-  if (isInterrupted || !/openshift:NodeDrain .* 1\/\d+ /.test(line)) return;
-  isInterrupted = true;
-  // `runProgram` forwards the signal to pulumi.
-  process.kill(process.pid, "SIGTERM");
-}
-
 try {
   await runWithout([], ["stack", "init", "lab"]);
   save("adopt", true, await runWithout([], up));
   save("refused", false, await runWithout(["master-2", "master-3"], ["preview"]));
   save("preview-diff", true, await runWithout(["master-3"], ["preview", "--diff"]));
   save("up-failed", false, await runWithout(["master-3"], up, "StaticPods:disable-manifest:before:fail"));
-  await reverseRetirement();
-  save("up-interrupted", false, await runWithout(["master-3"], up, "", interruptDrain));
-  await reverseRetirement();
-  save("up", true, await runWithout(["master-3"], up));
 } finally {
   await removeLab();
 }

@@ -143,18 +143,21 @@ function firstProblemParagraphs({ problems: [problem], hosts }: Diagnosis): stri
 const manualOf = ({ problems: [problem] }: Diagnosis): string[] =>
   problem === undefined ? [] : [`See ${manualPathInProject(problem.manual as ManualLocation)}`];
 
-/** Omits the findings that only repeat a problem. In an outage, every check that needs the API has failed. */
+/** Omits the certificates that a problem names, and the checks that failed because of a problem. */
 function withoutRepeats(diagnosis: Diagnosis): Diagnosis {
   const { problems, unchecked, expiringCertificates, masters, made } = diagnosis;
-  const hostsWith = (ending: string): string[] =>
-    problems.flatMap(({ code, hosts }) => (code.endsWith(ending) ? hosts : []));
+  const isApiFailing = problems.some(
+    ({ outage, code, affects }) => outage || code === "host-cut-off" || affects.includes("api"),
+  );
+  const sickHosts = problems.flatMap(({ hosts }) => hosts);
+  const withExpired = problems.flatMap(({ code, hosts }) => (code.endsWith("-certificate-expiry") ? hosts : []));
   const isNews = (text: string): boolean =>
-    !problems.some(({ outage }) => outage) && !hostsWith("-unreachable").some((name) => text.includes(name));
+    !/Not checked|Could not/.test(text) || !(isApiFailing || sickHosts.some((name) => text.includes(name)));
   return {
     ...diagnosis,
     unchecked: unchecked.filter(isNews),
     expiringCertificates: expiringCertificates.filter(
-      ({ host = "", expires }) => expires > made || !hostsWith("-certificate-expiry").includes(host),
+      ({ host = "", expires }) => expires > made || !withExpired.includes(host),
     ),
     masters: masters.map(({ toKnow, dependents = [], ...answer }) => ({
       ...answer,

@@ -168,8 +168,11 @@ export function checkRetirement(
   const seconds =
     faults.length > 0 ? undefined : undefinedIfRefused(() => retirementSeconds(world, accepted, before, secondsOf));
   const reasons = faults.length > 0 ? faults : against;
+  // A failure that may clear within a minute is not worth a look while its likely cause is known.
+  const symptoms = causes.length > 0 ? withRisks.transient : [];
   const obstacles = reasons.filter(
-    (reason) => !memberCountRisks.includes(reason.code) && !followsFromCauses(reason, causes),
+    (reason) =>
+      !memberCountRisks.includes(reason.code) && !symptoms.includes(reason) && !followsFromCauses(reason, causes),
   );
   return {
     name,

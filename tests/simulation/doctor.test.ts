@@ -5,6 +5,7 @@ import { doctorExitStatus } from "../../commands/doctor.ts";
 import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
 import { diagnosisSchema } from "../../commands/documents/diagnosis.ts";
 import { type Sickness, sicknesses } from "../../lab/sicknesses.ts";
+import { explanationText } from "../../providers/formats/text/explained-error.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import { site } from "../../simulator/model/install.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
@@ -182,4 +183,29 @@ it("--strict fails for what does not block a retirement", async () => {
   assert.match(text, /^The cluster is healthy, but check the backups below\. Run `[^`]*backup`/);
   assert.deepEqual(statuses, [0, 1]);
   assert.match((await examine(withDeadNode)).text, /^The cluster is degraded: the Node node-0\S+ is NotReady/);
+});
+
+it("blames a partition for the API servers that still wait for the silent member", async () => {
+  const stack = sicken(sicken(await adoptedStack(), "partitioned", m1), "api-down", m2);
+  const { page, codes } = await examine(stack);
+  assert.deepEqual(codes, ["host-cut-off"]);
+  assert.doesNotMatch(page, /To fix or accept/);
+});
+
+it("quotes a host's own error in the first five lines, and keeps what depends on that host", async () => {
+  const output = ["WARNING: Your password has expired.", "Password change required but no TTY available."];
+  const unreachable = explanationText({
+    summary: `Collecting facts on ${m1} failed after 0.3 s: exit code 1.`,
+    output,
+  });
+  const diagnosis = await (
+    await adoptedStack()
+  ).doctor(({ master }) => ({
+    master: (host, folder) =>
+      host.name === m1 ? Promise.resolve({ unreachable, answered: {} }) : master(host, folder),
+  }));
+  const dependents = [`${m1} stores the data of the volume db.`];
+  const page = diagnosisText({ ...diagnosis, masters: diagnosis.masters.map((answer) => ({ ...answer, dependents })) });
+  assertDiagnosed(page, "commands-fail");
+  assert.match(page, /stores the data of the volume db/);
 });

@@ -10,9 +10,10 @@ export interface Cause extends Explanation {
   readonly code: RefusalCode | HealthComponent;
   /** The hosts to repair. */
   readonly hosts: readonly string[];
-  /** The parts that fail because of this cause: on `hosts`, or on every master if `isClusterWide` is set. */
+  /** The parts that may fail on these hosts because of this cause. */
   readonly breaks: readonly HealthComponent[];
-  readonly isClusterWide?: true;
+  /** The parts that may fail on any master. */
+  readonly breaksEverywhere?: readonly HealthComponent[];
   /** Set if the summary describes the state of the whole cluster. */
   readonly isOutage?: true;
   readonly manual: ManualLocation;

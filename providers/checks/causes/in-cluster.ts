@@ -54,7 +54,7 @@ export function findCauses(observed: Observation): DiagnosedCause[] {
 }
 
 const breaks = (cause: Cause, part: HealthComponent, host = ""): boolean =>
-  cause.breaks.includes(part) && (cause.isClusterWide === true || cause.hosts.includes(host));
+  (cause.breaksEverywhere ?? []).includes(part) || (cause.breaks.includes(part) && cause.hosts.includes(host));
 
 const causeOfFault = ({ master, part, problem, fix }: MasterFault): Cause => ({
   code: part,
@@ -65,13 +65,13 @@ const causeOfFault = ({ master, part, problem, fix }: MasterFault): Cause => ({
   manual: "docs/how-to/check-the-masters.md#degraded-masters",
 });
 
-const outage = { hosts: [], isClusterWide: true, isOutage: true } as const;
+const outage = { hosts: [], breaks: [], isOutage: true } as const;
 
 function lostQuorum({ world, change }: Observation): Cause[] {
   const summary = describeLostQuorum(world, change);
   if (summary === undefined) return [];
   const { code, explanation } = etcdDownRefusal(world, change, { summary }, recoverAdvice());
-  return [{ ...explanation, ...outage, code, breaks: partsNeedingKubelet, manual: recoveryGuide }];
+  return [{ ...explanation, ...outage, code, breaksEverywhere: partsNeedingKubelet, manual: recoveryGuide }];
 }
 
 function noMasterReachable({ world, change }: Observation): Cause[] {
@@ -83,7 +83,6 @@ function noMasterReachable({ world, change }: Observation): Cause[] {
       code: "no-host-reachable",
       summary: `None of the ${masters.length} masters could be checked, so the cluster's state is unknown.`,
       fix: `Fix the errors below. If the machines are lost, reinstall them and run \`${cliCommand("recover")}\`.`,
-      breaks: [],
       manual: "docs/how-to/rebuild-the-control-plane.md",
     },
   ];
@@ -95,7 +94,7 @@ function alarms({ world, change }: Observation): Cause[] {
   return [...new Set(members.flatMap((member) => member.alarms))].map((alarm) => {
     const hosts = members.flatMap(({ name, alarms: own }) => (own.includes(alarm) ? escapeAsOneLine(name) : []));
     const [first] = hosts.filter((name) => isReachable(world.hosts[name]));
-    const common = { ...outage, hosts, code: "etcd-alarm", breaks: partsNeedingKubelet } as const;
+    const common = { ...outage, hosts, code: "etcd-alarm", breaksEverywhere: partsNeedingKubelet } as const;
     const disarm = describeEtcdctlCalls([["alarm", "disarm"]], world, change, first);
     if (alarm !== "NOSPACE")
       return {
@@ -140,8 +139,8 @@ function failedBalancers({ world, change }: Observation): Cause[] {
   return refusals
     .filter(({ code }) => code === "balancer-unreachable" || code === "balancer-stopped")
     .map((refusal) => ({
-      ...causeOfRefusal(refusal, [refusal.about], hasNone ? ["pool", "node", "sdn"] : ["pool"]),
-      isClusterWide: true,
+      ...causeOfRefusal(refusal, [refusal.about], []),
+      breaksEverywhere: hasNone ? ["pool", "node", "sdn"] : ["pool"],
     }));
 }
 

@@ -18,6 +18,7 @@ import { stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
 import type { Change, Observation } from "../../engine/model/world.ts";
 import { type Unreachable, hasAnswered, ifKnown, isReachable } from "../../formats/facts.ts";
+import { withoutQuotedOutput } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, sh, truncatedList } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
@@ -48,6 +49,8 @@ export function findHostCauses(name: string, observed: Observation, hasNoQuorum:
     ...problem,
     hosts: [name],
     breaks: partsBrokenBy[problem.code] ?? [],
+    // Every API server has some connections to the silent member, and fails until they have timed out.
+    ...(problem.code === "host-cut-off" && { breaksEverywhere: [...partsNeedingApi, "node", "sdn"] }),
     manual: sickMasterGuide,
   });
   const causes = [
@@ -60,12 +63,14 @@ export function findHostCauses(name: string, observed: Observation, hasNoQuorum:
 }
 
 function unreachableCause(name: string, facts: Unreachable | undefined, change: Change): Cause {
+  const reason = facts?.unreachable ?? "";
   const login = `\`${sh`ssh ${addressInChange(name, change) ?? name}`}\``;
   return {
     code: "host-unreachable",
     hosts: [name],
     summary: hasAnswered(facts) ? `${name} accepts a login, but its commands fail.` : `${name} is unreachable.`,
-    details: facts?.unreachable,
+    // The host's own words say most.
+    details: [...(reason.match(/^ {2}\| .*/gm) ?? []), withoutQuotedOutput(reason)],
     fix: hasAnswered(facts)
       ? `Log in with ${login}, and fix the error below.`
       : `Check that the machine is running, and that ${login} works.`,

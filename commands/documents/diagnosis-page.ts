@@ -73,14 +73,16 @@ function ageOf(made: string, at: string | undefined): string {
 }
 
 /** Describes the last successful drill (a test boot of a backup), and any failures since then. */
-function drillLines({ made, drills }: Diagnosis): string[] {
+function drillLines({ made, drills, problems }: Diagnosis): string[] {
   if (drills === undefined) return [];
   const { passed, failed, notTried, damaged } = drills;
   const describe = ({ at, set }: DrillSummary): string => {
     const ago = daysBetween(at, made) === 0 ? "" : `, ${pluralize(daysBetween(at, made), "day")} ago`;
     return `${formatUtcMinute(at)}${ago}${set === "" ? "" : `, backup set ${set}`}`;
   };
-  const never = failed === undefined ? [`No backup has been tested. Run \`${cliCommand("drill")}\`.`] : [];
+  // A drill is not what to do during a fault.
+  const never =
+    failed === undefined && problems.length === 0 ? [`No backup has been tested. Run \`${cliCommand("drill")}\`.`] : [];
   const withoutPass = damaged === undefined ? never : [`It is not known whether a drill has passed. ${damaged}`];
   return [
     ...(notTried === undefined ? [] : [`COULD NOT RUN on ${describe(notTried)}. Cause: ${notTried.says}`]),
@@ -136,7 +138,7 @@ function firstProblemParagraphs({ problems: [problem], hosts }: Diagnosis): stri
   const [name, ...others] = problem.hosts;
   const canRetire =
     !problem.outage && others.length === 0 && hosts.length > 1 && hosts.some((host) => host.name === name);
-  const retirement = `If you cannot repair ${name ?? ""}, retire it: delete its entry from \`openshift-masters:masters\`, and run \`${pulumiCli("preview")}\`.`;
+  const retirement = `If you cannot repair ${name ?? ""}, you can still retire it: delete its entry from \`openshift-masters:masters\`. \`${pulumiCli("preview")}\` then shows what that takes.`;
   return [...paragraphsOf(problem), ...(canRetire ? [retirement] : [])];
 }
 

@@ -200,9 +200,9 @@ it("quotes a host's own error in the first five lines, and keeps what depends on
   });
   const diagnosis = await (
     await adoptedStack()
-  ).doctor(({ master }) => ({
+  ).doctor((simulated) => ({
     master: (host, folder) =>
-      host.name === m1 ? Promise.resolve({ unreachable, answered: {} }) : master(host, folder),
+      host.name === m1 ? Promise.resolve({ unreachable, answered: {} }) : simulated.master(host, folder),
   }));
   const dependents = [`${m1} stores the data of the volume db.`];
   const page = diagnosisText({ ...diagnosis, masters: diagnosis.masters.map((answer) => ({ ...answer, dependents })) });

@@ -181,7 +181,7 @@ function* diskProblems(
         code: "disk-full",
         summary: `A disk of ${name} has no free ${fault}.`,
         details,
-        fix: `Run \`df ${fault === "space" ? "-h" : "-i"}\` on ${name}, and delete files on the full disk.`,
+        fix: `Run \`df ${fault === "space" ? "-h" : "-i"}\` on ${name}, and free some space, such as that of old logs. Delete nothing in /etc or in etcd's data folder.`,
       };
   }
 }

@@ -108,10 +108,11 @@ function alarms({ world, change }: Observation): Cause[] {
       summary: `etcd accepts no writes: the database on ${hosts.join(", ")} has reached its quota (alarm NOSPACE).`,
       fix: [
         `Defragment it. ${describeEtcdctlCalls([["--command-timeout=5m", "defrag"]], world, change, first)}`,
+        `A member does not answer meanwhile, so take a backup first with \`${cliCommand("backup")}\`.`,
         "Repeat that on the other members, one at a time. If it frees too little, raise ETCD_QUOTA_BACKEND_BYTES in etcd.conf, and restart etcd.",
         `Then clear the alarm. ${disarm}`,
       ],
-      manual: "docs/how-to/retire-a-sick-master.md",
+      manual: "docs/how-to/retire-a-sick-master.md#symptoms",
     };
   });
 }

@@ -17,6 +17,7 @@ import type { HealthComponent } from "../../engine/model/check-result.ts";
 import { stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
 import type { Change, Observation } from "../../engine/model/world.ts";
+import { formatUtcMinute } from "../../engine/pages/layout.ts";
 import { type Unreachable, hasAnswered, ifKnown, isReachable } from "../../formats/facts.ts";
 import { withoutQuotedOutput } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
@@ -49,8 +50,13 @@ export function findHostCauses(name: string, observed: Observation, hasNoQuorum:
     ...problem,
     hosts: [name],
     breaks: partsBrokenBy[problem.code] ?? [],
-    // Every API server has some connections to the silent member, and fails until they have timed out.
-    ...(problem.code === "host-cut-off" && { breaksEverywhere: [...partsNeedingApi, "node", "sdn"] }),
+    ...(problem.code === "host-cut-off" && {
+      details: [
+        problem.details,
+        "The other API servers may fail too, until their connections to this member time out.",
+      ],
+      breaksEverywhere: [...partsNeedingApi, "node", "sdn"],
+    }),
     manual: sickMasterGuide,
   });
   const causes = [
@@ -101,8 +107,8 @@ function expiredCertificates(name: string, facts: MasterFacts, change: Change): 
             code: role === "etcd" ? "etcd-certificate-expiry" : "api-certificate-expiry",
             hosts: [name],
             summary: `The ${role} certificates of ${name} have expired.`,
-            details: `By that host's clock, these have expired: ${paths.join(", ")}.`,
-            fix: renewalAdvice(role),
+            details: `That host's clock shows ${formatUtcMinute(new Date(facts.identity.time * 1000).toISOString())}, and these have expired: ${paths.join(", ")}.`,
+            fix: [renewalAdvice(role), "The playbook covers every host of that role, and restarts their services."],
             breaks: [...partsNeedingApi, ...(role === "etcd" ? ["member" as const] : [])],
             manual: sickMasterGuide,
           },
@@ -119,7 +125,7 @@ const hungVolumes = (name: string, paths: readonly string[]): Cause[] =>
     hosts: [name],
     summary: `A volume's mount on ${name} does not respond.`,
     details: [
-      "A pod that uses this mount cannot be stopped.",
+      "A pod that uses this mount cannot be stopped. Detaching the mount loses its pending writes.",
       paths.length > 1 ? `These mounts hang too: ${escapeAsOneLine(truncatedList(paths.slice(1), 2))}.` : "",
     ],
     fix: `Repair the volume's server, or detach the mount on that host with \`${escapeAsOneLine(sh`umount -f -l ${first}`)}\`.`,
@@ -143,7 +149,7 @@ function failedMember(name: string, facts: MasterFacts, { world, change }: Obser
   const fix = [
     `Read its log with \`${etcdLogsCommand(hasEtcdService(facts))}\` on that host.`,
     canRebuild
-      ? `If its data is damaged, give it a new member: add \`etcd: false\` to its entry and run \`${pulumiCli("up")}\`, then delete that setting and run it again.`
+      ? `Only if the log shows damaged data, replace the member. Add \`etcd: false\` to the master's entry in the stack configuration, and run \`${pulumiCli("up")}\`. A second run without that setting adds a new member.`
       : "",
   ];
   if (runsEtcd(facts) && !listensForEtcd(facts))

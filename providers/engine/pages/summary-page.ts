@@ -69,7 +69,7 @@ export function renderRunSummary(summary: RunSummaryInput): string {
 export const degradedLines = (faults: readonly string[]): string[] =>
   labelledItems("degraded", truncateItems(faults, maxListItems, `see \`${cliCommand("doctor")}\``));
 
-/** A hundred nodes may leave at once. A dependent that would be lost is also among the risks, which are never cut. */
+/** The list is limited, because a hundred nodes may leave at once. */
 export const dependentLines = (dependents: readonly string[], commandForAll: string): string[] =>
   labelledItems("dependents", truncateItems(dependents, 10, `see \`${commandForAll}\``));
 

@@ -41,7 +41,8 @@ async function runInProject(typed: readonly string[], more?: Readonly<Record<str
   const { program, env: engineEnv } = await pulumiProgram();
   const env = { ...engineEnv, ...more };
   const args = await prepareArgs(takeOption(takeOption(typed, "table").rest, "all-options").rest);
-  const isTerminal = process.stdin.isTTY && process.stdout.isTTY && env["TERM"] !== "dumb";
+  // A CI job may have a terminal, but nobody to answer a question.
+  const isTerminal = process.stdin.isTTY && process.stdout.isTTY && env["TERM"] !== "dumb" && !env["CI"];
   if (isTerminal && canDisplayProgress(typed, env)) {
     const code = await (await import("./up/run.ts")).upWithDisplay({ program, args, env });
     if (code !== undefined) return code;

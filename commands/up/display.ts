@@ -30,6 +30,7 @@ export class ProgressDisplay {
   readonly #startedAt = Date.now();
   #unread = Buffer.alloc(0);
   #drawnWidths: number[] = [];
+  #drawnText = "";
   readonly #printedRows = new Set<string>();
 
   constructor(screen: Screen & { readonly rows?: number }, hasColours: boolean) {
@@ -121,9 +122,10 @@ export class ProgressDisplay {
     const height = this.#drawnWidths.reduce((sum, width) => sum + Math.max(1, Math.ceil(width / (this.#width + 1))), 0);
     this.#drawnWidths = lines.map(({ text }) => text.length);
     const text = permanentText + this.#render(lines);
+    if (text === this.#drawnText) return;
+    this.#drawnText = this.#render(lines);
     // Each line is erased on its own. After a whole screen is erased, tmux keeps a copy of it in its history.
-    if (height > 0) this.#screen.write(`\r\x1b[K${"\x1b[A\x1b[K".repeat(height)}${text}`);
-    else if (text !== "") this.#screen.write(text);
+    this.#screen.write(height === 0 ? text : `\r\x1b[K${"\x1b[A\x1b[K".repeat(height)}${text}`);
   }
 }
 

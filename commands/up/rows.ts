@@ -84,6 +84,9 @@ export class PlanRows {
       this.#rows.splice(this.#rows.findLastIndex(({ from }) => from !== undefined) + 1, 0, row);
     if (this.#activities.get(resource)?.row !== row) this.#leaveRow(resource, at, false);
     if (row.state !== "failed") row.state = "running";
+    // Without a preview, each load balancer describes only its own part of their row.
+    if (!row.resources.includes(resource))
+      Object.assign(row, { on: `${row.on}; ${shown.on}`, resources: [...row.resources, resource] });
     row.from ??= at;
     row.open.add(resource);
     this.#activities.set(resource, { row, step: text.replace(/ …$/, "") });

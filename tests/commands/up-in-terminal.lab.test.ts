@@ -20,15 +20,15 @@ let terminal: Terminal;
 const declareAllBut = (n: number): void =>
   project.writeConfig({ ...config, masters: filterKeys(config.masters, (name) => name !== site.master(n).name) });
 
-async function run(words: string): Promise<string> {
-  await terminal.start(`${cli} ${words}`);
+async function run(words: string, prefix = ""): Promise<string> {
+  await terminal.start(`${prefix} ${cli} ${words}`);
   await terminal.waitFor(hasEnded);
   return terminal.screen("-J", "-S-").replaceAll(/\s+/g, " ");
 }
 
 before(async () => {
   project.create(cluster);
-  const inherited = filterKeys(process.env, (name) => !/^(?:PULUMI_|NO_COLOR$|COLUMNS$|TMUX)/.test(name));
+  const inherited = filterKeys(process.env, (name) => !/^(?:PULUMI_|CI$|NO_COLOR$|COLUMNS$|TMUX)/.test(name));
   const env = { ...inherited, PULUMI_HOME: join(project.folder, "home"), PULUMI_CONFIG_PASSPHRASE: "canary" };
   terminal = new Terminal(80, 24, programRoot, env);
   writeFileSync(project.configFile, "");
@@ -62,7 +62,6 @@ test("the running step and its wait are on the screen, and Ctrl-C says what happ
   terminal.press("yes", "Enter");
   const running = await terminal.waitFor(/waiting until the step is released[^]* 13 waiting verify/);
   assert.match(running, /^ {2}6 done {4}stop API .* s\n {2}7 running etcd +remove member .* s\n {12}1\/\d master-0/m);
-  assert.ok(terminal.screen("-e").includes("\x1b[32mdone"));
 
   terminal.press("C-c");
   await terminal.waitFor(/Interrupted\. Waiting for the running step to finish/);
@@ -70,11 +69,12 @@ test("the running step and its wait are on the screen, and Ctrl-C says what happ
   const stopped = await terminal.waitFor(hasEnded);
   assert.match(stopped, /Run `npm run pulumi -- up --cwd \.demo-terminal` to continue\.\s+exit status [1-9]/);
   assert.match(terminal.screen("-S-"), /^ {2}7 stopped etcd .*\n {2}8 not run restart API/m);
+  assert.ok(terminal.screen("-e", "-S-").includes("\x1b[32mdone"));
   assert.equal(terminal.screen("-S-").match(/1 done {4}back up/g)?.length, 1, terminal.screen("-S-"));
 });
 
 test("the next run finishes, without colours if NO_COLOR is set", async () => {
-  assert.match(await run("doctor"), /the retirement of master-3\S+ is pending/);
+  assert.match(await run("doctor", "env -u PULUMI_CONFIG_PASSPHRASE"), /the retirement of master-3\S+ is pending/);
   await terminal.start(`NO_COLOR=1 ${cli} up --yes`);
   assert.match(await terminal.waitFor(hasEnded), /done {4}verify[^]*master-3\S+ is retired[^]*exit status 0/);
   assert.ok(!terminal.screen("-e", "-S-").includes("\x1b["));

@@ -105,3 +105,9 @@ test("pulumi's own output is kept for every option that the display does not kno
   );
   assert.equal(isDisplayed("up", { PULUMI_OPTION_DIFF: "1" }), false);
 });
+
+test("without a preview, a shared row has the text of each resource", () => {
+  const [first, second] = ["lb-0", "lb-1"].map((name) => step({ ...pools, on: name, resources: [name] }, name));
+  const rows = rowsAfter([], first ?? assert.fail(), second ?? assert.fail(), end("lb-0"));
+  assert.match(rows.rowLines(79, 9000)[0]?.text ?? "", /running pools +lb-0; lb-1 /);
+});

@@ -34,7 +34,8 @@ before(async () => {
   writeFileSync(project.configFile, "");
   assert.match(await run(`stack init ${simulatedStack}`), /exit status 0/);
   declareAllBut(9);
-  assert.match(await run("up -yf"), /1 done back up .* 2 done back up etcd .* 4 masters adopted.* exit status 0/);
+  // Without a preview, the two backups are listed in the order in which they happen to start.
+  assert.match(await run("up -yf"), /1 done back up .* 2 done back up .* 4 masters adopted.* exit status 0/);
 });
 
 after(() => {

@@ -66,7 +66,7 @@ export function leavingHostTests(refused: (...sentences: RegExp[]) => Promise<vo
         /master-3\.example\.com runs the storage server demo\/glusterfs-storage-\w+/,
         /master-3\.example\.com serves the GlusterFS volume orders\./,
         /demo\/bare.*evict-bare-pods:master-3\.example\.com/s,
-        /The node service is not running on master-3\.example\.com\.\s+The plan stops or starts pods/,
+        /The node service is not running on master-3\.example\.com\.\s+Pods on this host cannot be stopped/,
       );
     } finally {
       await runScriptOn("master-3", "systemctl start origin-node");

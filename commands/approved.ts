@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { planFileVariable } from "../providers/engine/lifecycle/approval.ts";
+import { planFileVariable, refuseUnplanned } from "../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../providers/engine/pages/document.ts";
 import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
@@ -42,6 +42,7 @@ export async function upApproved(
     statSync(approved, { throwIfNoEntry: false })?.isFile() === true ? readPlanFile(approved) : undefined;
   return withPlanFile(async (path) => {
     const code = await run({ [approvedPlanEnvVar]: document?.plan ?? approved, [planFileVariable]: path });
+    if (code === 0 && !existsSync(path)) throw refuseUnplanned();
     if (code !== 0 && document !== undefined && existsSync(path)) {
       const differences = planDifferences(document, readPlanFile(path));
       if (differences.length > 0)

@@ -1,7 +1,7 @@
 /** Runs `up` on a terminal, with our progress display in place of pulumi's table. */
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
+import { noPlanId, planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { PulumiArgs } from "../../providers/formats/pulumi-args.ts";
 import { pulumiCli } from "../../providers/formats/text/own-command.ts";
 import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
@@ -45,7 +45,7 @@ export async function upWithDisplay(call: PulumiCall): Promise<number | undefine
   }
   // The configuration, the state or a host may have changed during the question, so the plan must be approved.
   return withPlanFile(async (path) => {
-    const approval = first.planId === undefined ? {} : { [approvedPlanEnvVar]: first.planId, [planFileVariable]: path };
+    const approval = { [approvedPlanEnvVar]: first.planId ?? noPlanId, [planFileVariable]: path };
     const update = await runDisplayed({ program, args: withVerb("up", "--yes"), env: { ...approval, ...env } }, true);
     if (update.startError !== undefined) console.error(update.startError);
     return update.code;

@@ -1,5 +1,5 @@
 /** Refuses a run if its plan, or a file that the plan edits, has changed since the approval, or if it is partial. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { groupBy } from "../../formats/collections.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -14,6 +14,13 @@ import type { Session } from "./session.ts";
 
 /** The environment variable with the path to which a preview writes its plan as JSON. */
 export const planFileVariable = "OPENSHIFT_MASTERS_PLAN";
+
+/** Stands in for the approved plan's id if the user has confirmed a preview that made no plan. */
+export const noPlanId = "none";
+
+/** The id of the plan that the user has approved for this run, if there is one. */
+export const approvedPlanId = (): string | undefined =>
+  process.env[approvedPlanEnvVar] === noPlanId ? undefined : process.env[approvedPlanEnvVar];
 
 /** Saves the plan if that was requested, and returns its id. @throws Refusal if a different plan was approved */
 export function requireApproval(plan: Plan): string {
@@ -35,11 +42,31 @@ export function refusalUnlessApproved(id: string): Refusal | undefined {
   });
 }
 
+export const refuseUnplanned = (): Refusal =>
+  new Refusal("not-approved", {
+    summary: "The preview made no plan for the cluster, so no change to it is approved.",
+    details:
+      "A preview makes no plan while a setting depends on a resource that does not exist yet, or if --target or --exclude skips the control plane.",
+    fix: `Once those resources exist, run \`${pulumiCli("preview")}\` without these options, and approve its plan.`,
+  });
+
+/**
+ * Returns the plan that the preview of this update has saved. A preview without errors proves nothing by itself,
+ * because Pulumi may have skipped its checks. @throws Refusal unless that is the approved plan
+ */
+export function requirePreviewedPlan(): PlanDocument {
+  const path = process.env[planFileVariable];
+  if (path === undefined || !existsSync(path)) throw refuseUnplanned();
+  const plan = planSchema.parse(JSON.parse(readFileSync(path, "utf8")));
+  const refusal = refusalUnlessApproved(plan.plan);
+  if (refusal !== undefined) throw refusal;
+  return plan;
+}
+
 /** Refuses an update if, since its preview, an edited file has changed, or a recovery has become due or needless. */
 export function outdatedApprovalRefusals(world: World, change: Change, isRecovery: boolean): Refusal[] {
-  const path = process.env[planFileVariable];
-  if (process.env[approvedPlanEnvVar] === undefined || path === undefined) return [];
-  const plan = planSchema.parse(JSON.parse(readFileSync(path, "utf8")));
+  if (process.env[approvedPlanEnvVar] === undefined) return [];
+  const plan = requirePreviewedPlan();
   if ((plan.recovery ?? false) !== isRecovery)
     return [
       new Refusal("not-approved", {

@@ -147,7 +147,10 @@ export function settingsInState(text: string): Settings | undefined {
   const { deployment } = JSON.parse(text) as {
     deployment?: { resources?: { urn: string; inputs?: Record<string, unknown> }[] };
   };
-  const given = deployment?.resources?.find(({ urn }) => urn.endsWith("$pulumi:providers:pulumi-nodejs::settings"));
+  const providerOf = (name: RegExp) =>
+    deployment?.resources?.find(({ urn }) => name.test(urn.split("pulumi:providers:pulumi-nodejs::")[1] ?? ""));
+  // Without a ControlPlane, a standalone backup resource may have the settings.
+  const given = providerOf(/^settings$/) ?? providerOf(/-(?:backup|snapshot)-settings$/);
   if (given === undefined) return undefined;
   return readSettings((key) => {
     const value = given.inputs?.[`openshift-masters:${key}`];

@@ -1,4 +1,4 @@
-/** The Pulumi base class of all resources in the chain. */
+/** The Pulumi base classes of our resources. */
 import * as pulumi from "@pulumi/pulumi";
 import type { BackupRecord } from "../providers/backup/apply-archive.ts";
 import type { SnapshotRecord } from "../providers/backup/snapshot-record.ts";
@@ -7,29 +7,74 @@ import { declaredInputs } from "../providers/engine/lifecycle/declared-resources
 import type { StoredSnapshot } from "../providers/engine/lifecycle/probes.ts";
 import type { ResourceKind } from "../providers/engine/lifecycle/resource-definition.ts";
 import type { LocalBackup } from "../providers/formats/archive-entries.ts";
-import type { Settings } from "../providers/formats/settings.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
+import { triggersInput } from "../providers/resources/standalone-backup/resource.ts";
+import { addLockUser, afterEarlierLockUsers } from "./declaration-order.ts";
+import type { ControlPlaneSettings } from "./given-settings.ts";
+import { ProgramSettings } from "./program-settings.ts";
+import { asRunError } from "./stack-settings.ts";
 
-export abstract class ChainResource extends pulumi.CustomResource {
-  /** The steps that this resource has run for each retired host. */
-  declare readonly record: pulumi.Output<Record<string, { at: string; steps: object[] }> | undefined>;
-
-  /** @param name only needed for types that have several resources */
-  constructor(
-    kind: ResourceKind,
-    settings: Settings,
-    options: pulumi.CustomResourceOptions,
-    name = kind.name ?? kind.type,
-  ) {
-    const type = `pulumi-nodejs:dynamic/openshift:${kind.type}`;
+export abstract class DynamicResource extends pulumi.CustomResource {
+  /** @param shortType the last word of the resource's type, which also selects its provider */
+  constructor(shortType: string, name: string, properties: pulumi.Inputs, options: pulumi.CustomResourceOptions) {
+    const type = `pulumi-nodejs:dynamic/openshift:${shortType}`;
     // The provider needs the URN to show progress in this resource's row. It is passed as a promise, because an output
     // of the parent would make the resource wait for itself.
     const urn = new Promise<string>((resolve) => {
       pulumi.createUrn(name, type, options.parent).apply(resolve);
     });
-    const engine = { __urn: urn, __preview: pulumi.runtime.isDryRun(), __provider: shim(kind.type) };
-    const outputs = Object.fromEntries([...(kind.outputs ?? []), "record"].map((key) => [key, undefined]));
-    super(type, name, { ...outputs, ...declaredInputs(kind, settings, name), ...engine }, options);
+    const engine = { __urn: urn, __preview: pulumi.runtime.isDryRun(), __provider: shim(shortType) };
+    super(type, name, { ...properties, ...engine }, options);
   }
+}
+
+/** What a backup resource needs to be used without a ControlPlane. Settings that are left out come from the stack. */
+export interface BackupArgs extends Pick<ControlPlaneSettings, "ssh" | "masters" | "etcd" | "inventory" | "backup"> {
+  /** A new backup is taken when one of these values changes, or `backup.stamp`. */
+  readonly triggers?: pulumi.Input<readonly unknown[]>;
+}
+
+export abstract class ChainResource extends DynamicResource {
+  /** The steps that this resource has run for each retired host. */
+  declare readonly record: pulumi.Output<Record<string, { at: string; steps: object[] }> | undefined>;
+
+  /** @param args a ControlPlane passes its settings, and a user the arguments of a standalone backup */
+  constructor(
+    kind: ResourceKind,
+    name: string,
+    args: ProgramSettings | BackupArgs,
+    options: pulumi.CustomResourceOptions,
+  ) {
+    const outputs = Object.fromEntries([...(kind.outputs ?? []), "record"].map((key) => [key, undefined]));
+    const [inputs, allOptions] =
+      args instanceof ProgramSettings
+        ? [args.derive((settings) => declaredInputs(kind, settings, name)), options]
+        : declareStandalone(kind, name, args, options);
+    super(kind.type, name, { ...outputs, ...inputs }, allOptions);
+    if (!(args instanceof ProgramSettings)) addLockUser(this);
+  }
+}
+
+function declareStandalone(
+  kind: ResourceKind,
+  name: string,
+  { triggers = [], ...given }: BackupArgs,
+  options: pulumi.CustomResourceOptions,
+): [pulumi.Inputs, pulumi.CustomResourceOptions] {
+  if (kind.lost === undefined)
+    throw asRunError(
+      new Refusal("settings", {
+        summary: `${kind.type} cannot be used without a ControlPlane.`,
+        details: "It is only safe after the control plane's checks and backups, and in the order of its other steps.",
+        fix: "Declare a ControlPlane. To depend on this resource, use the control plane's property for it.",
+      }),
+    );
+  const settings = new ProgramSettings(given, { inventory: "{}" });
+  const provider = settings.createProvider(`${name}-${kind.name ?? ""}-settings`, {
+    ...(options.parent && { parent: options.parent }),
+  });
+  const { stamp } = settings.derive(({ backup }) => ({ stamp: backup.stamp }));
+  return [{ [triggersInput]: { stamp, values: triggers } }, afterEarlierLockUsers({ ...options, provider })];
 }
 
 type ResultOf<Kind, Method extends keyof ResourceKind> =
@@ -52,9 +97,9 @@ type OutputProperties<Kind> = {
   >;
 };
 
-export interface ResourceClass<Properties> {
+export interface ResourceClass<Properties, Args = ProgramSettings> {
   readonly kind: ResourceKind;
-  new (settings: Settings, options: pulumi.CustomResourceOptions, name?: string): ChainResource & Properties;
+  new (name: string, args: Args, options?: pulumi.CustomResourceOptions): ChainResource & Properties;
 }
 
 /** Returns the base class for one definition, with a property for each output that the definition computes. */
@@ -62,7 +107,10 @@ export const resourceClass = <Kind extends ResourceKind>(kind: Kind) =>
   class extends ChainResource {
     static readonly kind: ResourceKind = kind;
 
-    constructor(settings: Settings, options: pulumi.CustomResourceOptions, name?: string) {
-      super(kind, settings, options, name);
+    constructor(name: string, args: ProgramSettings | BackupArgs = {}, options: pulumi.CustomResourceOptions = {}) {
+      super(kind, name, args, options);
     }
-  } as ResourceClass<OutputProperties<Kind>>;
+  } as ResourceClass<
+    OutputProperties<Kind>,
+    Kind extends { lost: unknown } ? BackupArgs | ProgramSettings : ProgramSettings
+  >;

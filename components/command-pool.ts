@@ -4,22 +4,27 @@
  */
 import { local } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
-import type { CommandSettings } from "../providers/formats/settings.ts";
+import { endpointsAtPort } from "../providers/formats/addresses.ts";
+import { mapValues } from "../providers/formats/collections.ts";
+import { addressesOf } from "../providers/formats/roles.ts";
+import type { CommandSettings, Settings } from "../providers/formats/settings.ts";
 import { poolCommand, poolEnvironment } from "./pool-command.ts";
+import type { ProgramSettings } from "./program-settings.ts";
 
-export interface CommandPoolArgs extends CommandSettings {
-  /** Maps each host name to the `address:port` of its API. */
-  readonly servers: Readonly<Record<string, string>>;
-}
+type Pools = Record<string, Record<string, string>>;
 
 export class CommandPool extends local.Command {
   /** The pool that was set and verified: `{ pool: { name: "address:port" } }`. */
-  readonly pools: pulumi.Output<Record<string, Record<string, string>>>;
+  readonly pools: pulumi.Output<Pools>;
 
-  constructor(name: string, args: CommandPoolArgs, options: pulumi.CustomResourceOptions) {
-    const command = poolCommand(name, args);
-    const secrets = Object.entries(args.environment).map(
-      ([variable, value]) => [variable, pulumi.secret(value)] as const,
+  constructor(name: string, settings: ProgramSettings, options: pulumi.CustomResourceOptions) {
+    const entryIn = ({ loadBalancers }: Settings): CommandSettings => loadBalancers[name] as CommandSettings;
+    const serversIn = (known: Settings): Record<string, string> =>
+      endpointsAtPort(addressesOf(known.masters), entryIn(known).apiPort);
+    const command = poolCommand(name, entryIn(settings.draft));
+    const secrets = mapValues(
+      settings.derive((known) => entryIn(known).environment),
+      (value) => pulumi.secret(value),
     );
     super(
       name,
@@ -27,7 +32,7 @@ export class CommandPool extends local.Command {
         create: command,
         update: command,
         // Only the administrator's values are secret, so the pool stays readable in a preview.
-        environment: { ...Object.fromEntries(secrets), ...poolEnvironment(name, args.servers) },
+        environment: { ...secrets, ...settings.derive((known) => poolEnvironment(name, serversIn(known))) },
         // The commands' output may contain secrets, so it is shown only if they fail.
         logging: local.Logging.None,
         addPreviousOutputInEnv: false,
@@ -39,6 +44,6 @@ export class CommandPool extends local.Command {
         customTimeouts: { create: "30m", update: "30m" },
       },
     );
-    this.pools = pulumi.output<Record<string, Record<string, string>>>({ pool: { ...args.servers } });
+    this.pools = pulumi.all(settings.derive(serversIn)).apply((pool): Pools => ({ pool }));
   }
 }

@@ -4,20 +4,40 @@ import * as pulumi from "@pulumi/pulumi";
 import { resourceDependencies } from "../providers/engine/lifecycle/declared-resources.ts";
 import type { ResourceKind } from "../providers/engine/lifecycle/resource-definition.ts";
 import { type OutputsAfterReturn, resourceLabel } from "../providers/engine/model/inputs.ts";
-import { endpointsAtPort } from "../providers/formats/addresses.ts";
-import { addressesOf } from "../providers/formats/roles.ts";
+import { mapValues } from "../providers/formats/collections.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { ChainResource, type ResourceClass } from "./chain-resource.ts";
 import { CommandPool } from "./command-pool.ts";
-import { type ControlPlaneSettings, SettingsProvider } from "./given-settings.ts";
+import { addLockUser, afterEarlierLockUsers, claimControlPlane } from "./declaration-order.ts";
+import type { ControlPlaneSettings } from "./given-settings.ts";
+import { ProgramSettings } from "./program-settings.ts";
 import * as classes from "./resource-classes.ts";
-import { stackSettings } from "./stack-settings.ts";
-
-export type { ControlPlaneSettings } from "./given-settings.ts";
 
 type Retired = Record<string, { at: string; steps: object[] }>;
 
-/** The masters of an OpenShift 3.11 cluster. Deleting a master's line from the configuration retires it. */
+const outputNames = [
+  "masters",
+  "etcd",
+  "loadBalancers",
+  "backups",
+  "snapshot",
+  "endpoints",
+  "inventory",
+  "certificateAuthorities",
+  "retired",
+  "report",
+] as const;
+
+const providerOptions = new WeakMap<ControlPlane, Pick<pulumi.CustomResourceOptions, "provider">>();
+
+/** Returns the option that makes another resource share the session of a control plane's resources. */
+export const providerOptionOf = (controlPlane: ControlPlane): pulumi.CustomResourceOptions =>
+  providerOptions.get(controlPlane) ?? {};
+
+/**
+ * The masters of an OpenShift 3.11 cluster. Deleting a master's line from the configuration retires it. A stack can have
+ * only one ControlPlane.
+ */
 export class ControlPlane extends pulumi.ComponentResource {
   /** The names of the masters after the last change. */
   readonly masters: pulumi.Output<string[]>;
@@ -33,10 +53,19 @@ export class ControlPlane extends pulumi.ComponentResource {
   /** All steps that were run for each retired host. */
   readonly retired: pulumi.Output<Retired>;
 
+  readonly masterBackup: classes.MasterBackup;
+  readonly etcdSnapshot: classes.EtcdSnapshot;
+  /** The pool of each haproxy, by the load balancer's name. */
+  readonly loadBalancerPools: Readonly<Record<string, classes.LoadBalancerPool>>;
+  readonly etcdMembership: classes.EtcdMembership;
+  readonly ansibleInventory: classes.AnsibleInventory;
+
   /** @param given settings that override the `openshift-masters:` keys of the same name in the stack's configuration */
   constructor(name: string, given: ControlPlaneSettings = {}, options: pulumi.ComponentResourceOptions = {}) {
-    const { settings, read } = stackSettings(given);
-    super("openshift:cluster:ControlPlane", name, {}, options);
+    const programSettings = new ProgramSettings(given);
+    const settings = programSettings.draft;
+    claimControlPlane(name);
+    super("openshift:cluster:ControlPlane", name, {}, afterEarlierLockUsers(options));
     const providers: pulumi.ProviderResource[] = [];
     const addProvider = (
       make: (options: pulumi.CustomResourceOptions) => pulumi.ProviderResource,
@@ -51,7 +80,8 @@ export class ControlPlane extends pulumi.ComponentResource {
     const provider =
       Object.keys(given).length === 0
         ? {}
-        : { provider: addProvider((options) => new SettingsProvider("settings", read, options)) };
+        : { provider: addProvider((options) => programSettings.createProvider("settings", options)) };
+    providerOptions.set(this, provider);
 
     const order = resourceDependencies(retirementChain, settings);
     const byLabel = new Map<string, pulumi.Resource>();
@@ -64,49 +94,56 @@ export class ControlPlane extends pulumi.ComponentResource {
       byLabel.set(label, created);
       return created;
     };
-    const createPool = (balancer: string, entry: (typeof settings.loadBalancers)[string]) =>
-      createInOrder(resourceLabel(classes.LoadBalancerPool.kind, { loadBalancer: balancer }), (options) => {
-        if (entry.kind === "haproxy")
-          return new classes.LoadBalancerPool(settings, { ...options, ...provider }, balancer);
-        const servers = endpointsAtPort(addressesOf(settings.masters), entry.apiPort);
-        return new CommandPool(balancer, { ...entry, servers }, { ...options, ...commands });
-      });
-    const pools: Record<string, classes.LoadBalancerPool["pools"]> = {};
+    const pools: Record<string, classes.LoadBalancerPool | CommandPool> = {};
     for (const kind of retirementChain.kinds(settings))
       if (kind === classes.LoadBalancerPool.kind)
-        for (const [balancer, entry] of Object.entries(settings.loadBalancers))
-          pools[balancer] = createPool(balancer, entry).pools;
-      else createInOrder(kind.type, (options) => new (classForKind(kind))(settings, { ...options, ...provider }));
+        for (const [loadBalancer, entry] of Object.entries(settings.loadBalancers))
+          pools[loadBalancer] = createInOrder(resourceLabel(kind, { loadBalancer }), (options) =>
+            entry.kind === "haproxy"
+              ? new classes.LoadBalancerPool(loadBalancer, programSettings, { ...options, ...provider })
+              : new CommandPool(loadBalancer, programSettings, { ...options, ...commands }),
+          );
+      else
+        createInOrder(
+          kind.type,
+          (options) => new (classForKind(kind))(kind.name ?? kind.type, programSettings, { ...options, ...provider }),
+        );
 
     const resource = <Class extends ResourceClass<unknown>>({ kind }: Class) =>
       byLabel.get(kind.type) as InstanceType<Class>;
+    this.masterBackup = resource(classes.MasterBackup);
+    this.etcdSnapshot = resource(classes.EtcdSnapshot);
+    this.loadBalancerPools = mapValues(pools, (pool) => (pool instanceof CommandPool ? undefined : pool));
+    this.etcdMembership = resource(classes.EtcdMembership);
+    this.ansibleInventory = resource(classes.AnsibleInventory);
     // The state of an earlier release lacks this output.
     const afterwards: pulumi.Output<Partial<OutputsAfterReturn> | undefined> = resource(
       classes.MasterReturn,
     ).afterwards;
     this.masters = resource(classes.Preflight).masters.apply((declared) => Object.keys(declared ?? {}).sort());
-    this.backups = resource(classes.MasterBackup).backups;
-    this.snapshot = resource(classes.EtcdSnapshot).snapshot;
+    this.backups = this.masterBackup.backups;
+    this.snapshot = this.etcdSnapshot.snapshot;
     this.certificateAuthorities = afterwards.apply((returned) =>
       returned?.certificateAuthorities
         ? pulumi.output(returned.certificateAuthorities)
         : resource(classes.CertificateAuthority).certificateAuthorities,
     );
     this.loadBalancers = pulumi
-      .all([pulumi.all(pools), afterwards])
+      .all([pulumi.all(mapValues(pools, (pool) => pool.pools)), afterwards])
       .apply(([before, returned]) => ({ ...before, ...returned?.pools }));
     this.etcd = afterwards.apply((returned) =>
-      returned?.etcd ? pulumi.output(returned.etcd) : resource(classes.EtcdMembership).etcd,
+      returned?.etcd ? pulumi.output(returned.etcd) : this.etcdMembership.etcd,
     );
     this.endpoints = afterwards.apply((returned) =>
       returned?.endpoints ? pulumi.output(returned.endpoints) : resource(classes.ServiceEndpoints).endpoints,
     );
-    this.inventory = resource(classes.AnsibleInventory).inventory;
+    this.inventory = this.ansibleInventory.inventory;
     this.report = resource(classes.RetirementReport).report;
     // Load balancers of the kind `command` are not included, because their effect cannot be read back.
     const chain = [...byLabel.values()].filter((created) => created instanceof ChainResource);
     this.retired = pulumi.all(chain.map(({ record }) => record)).apply(mergeRetired);
-    this.registerOutputs();
+    addLockUser(resource(classes.RetirementReport));
+    this.registerOutputs(Object.fromEntries(outputNames.map((key) => [key, this[key]])));
   }
 }
 

@@ -19,7 +19,10 @@ import { serviceEndpoints } from "../providers/resources/service-endpoints/resou
 import { staticPods } from "../providers/resources/static-pods/resource.ts";
 import { resourceClass } from "./chain-resource.ts";
 
-/** Removes the leaving hosts from the Ansible inventory. */
+/**
+ * Removes the leaving hosts from the Ansible inventory.
+ * Only a ControlPlane creates it, because it is safe only after the hosts have left the cluster.
+ */
 export class AnsibleInventory extends resourceClass(ansibleInventory) {}
 
 /** Moves the CA files of a leaving host to a remaining host. */
@@ -28,10 +31,13 @@ export class CertificateAuthority extends resourceClass(certificateAuthority) {}
 /** Stops the controllers of a leaving master, and waits until another master's controllers lead. */
 export class Controllers extends resourceClass(controllers) {}
 
-/** Removes a leaving host's member from etcd. If it is the leader, leadership is moved first. */
+/**
+ * Removes a leaving host's member from etcd. If it is the leader, leadership is moved first.
+ * Only a ControlPlane creates it, because it is safe only after the checks and a verified snapshot.
+ */
 export class EtcdMembership extends resourceClass(etcdMembership) {}
 
-/** Takes a snapshot of etcd, verifies the local copy, and backs up /etc/etcd of each member. */
+/** Takes a snapshot of etcd, verifies the local copy, and backs up /etc/etcd of each member. It can be used alone. */
 export class EtcdSnapshot extends resourceClass(etcdSnapshot) {}
 
 /** Removes the leaving hosts from flannel's etcd endpoints on every host. */
@@ -40,10 +46,13 @@ export class FlannelNetwork extends resourceClass(flannelNetwork) {}
 /** Deletes the entries of retired hosts from /etc/hosts. */
 export class HostsFile extends resourceClass(hostsFile) {}
 
-/** Removes leaving masters from the pools of one haproxy, and restores missing server lines of other masters. */
+/**
+ * Removes leaving masters from the pools of one haproxy, and restores missing server lines of other masters.
+ * Only a ControlPlane creates it, because it is safe only after the checks, and before the API is stopped.
+ */
 export class LoadBalancerPool extends resourceClass(loadBalancerPool) {}
 
-/** Backs up the files of every master, both on that master and on this machine. */
+/** Backs up the files of every master, both on that master and on this machine. It can be used alone. */
 export class MasterBackup extends resourceClass(masterBackup) {}
 
 /** Removes the leaving hosts from the remaining masters' configuration, and restarts their APIs one by one. */

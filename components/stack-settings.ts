@@ -20,24 +20,34 @@ import {
   stackFileOf,
 } from "../providers/remote/machine/project-files.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
-import { type ControlPlaneSettings, settingsReader } from "./given-settings.ts";
+import { type ControlPlaneSettings, type KnownValues, settingsReader } from "./given-settings.ts";
 
-/** Creates an error without a stack trace, because Pulumi would spend seconds and gigabytes inspecting one. */
-function asRunError(refusal: Refusal, location?: ManualLocation): Error {
+/** Turns a refusal into an error without a stack trace, because Pulumi would spend seconds and gigabytes inspecting one. */
+export function asRunError(refusal: unknown, location?: ManualLocation): unknown {
+  if (!(refusal instanceof Refusal)) return refusal;
   const page = renderError(refusal, terminalColumns() - pulumiIndent, location);
   return Object.assign(new pulumi.RunError(`The configuration was refused. Nothing was changed.\n\n${page}`), {
     stack: "",
   });
 }
 
+export interface StackSettings {
+  readonly settings: Settings;
+  /** Returns the value of an `openshift-masters:` key as JSON text. */
+  readonly read: (key: string) => string | undefined;
+  /** Validates the settings again, with the values of the program's Inputs. @throws RunError */
+  readonly withValues: (known: KnownValues, hasPlaceholders: boolean) => StackSettings;
+}
+
 /**
  * Reads the `openshift-masters:` keys, whatever the project's name is, and merges them with the program's settings.
  * @throws RunError that explains the problem and its fix
  */
-export function stackSettings(given: ControlPlaneSettings): {
-  settings: Settings;
-  read: (key: string) => string | undefined;
-} {
+export function stackSettings(
+  given: ControlPlaneSettings,
+  defaults: Readonly<Record<string, string>> = {},
+  hasInputs = false,
+): StackSettings {
   const folder = findProjectFolder(process.cwd());
   const project = withRunError(() => readProject(folder));
   const { args, cwd = "." } = findEngineProcess() ?? {};
@@ -52,18 +62,17 @@ export function stackSettings(given: ControlPlaneSettings): {
   if (unread.length > 0)
     throw asRunError(
       new Refusal("settings", {
-        summary: `Unknown setting passed to ControlPlane: ${unread.join(", ")}.`,
+        summary: `Unknown setting in the Pulumi program: ${unread.join(", ")}.`,
         fix: `Use one of these settings: ${settingKeys.join(", ")}.`,
       }),
     );
   const config = new pulumi.Config("openshift-masters");
-  const read = settingsReader(given, (key) => config.get(key));
-  const settings = withRunError(() =>
-    readSettings(
-      read,
-      settingsSource(configFile, () => rereadConfigText(configFile)),
-    ),
-  );
+  const source = { ...settingsSource(configFile, () => rereadConfigText(configFile)), programKeys: Object.keys(given) };
+  const withValues: StackSettings["withValues"] = (known, hasPlaceholders) => {
+    const read = settingsReader(given, known, (key) => config.get(key) ?? defaults[key]);
+    return { read, withValues, settings: withRunError(() => readSettings(read, { ...source, hasPlaceholders })) };
+  };
+  const { settings, read } = withValues(new Map(), hasInputs);
   refuseMistakes(verb, findInlineKeys(settings));
   ignoreProjectSecrets(folder, settings);
   const missing = missingCommandPlugin(settings, process.env);
@@ -83,7 +92,7 @@ export function stackSettings(given: ControlPlaneSettings): {
         details: "A failed download changes nothing on the hosts.",
       }),
     );
-  return { settings, read };
+  return { settings, read, withValues };
 }
 
 /** `refresh` and `destroy` may run the program too. They change no host, so they only get a warning. */
@@ -94,11 +103,10 @@ function refuseMistakes(verb: string | undefined, mistakes: readonly Refusal[]):
   }
 }
 
-function withRunError<T>(check: () => T): T {
+export function withRunError<T>(check: () => T): T {
   try {
     return check();
   } catch (error) {
-    if (error instanceof Refusal) throw asRunError(error);
-    throw error;
+    throw asRunError(error);
   }
 }

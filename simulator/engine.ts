@@ -44,6 +44,8 @@ export interface PassOptions {
   /** False simulates `--refresh=false`. */
   readonly refresh?: boolean | undefined;
   readonly isKilled: () => boolean;
+  /** Runs when Pulumi would delete resources with `--continue-on-error`: after the update, even a failed one. */
+  readonly atDeletion?: ((session: Session) => Promise<void>) | undefined;
 }
 
 export interface PassResult {
@@ -177,6 +179,7 @@ export async function runPass(
     if (pass.hasStopped) break;
     for (const resource of options.reversed === true ? wave.toReversed() : wave) await pass.register(resource);
   }
+  if (!options.isPreview) await options.atDeletion?.(session);
   await session.close();
   // Resources that are no longer declared are deleted last.
   const declared = waves.flat().map(labelOf);

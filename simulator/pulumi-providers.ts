@@ -1,12 +1,11 @@
 /** The product's providers with the simulated driver. The real engine loads this file in a `SimulatedProject`. */
 import { relative } from "node:path";
-import { createProviders } from "../providers/engine/lifecycle/provider.ts";
+import { providersWith } from "../providers/engine-providers.ts";
 import type { Driver } from "../providers/engine/lifecycle/session.ts";
 import { fastPollSeconds, pollUntilDone } from "../providers/engine/lifecycle/step-context.ts";
 import { programRoot, suggestProject } from "../providers/formats/text/own-command.ts";
 import { quote } from "../providers/formats/text/quote.ts";
 import { RunRecord } from "../providers/remote/record/run-record.ts";
-import { resourceChain, retirementChain } from "../providers/resources/chain.ts";
 import { type StepObserver, simulatedDriver } from "./driver/driver.ts";
 import { SimulatedProject } from "./pulumi-project.ts";
 
@@ -48,4 +47,4 @@ export const simulatedProjectDriver: Driver = {
   },
 };
 
-export const simulatedProviders = createProviders(resourceChain, retirementChain, simulatedProjectDriver);
+export const simulatedProviders = providersWith(simulatedProjectDriver);

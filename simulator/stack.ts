@@ -27,7 +27,7 @@ import {
 import { changesCluster, describeStep } from "./describe.ts";
 import { simulatedDriver } from "./driver/driver.ts";
 import { reachableAt } from "./driver/probes.ts";
-import { type PassResult, type StackState, emptyState, refreshState, runPass } from "./engine.ts";
+import { type PassOptions, type PassResult, type StackState, emptyState, refreshState, runPass } from "./engine.ts";
 import { type Incident, Interrupter, type Stop } from "./interruption.ts";
 import { Auditor, type Histories } from "./invariants/auditor.ts";
 import { isRestOfShownStep, isShownEtcdStop } from "./invariants/exceptions.ts";
@@ -37,7 +37,7 @@ import type { Cluster } from "./model/cluster.ts";
 import { type ClusterShape, installCluster } from "./model/install.ts";
 import { simulateRecovery, type RecoveryRun } from "./recovery.ts";
 
-export interface UpOptions {
+export interface UpOptions extends Pick<PassOptions, "atDeletion"> {
   readonly stop?: Stop | undefined;
   readonly incident?: Incident | undefined;
   readonly skipPreview?: boolean;

@@ -28,6 +28,10 @@ export interface SettingsSource {
   readonly file: string;
   /** @param path a key after `openshift-masters:`, and the keys below it */
   lineOf(path: readonly PropertyKey[]): number | undefined;
+  /** The keys that a Pulumi program sets in code instead. */
+  readonly programKeys?: readonly string[];
+  /** Set if placeholders stand in for some addresses, which therefore cannot be compared yet. */
+  readonly hasPlaceholders?: boolean;
 }
 
 function suggestKey(typed: string, validKeys: readonly string[]): string {
@@ -96,10 +100,8 @@ export function checkSettings(rawValues: Readonly<Record<string, unknown>>, sour
   const result = settingsSchema.safeParse(rawConfig, { error: describeRawIssue });
   const problems = result.success
     ? [
-        ...duplicateHostErrors(result.data),
-        ...conflictingLogins(result.data),
+        ...(source?.hasPlaceholders ? [] : addressErrors(result.data)),
         ...inventoryErrors(result.data),
-        ...testRestoreHostErrors(result.data),
         ...remoteErrors(result.data),
       ]
     : result.error.issues.flatMap((issue) => describeIssue(issue, rawConfig, source));
@@ -107,9 +109,18 @@ export function checkSettings(rawValues: Readonly<Record<string, unknown>>, sour
     throw new Refusal("settings", {
       summary: "The stack configuration is not valid.",
       details: problems.map((problem) => `- ${problem}`),
-      fix: `Correct ${problems.length === 1 ? "this key" : "these keys"} in \`${escapeControls(source?.file ?? "Pulumi.<stack>.yaml")}\`.`,
+      fix: `Correct ${problems.length === 1 ? "this key" : "these keys"} in ${describeSettingsSource(source)}.`,
     });
   return result.data;
+}
+
+function describeSettingsSource({
+  file = "Pulumi.<stack>.yaml",
+  programKeys = [],
+}: Partial<SettingsSource> = {}): string {
+  const program =
+    programKeys.length === 0 ? "" : `your Pulumi program, which sets ${programKeys.join(", ")}, or else in `;
+  return `${program}\`${escapeControls(file)}\``;
 }
 
 const maxDepth = 20;
@@ -155,7 +166,7 @@ function describeIssue(issue: Issue, rawConfig: unknown, source: SettingsSource 
     );
   }
   const withLine = (text: string, path: readonly PropertyKey[]): string => {
-    const line = source?.lineOf(path);
+    const line = source?.programKeys?.includes(String(path[0])) ? undefined : source?.lineOf(path);
     return line === undefined ? text : `line ${line}: ${text}`;
   };
   const subkeys = issue.path.slice(1).map((key) => (typeof key === "number" ? `[${key}]` : `.${String(key)}`));
@@ -178,7 +189,7 @@ function describeWrongValue(issue: Issue, rawConfig: unknown): string {
   if (value === undefined) return "this key is required, but is not set";
   // zod starts its own messages with a label, as in "Too small: expected number to be >=10".
   const expectation = issue.message.replace(/^[A-Z][a-z ]+: (?=expected)/, "");
-  return `${expectation}${issue.path.some(isSecret) ? "" : `, but found ${maskedValue(value)}`}`;
+  return `${expectation}${issue.path.some(isSecretSetting) ? "" : `, but found ${maskedValue(value)}`}`;
 }
 
 const valueAt = (rawConfig: unknown, path: readonly PropertyKey[]): unknown =>
@@ -189,7 +200,8 @@ const valueAt = (rawConfig: unknown, path: readonly PropertyKey[]): unknown =>
   );
 
 /** Checks whether a configuration key may hold a secret. Such values never appear in a message. */
-const isSecret = (key: PropertyKey): boolean => ["sshPassphrase", "environment", "remote"].includes(String(key));
+export const isSecretSetting = (key: PropertyKey): boolean =>
+  ["sshPassphrase", "environment", "remote"].includes(String(key));
 
 /** Hides the part of a key that may be a secret value. After a typo, YAML can read `key:value` as a single key. */
 const maskedKey = (key: string): string =>
@@ -199,13 +211,19 @@ const maskedKey = (key: string): string =>
 const secretPattern = /(?<=passphrase|password|environment)(?!":"\(not shown\)")[^]+/i;
 
 function maskedValue(value: unknown): string {
-  const maskSecret = (key: string, inner: unknown): unknown => (isSecret(key) ? "(not shown)" : inner);
+  const maskSecret = (key: string, inner: unknown): unknown => (isSecretSetting(key) ? "(not shown)" : inner);
   const json = JSON.stringify(value, maskSecret).replace(secretPattern, " (not shown)");
   if (isPrivateKeyText(json)) return hiddenKey;
   return escapeControls(json.length > 80 ? `${json.slice(0, 80)}…` : json);
 }
 
 type HostMap = Settings["nodes"];
+
+const addressErrors = (settings: Settings): string[] => [
+  ...duplicateHostErrors(settings),
+  ...conflictingLogins(settings),
+  ...testRestoreHostErrors(settings),
+];
 
 const colocationHint = " If haproxy runs on a master or a node, use the same name and address in both entries.";
 

@@ -10,7 +10,9 @@ import { getMonitor } from "@pulumi/pulumi/runtime/settings.js";
 import { ControlPlane } from "../../components/control-plane.ts";
 import type { ControlPlaneSettings } from "../../components/given-settings.ts";
 import { poolCommand } from "../../components/pool-command.ts";
+import { LoadBalancerPool } from "../../components/resource-classes.ts";
 import { resourceChain as providers } from "../../providers/resources/chain.ts";
+import { registeredOutputs } from "./mocks.ts";
 import { mastersOf, settingsWith } from "../support/world.ts";
 
 const token = "hunter2-the-token";
@@ -52,22 +54,28 @@ type GrpcAnswer = (error: unknown, response: unknown) => void;
 async function declared(
   loadBalancers: unknown,
   given?: ControlPlaneSettings,
-): Promise<{ made: Registered[]; plane: ControlPlane }> {
+  isPreview = false,
+): Promise<{ made: Registered[]; plane: ControlPlane; outputs: Record<string, unknown> }> {
   const settings = Object.entries({ ...settingsWith(mastersOf(4)), loadBalancers });
   const made: Registered[] = [];
   const making = new Set<string>();
-  await pulumi.runtime.setMocks({
-    call: () => ({}),
-    newResource: async ({ type, name, inputs }) => {
-      making.add(name);
-      await new Promise((resolve) => setTimeout(resolve, 5));
-      making.delete(name);
-      return {
-        id: `${name}-id`,
-        state: type.startsWith("pulumi-nodejs") ? { record: retiredBy(name) } : (inputs as object),
-      };
+  await pulumi.runtime.setMocks(
+    {
+      call: () => ({}),
+      newResource: async ({ type, name, inputs }) => {
+        making.add(name);
+        await new Promise((resolve) => setTimeout(resolve, 5));
+        making.delete(name);
+        return {
+          id: `${name}-id`,
+          state: type.startsWith("pulumi-nodejs") ? { record: retiredBy(name) } : (inputs as object),
+        };
+      },
     },
-  });
+    "project",
+    "stack",
+    isPreview,
+  );
   pulumi.runtime.setAllConfig(
     Object.fromEntries(settings.map(([key, value]) => [`openshift-masters:${key}`, JSON.stringify(value)])),
   );
@@ -87,9 +95,9 @@ async function declared(
       });
     return register(request, answer);
   };
+  const outputs = registeredOutputs();
   const plane = new ControlPlane("control-plane", given);
-  await valueOfOutput(plane.retired);
-  return { made, plane };
+  return { made, plane, outputs: await outputs };
 }
 
 /** A resource's stored record of a retired host. */
@@ -289,8 +297,78 @@ describe("settings that the program passes in code", () => {
     const wrong = { master: {} } as ControlPlaneSettings;
     await assert.rejects(
       declared({}, wrong),
-      /Unknown setting passed to ControlPlane: master\.\s+Use one of these settings: ssh, masters/,
+      /Unknown setting in the Pulumi program: master\.\s+Use one of these settings: ssh, masters/,
     );
     await assert.rejects(declared({}, { masters: {} }), /openshift-masters:masters: expected at least one master/);
   });
 });
+
+describe("Inputs in the settings", () => {
+  const balancers = { "lb-0.example.com": { address: "192.168.55.5" } };
+  const withAddress = (address: pulumi.Input<string>): ControlPlaneSettings => ({
+    masters: { a: { address: "10.0.0.1" }, b: { address: Promise.resolve("10.0.0.2") }, c: { address } },
+  });
+  const inputsOf = (made: readonly Registered[], name: string) =>
+    made.find((resource) => resource.name === name)?.inputs ?? assert.fail(name);
+
+  it("reach the resources as plain addresses, and secrets only the providers and the command, as secrets", async () => {
+    const { made } = await declared(balancers, {
+      ...withAddress(pulumi.output("fd00::3")),
+      ssh: { sshPassphrase: pulumi.secret("CANARY-1") },
+      loadBalancers: { f5: { ...f5, kind: "command", environment: { F5_TOKEN: pulumi.secret("CANARY-2") } } },
+    });
+    assert.deepEqual(inputsOf(made, "preflight")["masters"], { a: "10.0.0.1", b: "10.0.0.2", c: "fd00::3" });
+    assert.match(JSON.stringify(inputsOf(made, "etcd")["members"]), /"c":"https:\/\/\[fd00::3\]:2380"/);
+    assert.match(JSON.stringify(inputsOf(made, "settings")["openshift-masters:ssh"]), /sshPassphrase.{5}CANARY-1/);
+    assert.match(JSON.stringify(inputsOf(made, "f5")["environment"]), /"CANARY-2".*\[fd00::3\]:8443/);
+    assert.doesNotMatch(
+      JSON.stringify(made, (_key, value: unknown) => (isSecret(value) ? "" : value)),
+      /CANARY/,
+    );
+  });
+
+  it("leave every entry in place while one address is unknown, and the preview says that it has no plan", async (t) => {
+    const warn = t.mock.method(pulumi.log, "warn", () => Promise.resolve());
+    const unknown = pulumi.output(Reflect.get(pulumi, "unknown") as string);
+    const { made } = await declared(balancers, withAddress(unknown), true);
+    const { unknownValue } = pulumi.runtime;
+    assert.deepEqual(inputsOf(made, "preflight")["masters"], { a: "10.0.0.1", b: "10.0.0.2", c: unknownValue });
+    assert.equal(inputsOf(made, "settings")["openshift-masters:masters"], unknownValue);
+    assert.match(String(warn.mock.calls[0]?.arguments[0]), /^Nothing was planned.*: `masters\.c\.address`\./);
+  });
+
+  it("are refused where they could hide a host's name or a decision, or were turned into text", async () => {
+    const refused: readonly [object, RegExp][] = [
+      [{ masters: pulumi.output({}) }, /`masters` must be a plain value/],
+      [{ masters: { a: pulumi.output({ address: "10.0.0.1" }) } }, /`masters\.a` must be a plain value/],
+      [{ acknowledge: [Promise.resolve("even-members")] }, /`acknowledge\.0` must be a plain value/],
+      [{ ssh: { sshPassphrase: JSON.stringify(pulumi.secret("x")) } }, /`ssh\.sshPassphrase` has an Output that was/],
+      [
+        { ...withAddress(pulumi.output("10.0.0.3")), restart: "never" },
+        /in\s+your Pulumi program, which sets masters,/,
+      ],
+    ];
+    for (const [given, message] of refused) await assert.rejects(declared(balancers, given), message);
+  });
+});
+
+it("the control plane registers its outputs, and exposes its resources for dependsOn", async () => {
+  const { plane, outputs } = await declared({ "lb-0.example.com": { address: "192.168.55.5" }, aws });
+  assert.deepEqual(outputs["loadBalancers"], { aws: { pool } });
+  assert.deepEqual(Object.keys(outputs["retired"] as object), ["gone"]);
+  const { masterBackup, etcdSnapshot, loadBalancerPools, etcdMembership, ansibleInventory } = plane;
+  const exposed = [masterBackup, etcdSnapshot, ...Object.values(loadBalancerPools), etcdMembership, ansibleInventory];
+  assert.deepEqual(await valueOfOutput(pulumi.all(exposed.map(({ id }) => id))), [
+    "backup-id",
+    "snapshot-id",
+    "lb-0.example.com-id",
+    "etcd-id",
+    "inventory-id",
+  ]);
+});
+
+it("a resource that needs the control plane's order cannot be used alone", () =>
+  assert.throws(
+    () => new LoadBalancerPool("lb", {} as never),
+    /LoadBalancerPool cannot be used without a ControlPlane/,
+  ));

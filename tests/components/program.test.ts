@@ -7,6 +7,7 @@ import { after, before, beforeEach, it, mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { settingsWith, mastersOf } from "../support/world.ts";
 import { unwrappedErrors } from "../support/environment.ts";
+import { registeredOutputs } from "./mocks.ts";
 
 const home = mkdtempSync(join(tmpdir(), "program-"));
 const pulumiEnvironment = { PULUMI_HOME: home, PULUMI_IGNORE_AMBIENT_PLUGINS: "1", ...unwrappedErrors };
@@ -48,8 +49,7 @@ async function runStackProgram(loadBalancers: object): Promise<void> {
   pulumi.runtime.setAllConfig(
     Object.fromEntries(config.map(([key, value]) => [`openshift-masters:${key}`, JSON.stringify(value)])),
   );
-  const { retired } = (await import(`../../index.ts?run=${++runs}`)) as { retired: pulumi.Output<unknown> };
-  await (retired as unknown as { promise(): Promise<unknown> }).promise();
+  await Promise.all([registeredOutputs(), import(`../../index.ts?run=${++runs}`)]);
 }
 const f5 = { kind: "command", set: "./f5.sh set", verify: "./f5.sh verify", environment: { F5_TOKEN: "hunter2" } };
 

@@ -31,7 +31,7 @@ import { classifyHostsEntries } from "../hosts-file/verdicts.ts";
 import { searchForLeftovers } from "../leftovers/collect.ts";
 import { leftoverFindings } from "../leftovers/findings.ts";
 import { unsearchedPlaces } from "../leftovers/format.ts";
-import type { FollowUpFacts, FormerHost, FormerHostState, ReferenceSearch } from "./facts.ts";
+import type { FollowUpFacts, FormerHost, FormerHostState, ReferenceSearch, RetiredHostsObservation } from "./facts.ts";
 import { changeThatRetires, retirementsByHost, stateInCluster, storedMachineOf } from "./former-hosts.ts";
 
 export interface StoredRetirements {
@@ -45,11 +45,24 @@ const maxConcurrentHosts = 20;
 /** The search command includes the name of every retired host, and a command line is limited to 128 KiB. */
 const maxHostsPerSearch = 100;
 
-interface CheckContext extends StoredRetirements {
+interface CheckContext extends StoredRetirements, Omit<RetiredHostsObservation, "change"> {
   readonly session: Session;
-  readonly world: World;
-  /** Describes the configured cluster as it is, with no host leaving or returning. */
-  readonly idleChange: Change;
+}
+
+/** Queries the remaining hosts, the cluster and its volumes about the retired hosts in `names`. */
+export async function observeRetiredHosts(
+  session: Session,
+  storedLedger: Ledger,
+  names: readonly string[],
+): Promise<RetiredHostsObservation> {
+  const { settings } = session;
+  const retiringChange = changeThatRetires(names, storedLedger, settings);
+  // Retired hosts are no longer in the configuration, so their SSH settings are taken from the stored state.
+  const queryChange = withLogIns(changeOf(withoutOpenOperations(storedLedger), settings), loginsOf(retiringChange));
+  const { world: observed, change: idleChange } = await session.collectFacts(queryChange, undefined, ["allNodes"]);
+  const change = withObservedNames(observed, retiringChange);
+  const world = { ...observed, ...(await collectStorage(session, observed, change, () => Promise.resolve({}))) };
+  return { world, change, idleChange, ledger: closeFinishedOperations(storedLedger, observed, idleChange) };
 }
 
 /** Collects the current state of the retired hosts in `names`. It changes nothing, and does not throw if a host fails. */
@@ -59,18 +72,9 @@ export async function collectFollowUp(
   names: readonly string[],
 ): Promise<FollowUpFacts> {
   if (names.length === 0) return { hosts: [], searches: [], mastersToRestart: [] };
-  const { settings } = session;
-  const retiringChange = changeThatRetires(names, storedState.ledger, settings);
-  // Retired hosts are no longer in the configuration, so their SSH settings are taken from the stored state.
-  const queryChange = withLogIns(
-    changeOf(withoutOpenOperations(storedState.ledger), settings),
-    loginsOf(retiringChange),
-  );
-  const { world: observed, change: idleChange } = await session.collectFacts(queryChange, undefined, ["allNodes"]);
-  const ledger = closeFinishedOperations(storedState.ledger, observed, idleChange);
-  const change = withObservedNames(observed, retiringChange);
-  const world = { ...observed, ...(await collectStorage(session, observed, change, () => Promise.resolve({}))) };
-  const context = { session, world, idleChange, ledger, reports: storedState.reports };
+  const { change, ...facts } = await observeRetiredHosts(session, storedState.ledger, names);
+  const { world, ledger, idleChange } = facts;
+  const context = { session, ...facts, reports: storedState.reports };
   const retirements = Object.entries(retirementsByHost(ledger)).filter(([name]) => names.includes(name));
   const hosts = await runConcurrently(retirements, maxConcurrentHosts, ([name, removal]) =>
     checkFormerHost(name, removal, context, change),
@@ -84,7 +88,7 @@ export async function collectFollowUp(
   return {
     hosts,
     searches,
-    mastersToRestart: undefinedIfRefused(() => mastersAwaitingRestart(observed, idleChange)) ?? [],
+    mastersToRestart: undefinedIfRefused(() => mastersAwaitingRestart(world, idleChange)) ?? [],
   };
 }
 

@@ -2,9 +2,20 @@
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import type { RetiredRole } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
-import type { Removal } from "../../engine/ledger/ledger.ts";
+import type { Ledger, Removal } from "../../engine/ledger/ledger.ts";
+import type { Change, World } from "../../engine/model/world.ts";
 import type { Unreachable } from "../../formats/facts.ts";
 import type { FileVerdicts } from "../hosts-file/verdicts.ts";
+
+export interface RetiredHostsObservation {
+  readonly world: World;
+  /** Lists the retired hosts as leaving, so that their names can be looked up. */
+  readonly change: Change;
+  /** Describes the configured cluster as it is, with no host leaving or returning. */
+  readonly idleChange: Change;
+  /** The stored ledger, in which the operations that the masters list as finished have ended. */
+  readonly ledger: Ledger;
+}
 
 export type FormerHostState =
   /** The retirement was interrupted. */

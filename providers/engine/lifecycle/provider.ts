@@ -23,6 +23,8 @@ const pulumiProperties = ["__provider", "__defaults"];
 
 export type Properties = Record<string, unknown>;
 
+export type DynamicProvider = pulumi.dynamic.ResourceProvider<Inputs, Outputs>;
+
 export function unhideProperties(properties: Properties): Properties {
   const entries = Object.entries(properties);
   const isHidden = (key: string): boolean => key.startsWith("__") && !pulumiProperties.includes(key);
@@ -33,7 +35,7 @@ export function unhideProperties(properties: Properties): Properties {
 }
 
 /** Escapes text from a host that looks like a Pulumi colour tag, because Pulumi crashes on an unknown tag. */
-function escapeColorTags<T>(value: T): T {
+export function escapeColorTags<T>(value: T): T {
   if (typeof value === "string") return value.replaceAll("<{%", "<{ %") as T;
   if (Array.isArray(value)) return value.map(escapeColorTags) as T;
   return typeof value === "object" && value !== null
@@ -48,7 +50,7 @@ export const hideProperties = (properties: Properties, hidden: readonly string[]
     Object.entries(properties).map(([key, value]) => [hidden.includes(key) ? `__${key}` : key, value]),
   );
 
-export function engineProvider(kind: ResourceKind, session: () => Session): pulumi.dynamic.ResourceProvider {
+export function engineProvider(kind: ResourceKind, session: () => Session): DynamicProvider {
   const lifecycle = lifecycleOf(kind);
   const callWith = (olds: Outputs, news: Inputs): ResourceCall =>
     new ResourceCall(kind, session(), unhideProperties(olds), unhideProperties(news));
@@ -110,14 +112,15 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
     update: async (_id, olds: Outputs, news: Inputs) => ({ outs: await applyUpdate(news, olds) }),
     // Deleting changes no host, because Pulumi runs deletes last, and a destroy must leave the cluster as it is.
     delete: () => Promise.resolve(),
-  } satisfies pulumi.dynamic.ResourceProvider;
+  };
 }
 
+/** Gives the providers of one process a shared session, which begins when Pulumi configures the first of them. */
 export function createProviders(
-  kinds: readonly ResourceKind[],
+  providersOf: (session: () => Session) => Readonly<Record<string, DynamicProvider>>,
   chain: Chain,
   driver: Driver,
-): Readonly<Record<string, pulumi.dynamic.ResourceProvider>> {
+): Readonly<Record<string, DynamicProvider>> {
   let session: Session | undefined;
   // Settings and keys are read from the stack's configuration only here, and are never passed as inputs.
   const configure = ({ config }: pulumi.dynamic.ConfigureRequest): Promise<void> => {
@@ -136,12 +139,15 @@ export function createProviders(
       });
     return session;
   };
-  return Object.fromEntries(kinds.map((kind) => [kind.type, { configure, ...engineProvider(kind, requireSession) }]));
+  return mapValues(providersOf(requireSession), (provider) => ({ configure, ...provider }));
 }
 
 const hostListSchema = z.record(z.string(), z.string());
 
-function refusalPage({ session, news }: ResourceCall, reasons: readonly Refusal[]): string {
+export function refusalPage(
+  { session, news }: Pick<ResourceCall, "session" | "news">,
+  reasons: readonly Refusal[],
+): string {
   const page = renderRefusals(reasons, {
     columns: session.pages.log.columns,
     hasRunSteps: session.pages.hasSummary,

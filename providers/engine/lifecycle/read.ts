@@ -47,7 +47,7 @@ export const unreachableIn = ({ hosts, balancers }: World): string[] =>
   );
 
 /** Finds lost backup files. Searches for newer backups only if one is lost, because the search hashes all backups. */
-async function checkBackupFiles(call: ResourceCall): Promise<{ newerBackups?: object; lostFiles: string[] }> {
+export async function checkBackupFiles(call: ResourceCall): Promise<{ newerBackups?: object; lostFiles: string[] }> {
   const { kind, olds } = call;
   const { probes } = call.session.driver;
   const lostFiles = (await kind.lost?.(olds, probes)) ?? [];

@@ -47,9 +47,13 @@ const middle: Lifecycle = {
   read: readResource,
 };
 
+/** The run ends here and not with the process, because the user's later resources may take long, or need the lock. */
 const end: Lifecycle = {
   check: async (call) => asRecovery(call) ?? finishChecks(await followDecision(call)),
-  update: (call) => new ResourceUpdate(call).run({ afterSteps: (ledger, records) => summarize(call, ledger, records) }),
+  update: (call) =>
+    new ResourceUpdate(call)
+      .run({ afterSteps: (ledger, records) => summarize(call, ledger, records) })
+      .finally(() => call.session.endRun()),
   read: (call) => readResource(call).finally(() => call.session.pages.showDrift()),
 };
 
@@ -134,7 +138,7 @@ async function finishChecks({ call: given, world, change, ledger }: PreparedChec
   const due = hasJoiningHost(ledger) && !given.hasNewInputs ? { due: ["record the end"] } : {};
   const call = planResource({ call: given.withInputs(due), world, change, ledger });
   const { pages, chain, settings } = call.session;
-  if (!pages.isPreview && !hasChanges(call)) await summarize(call, ledger, []);
+  if (!pages.isPreview && !hasChanges(call)) await summarize(call, ledger, []).then(() => call.session.endRun());
   if (pages.isPreview && pages.log.hasEngine) {
     const labels = [...resourceDependencies(chain, settings).keys()];
     const plan = await pages.wholePlan(world, change, previousHosts(call), labels);

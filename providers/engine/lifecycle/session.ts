@@ -125,8 +125,18 @@ export interface StepContext {
 
 export interface SessionOptions {
   readonly pages?: RunPages;
-  /** Set if `backup` or `recover` started the run. It is written to the audit record. */
+  /** Set for a run of `backup`, of `recover`, or of a backup resource on its own. It is written to the audit record. */
   readonly only?: AffectedHosts["only"];
+}
+
+/** Afterwards, the hosts' journals are complete and the lock is released, even if `work` fails. */
+export async function withSession<T>(session: Session, work: (session: Session) => Promise<T>): Promise<T> {
+  try {
+    return await work(session);
+  } finally {
+    await session.connections.flushJournals();
+    await session.close();
+  }
 }
 
 export class Session {
@@ -259,7 +269,7 @@ export class Session {
         this.run,
       )
       .then((lock) => {
-        this.connections.setGuard((decided) => lock.guard(decided));
+        this.connections.setGuard((decided) => (this.#lock === undefined ? undefined : lock.guard(decided)));
         // Another run may have changed the hosts since their facts were collected.
         if (lock.freeSeconds <= elapsedSince(this.#createdAt) / 1000 + 2) this.forget();
         return lock;
@@ -308,11 +318,16 @@ export class Session {
     }, 2000).unref();
   }
 
-  async close(): Promise<void> {
-    clearInterval(this.#pulumiWatchTimer);
+  /** Ends the audit record and releases the lock. The hosts can still be queried. */
+  async endRun(): Promise<void> {
     this.record.end();
     (await this.#lock?.catch(() => undefined))?.release();
     this.#lock = undefined;
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#pulumiWatchTimer);
+    await this.endRun();
     await this.connections.close();
   }
 }

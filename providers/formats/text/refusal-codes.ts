@@ -275,6 +275,7 @@ const otherCodeLocations = {
   "state-newer": refusedStateDocs,
   "operation-unclear": "docs/reference/state.md#operations-from-an-older-state",
   "not-approved": "docs/how-to/approve-a-plan.md",
+  "machine-guarded": "docs/how-to/use-in-your-program.md#if-the-guard-refuses",
   "lock-held": "docs/how-to/work-in-a-team.md#the-lock",
   "credentials-kept": "docs/how-to/finish-a-retirement.md#destroy-the-credentials",
   "backup-other-cluster": drillFailureDocs,

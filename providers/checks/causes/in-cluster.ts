@@ -93,16 +93,24 @@ function alarms({ world, change }: Observation): Cause[] {
   const members = currentEtcdMembers(world, change) ?? [];
   return [...new Set(members.flatMap((member) => member.alarms))].map((alarm) => {
     const hosts = members.flatMap(({ name, alarms: own }) => (own.includes(alarm) ? escapeAsOneLine(name) : []));
-    const [first] = hosts.filter((name) => isReachable(world.hosts[name]));
     const common = { ...outage, hosts, code: "etcd-alarm", breaksEverywhere: partsNeedingKubelet } as const;
-    const disarm = describeEtcdctlCalls([["alarm", "disarm"]], world, change, first);
-    if (alarm !== "NOSPACE")
+    const disarmOn = (host: string | undefined) => describeEtcdctlCalls([["alarm", "disarm"]], world, change, host);
+    if (alarm !== "NOSPACE") {
+      // A member with an alarm can pass the health check, so the default host may be the one that is to be removed.
+      const other = members.find(({ healthy, alarms: own }) => healthy && !own.includes(alarm));
       return {
         ...common,
         summary: `etcd accepts no writes: ${hosts.join(", ")} raised the alarm ${escapeAsOneLine(alarm)}.`,
-        fix: ["Remove that member, and then clear the alarm.", disarm],
+        fix: other
+          ? ["Remove that member, and then clear the alarm.", disarmOn(other.name)]
+          : [
+              "No other member is healthy. Repair a member that did not raise the alarm first.",
+              `If there is none, restore a backup with \`${cliCommand("recover")} --from <set> --roll-back\`.`,
+            ],
         manual: "docs/how-to/remove-an-etcd-member.md",
       };
+    }
+    const [first] = hosts.filter((name) => isReachable(world.hosts[name]));
     return {
       ...common,
       summary: `etcd accepts no writes: the database on ${hosts.join(", ")} has reached its quota (alarm NOSPACE).`,
@@ -110,7 +118,7 @@ function alarms({ world, change }: Observation): Cause[] {
         `Defragment it. ${describeEtcdctlCalls([["--command-timeout=5m", "defrag"]], world, change, first)}`,
         `A member does not answer meanwhile, so take a backup first with \`${cliCommand("backup")}\`.`,
         "Repeat that on the other members, one at a time. If it frees too little, raise ETCD_QUOTA_BACKEND_BYTES in etcd.conf, and restart etcd.",
-        `Then clear the alarm. ${disarm}`,
+        `Then clear the alarm. ${disarmOn(first)}`,
       ],
       manual: "docs/how-to/retire-a-sick-master.md#symptoms",
     };

@@ -1,6 +1,6 @@
 /** Matches a master's declared name with its names in the cluster, in etcd and on the host itself. */
 import type { ClusterFacts, ClusterNode } from "../../cluster/api/facts.ts";
-import { type MasterFacts, isFreshInstall } from "../../cluster/master/facts.ts";
+import { type MasterFacts, isFreshInstall, listensForEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { addressMatcher, canonicalAddress, defaultApiPort } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
@@ -109,7 +109,7 @@ export const canHaveEtcd = (facts: World["hosts"][string] | undefined): boolean 
   !isReachable(facts) ||
   facts.files.etcdConf !== undefined ||
   facts.pods.includes(etcdPod.manifest) ||
-  facts.listeners.some(({ port }) => port === etcdPod.port);
+  listensForEtcd(facts);
 
 /** False for names that every host has, such as localhost. */
 export const isIdentifyingName = (name: string): boolean =>

@@ -6,6 +6,7 @@ import { etcdLogsCommand } from "../../cluster/commands.ts";
 import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
 import {
   type MasterFacts,
+  expiredCertificatePaths,
   hasEtcdManifest,
   hasEtcdService,
   isFreshInstall,
@@ -96,9 +97,7 @@ const emptyMachineCause = (name: string): Cause => ({
 });
 
 function expiredCertificates(name: string, facts: MasterFacts, change: Change): Cause[] {
-  const ofMaster = facts.certificates.flatMap(({ path, ends = Infinity }) =>
-    ends <= facts.identity.time && !etcdCertificatePaths.includes(path) ? path : [],
-  );
+  const ofMaster = expiredCertificatePaths(facts).filter((path) => !etcdCertificatePaths.includes(path));
   const cause = (role: "etcd" | "master", paths: readonly string[]): Cause[] =>
     paths.length === 0
       ? []

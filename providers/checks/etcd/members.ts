@@ -4,7 +4,13 @@ import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { etcdDownRefusal } from "../../actions/etcd/stopped-members.ts";
 import { etcdLogsCommand } from "../../cluster/commands.ts";
 import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
-import { type MasterFacts, hasEtcdService, listensForEtcd, runsEtcd } from "../../cluster/master/facts.ts";
+import {
+  type MasterFacts,
+  expiredCertificatePaths,
+  hasEtcdService,
+  listensForEtcd,
+  runsEtcd,
+} from "../../cluster/master/facts.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { leavingHostNames, stayingAs, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, type PreflightResult, catchRefusals } from "../../engine/model/check-result.ts";
@@ -115,10 +121,8 @@ export function* refuseUnhealthyMember(
     );
 }
 
-export const expiredEtcdCertificates = ({ certificates, identity }: MasterFacts): string[] =>
-  certificates.flatMap(({ path, ends = Infinity }) =>
-    etcdCertificatePaths.includes(path) && ends <= identity.time ? path : [],
-  );
+export const expiredEtcdCertificates = (facts: MasterFacts): string[] =>
+  expiredCertificatePaths(facts).filter((path) => etcdCertificatePaths.includes(path));
 
 /** etcdctl reports most faults as the same timeout. These apply while the other members have a quorum. */
 export function likelyCauses(name: string, facts: MasterFacts): string[] {

@@ -145,6 +145,10 @@ export const runsEtcd = (facts: MasterFacts): boolean =>
 export const seesLeader = ({ etcd }: MasterFacts): boolean =>
   etcd?.healthy === true || (etcd?.status?.leaderId ?? "0") !== "0";
 
+/** Returns the certificates that have expired according to the host's own clock. */
+export const expiredCertificatePaths = ({ certificates, identity }: MasterFacts): string[] =>
+  certificates.flatMap(({ path, ends = Infinity }) => (ends <= identity.time ? path : []));
+
 /** Checks the controllers' manifest and port, which even non-leaders open. */
 export const hasRunningControllers = ({ listeners, pods }: MasterFacts): boolean =>
   pods.includes(controllersPod.manifest) && listeners.some(({ port }) => port === controllersPod.port);

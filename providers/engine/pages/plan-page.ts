@@ -51,8 +51,9 @@ export function renderPlan(plan: Plan, footer?: string): string {
       .map((line) => `    ${line}`),
     "",
   ];
-  const fits = header.length + renderRows(2).length + itemLines.length <= maxBodyLines;
-  const table = renderRows(fits ? 2 : 1);
+  const rows = renderRows(2);
+  const fits = header.length + rows.length + itemLines.length <= maxBodyLines;
+  const table = fits ? rows : renderRows(1);
   return [
     ...header,
     ...table,

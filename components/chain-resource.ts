@@ -38,7 +38,10 @@ export abstract class ChainResource extends DynamicResource {
   /** The steps that this resource has run for each retired host. */
   declare readonly record: pulumi.Output<Record<string, { at: string; steps: object[] }> | undefined>;
 
-  /** @param args a ControlPlane passes its settings, and a user the arguments of a standalone backup */
+  /**
+   * @param args a ControlPlane passes its settings, and a user the arguments of a standalone backup
+   * @internal
+   */
   constructor(
     kind: ResourceKind,
     name: string,
@@ -98,6 +101,7 @@ type OutputProperties<Kind> = {
 };
 
 export interface ResourceClass<Properties, Args = ProgramSettings> {
+  /** @internal */
   readonly kind: ResourceKind;
   new (name: string, args: Args, options?: pulumi.CustomResourceOptions): ChainResource & Properties;
 }

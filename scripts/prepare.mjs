@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { relative } from "node:path";
+import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Missing, installDevTools, installPackages, packageRoot } from "../tools/install.mjs";
 
@@ -32,6 +32,11 @@ function licences() {
   return `# Licences of what is installed with this package\n\n| package | version | licence |\n| --- | --- | --- |\n${[...new Set(rows)].join("\n")}\n`;
 }
 
+function publicDeclarations() {
+  const { exports } = JSON.parse(readFileSync(new URL("package.json", root), "utf8"));
+  return Object.values(exports).flatMap(({ types }) => (types === undefined ? [] : join(packageRoot, types)));
+}
+
 async function compile() {
   rmSync(new URL("dist", root), { recursive: true, force: true });
   const { status } = spawnSync(process.execPath, [await compiler(), "-p", "tsconfig.build.json"], {
@@ -41,6 +46,9 @@ async function compile() {
   if (status !== 0) return status ?? 1;
   for (const file of ["providers/remote/machine/process-lock.mjs", "tools/quicker-sdk.cjs"])
     copyFileSync(new URL(file, root), new URL(`dist/${file}`, root));
+  // Imported here, because a fresh clone has no compiler until now.
+  const { trimDeclarations } = await import("./declarations.mjs");
+  trimDeclarations(join(packageRoot, "dist"), publicDeclarations());
   chmodSync(new URL("dist/commands/cli.js", root), 0o755);
   writeFileSync(new URL("dist/licences.md", root), licences());
   return 0;

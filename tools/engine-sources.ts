@@ -1,9 +1,7 @@
 import { accessSync, chmodSync, constants, copyFileSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { runTogether } from "./command.ts";
 import { type NetworkLimits, downloadRelease } from "./download.ts";
-import { goBuild } from "./go-build.ts";
 import { cacheFolder } from "./requirements.ts";
 
 // Ways to get the Pulumi engine if it is not on PATH. Each returns a folder with `pulumi` and its Node language host,
@@ -17,7 +15,7 @@ export const sdkFolder = dirname(fileURLToPath(import.meta.resolve("@pulumi/pulu
 
 const enginePrograms = ["pulumi", "pulumi-language-nodejs"];
 const officialFolder = () => join(cacheFolder(), `pulumi-${ENGINE_VERSION}-official`);
-const builtEngineFolder = `pulumi-${ENGINE_VERSION}`;
+export const builtEngineFolder = `pulumi-${ENGINE_VERSION}`;
 
 export interface CachedEngine {
   bin: string;
@@ -49,42 +47,8 @@ export const manualInstallHelp = (): string =>
   `If this machine needs a proxy, set HTTPS_PROXY. Or install the Pulumi CLI ${ENGINE_VERSION} on PATH. Or unpack ` +
   `${archiveName} and move its programs to ${join(officialFolder(), "bin")}. Then run this command again.`;
 
-/**
- * Builds from two Go module graphs. The language host is built from 3.68.0, the last release that has it in the SDK's
- * own module, while the engine needs the current SDK. Its older protocol lacks only policy packs. Shared dependencies
- * have the same version in both graphs, so that they are compiled only once.
- */
-export async function buildEngine(): Promise<string> {
-  const modules = fileURLToPath(new URL("modules", import.meta.url));
-  const bin = join(cacheFolder(), builtEngineFolder);
-  await runTogether(
-    () =>
-      goBuild({
-        modules: join(modules, "pulumi"),
-        into: builtEngineFolder,
-        diskGiB: 3,
-        programs: [{ name: "pulumi", package: "github.com/pulumi/pulumi/pkg/v3/cmd/pulumi" }],
-        // Without this flag, `pulumi version` prints nothing.
-        ldflags: `-X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=v${ENGINE_VERSION}`,
-      }),
-    () =>
-      goBuild({
-        modules: join(modules, "language-nodejs"),
-        into: builtEngineFolder,
-        diskGiB: 1,
-        programs: [
-          {
-            name: "pulumi-language-nodejs",
-            package: "github.com/pulumi/pulumi/sdk/v3/nodejs/cmd/pulumi-language-nodejs",
-          },
-        ],
-      }),
-  );
-  return withDynamicProvider(bin);
-}
-
 /** Copies the dynamic provider next to the engine, as in official releases. Using it from PATH causes warnings. */
-function withDynamicProvider(bin: string): string {
+export function withDynamicProvider(bin: string): string {
   const target = join(bin, DYNAMIC_PROVIDER);
   if (isExecutable(target)) return bin;
   const temporary = `${target}.${process.pid}`;

@@ -8,7 +8,6 @@ import { Failed } from "./command.ts";
 import {
   DYNAMIC_PROVIDER,
   ENGINE_VERSION,
-  buildEngine,
   cachedEngine,
   downloadEngine,
   isExecutable,
@@ -86,7 +85,7 @@ export async function findEngine(sources: Partial<EngineSources> = {}): Promise<
     path,
     here: () => findLocalEngine(path),
     download: downloadEngine,
-    build: buildEngine,
+    build: async () => (await import("./engine-build.ts")).buildEngine(),
     canBuild: isCheckout,
     ...sources,
   };

@@ -283,8 +283,8 @@ const otherCodeLocations = {
   "drill-failed": drillFailureDocs,
   "drill-impossible": "docs/how-to/back-up-and-test-backups.md#prerequisites",
   "restore-unsafe": "docs/how-to/restore-a-cluster.md#restore-a-masters-files",
-  "fault-injection": "CONTRIBUTING.md#fault-injection",
-  release: "CONTRIBUTING.md",
+  "fault-injection": otherErrorsDocs,
+  release: otherErrorsDocs,
 } as const satisfies Record<string, ManualLocation>;
 
 type SectionCode = (typeof codesBySection)[keyof typeof codesBySection][number];

@@ -56,7 +56,9 @@ async function compile() {
 
 /** True for `npm install` or `npm ci` in this folder, as opposed to packing it or installing it elsewhere. */
 function isLocalInstall() {
-  const { npm_command: command, npm_config_local_prefix: prefix } = process.env;
+  const { npm_command: command, npm_config_local_prefix: prefix, npm_config_user_agent: agent } = process.env;
+  // For a git URL, pnpm runs `npm install` in a temporary clone, and then packs it without running this script again.
+  if (agent?.startsWith("pnpm/")) return false;
   return ["install", "ci"].includes(command) && prefix !== undefined && relative(prefix, packageRoot) === "";
 }
 

@@ -155,6 +155,10 @@ function engineEnvironment(bin: string, path: string): Record<string, string> {
   }
   return {
     PATH: [...folders, path].join(delimiter),
+    // Pulumi looks for its SDK from the project's folder, where pnpm puts only the project's own dependencies.
+    ...(!isCheckout && {
+      NODE_PATH: [process.env["NODE_PATH"], join(sdkFolder, "../..")].filter(Boolean).join(delimiter),
+    }),
     PULUMI_SKIP_UPDATE_CHECK: "1",
     NODE_COMPILE_CACHE: compiledModules(),
     NODE_OPTIONS: withQuickerSdk(process.env["NODE_OPTIONS"] ?? ""),

@@ -1,21 +1,45 @@
 /** Packs and installs the package, and runs it without any host. A checkout can work while its package does not. */
 import assert from "node:assert/strict";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { before, test } from "node:test";
+import { before, describe, test } from "node:test";
 import { programText, projectText } from "../commands/init/files.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
 import { stackText } from "./commands/cli.ts";
-import { folderWithPackage, runInFolder, shellIn } from "./lab/installed.ts";
+import {
+  checkoutRoot,
+  folderWithPackage,
+  makeProjectFolder,
+  pnpmAdd,
+  runInFolder,
+  shellIn,
+  tarball,
+} from "./lab/installed.ts";
 
 const cli = "node_modules/.bin/openshift-masters";
+const missingKey = /Could not read the SSH key in `ssh\.privateKeyPath`/;
+
+function writeFiles(where: string, files: Readonly<Record<string, string>>): void {
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(where, name), text);
+}
+
+async function createStack(where: string, files: Readonly<Record<string, string>>): Promise<void> {
+  mkdirSync(join(where, "state"));
+  writeFiles(where, { "Pulumi.yaml": projectText("file://./state"), "Pulumi.prod.yaml": stackText(), ...files });
+  await runInFolder(where, cli, "stack", "init", "prod");
+}
+
+/** pnpm lets a package load only what it declares, so an undeclared dependency fails in this folder. */
+async function folderFromPnpm(name: string, ...others: readonly string[]): Promise<string> {
+  const where = makeProjectFolder(name);
+  writeFiles(where, { "package.json": "{}\n", "pnpm-workspace.yaml": "hoist: false\n" });
+  await pnpmAdd(where, await tarball(), ...others);
+  return where;
+}
+
 let folder: string;
 before(async () => {
   folder = await folderWithPackage("installation");
-  mkdirSync(join(folder, "state"));
-  writeFileSync(join(folder, "Pulumi.yaml"), projectText("file://./state"));
-  writeFileSync(join(folder, "Pulumi.prod.yaml"), stackText());
-  writeFileSync(join(folder, "index.js"), programText);
 });
 
 test("the installed command runs", async () => {
@@ -38,7 +62,81 @@ import("openshift-masters").then(({ ControlPlane }) => console.log(typeof Contro
   assert.equal(await runInFolder(folder, "node", "-e", script), "function object\n");
 });
 
+test("the package has nothing that only a checkout needs", () => {
+  const cwd = join(folder, "node_modules/openshift-masters");
+  assert.deepEqual(
+    readdirSync(cwd)
+      .filter((name) => name !== "node_modules")
+      .sort(),
+    ["CHANGELOG.md", "README.md", "SECURITY.md", "dist", "docs", "examples", "package.json"],
+  );
+  assert.deepEqual(globSync("dist/{tools/*-build.*,{commands,tools,providers/remote}/**/*.d.ts}", { cwd }), []);
+});
+
 test("a preview loads the exported program and its providers, and gets as far as the missing SSH key", async () => {
-  await runInFolder(folder, cli, "stack", "init", "prod");
-  assert.match(await shellIn(folder).failed(`${cli} preview`), /Could not read the SSH key in `ssh\.privateKeyPath`/);
+  await createStack(folder, { "index.js": programText });
+  assert.match(await shellIn(folder).failed(`${cli} preview`), missingKey);
+});
+
+test("a preview gets as far with pnpm, when the package is the only dependency", async () => {
+  const where = await folderFromPnpm("pnpm");
+  await createStack(where, { "index.js": programText });
+  const output = await shellIn(where).failed("npx openshift-masters preview");
+  assert.match(output, missingKey);
+  assert.doesNotMatch(output, /does not support this version/);
+  const page = /See (\S+\.md)/.exec(output)?.[1] ?? assert.fail(output);
+  assert.ok(existsSync(page), page);
+});
+
+describe("a TypeScript project that pnpm installed", () => {
+  /** An expected error that does not occur is an error too, so this fails to compile if a type is `any`. */
+  const consumer = `import type * as pulumi from "@pulumi/pulumi";
+import { ControlPlane, type EtcdSnapshot } from "openshift-masters";
+import { etcd } from "openshift-masters/program";
+
+const plane = new ControlPlane("plane", { masters: { m0: { address: "192.0.2.1" } } });
+export const leaders: pulumi.Output<string>[] = [plane.etcd.leader, etcd.leader];
+// @ts-expect-error
+new ControlPlane("plane", { masters: { m0: { address: 1 } } });
+// @ts-expect-error
+plane.backups.apply((backups) => backups["m0"].unknown);
+// @ts-expect-error
+export const unknown = ({ snapshot }: EtcdSnapshot) => snapshot.unknown;
+// @ts-expect-error
+export const leader: pulumi.Output<number> = etcd.leader;
+`;
+  const strict = { strict: true, target: "es2020" };
+  /** The options of Pulumi's TypeScript template. It does not set `esModuleInterop`. */
+  const template = { ...strict, module: "commonjs", moduleResolution: "node" };
+
+  let where: string;
+  before(async () => {
+    const { dependencies, devDependencies } = JSON.parse(
+      readFileSync(join(checkoutRoot, "package.json"), "utf8"),
+    ) as Record<"dependencies" | "devDependencies", Record<string, string>>;
+    const versions = { ...dependencies, ...devDependencies };
+    const others = ["@pulumi/pulumi", "@types/node", "typescript"].map((name) => `${name}@${versions[name] ?? ""}`);
+    where = await folderFromPnpm("typescript", ...others);
+    writeFiles(where, { "consumer.ts": consumer, "consumer.mts": consumer, "consumer.cts": consumer });
+    cpSync(join(where, "node_modules/openshift-masters/examples"), join(where, "examples"), { recursive: true });
+  });
+
+  for (const [compilerOptions, files] of [
+    [template, ["consumer.ts"]],
+    [{ ...strict, module: "nodenext", moduleResolution: "nodenext" }, ["consumer.mts", "consumer.cts"]],
+    [{ ...strict, module: "esnext", moduleResolution: "bundler" }, ["consumer.ts"]],
+  ] as const)
+    test(`compiles with the examples, without skipLibCheck, under ${compilerOptions.moduleResolution} resolution`, async () => {
+      writeFiles(where, { "check.json": JSON.stringify({ compilerOptions, files, include: ["examples/*/index.ts"] }) });
+      assert.equal(await runInFolder(where, "node_modules/.bin/tsc", "--noEmit", "-p", "check.json"), "");
+    });
+
+  test("previews its own program with plain pulumi", async () => {
+    await createStack(where, {
+      "Pulumi.yaml": "name: own\nruntime: nodejs\nbackend: { url: file://./state }\n",
+      "tsconfig.json": JSON.stringify({ compilerOptions: template, files: ["index.ts"] }),
+      "index.ts": `import { ControlPlane } from "openshift-masters";\nexport const { etcd } = new ControlPlane("plane");\n`,
+    });
+    assert.match(await shellIn(where).failed("pulumi preview"), missingKey);
+  });
 });

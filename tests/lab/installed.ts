@@ -88,6 +88,14 @@ export function makeProjectFolder(name: string): string {
 export const npmInstall = (where: string, what: string): Promise<string> =>
   runInFolder(where, "npm", "install", "--prefer-offline", "--no-fund", "--no-audit", what);
 
+/** Runs pnpm's `add`. npx fetches pnpm, which is too large to install in every checkout. */
+export const pnpmAdd = (where: string, ...what: readonly string[]): Promise<string> =>
+  runInFolder(
+    where,
+    ...["npx", "--yes", "--prefer-offline", "pnpm@12.31.0", "add", "--ignore-scripts"],
+    ...["--store-dir", join(installationFolder, "pnpm-store"), ...what],
+  );
+
 /** Copies files of this checkout to a new folder, and returns the folder. */
 function copyOfCheckout(name: string, paths: readonly string[]): string {
   const folder = makeProjectFolder(name);

@@ -59,6 +59,12 @@ function usedNodes(program, entries, isOwn) {
   };
   for (const entry of entries)
     checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(entry))).forEach(useSymbol);
+  // `export *` has no name that leads to it. The program lists each file after those that it imports.
+  for (const file of program.getSourceFiles().filter(isOwn))
+    for (const statement of file.statements.filter((one) => ts.isExportDeclaration(one) && !one.exportClause)) {
+      const target = checker.getSymbolAtLocation(statement.moduleSpecifier).valueDeclaration;
+      if ([...used].some((node) => node.getSourceFile() === target)) used.add(statement);
+    }
   return used;
 }
 

@@ -142,7 +142,7 @@ export class ControlPlane extends pulumi.ComponentResource {
     // Load balancers of the kind `command` are not included, because their effect cannot be read back.
     const chain = [...byLabel.values()].filter((created) => created instanceof ChainResource);
     this.retired = pulumi.all(chain.map(({ record }) => record)).apply(mergeRetired);
-    addLockUser(resource(classes.RetirementReport));
+    addLockUser(this);
     this.registerOutputs(Object.fromEntries(outputNames.map((key) => [key, this[key]])));
   }
 }

@@ -1,10 +1,10 @@
 /** The settings of a ControlPlane or a standalone backup, some of which may be known only later in the run. */
 import * as pulumi from "@pulumi/pulumi";
-import { approvedPlanId, refuseUnplanned } from "../providers/engine/lifecycle/approval.ts";
+import { refuseUnplanned } from "../providers/engine/lifecycle/approval.ts";
 import { mapValues } from "../providers/formats/collections.ts";
 import { type Settings, settingKeys } from "../providers/formats/settings.ts";
-import { pulumiCli } from "../providers/formats/text/own-command.ts";
 import { truncatedList } from "../providers/formats/text/quote.ts";
+import { hasApprovedPlan } from "../providers/remote/record/origin.ts";
 import {
   type ControlPlaneSettings,
   type GivenInput,
@@ -40,9 +40,8 @@ export class ProgramSettings {
     const draft = compute(this.draft);
     const computed = this.#resolved?.then(({ settings }) => compute(settings));
     if (computed === undefined) return draft;
-    const unknown = pulumi.unsecret(this.#complete.apply(() => placeholder));
     const markUnknown = (leaf: unknown): unknown =>
-      typeof leaf === "string" && leaf.includes(placeholder) && pulumi.runtime.isDryRun() ? unknown : leaf;
+      typeof leaf === "string" && leaf.includes(placeholder) ? pulumi.unsecret(this.#complete.apply(() => leaf)) : leaf;
     return mapValues(draft, (_value, key) => computed.then((values) => mapLeaves(values[key], markUnknown))) as never;
   }
 
@@ -64,10 +63,10 @@ async function resolveSettings(first: StackSettings, inputs: readonly GivenInput
     throw asRunError(error);
   });
   if (unknown.length > 0 && pulumi.runtime.isDryRun()) {
-    if (approvedPlanId() !== undefined) throw asRunError(refuseUnplanned());
+    if (hasApprovedPlan()) throw asRunError(refuseUnplanned());
     await pulumi.log.warn(
       `Nothing was planned or checked for the cluster, because these settings are not known yet: ${truncatedList(unknown, 3)}.\n` +
-        `To see a plan before the cluster is changed, first create only the resources that they come from, with \`${pulumiCli("up", "--target", "<URN>")}\`.`,
+        "To see a plan before the cluster is changed, create the resources that they come from in an update of their own, and use them in the settings afterwards.",
     );
   }
   return first.withValues(known, unknown.length > 0);

@@ -26,8 +26,11 @@ import { type ControlPlaneSettings, type KnownValues, settingsReader } from "./g
 export function asRunError(refusal: unknown, location?: ManualLocation): unknown {
   if (!(refusal instanceof Refusal)) return refusal;
   const page = renderError(refusal, terminalColumns() - pulumiIndent, location);
-  return Object.assign(new pulumi.RunError(`The configuration was refused. Nothing was changed.\n\n${page}`), {
-    stack: "",
+  const message = `The configuration was refused. Nothing was changed.\n\n${page}`;
+  // The message is fixed, because Pulumi would put a prefix before it for each input that waited for the settings.
+  return Object.defineProperties(new pulumi.RunError(message), {
+    message: { get: () => message, set: () => undefined },
+    stack: { value: "", writable: true },
   });
 }
 

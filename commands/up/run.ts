@@ -1,10 +1,10 @@
 /** Runs `up` on a terminal, with our progress display in place of pulumi's table. */
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { noPlanId, planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
+import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { PulumiArgs } from "../../providers/formats/pulumi-args.ts";
 import { pulumiCli } from "../../providers/formats/text/own-command.ts";
-import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
+import { approvedPlanEnvVar, noPlanId } from "../../providers/remote/record/origin.ts";
 import { withPlanFile } from "../approved.ts";
 import { promptForSecret, promptToConfirm } from "../prompts.ts";
 import { exitStatusOf } from "../pulumi-process.ts";

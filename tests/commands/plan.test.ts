@@ -83,3 +83,9 @@ test("a preview that produces a different plan is refused, and the differences a
   ]);
   assert.ok(!existsSync(used) && readFileSync(file, "utf8") !== "");
 });
+
+test("an approved run that succeeds without making a plan is reported as failed", () =>
+  assert.rejects(
+    upApproved("7f3a-91c2-0b5d", () => Promise.resolve(0)),
+    /The preview made no plan/,
+  ));

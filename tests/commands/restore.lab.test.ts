@@ -192,5 +192,7 @@ test("settings that a program set itself are read from the state of the last up"
     state([{ urn: "urn:pulumi:prod::p::pulumi:providers:pulumi-nodejs::default" }, { urn, inputs }]),
   );
   assert.deepEqual([found?.masters, found?.lab], [masters, true]);
+  const standalone = { urn: "urn:pulumi:prod::p::pulumi:providers:pulumi-nodejs::before-snapshot-settings", inputs };
+  assert.deepEqual(settingsInState(state([standalone]))?.masters, masters);
   assert.equal(settingsInState(state([])), undefined);
 });

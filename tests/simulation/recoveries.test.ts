@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { planSchema } from "../../providers/engine/pages/document.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
-import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
+import { approvedPlanEnvVar, noPlanId } from "../../providers/remote/record/origin.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
 import { followAdvice } from "../../simulator/invariants/advice.ts";
@@ -313,7 +313,7 @@ describe("a dead load balancer", () => {
   });
 });
 
-it("the approval of a recovery does not cover the retirement, if the failed master comes back", async (t) => {
+it("the approval of a recovery does not cover the retirement, and neither does a preview without a plan", async (t) => {
   const stack = await interrupted(killAt("remove-member"));
   const folder = mkdtempSync(join(tmpdir(), "recovery-"));
   const planFile = (process.env[planFileVariable] = join(folder, "plan.json"));
@@ -325,4 +325,8 @@ it("the approval of a recovery does not cover the retirement, if the failed mast
   process.env[approvedPlanEnvVar] = planSchema.parse(JSON.parse(readFileSync(planFile, "utf8"))).plan;
   await recover(powerOff(stack.copy(), third));
   assert.match(await refusalOfUp(stack), /A host has failed or come back since the plan was approved/);
+  process.env[approvedPlanEnvVar] = noPlanId;
+  assert.match(await refusalOfUp(stack), /The current plan is not the plan that was approved/);
+  rmSync(planFile);
+  assert.match(await refusalOfUp(stack), /The preview made no plan for the cluster/);
 });

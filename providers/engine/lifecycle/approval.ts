@@ -15,13 +15,6 @@ import type { Session } from "./session.ts";
 /** The environment variable with the path to which a preview writes its plan as JSON. */
 export const planFileVariable = "OPENSHIFT_MASTERS_PLAN";
 
-/** Stands in for the approved plan's id if the user has confirmed a preview that made no plan. */
-export const noPlanId = "none";
-
-/** The id of the plan that the user has approved for this run, if there is one. */
-export const approvedPlanId = (): string | undefined =>
-  process.env[approvedPlanEnvVar] === noPlanId ? undefined : process.env[approvedPlanEnvVar];
-
 /** Saves the plan if that was requested, and returns its id. @throws Refusal if a different plan was approved */
 export function requireApproval(plan: Plan): string {
   const path = process.env[planFileVariable];

@@ -13,7 +13,15 @@ export type RunOrigin = Pick<
 /** The environment variable that holds the name of the approved plan, which the run must follow. */
 export const approvedPlanEnvVar = "OPENSHIFT_MASTERS_APPROVED";
 
-export function runOrigin(env: Readonly<Record<string, string | undefined>> = process.env): RunOrigin {
+/** Stands in for the approved plan's id if the user has confirmed a preview that made no plan. */
+export const noPlanId = "none";
+
+type OriginEnvironment = Readonly<Record<string, string | undefined>>;
+
+export const hasApprovedPlan = (env: OriginEnvironment = process.env): boolean =>
+  (env[approvedPlanEnvVar] ?? noPlanId) !== noPlanId;
+
+export function runOrigin(env: OriginEnvironment = process.env): RunOrigin {
   const fieldFromEnv = (key: string, name: string) => {
     const value = env[name]?.split(" ")[0] ?? "";
     return value === "" ? {} : { [key]: value.slice(0, 200) };
@@ -26,7 +34,7 @@ export function runOrigin(env: Readonly<Record<string, string | undefined>> = pr
     pid: process.pid,
     ...fieldFromEnv("project", "PULUMI_NODEJS_PROJECT"),
     ...fieldFromEnv("stack", "PULUMI_STACK"),
-    ...fieldFromEnv("plan", approvedPlanEnvVar),
+    ...(hasApprovedPlan(env) && fieldFromEnv("plan", approvedPlanEnvVar)),
   };
 }
 

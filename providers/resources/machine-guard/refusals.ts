@@ -33,11 +33,12 @@ const refuse = (host: string, { summary, details = [], fix }: Explanation & { fi
 const keep = (host: string, details: string | readonly string[], fix: string): Refusal =>
   refuse(host, { summary: `The machine of ${host} must not be deleted yet.`, details, fix });
 
+/** Pulumi asks the same question before a replacement and before a deletion with --target. */
 export const refuseOtherMachine = (host: string): Refusal =>
   refuse(host, {
-    summary: `The machine of ${host} would be replaced.`,
-    details: "Its guard allows only the deletion of a retired host's machine.",
-    fix: "Undo the change that replaces the machine. Or first retire the host, and delete its guard from the program.",
+    summary: `The machine of ${host} would be replaced, or deleted with --target.`,
+    details: "Its guard allows only a deletion in a run that can confirm the host's retirement.",
+    fix: `Undo any change that replaces the machine. To delete it, delete the host's entry, the machine and its guard, and run \`${pulumiCli("up")}\` without --target.`,
   });
 
 export const refuseUndeclaredHost = (host: string): Refusal =>

@@ -5,8 +5,8 @@
 import { observeRetiredHosts } from "../../checks/follow-up/collect.ts";
 import { type DynamicProvider, refusalPage } from "../../engine/lifecycle/provider.ts";
 import type { Session } from "../../engine/lifecycle/session.ts";
-import type { Inputs } from "../../engine/model/inputs.ts";
 import { renderError } from "../../engine/pages/error-page.ts";
+import { filterKeys } from "../../formats/collections.ts";
 import { declaredHosts } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
@@ -32,32 +32,35 @@ export async function findReasonToKeep(session: Session, host: string): Promise<
   return refuseUnlessUnused(host, await observeRetiredHosts(session, ledger, [host]));
 }
 
-const changedKeys = (olds: Inputs, news: Inputs): string[] =>
-  ["host", "machine"].filter((key) => olds[key] !== news[key]);
-
-function refuseInputs({ settings }: Session, olds: Inputs, news: Inputs): Refusal | undefined {
-  const [oldHost, host] = [olds["host"], String(news["host"])];
-  if (typeof oldHost !== "string")
-    return Object.hasOwn(declaredHosts(settings), host) ? undefined : refuseUndeclaredHost(host);
-  // A replacement is refused here and not only in `delete`, so that a preview refuses it before a new machine exists.
-  return olds["machine"] === news["machine"] || isReleased(oldHost) ? undefined : refuseOtherMachine(oldHost);
+/** Pulumi's provider server prints an error with its stack, and the engine then prints the message again. */
+function errorForPulumi({ pages }: Session, refusal: Refusal): Error {
+  const page = escapeControls(renderError(refusal, pages.log.columns), true);
+  return Object.assign(new Error(`\n${page}`), { stack: "", toString: () => "A guard has kept a machine" });
 }
 
 export const machineGuardProvider = (session: () => Session): DynamicProvider => ({
-  check: (olds, { __preview: _isPreview, ...inputs }) => {
-    const refusal = refuseInputs(session(), olds, inputs);
-    const reason = refusal && refusalPage({ session: session(), news: inputs }, [refusal]);
-    return Promise.resolve({ inputs, ...(reason && { failures: [{ property: "", reason }] }) });
+  check: (olds, news) => {
+    const inputs = filterKeys(news, (key) => key !== "__preview");
+    const host = String(inputs["host"]);
+    // An existing guard may outlive its host's entry.
+    if (olds["host"] === host || Object.hasOwn(declaredHosts(session().settings), host))
+      return Promise.resolve({ inputs });
+    const reason = refusalPage({ session: session(), news: inputs }, [refuseUndeclaredHost(host)]);
+    return Promise.resolve({ inputs, failures: [{ property: "", reason }] });
   },
-  // Before Pulumi deletes a machine in order to replace it, it deletes the resources that would be replaced too.
-  diff: (_id, olds, news) =>
-    Promise.resolve({ changes: changedKeys(olds, news).length > 0, replaces: changedKeys(olds, news) }),
+  // Unlike `check`, this is also called before Pulumi deletes a machine in order to replace it. Unlike `delete`, it is
+  // called in a preview, and its error stops a run with --continue-on-error.
+  diff: (_id, olds, news) => {
+    const host = String(olds["host"]);
+    if (olds["machine"] === news["machine"]) return Promise.resolve({ changes: host !== news["host"] });
+    return isReleased(host)
+      ? Promise.resolve({ changes: true, replaces: ["machine"] })
+      : Promise.reject(errorForPulumi(session(), refuseOtherMachine(host)));
+  },
   create: (inputs) => Promise.resolve({ id: String(inputs["machine"]), outs: inputs }),
+  update: (_id, _olds, news) => Promise.resolve({ outs: news }),
   delete: async (_id, { host }) => {
     const refusal = await findReasonToKeep(session(), String(host));
-    if (refusal === undefined) return;
-    const page = escapeControls(renderError(refusal, session().pages.log.columns), true);
-    // Pulumi's provider server prints the error and its stack, and the engine then prints the message again.
-    throw Object.assign(new Error(`\n${page}`), { stack: "", toString: () => "The machine was kept" });
+    if (refusal !== undefined) throw errorForPulumi(session(), refusal);
   },
 });

@@ -4,7 +4,7 @@
  */
 import { hostsInService } from "../../backup/in-service.ts";
 import { emptyLedger } from "../../engine/ledger/ledger.ts";
-import { approvedPlanId, requirePreviewedPlan } from "../../engine/lifecycle/approval.ts";
+import { requirePreviewedPlan } from "../../engine/lifecycle/approval.ts";
 import {
   type DynamicProvider,
   escapeColorTags,
@@ -22,6 +22,7 @@ import { filterKeys, sortedKeysJson } from "../../formats/collections.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { hasApprovedPlan } from "../../remote/record/origin.ts";
 
 /** A new backup is taken if this input changes. Only a standalone resource has it. */
 export const triggersInput = "triggers";
@@ -64,7 +65,7 @@ function standaloneProvider(kind: ResourceKind, shared: () => Session): DynamicP
       return withCall({}, inputs, async (call) => {
         try {
           if (isPreview === true) await showSteps(call);
-          else if (approvedPlanId() !== undefined) requirePreviewedPlan();
+          else if (hasApprovedPlan()) requirePreviewedPlan();
           return { inputs };
         } catch (error) {
           if (!(error instanceof Refusal)) throw error;

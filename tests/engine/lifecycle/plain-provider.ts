@@ -11,19 +11,19 @@ export function plainProvider(...[kind, session]: Parameters<typeof engineProvid
   };
   return {
     ...provider,
-    check: async (olds, news) => {
+    check: async (olds: Properties, news: Properties) => {
       const result = (await provider.check?.(olds, news)) ?? {};
       return { ...result, inputs: unhide(result.inputs) };
     },
-    create: async (inputs) => {
+    create: async (inputs: Properties) => {
       const made = await provider.create(inputs).catch(rethrowUnhidden);
       return { ...made, outs: unhide(made.outs) };
     },
-    read: async (id, props) => {
+    read: async (id, props?: Properties) => {
       const found = (await provider.read?.(id, props)) ?? {};
       return { ...found, props: unhide(found.props) };
     },
-    update: async (id, olds, news) => ({
+    update: async (id, olds: Properties, news: Properties) => ({
       outs: unhide((await provider.update?.(id, olds, news).catch(rethrowUnhidden))?.outs),
     }),
   };

@@ -148,6 +148,11 @@ export default defineConfig(
     files: ["tests/**"],
     rules: { "@typescript-eslint/no-floating-promises": ["error", { allowForKnownSafeCalls: [nodeTests] }] },
   },
+  {
+    // These import the installed package, so tests/installation.lab.test.ts checks their types.
+    files: ["examples/**/*.ts"],
+    extends: [tseslint.configs.disableTypeChecked],
+  },
   { files: ["**/*.cjs"], languageOptions: { sourceType: "commonjs" } },
   {
     files: ["**/*.js", "**/*.mjs", "**/*.cjs"],

@@ -25,7 +25,7 @@ export interface KillOrder {
 export class SimulatedProject {
   readonly folder: string;
 
-  /** @param folder a folder inside the checkout, so that the project can use the checkout's packages */
+  /** @param folder for `create`, a folder inside the checkout, so that the project can use the checkout's packages */
   constructor(folder: string) {
     this.folder = folder;
   }
@@ -45,7 +45,7 @@ export class SimulatedProject {
   /** Creates the project, deleting any previous contents of the folder. */
   create(cluster: Cluster): void {
     rmSync(this.folder, { recursive: true, force: true });
-    for (const name of ["providers", "state"]) mkdirSync(this.#path(name), { recursive: true });
+    mkdirSync(this.#path("state"), { recursive: true });
     const root = relative(this.folder, programRoot);
     const project = readFileSync(join(programRoot, "Pulumi.yaml"), "utf8");
     writeFileSync(this.#path("Pulumi.yaml"), project + stringify({ backend: { url: this.backend } }));
@@ -55,6 +55,13 @@ export class SimulatedProject {
 writeFileSync("${languageHostFile}", String(process.ppid));
 export { default } from "${root}/start.mjs";\n`,
     );
+    this.simulate(cluster);
+  }
+
+  /** Makes the providers of the project in this folder work on the simulated cluster. */
+  simulate(cluster: Cluster): void {
+    const root = relative(this.folder, programRoot);
+    mkdirSync(this.#path("providers"));
     writeFileSync(
       this.#path("providers/runtime.ts"),
       `import { loadBundled } from "../${root}/providers/remote/machine/bundled.ts";

@@ -22,6 +22,7 @@ import { hasAddedNodes } from "../../lab/nodes.ts";
 import { savedOptions, stackFiles } from "../../lab/stack.ts";
 import { checkoutFiles, hashOfFiles } from "../../scripts/testing/source-tree.ts";
 import { cacheFolder } from "../../tools/requirements.ts";
+import { runExclusively } from "../../tools/run-exclusively.ts";
 import { unwrappedErrors } from "../support/environment.ts";
 
 export const checkoutRoot = join(import.meta.dirname, "../..");
@@ -112,11 +113,12 @@ export async function tarball(): Promise<string> {
     hashOfFiles(files, (path) => readFileSync(join(checkoutRoot, path))),
   );
   const findTarball = (): string | undefined => globSync(join(folder, "*.tgz"))[0];
-  if (findTarball() === undefined) {
+  await runExclusively("pack", "packing the package", async () => {
+    if (findTarball() !== undefined) return;
     rmSync(cache, { recursive: true, force: true });
     mkdirSync(folder, { recursive: true });
     await runInFolder(copyOfCheckout("clone", files), "npm", "pack", "--pack-destination", folder);
-  }
+  });
   return findTarball() ?? assert.fail("npm pack made no tarball");
 }
 

@@ -122,7 +122,8 @@ test("the manual's commands work in the installed package, and retire a master",
   });
 
   await story.test("the masters as the manual's program sets them, instead of the configuration", async () => {
-    const program = /```js\n(.*?)```/s.exec(readPage("docs/how-to/install.md"))?.[1] ?? assert.fail("no program there");
+    const program =
+      /```js\n(.*?)```/s.exec(readPage("docs/how-to/use-in-your-program.md"))?.[1] ?? assert.fail("no program there");
     writeFileSync(join(where, "index.js"), program);
     const { config: keys } = parse(whole) as { config: Record<string, unknown> };
     delete keys["openshift-masters:masters"];

@@ -88,6 +88,16 @@ it("a retired host that serves a volume keeps its machine, even if that risk was
   assert.equal(await verdictAfterUp(stack, m3), allowed);
 });
 
+it("a retired host keeps its machine while a setting refers to it", async () => {
+  const stack = (await adoptedStack()).deleteLine(m3);
+  await quickUp(stack);
+  assert.match(
+    await verdictAfterUp(stack.configure({ ssh: { bastion: { host: m3, user: "ops" } } }), m3),
+    /`ssh\.bastion\.host` still/,
+  );
+  assert.equal(await verdictAfterUp(stack.configure({ ssh: {} }), m3), allowed);
+});
+
 it("a cluster that cannot be queried confirms nothing", async () => {
   const stack = (await adoptedStack()).deleteLine(m3);
   await quickUp(stack);

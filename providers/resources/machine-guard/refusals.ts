@@ -3,7 +3,7 @@ import { findStoredData } from "../../checks/dependents/data.ts";
 import type { RetiredHostsObservation } from "../../checks/follow-up/facts.ts";
 import { retirementsByHost, stateInCluster, storedMachineOf } from "../../checks/follow-up/former-hosts.ts";
 import { findClusterUse } from "../../checks/hosts-file/due.ts";
-import { type Ledger, mustNotStartServices } from "../../engine/ledger/ledger.ts";
+import type { Ledger } from "../../engine/ledger/ledger.ts";
 import { type Settings, declaredHosts } from "../../formats/settings.ts";
 import { type Explanation, verbatim } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
@@ -47,6 +47,16 @@ export const refuseUndeclaredHost = (host: string): Refusal =>
     fix: "Use the host's name from `masters`, `etcd.hosts` or `nodes`. If the host is retired, delete its guard.",
   });
 
+/** A retired master may still be the host that has the Ansible inventory, for example. */
+function findSettingThatUses(host: string, { inventory, backup: { rehearsal }, ssh }: Settings): string | undefined {
+  const hostsBySetting = {
+    "inventory.host": inventory.host,
+    "backup.rehearsal.host": typeof rehearsal === "boolean" ? undefined : rehearsal.host,
+    "ssh.bastion.host": ssh.bastion?.host,
+  };
+  return Object.entries(hostsBySetting).find(([, name]) => name === host)?.[0];
+}
+
 /** Checks what needs no query. @param ledger what Preflight has decided in this run, if Pulumi called it */
 export function refuseWithoutRetirement(
   host: string,
@@ -60,6 +70,9 @@ export function refuseWithoutRetirement(
       `${host} is still part of the cluster.`,
       `Keep the machine. Or delete the host's entry, and run ${up} without --target and --exclude to retire it.`,
     );
+  const setting = findSettingThatUses(host, settings);
+  if (setting !== undefined)
+    return keep(host, `The setting \`${setting}\` still refers to it.`, "Use another host for that setting.");
   if (ledger === undefined)
     return keep(
       host,
@@ -82,11 +95,7 @@ export function refuseUnlessUnused(host: string, observed: RetiredHostsObservati
     removal && stateInCluster(host, { removal, machine: storedMachineOf(ledger.hosts[host]) }, world, change);
   if (state?.is === "unchecked")
     return keep(host, `The retirement cannot be confirmed, because ${state.why}.`, `Fix that, and run ${up} again.`);
-  if (
-    removal === undefined ||
-    state?.is === "unfinished" ||
-    (removal.state !== "ended" && !mustNotStartServices(removal))
-  )
+  if (removal === undefined || state?.is === "unfinished" || (removal.state !== "ended" && !removal.followUp))
     return keep(host, "Its retirement is not finished.", `Run ${up} to finish it.`);
   const use = state?.is === "rejoined" ? `it is ${state.as} again` : state && "why" in state ? state.why : undefined;
   const reason = use ?? findClusterUse(host, world, idleChange, change);

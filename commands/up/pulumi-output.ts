@@ -32,5 +32,12 @@ export function relevantOutput(lines: readonly string[]): string {
     .join("\n\n")
     .replaceAll(/\n(?: *\n){2,}/g, "\n\n")
     .replace(/^\s*\n/, "")
-    .trimEnd();
+    .trimEnd()
+    .split("\n\n")
+    .filter((text, at, all) => !isRepeatedWarning(text, all[at - 1]))
+    .join("\n\n");
 }
+
+/** While a setting is unknown, Pulumi repeats one warning for every resource. */
+const isRepeatedWarning = (text: string, previous: string | undefined): boolean =>
+  text.startsWith("warning: ") && text === previous;

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { canDisplayProgress } from "../../commands/pulumi-args.ts";
+import { relevantOutput } from "../../commands/up/pulumi-output.ts";
 import { PlanRows } from "../../commands/up/rows.ts";
 import type { DisplayRow, ProgressEvent } from "../../providers/engine/lifecycle/progress-events.ts";
 
@@ -110,4 +111,13 @@ test("without a preview, a shared row has the text of each resource", () => {
   const [first, second] = ["lb-0", "lb-1"].map((name) => step({ ...pools, on: name, resources: [name] }, name));
   const rows = rowsAfter([], first ?? assert.fail(), second ?? assert.fail(), end("lb-0"));
   assert.match(rows.rowLines(79, 9000)[0]?.text ?? "", /running pools +lb-0; lb-1 /);
+});
+
+test("a warning that Pulumi repeats for every resource is shown once", () => {
+  const warnings = ["Preflight (preflight)", "NodeDrain (drain)"].flatMap((name) => [
+    `  pulumi-nodejs:dynamic/openshift:${name}:`,
+    "    warning: The inputs are not known.",
+    "",
+  ]);
+  assert.equal(relevantOutput(["Diagnostics:", ...warnings]), "warning: The inputs are not known.");
 });

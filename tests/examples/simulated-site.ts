@@ -1,16 +1,13 @@
-/** Runs the example programs from the packed package, with the real engine and simulated hosts. */
+/** Simulated hosts for the example programs. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
 import { addressesOf } from "../../providers/formats/roles.ts";
 import { configFor } from "../../simulator/config.ts";
 import { installCluster } from "../../simulator/model/install.ts";
 import { SimulatedProject } from "../../simulator/pulumi-project.ts";
-import { runMachinesExample } from "./machines.ts";
 import type { ExampleSite } from "./project.ts";
-import { runSnapshotExample } from "./snapshot.ts";
 
-function simulatedSite(): ExampleSite {
+export function simulatedSite(): ExampleSite {
   const cluster = installCluster();
   const { masters, ...settings } = configFor(cluster);
   let project: SimulatedProject;
@@ -27,9 +24,3 @@ function simulatedSite(): ExampleSite {
     isRunning: (host) => Promise.resolve(!readFileSync(join(project.folder, "destroyed"), "utf8").includes(host)),
   };
 }
-
-test("a snapshot before a change", async (story) => {
-  await runSnapshotExample(story, simulatedSite());
-});
-
-test("machines with their control plane", (story) => runMachinesExample(story, simulatedSite()));

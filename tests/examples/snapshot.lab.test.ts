@@ -1,0 +1,7 @@
+import { test } from "node:test";
+import { simulatedSite } from "./simulated-site.ts";
+import { runSnapshotExample } from "./snapshot.ts";
+
+test("a snapshot before a change, on simulated hosts", async (story) => {
+  await runSnapshotExample(story, simulatedSite());
+});

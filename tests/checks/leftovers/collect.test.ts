@@ -47,6 +47,9 @@ class FakeSession extends SharedFactsHolder {
   requirePermission(): Promise<void> {
     return Promise.resolve();
   }
+  endRun(): Promise<void> {
+    return Promise.resolve();
+  }
   step<T>(work: () => Promise<T>): Promise<T> {
     return work();
   }

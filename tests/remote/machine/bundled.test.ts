@@ -79,10 +79,7 @@ describe("this checkout", () => {
       import("../../../providers/engine-providers.ts"),
     ]);
     assert.notEqual(bundled.providers, sources.providersByType, "no bundle was made");
-    assert.deepEqual(
-      Object.keys(bundled.providers),
-      resourceChain.map(({ type }) => type),
-    );
+    assert.deepEqual(Object.keys(bundled.providers), [...resourceChain.map(({ type }) => type), "MachineGuard"]);
   });
 
   it("can be loaded from its sources when the engine has set up ts-node", () => {

@@ -25,7 +25,7 @@ export class MachineGuard extends DynamicResource {
     // Because the guard depends on the control plane, a refused `destroy` stops before it deletes any state.
     const ownOptions = { dependsOn: [controlPlane, machine], ...providerOptionOf(controlPlane) };
     super(machineGuardType, name, { host, machine: machine.id }, pulumi.mergeOptions(options, ownOptions));
-    // Pulumi skips the provider's check with --target, or while a setting is unknown. An error in the program still
+    // Pulumi skips the provider's `diff` with --target, or while a setting is unknown. An error in the program still
     // stops the run before any deletion.
     void Promise.all([this.id, machine.id].map(valueOrUnknown)).then(([guarded, current]) => {
       if (guarded && guarded !== pulumi.runtime.unknownValue && guarded !== current && !isReleased(host))

@@ -95,7 +95,11 @@ it("a retired host keeps its machine while a setting refers to it", async () => 
     await verdictAfterUp(stack.configure({ ssh: { bastion: { host: m3, user: "ops" } } }), m3),
     /`ssh\.bastion\.host` still/,
   );
+  const bastion = { host: site.master(3).address, user: "ops" };
+  assert.match(await verdictAfterUp(stack.configure({ ssh: { bastion } }), m3), /`ssh\.bastion\.host` still/);
   assert.equal(await verdictAfterUp(stack.configure({ ssh: {} }), m3), allowed);
+  const ownBastion = { address: site.master(1).address, bastion };
+  assert.match(await verdictAfterUp(stack.putLine(masterName(1), ownBastion), m3), /`bastion\.host` of master-1/);
 });
 
 it("a cluster that cannot be queried confirms nothing", async () => {

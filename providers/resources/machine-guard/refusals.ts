@@ -4,7 +4,8 @@ import type { RetiredHostsObservation } from "../../checks/follow-up/facts.ts";
 import { retirementsByHost, stateInCluster, storedMachineOf } from "../../checks/follow-up/former-hosts.ts";
 import { findClusterUse } from "../../checks/hosts-file/due.ts";
 import type { Ledger } from "../../engine/ledger/ledger.ts";
-import { type Settings, declaredHosts } from "../../formats/settings.ts";
+import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
+import { type Settings, declaredHosts, hostLoginSettings } from "../../formats/settings.ts";
 import { type Explanation, verbatim } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -48,13 +49,28 @@ export const refuseUndeclaredHost = (host: string): Refusal =>
   });
 
 /** A retired master may still be the host that has the Ansible inventory, for example. */
-function findSettingThatUses(host: string, { inventory, backup: { rehearsal }, ssh }: Settings): string | undefined {
-  const hostsBySetting = {
-    "inventory.host": inventory.host,
-    "backup.rehearsal.host": typeof rehearsal === "boolean" ? undefined : rehearsal.host,
-    "ssh.bastion.host": ssh.bastion?.host,
-  };
-  return Object.entries(hostsBySetting).find(([, name]) => name === host)?.[0];
+function findSettingThatUses(host: HostIdentity, settings: Settings): string | undefined {
+  const { inventory, backup, ssh } = settings;
+  const rehearsal = typeof backup.rehearsal === "boolean" ? undefined : backup.rehearsal;
+  const ownBastions = Object.keys(declaredHosts(settings)).map((name) => {
+    const { bastion } = hostLoginSettings(settings, name) ?? {};
+    return [`\`bastion.host\` of ${name}`, bastion === false ? undefined : bastion?.host] as const;
+  });
+  const uses = [
+    ["`inventory.host`", inventory.host],
+    ["`inventory.address`", inventory.address],
+    ["`backup.rehearsal.host`", rehearsal?.host],
+    ["`backup.rehearsal.address`", rehearsal?.address],
+    ["`ssh.bastion.host`", ssh.bastion?.host],
+    ...ownBastions,
+  ] as const;
+  return uses.find(([, value]) => value !== undefined && isAddressOf(host, value))?.[0];
+}
+
+function storedIdentityOf(name: string, ledger: Ledger | undefined): HostIdentity {
+  const { names, logIn } = ledger?.hosts[name] ?? {};
+  const removal = ledger && retirementsByHost(ledger)[name];
+  return { name, addresses: [removal?.address ?? [], logIn?.sshAddress ?? [], names?.others ?? []].flat() };
 }
 
 /** Checks what needs no query. @param ledger what Preflight has decided in this run, if Pulumi called it */
@@ -70,9 +86,9 @@ export function refuseWithoutRetirement(
       `${host} is still part of the cluster.`,
       `Keep the machine. Or delete the host's entry, and run ${up} without --target and --exclude to retire it.`,
     );
-  const setting = findSettingThatUses(host, settings);
+  const setting = findSettingThatUses(storedIdentityOf(host, ledger), settings);
   if (setting !== undefined)
-    return keep(host, `The setting \`${setting}\` still refers to it.`, "Use another host for that setting.");
+    return keep(host, `The setting ${setting} still refers to it.`, "Use another host for that setting.");
   if (ledger === undefined)
     return keep(
       host,

@@ -172,6 +172,8 @@ async function startHost(
   await runCommand("bash", [
     "-c",
     `set -o pipefail
+    # podman saves its standard input in a temporary file, and never deletes it.
+    TMPDIR=$(mktemp -d /var/tmp/lab-copy.XXXXXX) || exit; export TMPDIR; trap 'rm -rf "$TMPDIR"' EXIT
     tar -C "$1" --owner=0 --group=0 -cf - . | podman cp - "$2":/
     for data in "\${@:3}"; do podman cp - "$2":/var/lib/ <"$data" || exit; done`,
     "copy",

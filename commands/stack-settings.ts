@@ -17,9 +17,11 @@ import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { ignoreProjectSecrets } from "../providers/remote/machine/git-ignore.ts";
 import { misplacedSettingsIn, readProject } from "../providers/remote/machine/project-files.ts";
+import { reportWaitsTo } from "../providers/remote/machine/slow-queries.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { readConfigText } from "../providers/remote/machine/yaml-file.ts";
 import { queryPulumi } from "../tools/engine.ts";
+import { showProgress } from "../tools/progress.ts";
 import { projectFolder } from "./project.ts";
 import { type StackChoice, chooseStack, readStackConfig } from "./stack-file.ts";
 
@@ -92,6 +94,7 @@ function warnAbout(mistakes: readonly Refusal[]): void {
  */
 export async function openStack(options: StackOptions, environment = process.env): Promise<Settings> {
   const settings = await loadSettings(options, environment);
+  if (!options.quiet) reportWaitsTo((text, isNews) => (isNews ? showProgress(text) : undefined));
   warnAbout(findInlineKeys(settings));
   ignoreProjectSecrets(projectFolder(), settings);
   return settings;

@@ -20,6 +20,10 @@ class CapturedLog implements RunLog {
     // Progress lines are not captured.
   }
 
+  showWait(): void {
+    // No simulated query is slow.
+  }
+
   print(text: string): Promise<void> {
     this.pages.push(text);
     return Promise.resolve();

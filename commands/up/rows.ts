@@ -44,6 +44,7 @@ export class PlanRows {
   planId: string | undefined;
   /** What happens after Ctrl-C. */
   interruption: string | undefined;
+  #wait = "";
   readonly #rows: Row[] = [];
   readonly #activities = new Map<string, Activity>();
 
@@ -56,6 +57,8 @@ export class PlanRows {
       case "plan":
         this.planId = event.id;
         this.#activities.clear();
+        // The process that made the plan may have exited before it could report the end of its queries.
+        this.#wait = "";
         this.#rows.splice(0, Infinity, ...event.rows.map(newRow));
         return;
       case "step":
@@ -65,6 +68,9 @@ export class PlanRows {
         // A check has no end of its own, so its status lasts until another resource reports.
         this.#forgetChecks();
         this.#activities.set(event.resource, { ...this.#activities.get(event.resource), status: event.text });
+        return;
+      case "wait":
+        this.#wait = event.text;
         return;
       case "end":
         this.#leaveRow(event.resource, event.at, event.hasFailed);
@@ -137,6 +143,7 @@ export class PlanRows {
     const checks = activities.flatMap(({ row, status }) => (row === undefined ? (status ?? []) : []));
     const footer = [
       ...(activities.length === 0 ? [idleText] : checks),
+      ...(this.#wait === "" ? [] : [this.#wait]),
       ...(this.interruption === undefined ? [] : [this.interruption, secondInterruption]),
     ].flatMap((text) => wrapIndented(text, 0, width, 6));
     const running = this.#rows.findIndex(({ state }) => state === "running");

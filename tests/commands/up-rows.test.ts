@@ -50,6 +50,16 @@ test("shows each row's state and time, and what the running step waits for", () 
   );
 });
 
+test("names the slow queries below everything else, until they have finished", () => {
+  const wait = { is: "wait", text: "waiting for master-0 (collecting facts)" } as const;
+  const linesAfter = (...events: ProgressEvent[]) =>
+    rowsAfter([], ...events)
+      .liveLines(64, 24, 9000, "idle")
+      .map(({ text }) => text);
+  assert.deepEqual(linesAfter(wait), ["idle", wait.text]);
+  assert.deepEqual(linesAfter(wait, { is: "wait", text: "" }), ["idle"]);
+});
+
 test("tells a failure from an interruption, and from work that was not needed", () => {
   const ended = (hasSucceeded: boolean, ...events: ProgressEvent[]) => {
     const rows = rowsAfter([backup, pools, drain], ...halfway, ...events);

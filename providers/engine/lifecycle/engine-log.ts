@@ -8,6 +8,7 @@ import { engineAddress } from "../../remote/machine/engine.ts";
 import { readProject } from "../../remote/machine/project-files.ts";
 import { terminalColumns } from "../../remote/machine/terminal.ts";
 import { pulumiIndent } from "../pages/error-page.ts";
+import { isDisplayed, sendProgress } from "./progress-events.ts";
 
 /** The maximum length of one log message, in characters. Pulumi's limit is 4 MiB. */
 const maxMessageLength = 1_000_000;
@@ -42,6 +43,12 @@ export class EngineLog {
     if (!this.hasEngine) printLines(label, text);
     else if (this.command.showsDiff) void this.#log("", withLabel(label, text), false);
     else if (urn !== undefined) void this.#log(urn, truncateForRow(text.trim().split("\n")[0] ?? ""), true);
+  }
+
+  /** Shows the slow queries in the stack's row. Without a terminal, each change of a row is a line of output. */
+  showWait(text: string, isNews: boolean): void {
+    if (isDisplayed()) sendProgress({ is: "wait", text });
+    else if (isNews || (this.command.isTty && !this.command.showsDiff)) this.progress("", "", text);
   }
 
   /** Logs a permanent message. Pulumi shows it at the end, under the stack. */

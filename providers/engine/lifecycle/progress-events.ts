@@ -12,6 +12,8 @@ export type ProgressEvent = Readonly<
   | { is: "step"; resource: string; row: DisplayRow; text: string }
   /** What the resource's step, or its check, is doing or waiting for. */
   | { is: "status"; resource: string; text: string }
+  /** The slow queries of all resources. The text is empty once they have finished. */
+  | { is: "wait"; text: string }
   | { is: "end"; resource: string; hasFailed: boolean }
   | { is: "interrupted"; text: string }
 >;

@@ -15,6 +15,7 @@ import { currentMoment, elapsedSince } from "../../remote/machine/clock.ts";
 import { type EncryptionKeys, loadEncryptionKeys } from "../../remote/machine/encryption.ts";
 import { isEngineAlive, requireEngineAlive } from "../../remote/machine/engine.ts";
 import { expandHome } from "../../remote/machine/home.ts";
+import { reportWaitsTo } from "../../remote/machine/slow-queries.ts";
 import { withTiming } from "../../remote/machine/timings.ts";
 import type { AffectedHosts, RunRecord } from "../../remote/record/run-record.ts";
 import type { ConnectionPool } from "../../remote/ssh/connections.ts";
@@ -78,7 +79,7 @@ export interface StepAction<Name extends keyof Steps> {
    * @throws Refusal if the step is not allowed; RemoteError or Error if it fails or cannot be verified
    */
   readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
-  /** What the step needs of its host and of the cluster, in the order in which it is checked. */
+  /** What the step needs of its host and of the cluster, in the order in which problems are reported. */
   readonly needs?: (step: Step<Name>) => readonly Need[];
   /** Says what was not done because a need is not met, as a sentence without its full stop. */
   readonly whenRefused?: (step: Step<Name>) => string;
@@ -186,6 +187,7 @@ export class Session {
     // Without the engine, stdout may be a JSON document.
     const warn = (text: string): void =>
       log.hasEngine ? void log.print(text) : console.error(escapeControls(text, true));
+    if (log.hasEngine) reportWaitsTo((text, isNews) => log.showWait(text, isNews));
     this.record = driver.openRecord(this.archive, this.run, warn);
     loadFaults(settings.lab);
     this.#pulumiWatchTimer = this.#watchPulumi();

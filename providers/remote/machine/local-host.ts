@@ -14,6 +14,7 @@ import {
   isAcceptedExit,
 } from "../host/host.ts";
 import { recordCommand } from "../record/open-step.ts";
+import { reportIfSlow } from "./slow-queries.ts";
 
 /** Milliseconds that a script gets to clean up after SIGTERM. */
 const killGraceMs = 10_000;
@@ -30,7 +31,8 @@ export async function readLocalMachine(): Promise<MachineIdentity> {
 
 export const localRunner: ScriptRunner = {
   name: "this machine",
-  ask: (script, options) => runLocally(script, options, () => undefined),
+  ask: (script, options) =>
+    reportIfSlow(localRunner.name, options.what, () => runLocally(script, options, () => undefined)),
   run: (script, options) =>
     recordCommand({ ...options, host: "this machine", script }, () =>
       runLocally(...withCommandFault(localRunner.name, script, options), () =>

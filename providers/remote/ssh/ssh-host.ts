@@ -12,6 +12,7 @@ import {
   defaultOutputLimit,
   isAcceptedExit,
 } from "../host/host.ts";
+import { reportIfSlow } from "../machine/slow-queries.ts";
 import { withTiming } from "../machine/timings.ts";
 import { type JournalBatch, emptyJournalBatch } from "../record/journal.ts";
 import { recordCommandStart, outcomeOfError, recordCommand, type RecordableCommand } from "../record/open-step.ts";
@@ -34,7 +35,9 @@ export class SshHost implements RemoteHost {
   }
 
   ask(script: string, options: CommandOptions): Promise<CommandResult> {
-    return withTiming("command", `${this.name}: ${options.what}`, () => this.#send(script, options, "query"));
+    return withTiming("command", `${this.name}: ${options.what}`, () =>
+      reportIfSlow(this.name, options.what, () => this.#send(script, options, "query")),
+    );
   }
 
   run(script: string, options: CommandOptions): Promise<CommandResult> {

@@ -35,11 +35,15 @@ export async function awaitNeeds(context: StepContext, step: Step): Promise<void
   }
 }
 
+/** Checks all needs at the same time, so that no answer is much older than another. */
 async function firstUnmet(context: StepContext, needs: readonly Need<RecheckedNeed>[]) {
   const ruleOf = ({ is }: Need<RecheckedNeed>) => context.session.chain.needRules[is] as NeedRule<RecheckedNeed>;
   for (const need of needs) context.session.forget(ruleOf(need).facts, "balancer" in need ? need.balancer : need.host);
-  for (const need of needs) {
-    const verdict = await ruleOf(need).check(context, need);
+  const checks = needs.map((need) => ({ need, pendingVerdict: ruleOf(need).check(context, need) }));
+  // A check may throw because an earlier need is not met, so the results count in the order of the needs.
+  await Promise.allSettled(checks.map(({ pendingVerdict }) => pendingVerdict));
+  for (const { need, pendingVerdict } of checks) {
+    const verdict = await pendingVerdict;
     if (verdict.reasons.length > 0) return { ...verdict, key: JSON.stringify(need), code: ruleOf(need).code };
   }
   return undefined;

@@ -274,7 +274,6 @@ export const hostScripts = (): Record<string, string> => ({
   readJournalScript: readJournalScript(sampleRun.run, 1000),
   testRestoreScript: testRestoreScript({
     bytes: 1000,
-    sha256: sampleHash,
     revision: "12",
     etcd: "/usr/bin/etcd",
     etcdctl: "/usr/bin/etcdctl",

@@ -40,6 +40,7 @@ import { findReplacement, storedFileSchema } from "./store/stored-sets.ts";
 import { readEntries } from "./store/tar-entries.ts";
 import {
   checkCounts,
+  compareWithHost,
   discardOnFailure,
   finalizeOnHost,
   parseHostOutput,
@@ -131,9 +132,9 @@ async function streamArchive(host: RemoteHost, options: ArchiveOptions): Promise
         for (const note of hostCounts.notes) options.log(`${host.name}: ${note}`);
         const tarListing = await listing.done;
         checkCounts(host, place, tarListing, hostCounts);
-        sha256 = await (options.noHostCopy === undefined
-          ? finalizeOnHost(host, download, place)
-          : verifyStreamed(host, download));
+        const hasHostCopy = options.noHostCopy === undefined;
+        sha256 = await (hasHostCopy ? compareWithHost(host, download, place) : verifyStreamed(host, download));
+        if (hasHostCopy) await finalizeOnHost(host, place);
         return buildManifest(host, options, place, prepared, hostCounts, tarListing, { ...download, sha256 }, started);
       },
     ).catch(async (error: unknown) => {

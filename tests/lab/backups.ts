@@ -25,11 +25,7 @@ import { parseEndpointStatus } from "../../providers/formats/etcd/etcdctl-output
 import { sh } from "../../providers/formats/text/quote.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
-import {
-  type SnapshotOptions,
-  findSnapshotProblem,
-  takeSnapshot,
-} from "../../providers/resources/etcd-snapshot/apply.ts";
+import { type SnapshotOptions, inspectSnapshot, takeSnapshot } from "../../providers/resources/etcd-snapshot/apply.ts";
 import { eventually } from "./stack.ts";
 
 const connections = new ConnectionPool({
@@ -166,7 +162,8 @@ export function backupTests(): void {
     }
     const inEtcd = async () => (await second.run("ls -A /var/lib/etcd", quick)).stdout;
 
-    const flawIn = (path: string) => findSnapshotProblem(createReadStream(path) as AsyncIterable<Buffer>);
+    const flawIn = async (path: string) =>
+      (await inspectSnapshot(createReadStream(path) as AsyncIterable<Buffer>)).problem;
 
     test("saves v3 and v2 data, verifies the copies, and leaves nothing in etcd's folder", async () => {
       const options = await snapshot("both", { v2: true });

@@ -8,11 +8,15 @@ import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { ReceivedFile } from "./receive.ts";
 
-/** Gives the host's copy its final name, and returns its SHA-256. @throws RemoteError if the local copy differs */
-export async function finalizeOnHost(host: RemoteHost, download: ReceivedFile, place: BackupLocation): Promise<string> {
+/** Hashes both copies at the same time, and returns their SHA-256. @throws RemoteError if the local copy differs */
+export async function compareWithHost(
+  host: RemoteHost,
+  download: Pick<ReceivedFile, "bytes" | "sha256">,
+  place: BackupLocation,
+): Promise<string> {
   const what = `verifying ${place.path}`;
-  // The timeout assumes that hashing runs at 100 MB/s or more, and is never less than two minutes.
-  const deadline = Math.max(120, Math.ceil(download.bytes / 1e8));
+  // The timeout assumes that the host flushes and hashes 5 MB/s or more, and is never less than two minutes.
+  const deadline = Math.max(120, Math.ceil(download.bytes / 5e6));
   const [local, hashResult] = await Promise.all([
     download.sha256(),
     host.run(verifyBackupScript(place), { what, deadline }),
@@ -24,10 +28,14 @@ export async function finalizeOnHost(host: RemoteHost, download: ReceivedFile, p
       what,
       outcome: "failed",
       seen: `the local copy (${download.bytes} bytes, SHA-256 ${local}) differs from the file on the host (${remote.bytes} bytes, SHA-256 ${remote.sha256})`,
-      remedy: `Run the same command again. If the error repeats, check the disk of ${host.name}.`,
+      remedy: `Run the same command again. If the error repeats, check the disks of ${host.name} and of this machine.`,
     });
-  await host.run(finalizeBackupScript(place), { what: `renaming the finished backup to ${place.path}`, deadline: 60 });
   return local;
+}
+
+/** Gives the host's copy its final name. Call `compareWithHost` first. */
+export async function finalizeOnHost(host: RemoteHost, place: BackupLocation): Promise<void> {
+  await host.run(finalizeBackupScript(place), { what: `renaming the finished backup to ${place.path}`, deadline: 60 });
 }
 
 /** Returns the SHA-256 of an archive that the host did not store. @throws RemoteError if the host sent other bytes */

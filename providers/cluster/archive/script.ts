@@ -263,6 +263,8 @@ export function parseArchiveCounts(output: string): ArchiveCounts {
   };
 }
 
+export const parseBackupSize = (stdout: string): number => requireNumber(groupLinesByKey(stdout), "bytes");
+
 export function parseSizeAndHash(stdout: string): { bytes: number; sha256: string } {
   const fields = groupLinesByKey(stdout);
   const sha256 = fields.get("sha256")?.[0] ?? "";

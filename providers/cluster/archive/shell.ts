@@ -71,12 +71,9 @@ pack() {
   entries=$(wc -l <"$work/list"); files=$(grep -vc '/$' "$work/list")
 }`;
 
-/** Flushes the backup file ($part) to disk, and prints its size and hash. The file is kept for the download. */
-export const flushAndHashShell = String.raw`${sha256Shell}
-${flushShell}
-chmod 600 -- "$part" && flush "$part" || die "could not flush $part to disk"
-bytes=$(stat -c %s -- "$part") && hash=$(sum <"$part") && [ -n "$hash" ] || die "could not read back $part"
-printf 'bytes %s\nsha256 %s\n' "$bytes" "$hash"
+/** Prints the size of the backup file ($part), and keeps the file for the download. */
+export const keepForDownloadShell = String.raw`chmod 600 -- "$part" && bytes=$(stat -c %s -- "$part") || die "could not read back $part"
+printf 'bytes %s\n' "$bytes"
 landed=yes`;
 
 /** Prints the entry counts, and up to 40 lines of tar's warnings (skipped sockets, changed files). */
@@ -88,7 +85,12 @@ export const verifyBackupScript = (place: BackupLocation): string =>
   [
     resumeBackupShell(place),
     sh`[ -f "$part" ] && [ ! -L "$part" ] || die "the unfinished backup $part no longer exists"`,
-    flushAndHashShell,
+    sha256Shell,
+    flushShell,
+    String.raw`flush "$part" || die "could not flush $part to disk"
+hash=$(sum <"$part") && [ -n "$hash" ] || die "could not read back $part"
+printf 'sha256 %s\n' "$hash"`,
+    keepForDownloadShell,
   ].join("\n");
 
 /** Gives the backup file its final name. First confirm with `verifyBackupScript` that it matches the local copy. */

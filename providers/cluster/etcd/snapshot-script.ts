@@ -2,7 +2,7 @@
 import type { BackupLocation } from "../../formats/backup-names.ts";
 import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { beginBackupShell, printCountsShell, flushAndHashShell, packShell } from "../archive/shell.ts";
+import { beginBackupShell, printCountsShell, keepForDownloadShell, packShell } from "../archive/shell.ts";
 import { type EtcdctlVia, etcdctlCommand } from "./command.ts";
 import { type EtcdFolders, memberFolders } from "./folders.ts";
 
@@ -46,7 +46,7 @@ export function snapshotScript(location: BackupLocation, source: SnapshotSource)
   tail -n 6 "$work/said" >&2; die "etcdctl did not report a saved snapshot, or the snapshot file is missing (exit status $code)"; }`,
     `status=$(${statusCommand} 2>"$work/said") && [ -n "$status" ] || { tail -n 6 "$work/said" >&2; die "etcdctl snapshot status could not read the new snapshot"; }`,
     sh`mv -fT -- ${tempPath} "$part" || die "could not move the snapshot out of $data"`,
-    flushAndHashShell,
+    keepForDownloadShell,
     String.raw`printf 'status %s\n' "$(printf %s "$status" | tr -d '\r\n')"`,
   ].join("\n");
 }
@@ -70,7 +70,7 @@ export function v2BackupScript(location: BackupLocation, source: Omit<SnapshotSo
     sh`grep -qx 'exit 0' "$work/backup" && [ -d ${tempPath}/member/snap ] && [ -n "$(find ${tempPath}/member/wal -name '*.wal' -size +0)" ] || {
   cat "$work/backup" >&2; die "etcdctl backup failed, or did not create a member folder with a write-ahead log"; }
 pack -C ${tempPath} member`,
-    flushAndHashShell,
+    keepForDownloadShell,
     printCountsShell,
   ].join("\n");
 }

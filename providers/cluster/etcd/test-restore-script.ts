@@ -10,7 +10,6 @@ import type { TestRestorePrograms } from "./binaries.ts";
 
 export interface TestRestoreScriptOptions extends TestRestorePrograms {
   readonly bytes: number;
-  readonly sha256: string;
   /** The revision at which the keys are counted, as a decimal number. */
   readonly revision: string;
 }
@@ -83,13 +82,16 @@ clean() {
 const tempFolderShell = sh`# ended between making the folder and telling its name, mktemp would leave it
 scratch=$(trap '' HUP INT PIPE TERM; exec mktemp -d "$base/${testRestoreFolderPrefix}XXXXXX") && cd "$scratch" && mkdir work || die "could not create a temporary folder in $base"`;
 
-/** Reads at most one byte more than the expected size, so that the sender cannot fill the disk. */
+/**
+ * Reads at most one byte more than the expected size, so that the sender cannot fill the disk. The content needs no
+ * check here, because `snapshot restore` verifies the SHA-256 at the end of the file.
+ */
 const receiveShell = (
   options: TestRestoreScriptOptions,
   seconds: number,
 ) => sh`timeout --foreground -k 2 ${seconds} head -c ${options.bytes + 1} >work/snapshot.db || die "the snapshot was not received within ${seconds} s, or could not be written to $scratch"
-bytes=$(stat -c %s work/snapshot.db); sum=$(sha256sum <work/snapshot.db | cut -c 1-64)
-[ "$bytes" = ${options.bytes} ] && [ "$sum" = ${options.sha256} ] || die "the received snapshot differs from the original: got $bytes bytes with SHA-256 $sum, but expected ${options.bytes} bytes with SHA-256 ${options.sha256}"`;
+bytes=$(stat -c %s work/snapshot.db)
+[ "$bytes" = ${options.bytes} ] || die "the received snapshot differs from the original: got $bytes bytes, but expected ${options.bytes}"`;
 
 /**
  * If run as root, switches to the user `nobody` with a separate group. Other processes of `nobody` then cannot reach
@@ -139,13 +141,13 @@ printf 'etcd %s\nrevision %s\ncount %s\n' ${quote(options.version)} "$revision" 
 
 /**
  * Prints `etcd <version>`, `revision <n>` (of the restored etcd) and `count <n>` (the keys at `options.revision`).
- * @throws Refusal if the size, hash or revision is invalid
+ * @throws Refusal if the size or revision is invalid
  */
 export function testRestoreScript(options: TestRestoreScriptOptions): string {
-  if (!/^[0-9a-f]{64}$/.test(options.sha256) || !/^\d{1,19}$/.test(options.revision))
+  if (!/^\d{1,19}$/.test(options.revision))
     throw new Refusal("snapshot-unsafe", {
-      summary: "Cannot run a test restore, because the snapshot's checksum or revision is invalid.",
-      details: `The SHA-256 checksum is "${options.sha256}", and the revision is "${options.revision}".`,
+      summary: "Cannot run a test restore, because the snapshot's revision is invalid.",
+      details: `The revision is "${options.revision}".`,
       fix: "This is a bug in openshift-masters. Please report it.",
     });
   const limits = testRestoreLimits(options.bytes);

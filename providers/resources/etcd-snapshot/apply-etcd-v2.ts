@@ -1,11 +1,11 @@
 /** Backs up etcd's v2 store, which is used by flannel and by clusters that were upgraded from older releases. */
 import type { BackupOptions } from "../../backup/apply-archive.ts";
 import type { StoredCopy } from "../../backup/snapshot-record.ts";
-import { fetchBackup } from "../../backup/store/fetch.ts";
+import { type BackupToFetch, fetchBackup } from "../../backup/store/fetch.ts";
 import { gunzipStream } from "../../backup/store/open-archive.ts";
 import { readEntries } from "../../backup/store/tar-entries.ts";
 import { checkCounts, discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
-import { parseArchiveCounts, parseSizeAndHash } from "../../cluster/archive/script.ts";
+import { parseArchiveCounts, parseBackupSize } from "../../cluster/archive/script.ts";
 import type { EtcdctlVia } from "../../cluster/etcd/command.ts";
 import type { EtcdFolders } from "../../cluster/etcd/folders.ts";
 import { v2BackupScript } from "../../cluster/etcd/snapshot-script.ts";
@@ -34,9 +34,9 @@ export async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, d
   const what = `backing up etcd's v2 store as ${location.path}`;
   return discardOnFailure(host, location, async () => {
     const { stdout } = await host.run(v2BackupScript(location, options), { what, deadline });
-    const sizeAndHash = parseHostOutput(host, what, () => parseSizeAndHash(stdout));
+    const bytes = parseHostOutput(host, what, () => parseBackupSize(stdout));
     const countsOnHost = parseHostOutput(host, what, () => parseArchiveCounts(stdout));
-    return fetchBackup(host, options, "etcd-v2", location, sizeAndHash, async (receivedFile) => {
+    const verify: BackupToFetch["verify"] = async (receivedFile) => {
       const localCounts = { entries: 0, files: 0 };
       await readEntries(gunzipStream(await receivedFile.open()), {
         each: ({ type }) => {
@@ -46,6 +46,7 @@ export async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, d
       });
       checkCounts(host, location, localCounts, countsOnHost);
       return { entries: localCounts.entries, restore: v2RestoreCommands };
-    });
+    };
+    return fetchBackup(host, options, { kind: "etcd-v2", location, bytes, verify });
   });
 }

@@ -24,7 +24,6 @@ export interface TestRestoreOptions {
   /** Opens the local copy of the snapshot, decrypted. */
   open: () => Readable;
   bytes: number;
-  sha256: string;
   /** The snapshot's revision, in decimal. */
   revision: string;
   /** The number of keys that the live etcd cluster had at the snapshot's revision. */
@@ -82,8 +81,8 @@ async function runTestRestore(
   etcd: TestRestorePrograms,
   options: TestRestoreOptions,
 ): Promise<CommandResult> {
-  const { bytes, sha256, revision } = options;
-  const script = testRestoreScript({ ...etcd, bytes, sha256, revision });
+  const { bytes, revision } = options;
+  const script = testRestoreScript({ ...etcd, bytes, revision });
   const deadline = testRestoreLimits(bytes).whole;
   const result = await runner.run(script, { what: taskDescription, deadline, stdin: options.open, ok: "any" });
   if (result.code === 0) return result;

@@ -2,12 +2,11 @@
 import { createHash } from "node:crypto";
 import { type BackupOptions, backupOptions } from "../../backup/apply-archive.ts";
 import type { SnapshotRecord, TestRestore } from "../../backup/snapshot-record.ts";
-import { fetchBackup } from "../../backup/store/fetch.ts";
+import { type BackupToFetch, fetchBackup } from "../../backup/store/fetch.ts";
 import { streamFromAsync } from "../../backup/store/open-archive.ts";
-import { type ReceivedFile } from "../../backup/store/receive.ts";
 import { discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { formatMB } from "../../backup/store/write-file.ts";
-import { groupLinesByKey, parseSizeAndHash } from "../../cluster/archive/script.ts";
+import { groupLinesByKey, parseBackupSize } from "../../cluster/archive/script.ts";
 import { type EtcdctlVia, etcdctlCommand } from "../../cluster/etcd/command.ts";
 import type { EtcdFolders } from "../../cluster/etcd/folders.ts";
 import { snapshotRestoreCommands, snapshotScript } from "../../cluster/etcd/snapshot-script.ts";
@@ -49,7 +48,7 @@ export interface SnapshotOptions extends BackupOptions {
   recovery?: string | undefined;
 }
 
-/** Seconds to save, move and hash the snapshot. This assumes at most 8 GB of data and at least 5 MB/s. */
+/** Seconds to save and move the snapshot. This assumes at most 8 GB of data and at least 5 MB/s. */
 const saveTimeoutSeconds = 1800;
 
 /**
@@ -84,14 +83,19 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
     const members = await listSnapshotMembers(host, options);
     options.log(`${host.name}: saved revision ${revision} (${formatMB(snapshot.bytes)}); copying it to this machine`);
     let rehearsal: TestRestore = { rehearsed: false, why: "not yet" };
-    const copy = await fetchBackup(host, options, "etcd-snapshot", location, snapshot, async (receivedFile) => {
-      await verifySnapshotCopy(host, location.path, receivedFile);
+    let problem: string | undefined;
+    const hash: BackupToFetch["hash"] = async (receivedFile) => {
+      const inspected = await inspectSnapshot((await receivedFile.open()) as AsyncIterable<Buffer>);
+      problem = inspected.problem;
+      return inspected.sha256;
+    };
+    const verify: BackupToFetch["verify"] = async (receivedFile, sha256) => {
+      if (problem !== undefined) throw damagedSnapshotError(host, location.path, problem);
       const { clusterId, memberId, version } = memberStatus;
       const log = (text: string) => options.log(`${host.name}: ${text}`);
       rehearsal = await testRestore({
         open: () => streamFromAsync(receivedFile.open),
         bytes: receivedFile.bytes,
-        sha256: snapshot.sha256,
         revision,
         on: options.rehearsal,
         keys: liveKeys,
@@ -108,9 +112,11 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
         liveKeys,
         rehearsal,
         v2,
-        restore: snapshotRestoreCommands(snapshot.sha256),
+        restore: snapshotRestoreCommands(sha256),
       };
-    });
+    };
+    const { bytes } = snapshot;
+    const copy = await fetchBackup(host, options, { kind: "etcd-snapshot", location, bytes, hash, verify });
     return { ...copy, revision, keys, liveKeys, rehearsal, member: host.name, takenAt, v2 };
   });
   options.log(`${host.name}: verified ${record.archive}`);
@@ -119,7 +125,6 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
 
 interface SavedSnapshot {
   bytes: number;
-  sha256: string;
   revision: string;
   keys: number;
   liveKeys: number;
@@ -202,7 +207,7 @@ function describeTestRestore(rehearsal: TestRestore): string {
 
 function parseSavedSnapshot(stdout: string): Omit<SavedSnapshot, "liveKeys"> {
   const { revision, keys } = parseSnapshotStatus(groupLinesByKey(stdout).get("status")?.[0] ?? "");
-  return { ...parseSizeAndHash(stdout), revision, keys };
+  return { bytes: parseBackupSize(stdout), revision, keys };
 }
 
 /** Queries the etcd member's status. Unlike `snapshot save`, this fails quickly if the member is down. */
@@ -271,37 +276,36 @@ function testRestoreTarget({ session, change }: StepContext): TestRestoreOptions
   return session.host(rehearsal.host, rehearsal.address);
 }
 
-/** Describes what is wrong with a snapshot, if anything. A valid file has whole database pages, then their SHA-256. */
-export async function findSnapshotProblem(bytes: AsyncIterable<Buffer>): Promise<string | undefined> {
+const trailerBytes = 32;
+
+/** Returns the file's SHA-256, and what is wrong with it. A valid snapshot has whole database pages, then their hash. */
+export async function inspectSnapshot(bytes: AsyncIterable<Buffer>): Promise<{ sha256: string; problem?: string }> {
   const hash = createHash("sha256");
   let size = 0;
-  let trailer = Buffer.alloc(0);
+  let unhashed: Buffer = Buffer.alloc(0);
   for await (const chunk of bytes) {
     size += chunk.length;
-    const unhashedBytes = Buffer.concat([trailer, chunk]);
-    trailer = unhashedBytes.subarray(Math.max(0, unhashedBytes.length - 32));
-    hash.update(unhashedBytes.subarray(0, unhashedBytes.length - trailer.length));
+    const mayBeTrailer = chunk.length < trailerBytes ? unhashed.subarray(-trailerBytes) : Buffer.alloc(0);
+    hash.update(unhashed.subarray(0, unhashed.length - mayBeTrailer.length));
+    unhashed = mayBeTrailer.length === 0 ? chunk : Buffer.concat([mayBeTrailer, chunk]);
   }
-  if (size < 1024 || size % 512 !== 32)
-    return `The file has ${size} bytes, which is not a possible size for a complete snapshot.`;
-  const [storedHash, computedHash] = [trailer.toString("hex"), hash.digest("hex")];
-  return storedHash === computedHash
-    ? undefined
-    : `The checksum at the end of the file is ${storedHash}, but the SHA-256 of its content is ${computedHash}.`;
+  const trailer = unhashed.subarray(-trailerBytes);
+  hash.update(unhashed.subarray(0, unhashed.length - trailer.length));
+  const [storedHash, computedHash] = [trailer.toString("hex"), hash.copy().digest("hex")];
+  const sha256 = hash.update(trailer).digest("hex");
+  if (size < 1024 || size % 512 !== trailerBytes)
+    return { sha256, problem: `The file has ${size} bytes, which is not a possible size for a complete snapshot.` };
+  if (storedHash === computedHash) return { sha256 };
+  const problem = `The checksum at the end of the file is ${storedHash}, but the SHA-256 of its content is ${computedHash}.`;
+  return { sha256, problem };
 }
 
-/** @throws RemoteError if the local copy is not a complete snapshot */
-async function verifySnapshotCopy(host: RemoteHost, path: string, receivedFile: ReceivedFile): Promise<void> {
-  const problem = await findSnapshotProblem((await receivedFile.open()) as AsyncIterable<Buffer>);
-  if (problem === undefined) return;
-  const remedy = `Run the same command again to take a new snapshot. If the error repeats, check the disk of ${host.name}.`;
-  const what = `verifying the snapshot ${path}`;
-  throw new RemoteError({
+const damagedSnapshotError = (host: RemoteHost, path: string, problem: string): RemoteError =>
+  new RemoteError({
     host: host.name,
-    what,
+    what: `verifying the snapshot ${path}`,
     outcome: "failed",
     seen: "the file on that host is damaged",
     details: problem,
-    remedy,
+    remedy: `Run the same command again to take a new snapshot. If the error repeats, check the disk of ${host.name}.`,
   });
-}

@@ -15,7 +15,6 @@ const sampleOptions: TestRestoreScriptOptions = {
   etcdctl: "/usr/bin/etcdctl",
   restorer: "/usr/bin/etcdctl",
   bytes: 24_608,
-  sha256: "ab".repeat(32),
   revision: "8",
 };
 
@@ -57,13 +56,7 @@ describe("the script", () => {
     assert.doesNotMatch(others, /https?:|\d+\.\d+\.\d+\.\d+/);
   });
   test("quotes paths", () => assert.match(testRestoreScript(sampleOptions), /part 60 '\/opt\/a b\/etcd' /));
-  for (const overrides of [
-    { sha256: "x" },
-    { sha256: "AB".repeat(32) },
-    { revision: "" },
-    { revision: "1;id" },
-    { bytes: 0 },
-  ])
+  for (const overrides of [{ revision: "" }, { revision: "1;id" }, { bytes: 0 }])
     test(`refuses ${JSON.stringify(overrides)}`, () =>
       assert.throws(() => testRestoreScript({ ...sampleOptions, ...overrides }), Refusal));
 });

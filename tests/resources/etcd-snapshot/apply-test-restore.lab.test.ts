@@ -1,7 +1,6 @@
 /** Tests the test restore with real etcd servers on Unix sockets. Snapshots are restored in a temporary folder. */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
-import { createHash } from "node:crypto";
 import {
   chmodSync,
   cpSync,
@@ -102,12 +101,10 @@ async function snapshotOfThree(programs: string): Promise<Snapshot> {
   }
 }
 
-const sha256 = (bytes: Buffer) => createHash("sha256").update(bytes).digest("hex");
 const testRestoreOptionsFor = (s: Snapshot, over: Partial<TestRestoreOptions> = {}): TestRestoreOptions => ({
   on: "this machine",
   open: () => Readable.from([s.bytes]),
   bytes: s.bytes.length,
-  sha256: sha256(s.bytes),
   revision: s.revision,
   keys: s.keys,
   clusterVersion: version,
@@ -266,27 +263,22 @@ describe("a test restore", { skip }, () => {
     [
       "a snapshot truncated in transit",
       (s) => ({ open: () => Readable.from([s.bytes.subarray(0, 5000)]) }),
-      /got 5000 bytes with SHA-256 .*, but expected \d+ bytes/,
+      /got 5000 bytes, but expected \d+/,
     ],
-    ["no data received", () => ({ open: () => Readable.from([]) }), /got 0 bytes with SHA-256/],
+    ["no data received", () => ({ open: () => Readable.from([]) }), /got 0 bytes, but/],
     [
       "more data than announced",
       (s) => ({ open: () => Readable.from(Array.from({ length: 900 }, () => s.bytes)) }),
-      /: exit code 1\. [^]*bytes with SHA-256/,
+      /: exit code 1\. [^]*bytes, but expected/,
     ],
     [
       "a bit flipped in transit",
       (s) => ({ open: () => Readable.from([flipped(s)]) }),
-      /bytes with SHA-256 .*, but expected/,
-    ],
-    [
-      "a bit flipped before it was hashed",
-      (s) => ({ open: () => Readable.from([flipped(s)]), sha256: sha256(flipped(s)) }),
       /exit code 3\. The snapshot may be damaged\. Run the same openshift-masters command again to take a new snapshot[^]*sha256[^]*restore failed with exit/,
     ],
     [
       "data that is not a snapshot",
-      () => ({ open: () => Readable.from([Buffer.alloc(4096)]), bytes: 4096, sha256: sha256(Buffer.alloc(4096)) }),
+      () => ({ open: () => Readable.from([Buffer.alloc(4096)]), bytes: 4096 }),
       /exit code 3\. /,
     ],
     [
@@ -554,7 +546,6 @@ describe("a test restore", { skip }, () => {
       const script = testRestoreScript({
         ...set,
         bytes: good.bytes.length,
-        sha256: sha256(good.bytes),
         revision: good.revision,
       })
         .replace("part 60 ", `part ${serve} `)

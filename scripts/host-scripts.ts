@@ -11,7 +11,14 @@ import {
 } from "../providers/cluster/api/change-scripts.ts";
 import { pdbProbe } from "../providers/cluster/api/disruption-budgets.ts";
 import { egressProbe } from "../providers/cluster/api/egress.ts";
-import { clusterProbe, endpointsProbe, leasesProbe, nodeListProbe, podsProbe } from "../providers/cluster/api/probe.ts";
+import {
+  apiReadProbe,
+  clusterProbe,
+  endpointsProbe,
+  leasesProbe,
+  nodeListProbe,
+  podsProbe,
+} from "../providers/cluster/api/probe.ts";
 import { sdnProbe } from "../providers/cluster/api/sdn.ts";
 import { storageServersProbe, volumeProbe } from "../providers/cluster/api/storage.ts";
 import { verificationProbe } from "../providers/cluster/api/verification.ts";
@@ -190,6 +197,7 @@ export const hostScripts = (): Record<string, string> => ({
   nodeListProbe: nodeListProbe(),
   endpointsProbe: endpointsProbe(),
   podsProbe: podsProbe(sampleHost, sampleHost),
+  apiReadProbe: apiReadProbe(),
   sdnProbe: sdnProbe(),
   profileProbe: profileProbe({
     certificates: ["/a.crt"],

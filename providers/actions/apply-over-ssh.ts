@@ -10,7 +10,7 @@ import { fetchSnapshotSet, snapshotSetsAnywhere } from "../backup/off-site/colle
 import { findCaArchives } from "../backup/store/archived-ca.ts";
 import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
 import { hasSnapshotBetween, intactOrNewerSnapshot, verifiedArchiveKinds } from "../backup/store/stored-sets.ts";
-import { probeCapacity, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
+import { probeApiRead, probeCapacity, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
 import { parseClusterFacts } from "../cluster/api/facts.ts";
 import { clusterProbe } from "../cluster/api/probe.ts";
 import { probeCredentials } from "../cluster/credentials/collect.ts";
@@ -50,6 +50,8 @@ import { surveyFromHost } from "./etcd/collect.ts";
 const runProbe = <T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> =>
   queryHost(host, script, factQueryOptions, parse);
 
+const clusterQueryOptions = { ...factQueryOptions, what: "listing the Nodes, leases and pods" };
+
 async function probeThisMachine(probeContext: ProbeContext): Promise<LocalFacts> {
   const keyProblem = await probeContext.encryption().then(() => undefined, messageOf);
   const { settings, archive } = probeContext;
@@ -84,9 +86,10 @@ const probes: Probes = {
   hostCertificates: probeHostCertificates,
 
   cluster: (host, nodes, knownHosts) =>
-    runProbe(host, clusterProbe(nodes, nodeNamesByHost(nodes, knownHosts)), (stdout) =>
+    queryHost(host, clusterProbe(nodes, nodeNamesByHost(nodes, knownHosts)), clusterQueryOptions, (stdout) =>
       parseClusterFacts(stdout, ["nodes", "endpoints", ...nodes.map((name) => `pods:${name}`)]),
     ),
+  apiRead: probeApiRead,
   budgets: probePdbs,
   storage: probeStorage,
   egress: probeEgress,

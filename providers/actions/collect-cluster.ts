@@ -3,10 +3,16 @@ import { type PdbFacts, maxPdbOutputBytes, parsePdbFacts, pdbProbe } from "../cl
 import type { ClusterNode } from "../cluster/api/facts.ts";
 import { usesOpenShiftSdn } from "../cluster/api/sdn.ts";
 import { type VerificationFacts, parseVerificationFacts, verificationProbe } from "../cluster/api/verification.ts";
-import { type FactSource, masterToQuery } from "../engine/lifecycle/fact-access.ts";
+import {
+  type FactSource,
+  masterToQuery,
+  noMasterToQuery,
+  queryApi,
+  reachableMasters,
+} from "../engine/lifecycle/fact-access.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { queryInStep } from "../engine/lifecycle/step-context.ts";
-import { type KnownHosts, leavingAs, returningHosts, stayingAs, stayingMasters } from "../engine/model/change-hosts.ts";
+import { type KnownHosts, leavingAs, returningHosts, stayingMasters } from "../engine/model/change-hosts.ts";
 import { nodeNamesByHost } from "../engine/model/identity.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
 import { type Change, type World, cannotBeDrained } from "../engine/model/world.ts";
@@ -39,11 +45,8 @@ export async function collectPdbs(session: FactSource, world: World, change: Cha
   );
   const needsJobs = nodes.some((name) => cluster.pods[name]?.some((pod) => isFinished(pod) && pod.owner === "Job"));
   if (nodes.length === 0) return {};
-  let pdbs: PdbFacts | Unknown = {
-    unknown:
-      "The stack configuration lists no remaining master to query. First, list at least one running master in `openshift-masters:masters`.",
-  };
-  for (const [name, address] of Object.entries(stayingAs(change, "master"))) {
+  let pdbs: PdbFacts | Unknown = noMasterToQuery;
+  for (const [name, address] of reachableMasters(world, change)) {
     pdbs = await session.driver.probes.budgets(session.host(name, address), nodes, change, needsJobs);
     if (!("unknown" in pdbs)) break;
   }
@@ -51,9 +54,9 @@ export async function collectPdbs(session: FactSource, world: World, change: Cha
 }
 
 export async function collectSdn(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
-  const host = masterToQuery(session, world, change);
-  const config = ifReachable(world.hosts[host?.name ?? ""])?.files.masterConfig?.text ?? "";
-  return host === undefined || !usesOpenShiftSdn(config) ? {} : { sdn: await session.driver.probes.sdn(host) };
+  const [master = ""] = masterToQuery(world, change) ?? [];
+  if (!usesOpenShiftSdn(ifReachable(world.hosts[master])?.files.masterConfig?.text ?? "")) return {};
+  return { sdn: await queryApi(session, world, change, (host) => session.driver.probes.sdn(host)) };
 }
 
 /** Collects the capacity (`world.room`) if a leaving node is still registered, or a master has pods to evict. */
@@ -61,8 +64,8 @@ export async function collectCapacity(session: FactSource, world: World, change:
   const cluster = ifReachable(world.cluster);
   const needsCapacity = ({ name }: ClusterNode): boolean =>
     isLeavingNode(name, change) || (cluster?.pods[name] ?? []).some(isEvictable);
-  const master = cluster?.nodes.some(needsCapacity) === true ? masterToQuery(session, world, change) : undefined;
-  return master === undefined ? {} : { room: await session.driver.probes.capacity(master) };
+  if (cluster?.nodes.some(needsCapacity) !== true) return {};
+  return { room: await queryApi(session, world, change, (host) => session.driver.probes.capacity(host)) };
 }
 
 /** Collects the egress IPs (`world.egress`) if a Node leaves, or if a returning master had egress settings. */
@@ -70,8 +73,8 @@ export async function collectEgress(session: FactSource, world: World, change: C
   const isNeeded =
     Object.keys(leavingAs(change, "node")).length > 0 ||
     Object.values(returningHosts(change)).some(({ egress }) => egress !== undefined);
-  const host = isNeeded ? masterToQuery(session, world, change) : undefined;
-  return host === undefined ? {} : { egress: await session.driver.probes.egress(host) };
+  if (!isNeeded) return {};
+  return { egress: await queryApi(session, world, change, (host) => session.driver.probes.egress(host)) };
 }
 
 /** Records each Node's heartbeat time after the last restart, so the final check waits less for a newer heartbeat. */

@@ -1,7 +1,7 @@
 /** Finds the certificates that expire soon, on all declared hosts, and the certificate requests that are pending. */
 import type { CertificateList, PendingRequest, StoredCertificate } from "../cluster/host/certificates.ts";
 import { allConfiguredFiles, findConfiguredFiles } from "../cluster/master/configured-files.ts";
-import type { FactSource } from "../engine/lifecycle/fact-access.ts";
+import { type FactSource, apiFailure } from "../engine/lifecycle/fact-access.ts";
 import { capitalizeReason } from "../engine/model/check-result.ts";
 import type { World } from "../engine/model/world.ts";
 import { type Unknown, ifReachable } from "../formats/facts.ts";
@@ -52,10 +52,13 @@ export async function collectCertificateReport(session: FactSource, world: World
   const { masters, etcd, nodes } = session.settings;
   const hosts = Object.entries(addressesOf({ ...nodes, ...etcd.hosts, ...masters }));
   const readyMaster = hosts.find(([name]) => name in masters && ifReachable(world.hosts[name])?.readiness.ready);
-  const noApiFailure = { unknown: "No master has a ready API server." };
+  const throughApi = async <T>(query: (host: RemoteHost) => Promise<T | Unknown>): Promise<T | Unknown> =>
+    readyMaster
+      ? (apiFailure(world) ?? query(session.host(...readyMaster)))
+      : { unknown: "No master has a ready API server." };
   const [secrets, pending, hostLists] = await Promise.all([
-    readyMaster ? probes.secretCertificates(session.host(...readyMaster)) : noApiFailure,
-    readyMaster ? probes.pendingRequests(session.host(...readyMaster)) : noApiFailure,
+    throughApi((host) => probes.secretCertificates(host)),
+    throughApi((host) => probes.pendingRequests(host)),
     runConcurrently(hosts, maxParallelHosts, async ([host, address]) => ({
       what: `the certificates of ${host}`,
       place: { host },

@@ -26,6 +26,8 @@ export interface Unreachable {
   readonly answered?: { readonly machine?: MachineIdentity };
   /** Set if a different machine responds at the address, as its SSH host key or its identity shows. */
   readonly isOtherMachine?: true;
+  /** Set if the API was not queried, because etcd has no leader. */
+  readonly isLeaderless?: true;
 }
 
 /** Thrown by a parser if a host's response lacks a fact that it needs. The message is a clause that quotes the host. */

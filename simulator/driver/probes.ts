@@ -239,6 +239,7 @@ const clusterProbes = (cluster: Cluster): ClusterProbes => ({
       })),
     );
   },
+  apiRead: (host) => orUnknown(throughApi(cluster, host, () => ({}))),
   egress: (host) => orUnknown(throughApi(cluster, host, () => egressFactsOf(cluster))),
   sdn: (host) => orUnknown(throughApi(cluster, host, () => sdnFactsOf(cluster))),
   secretCertificates: (host) => orUnknown(throughApi(cluster, host, () => ({ certificates: [] }))),

@@ -143,15 +143,19 @@ async function reportOutcome(session: Session, resources: StackState["resources"
   };
 }
 
-/** Runs the probes that only `recover` has. Its last master stands in for a host that is said to be gone. */
+/** Runs the probes that only a lost quorum needs. Its last master stands in for a host that is said to be gone. */
 async function recoverOutcome(session: Session): Promise<SceneOutcome> {
   const masters = Object.entries(addressesOf(session.settings.masters));
   const host = session.host(...(masters[0] ?? ["", ""]));
   const endpoints = [2379, 2381].map((port) => `${masters.at(-1)?.[1] ?? ""}:${port}`);
   const { probes } = session.driver;
-  const answers = [await probes.memberDisk(host, defaultEtcdFolders), await probes.openPorts(host, endpoints)];
+  const answers = [
+    await probes.memberDisk(host, defaultEtcdFolders),
+    await probes.openPorts(host, endpoints),
+    await probes.apiRead(host),
+  ];
   return {
-    refusal: answers.map((answer) => ("unknown" in answer ? answer.unknown : "")).join(""),
+    refusal: answers.map((answer) => ("unknown" in answer ? String(answer.unknown) : "")).join(""),
     work: answers.map((answer) => JSON.stringify(answer)),
     notes: [],
   };

@@ -22,7 +22,7 @@ import {
 import { withOnlyStaying } from "../../engine/model/change-edits.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { allEtcdHosts } from "../../engine/model/identity.ts";
-import { matchingMembers } from "../../engine/model/members.ts";
+import { isNoLeaderSeen, matchingMembers } from "../../engine/model/members.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -37,10 +37,11 @@ import { Refusal } from "../../formats/text/refusal.ts";
 export const hasReadyApi = ({ hosts }: World): boolean =>
   Object.values(hosts).some((facts) => ifReachable(facts)?.readiness.ready);
 
-/** Returns one sentence if the hosts show that etcd has no quorum. A ready API server shows the opposite. */
+/** Returns one sentence if the hosts show that etcd has no quorum. */
 export function describeLostQuorum(world: World, change: Change): string | undefined {
+  if (!isNoLeaderSeen(world.hosts, change) || (hasReadyApi(world) && !("isLeaderless" in world.cluster)))
+    return undefined;
   const hosts = Object.values(reachableEtcdHosts(world, change));
-  if (hosts.length === 0 || hasReadyApi(world) || hosts.some(seesLeader)) return undefined;
   const total = memberLists(world, change)[0]?.length ?? Object.keys(allEtcdHosts(change)).length;
   const running = hosts.filter(listensForEtcd).length;
   const count = `${running} of ${pluralize(total, "member")} ${running === 1 ? "is" : "are"}`;

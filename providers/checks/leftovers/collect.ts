@@ -1,6 +1,12 @@
 /** Searches all reachable hosts and the cluster for references to the leaving hosts. Nothing is changed. */
 import type { HostLeftovers, Leftovers, NodeWithLeftovers, SearchTarget } from "../../cluster/leftovers/host-files.ts";
-import { type FactSource, factsInAnyRole, probeHosts, reachableMasters } from "../../engine/lifecycle/fact-access.ts";
+import {
+  type FactSource,
+  factsInAnyRole,
+  noMasterToQuery,
+  probeHosts,
+  reachableMasters,
+} from "../../engine/lifecycle/fact-access.ts";
 import { leavesAs, stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { leavingPatterns } from "../../engine/model/search-patterns.ts";
@@ -58,7 +64,7 @@ async function searchCluster(
   const failure = isReachable(cluster) ? cluster.unknown[0] : cluster.unreachable;
   // The cluster has just failed to respond, so each of the many queries would only wait for its own timeout.
   if (failure !== undefined) return { unreachable: failure };
-  let result: Leftovers["cluster"] = { unreachable: "no master is available to run the query" };
+  let result: Leftovers["cluster"] = { unreachable: noMasterToQuery.unknown };
   for (const [name, address] of reachableMasters(world, change).slice(0, 2)) {
     result = await session.driver.probes.clusterLeftovers(session.host(name, address), targets);
     if (isReachable(result) && result.unknown.length === 0) return result;

@@ -1,11 +1,18 @@
 /** Runs API queries on a master. No function here throws: a failed query returns `unknown` with the reason. */
 import type { Unknown } from "../../formats/facts.ts";
 import { type RemoteHost, queryOrUnknown } from "../../remote/host/host.ts";
+import { parseFramedOutput } from "../host/sections.ts";
 import { type CapacityFacts, parseCapacityFacts } from "./capacity-facts.ts";
 import { podListTimeout, capacityProbe, capacityProbeTimeout, workloadProbe } from "./capacity-probe.ts";
 import { type EgressFacts, egressProbe, parseEgress } from "./egress.ts";
+import { apiReadProbe } from "./probe.ts";
 import { type SdnFacts, parseSdnPods, sdnProbe } from "./sdn.ts";
 import { type StorageFacts, parseServerAddresses, parseVolumes, storageServersProbe, volumeProbe } from "./storage.ts";
+
+export const probeApiRead = (host: RemoteHost): Promise<object | Unknown> =>
+  queryOrUnknown(host, apiReadProbe(), { what: "reading one object through the API", deadline: 4 }, (stdout) =>
+    parseFramedOutput(stdout).text("object").includes('"Namespace"') ? {} : { unknown: "oc returned no object" },
+  );
 
 export const probeSdnPods = (host: RemoteHost): Promise<SdnFacts | Unknown> =>
   queryOrUnknown(host, sdnProbe(), { what: "listing the SDN pods", deadline: 60, limit: 2 ** 24 }, parseSdnPods);

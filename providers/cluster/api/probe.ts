@@ -3,7 +3,7 @@ import { quote } from "../../formats/text/quote.ts";
 import { withFramedOutput, inParallelShell } from "../host/framed-output.ts";
 import { emptyListCommand } from "./json.ts";
 import { returnedAnnotation } from "./node-labels.ts";
-import { ocSetupShell } from "./oc-environment.ts";
+import { ocExports, ocSetupShell } from "./oc-environment.ts";
 import { rowTemplate, rowsFormat } from "./rows.ts";
 
 const { word, field, within, each, labels, annotation, objectName, owner, conditions } = rowTemplate;
@@ -81,6 +81,10 @@ export const clusterProbe = (leaving: readonly string[], nodeNames: Readonly<Rec
   withFramedOutput(
     `${ocSetupShell}\n${inParallelShell(`${nodesQuery}\n${endpointsQuery}`, `${leaseQueriesShell}\n${podsOfNodesShell(leaving, nodeNames, podTemplate)}`)}`,
   );
+
+/** Reads one small object, which every cluster has. A raw request needs no API discovery. */
+export const apiReadProbe = (): string =>
+  withFramedOutput(`${ocExports}\nchecked object oc get --raw /api/v1/namespaces/default`);
 
 /** Queries only the Nodes, to verify a step quickly. `endpointsProbe` and `podsProbe` are similar. */
 export const nodeListProbe = (): string => withFramedOutput(`${ocSetupShell}\n${nodesQuery}`);

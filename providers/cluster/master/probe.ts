@@ -1,7 +1,7 @@
 /** The read-only scripts that collect all facts of a master or a node in one SSH command. */
 import { quote } from "../../formats/text/quote.ts";
 import { etcdQueries, etcdShell } from "../etcd/shell.ts";
-import { maxFileBytes, withFramedOutput } from "../host/framed-output.ts";
+import { inParallelShell, maxFileBytes, withFramedOutput } from "../host/framed-output.ts";
 import { unlessHungShell } from "../host/hanging-parts.ts";
 import { keepalivedShell } from "../host/keepalived.ts";
 import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
@@ -48,6 +48,16 @@ const freeSpaceShell = String.raw`free() { answer=$(unless_hung 'd=$1; while [ !
     if [ -w "$d" ]; then df -Pk "$d"; else echo unusable; fi' "$1")
   case $? in 0) printf '%s\n' "$answer" | tail -n 1 ;; 124) echo unusable ;; *) printf '%s\n' "$answer" >&2; return 1 ;; esac; }`;
 
+/** Queries the host's etcd member. `$listening` must hold the output of `started`. */
+const memberShell = (address: string): string => `${etcdShell(address)}
+value via $via
+# etcd is queried if it listens, or if $listening is an error message
+listens() { case $listening in "2379 "* | *[a-z]*) ;; *) return 1 ;; esac; }
+if [ $via = none ] || ! listens; then frame members absent; else
+${etcdQueries}
+if [ $_checked = 0 ]; then checked etcdctl e3 version; checked v2 e2 ls /; else frame etcdctl absent; fi
+fi`;
+
 /** The maximum number of lines in the file `masterPaths.finished`, which lists finished retirements by id. */
 export const maxFinishedOperations = 1000;
 
@@ -90,15 +100,8 @@ value openssl "$(command -v openssl)"
 ${certificatesShell}
 part certificates certificates
 ${readinessShell("ready")}
-part ready ready
-${etcdShell(options.address)}
-value via $via
-# etcd is queried if it listens, or if $listening is an error message
-listens() { case $listening in "2379 "* | *[a-z]*) ;; *) return 1 ;; esac; }
-if [ $via = none ] || ! listens; then frame members absent; else
-${etcdQueries}
-if [ $_checked = 0 ]; then checked etcdctl e3 version; checked v2 e2 ls /; else frame etcdctl absent; fi
-fi`);
+# without a quorum, each of the two waits for its timeout
+${inParallelShell("part ready ready", memberShell(options.address))}`);
 }
 
 /** Reads the identity of an application node, and flannel's file and service. */

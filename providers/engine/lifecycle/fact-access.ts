@@ -1,7 +1,7 @@
 /** The interface and the helpers that fact collectors use to query hosts. */
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { mapValues } from "../../formats/collections.ts";
-import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
+import { type HostAddresses, type Unknown, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { stayingAs } from "../model/change-hosts.ts";
@@ -26,12 +26,30 @@ export type FactCollectors = Readonly<Record<ExtraFacts, FactCollector>>;
 export const reachableMasters = (world: World, change: Change): [name: string, address: string][] =>
   Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
 
-/** Returns the master through which to query the cluster, preferably one whose API is ready. Undefined if none works. */
-export function masterToQuery(session: FactSource, world: World, change: Change): RemoteHost | undefined {
-  const masters = isReachable(world.cluster) ? reachableMasters(world, change) : [];
-  const master = masters.find(([name]) => ifReachable(world.hosts[name])?.readiness.ready) ?? masters[0];
-  return master && session.host(...master);
+/** Returns the master through which to query the cluster, preferably one whose API is ready. */
+export function masterToQuery(world: World, change: Change): [name: string, address: string] | undefined {
+  const masters = reachableMasters(world, change);
+  return masters.find(([name]) => ifReachable(world.hosts[name])?.readiness.ready) ?? masters[0];
 }
+
+/** Says why the Nodes could not be listed. Any other query of the API would then only wait for its own timeout. */
+export function apiFailure({ cluster }: World): Unknown | undefined {
+  const reason = isReachable(cluster) ? cluster.unknown.find((text) => text.startsWith("nodes:")) : cluster.unreachable;
+  return reason === undefined ? undefined : { unknown: reason };
+}
+
+/** Runs a query of the API on a remaining master, unless the API has just failed. */
+export async function queryApi<T>(
+  session: FactSource,
+  world: World,
+  change: Change,
+  query: (host: RemoteHost) => Promise<T | Unknown>,
+): Promise<T | Unknown> {
+  const master = masterToQuery(world, change);
+  return apiFailure(world) ?? (master ? query(session.host(...master)) : noMasterToQuery);
+}
+
+export const noMasterToQuery: Unknown = { unknown: "no remaining master is available to run the query" };
 
 /** The number of hosts that are queried at once. It is limited because there may be hundreds of nodes. */
 export const maxParallelProbes = 20;

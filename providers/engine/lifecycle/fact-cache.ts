@@ -1,5 +1,4 @@
 /** Collects the facts of all hosts, and caches them until they expire or a step invalidates them. */
-import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { clockDifference } from "../../cluster/host/facts.ts";
 import { hostPatterns } from "../../cluster/host/patterns.ts";
@@ -12,6 +11,7 @@ import { type HostAddresses, type Unreachable, isReachable, orUnreachable } from
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type HaproxySettings, haproxiesIn } from "../../formats/settings.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
 import { probeBalancerApi } from "../model/api-ports.ts";
@@ -47,6 +47,7 @@ import {
   type World,
   memberDownRisk,
 } from "../model/world.ts";
+import { queryThroughMasters } from "./cluster-query.ts";
 import { type FactCollectors, type FactSource, maxParallelProbes } from "./fact-access.ts";
 import type { Probes } from "./probes.ts";
 
@@ -205,17 +206,22 @@ export class FactCache {
     const leavingNow = filterKeys(leavingAs(change, "master", "etcd"), (name) => !halfRetired.has(name));
     const changeWithNodes = forRoles(everyRole, change);
     const nodes = addressesOf(leavingNodes(change));
+    const staying = stayingAs(change, "master", "etcd");
+    const pendingHosts = this.hosts({ ...staying, ...returningMasters(change), ...leavingNow, ...nodes });
     const [hosts, balancers, inventory, initialCluster, local] = await Promise.all([
-      this.hosts({ ...stayingAs(change, "master", "etcd"), ...returningMasters(change), ...leavingNow, ...nodes }),
+      pendingHosts,
       mapValuesAsync(haproxiesIn(this.#session.settings), (entry, name) => this.balancer(name, entry, change)),
       this.#cachedInventory(changeWithNodes),
-      this.#cachedCluster(change),
+      this.#cluster(change, pendingHosts),
       this.#probes.local(this.#session),
     ]);
     const known = withObservedNames({ hosts, cluster: initialCluster }, change);
     const hasNewNodeName = Object.keys(leavingNow).some((name) => nodeNameOf(name, known) !== nodeNameOf(name, change));
     // Pods are listed by Node name, so the query is repeated if a leaving host's Node has a different name.
-    const cluster = withDeclaredNames(hasNewNodeName ? await this.#cachedCluster(known) : initialCluster, known);
+    const cluster = withDeclaredNames(
+      hasNewNodeName ? await this.#cluster(known, pendingHosts) : initialCluster,
+      known,
+    );
     return { hosts, balancers, inventory, cluster, local };
   }
 
@@ -313,30 +319,16 @@ export class FactCache {
     return { ...fullFacts, ...(through !== undefined && { through }) };
   }
 
-  #cachedCluster(change: Change): Promise<ClusterFacts | Unreachable> {
-    return this.#cached(`cluster ${hostsCacheKey(change)}`, () => this.#probeCluster(change), clusterOrigin);
-  }
-
-  /** Queries the cluster through one remaining master. If that fails, it asks all others at once, as each may hang. */
-  async #probeCluster(change: Change): Promise<ClusterFacts | Unreachable> {
-    const noMaster = {
-      unreachable:
-        "no query was sent, because no master would remain after this change. Check the entries in `openshift-masters:masters`",
-    };
+  #cluster(change: Change, pendingHosts: Promise<World["hosts"]>): Promise<World["cluster"]> {
     const leavingNames = Object.keys(leavingAs(forRoles(everyRole, change), "node"));
-    const stayingAddresses = stayingAs(change, "master");
-    // If no master counts as staying, because the only one is provisionally marked as returning, query that one.
-    const masters = Object.keys(stayingAddresses).length > 0 ? stayingAddresses : returningMasters(change);
-    const [first, ...others] = Object.entries(masters).map(
-      ([name, address]) =>
-        () =>
-          this.#probes.cluster(this.#session.host(name, address), leavingNames, change),
-    );
-    const isComplete = (facts: ClusterFacts | Unreachable): boolean => isReachable(facts) && facts.unknown.length === 0;
-    let result = (await first?.()) ?? noMaster;
-    for (const pending of isComplete(result) ? [] : others.map((query) => query()))
-      if (!isComplete(result)) result = await pending;
-    return result;
+    const cached =
+      <T>(key: string, probe: (host: RemoteHost) => Promise<T>) =>
+      (name: string, address: string): Promise<T> =>
+        this.#cached(`${key} through ${name}`, () => probe(this.#session.host(name, address)), clusterOrigin);
+    return queryThroughMasters(change, pendingHosts, {
+      query: cached(`cluster ${hostsCacheKey(change)}`, (host) => this.#probes.cluster(host, leavingNames, change)),
+      tryRead: cached("read", (host) => this.#probes.apiRead(host)),
+    });
   }
 }
 

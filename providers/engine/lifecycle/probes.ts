@@ -95,6 +95,8 @@ export interface HostProbes {
 export interface ClusterProbes {
   /** Queries the cluster through `host`. @param nodes the hosts whose pods are listed; `known` has their Node names */
   cluster(host: RemoteHost, nodes: readonly string[], known: KnownHosts): Promise<ClusterFacts | Unreachable>;
+  /** Finds out within seconds whether the API can read from etcd. */
+  apiRead(host: RemoteHost): Promise<object | Unknown>;
   budgets(host: RemoteHost, nodes: readonly string[], known: KnownHosts, addJobs: boolean): Promise<PdbFacts | Unknown>;
   /** Lists the volumes. @param capacity facts that already include the volumes, which saves a query */
   storage(host: RemoteHost, capacity: CapacityFacts | undefined): Promise<StorageFacts | Unknown>;

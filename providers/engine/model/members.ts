@@ -2,12 +2,12 @@
 import { type MemberAddress, hasSurveyResult, revisionOf } from "../../cluster/etcd/member-survey.ts";
 import type { ObservedMember, MemberRemovalRequest } from "../../cluster/etcd/quorum.ts";
 import { clientUrl } from "../../cluster/etcd/shell.ts";
-import type { EtcdFacts } from "../../cluster/master/facts.ts";
+import { type EtcdFacts, seesLeader } from "../../cluster/master/facts.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
 import type { EndpointStatus, ListedMember } from "../../formats/etcd/etcdctl-output.ts";
-import { isReachable } from "../../formats/facts.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type KnownHosts, leavingAs, leavingMembers, membersDown, stayingAs } from "./change-hosts.ts";
@@ -31,6 +31,12 @@ export function stayingEtcd(world: World, change: Change): { host: string; etcd:
     if (isReachable(facts) && facts.etcd?.healthy === true) return { host, etcd: facts.etcd };
   }
   return undefined;
+}
+
+/** True if some etcd hosts could be read, and none of them sees a leader. Perhaps only their etcdctl fails. */
+export function isNoLeaderSeen(hosts: World["hosts"], change: Change): boolean {
+  const members = Object.keys(allEtcdHosts(change)).flatMap((name) => ifReachable(hosts[name]) ?? []);
+  return members.length > 0 && !members.some(seesLeader);
 }
 
 /** Finds the etcd members whose peer URL points to this host or, if there are none, that are named after the host. */

@@ -49,6 +49,7 @@ import {
 import { refuseAfterRecovery } from "../../checks/recovery/later-runs.ts";
 import { checkSharedBalancers } from "../../checks/shared-balancers.ts";
 import { checkSickHosts } from "../../checks/sick-hosts.ts";
+import { hasEtcdManifest } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
@@ -161,7 +162,9 @@ export function runPreflightChecks(
 const isElectingLeader = ({ hosts }: World, change: Change): boolean =>
   leavingHostNames(change).some((name) => {
     const facts = ifReachable(hosts[name]);
-    return facts?.disabledPods.includes(etcdPod.manifest) === true || facts?.etcdService?.enabled === false;
+    // A master may have a disabled etcd service beside its static pod, because etcdctl comes in the same package.
+    if (facts && hasEtcdManifest(facts)) return facts.disabledPods.includes(etcdPod.manifest);
+    return facts?.etcdService?.enabled === false;
   }) && Object.keys(stayingAs(change, "etcd")).some((name) => ifReachable(hosts[name])?.etcd?.healthy === false);
 
 /** @throws Error if the check crashes, because the change is then not known to be safe */

@@ -3,7 +3,7 @@
  *
  * Run it as root on a machine that can start the lab. It retires the last of four masters with a careful script
  * (manual-careful.ts) and with `pulumi up` in every round, and once with a quick script (manual-quick.ts). Each retirement
- * gets a new lab and the same client load. It also times `doctor`, and a second retirement right after the first.
+ * gets a new lab and the same client load. The first round also times a second retirement right after the first.
  *
  * - `--leads`: what the leaving master is the leader of: `controllers` (the default), `etcd`, `both` or `nothing`.
  * - `--data`: the amount of data in etcd.
@@ -14,82 +14,36 @@
  * and the ratios to both scripts. It also prints lower bounds: the API restarts, which must not overlap, and the time
  * that the Pulumi engine (empty-stack.ts) and the collection of facts add to a script.
  *
- * Targets: `up` loses no request; a preview takes at most 9 s, and `doctor` 1.3 times as long as a preview; a
- * retirement takes at most 1.25 times as long as the careful script, and the second 1.1 times as long as the first.
+ * Targets: `up` loses no request, and stays under 256 MiB. A preview takes at most 1.2 times its floor. With `--programs`
+ * set to the binaries of 3.11, a retirement takes at most 1.2 times as long as the careful script. The lab's own kubelet
+ * delays every restart of `up`, but not those of the script.
  */
-import { randomBytes } from "node:crypto";
 import { globSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { everyHost, workFolder } from "../lab/cluster.ts";
-import { connectToEtcd, putKey } from "../lab/etcd-grpc.ts";
+import { workFolder } from "../lab/cluster.ts";
 import { removeLab, resetLab } from "../lab/lab.ts";
 import { type LoadResult, describeLoad, startLoad } from "../lab/load.ts";
 import type { LabOptions } from "../lab/stack.ts";
 import { median, sumOf } from "../providers/formats/collections.ts";
-import { parseEndpointStatus } from "../providers/formats/etcd/etcdctl-output.ts";
 import { timingsEnvVar } from "../providers/remote/machine/timings.ts";
 import { resourceChain } from "../providers/resources/chain.ts";
 import { hostsFile } from "../providers/resources/hosts-file/resource.ts";
 import { giveLeasesTo } from "../tests/lab/control-plane.ts";
-import {
-  type PulumiRun,
-  TestStack,
-  assertSucceeded,
-  labEtcdctl,
-  makeLeader,
-  memberIdsOn,
-  restartEtcd,
-  runScriptOn,
-} from "../tests/lab/stack.ts";
+import { type PulumiRun, TestStack, assertSucceeded, makeLeader, memberIdsOn } from "../tests/lab/stack.ts";
 import { Failed } from "../tools/command.ts";
 import { main, showProgress } from "../tools/progress.ts";
 import { type SecondsSpent, secondsSpentIn } from "../tools/seconds-spent.ts";
 import { createEmptyStack } from "./empty-stack.ts";
+import { fillEtcd } from "./fill-etcd.ts";
 import { carefulSteps } from "./manual-careful.ts";
 import { type ManualSteps, firstMaster, quickSteps, vendorSteps } from "./manual-quick.ts";
-
-/** The number of concurrent clients that fill the lab's etcd with data. */
-const clients = 32;
-/** The number of keys that are written between two checks of the database size. */
-const keysPerBatch = 2000;
-
-/** Writes values of 32 KiB until etcd's database has the given size. */
-export async function fillEtcd(masters: number, megabytes: number): Promise<void> {
-  for (let n = 0; n < masters; n += 1) {
-    // Without this setting, each member keeps the last 100,000 writes in memory.
-    await runScriptOn(`master-${n}`, "sed -i s/^#ETCD_SNAPSHOT_COUNT/ETCD_SNAPSHOT_COUNT/ /etc/etcd/etcd.conf");
-    await restartEtcd(`master-${n}`);
-  }
-  const session = connectToEtcd(everyHost["master-0"] ?? "");
-  try {
-    let next = 0;
-    while ((await sizeOf("master-0")) < megabytes * 1e6) {
-      const until = next + keysPerBatch;
-      const client = async () => {
-        while (next < until) {
-          next += 1;
-          await putKey(session, `/openshift-masters-lab/data/${next}`, randomBytes(24 * 1024).toString("base64"));
-        }
-      };
-      await Promise.all(Array.from({ length: clients }, client));
-    }
-  } finally {
-    session.destroy();
-  }
-}
-
-async function sizeOf(host: string): Promise<number> {
-  const { output } = await labEtcdctl(host, "endpoint status -w json");
-  const [status] = parseEndpointStatus(output);
-  return status?.dbSize ?? 0;
-}
 
 /** The polling interval in milliseconds. The kernel records each process's peak memory until the process exits. */
 const pollMilliseconds = 500;
 
 /** Watches the provider processes. The returned function stops watching, and returns the highest peak memory in MiB. */
-export function watchProviders(): () => number {
+function watchProviders(): () => number {
   let peak = 0;
   const timer = setInterval(() => {
     for (const process of globSync("/proc/[0-9]*")) peak = Math.max(peak, peakOf(process));
@@ -158,9 +112,9 @@ async function measureWithClients(work: () => Promise<Measured["steps"]>): Promi
 interface MeasuredProgram extends Measured {
   readonly spent: SecondsSpent;
   readonly preview: SecondsSpent & { readonly seconds: number };
-  readonly doctorSeconds: number;
   /** The retirement of a second master, right after the first. */
-  readonly second: Measured;
+  readonly second: Measured | undefined;
+  readonly memoryMiB: number;
   /** The durations in seconds for an empty stack, on the same lab without clients. */
   readonly empty: { readonly preview: number; readonly up: number };
 }
@@ -182,18 +136,17 @@ async function requireMembers(count: number): Promise<void> {
   if ((await memberIdsOn("master-0")).length !== count) throw new Error("a member of etcd too many, or too few");
 }
 
-async function measureProgram(lab: Lab): Promise<MeasuredProgram> {
+async function measureProgram(lab: Lab, hasSecond: boolean): Promise<MeasuredProgram> {
   const { masters } = lab;
   await beginLab(lab);
+  const memory = watchProviders();
   const stack = await TestStack.create("bench", masters);
   // Use the default drain time, as users do if they configure nothing.
   stack.edit((text) => text.replaceAll(/, drain: \d+/g, ""));
   if (masters % 2 === 1) stack.acknowledge("even-members");
   assertSucceeded(await stack.up());
-  // The controllers were restarted to move their leases. Like the preview, `doctor` is timed after they settle.
+  // The controllers were restarted to move their leases. The preview is timed after they have settled.
   assertSucceeded(await stack.own("doctor"));
-  const doctor = await stack.own("doctor");
-  assertSucceeded(doctor);
   stack.drop(`master-${masters - 1}`);
   const preview = await timedRun(stack, "preview", () => stack.previewInBrief());
   // Add one, because the lab has two load balancers and each gets a LoadBalancerPool.
@@ -206,10 +159,9 @@ async function measureProgram(lab: Lab): Promise<MeasuredProgram> {
   });
   await requireMembers(masters - 1);
   stack.drop(`master-${masters - 2}`).acknowledge("even-members", "below-three-masters");
-  const second = await measureWithClients(
-    async () => (await timedRun(stack, "second", () => stack.upInBrief())).byStep,
-  );
-  return { ...measured, spent, preview, empty, doctorSeconds: doctor.took, second };
+  const retireSecond = async () => (await timedRun(stack, "second", () => stack.upInBrief())).byStep;
+  const second = hasSecond ? await measureWithClients(retireSecond) : undefined;
+  return { ...measured, spent, preview, empty, second, memoryMiB: memory() };
 }
 
 async function measureScript(lab: Lab, script: (masters: number) => ManualSteps): Promise<Measured> {
@@ -253,12 +205,10 @@ async function measureRound(round: number, lab: Lab, isAlone: boolean): Promise<
   };
   const quick = isAlone || round > 1 ? undefined : await byScript("quick", quickSteps);
   const careful = isAlone ? undefined : await byScript("careful", carefulSteps);
-  const memory = watchProviders();
-  const up = await measureProgram(lab);
+  const up = await measureProgram(lab, round === 1);
   printMeasured(`${round}: pulumi up`, up);
-  printMeasured(`${round}: a second retirement`, up.second);
-  showProgress(`${round}: doctor: ${up.doctorSeconds.toFixed(1)} s`);
-  showProgress(`${round}: pulumi up: ${describeTimeSpent(up.spent)}; at most ${memory().toFixed(0)} MiB of memory`);
+  if (up.second) printMeasured(`${round}: a second retirement`, up.second);
+  showProgress(`${round}: pulumi up: ${describeTimeSpent(up.spent)}; at most ${up.memoryMiB.toFixed(0)} MiB of memory`);
   showProgress(`${round}: pulumi preview: ${up.preview.seconds.toFixed(1)} s; ${describeTimeSpent(up.preview)}`);
   showProgress(`${round}: empty stack: preview ${up.empty.preview.toFixed(1)} s, up ${up.empty.up.toFixed(1)} s`);
   return { quick, careful, up };
@@ -268,29 +218,34 @@ async function measureRound(round: number, lab: Lab, isAlone: boolean): Promise<
 const withWaitsOverlapped = ({ seconds, steps }: Measured): number =>
   seconds - Math.min(steps.get("balancers") ?? 0, steps.get("switch off") ?? 0);
 
-function printLowerBound(of: string, seconds: Readonly<Record<string, number>>): void {
+/** @returns the ratio of the measured time to the bound */
+function printLowerBound(of: string, measured: number, seconds: Readonly<Record<string, number>>): number {
   const parts = Object.entries(seconds).map(([part, took]) => `${part} ${took.toFixed(1)}`);
   const sum = sumOf(Object.values(seconds), (took) => took);
-  showProgress(`medians: the floor of ${of}: ${sum.toFixed(1)} s; ${parts.join(", ")}`);
+  showProgress(
+    `medians: the floor of ${of}: ${sum.toFixed(1)} s; ${parts.join(", ")}; ratio ${(measured / sum).toFixed(2)}`,
+  );
+  return measured / sum;
 }
 
-function printMedians(rounds: readonly Round[]): void {
+const maxRatio = 1.2;
+const maxMemoryMiB = 256;
+
+/** @returns whether the targets for the times are met */
+function printMedians(rounds: readonly Round[], { programs }: Lab): boolean {
   const medianOver = (of: (round: Round) => number | undefined): number =>
     median(rounds.flatMap((round) => of(round) ?? [])) ?? NaN;
   const [ours, preview] = [medianOver(({ up }) => up.seconds), medianOver(({ up }) => up.preview.seconds)];
   const spent = (part: "steps" | "looks" | "engine"): number => medianOver(({ up }) => up.spent[part]);
   const parts = describeTimeSpent({ steps: spent("steps"), looks: spent("looks"), engine: spent("engine") });
   showProgress(`medians: pulumi up ${ours.toFixed(0)} s (${parts}), preview ${preview.toFixed(1)} s`);
-  const [doctor, second] = [medianOver(({ up }) => up.doctorSeconds), medianOver(({ up }) => up.second.seconds)];
-  showProgress(`medians: doctor ${doctor.toFixed(1)} s; ratio to a preview ${(doctor / preview).toFixed(2)}`);
-  showProgress(`medians: a second retirement ${second.toFixed(0)} s; ratio to the first ${(second / ours).toFixed(2)}`);
   const factSeconds = medianOver(({ up }) => up.preview.looks);
   const forPlan = (run: "preview" | "up") => ({
     "empty stack": medianOver(({ up }) => up.empty[run]),
     "the plan's look": factSeconds,
   });
-  printLowerBound("a preview", forPlan("preview"));
-  if (rounds.some(({ careful }) => careful === undefined)) return;
+  const isPreviewQuick = printLowerBound("a preview", preview, forPlan("preview")) <= maxRatio;
+  if (rounds.some(({ careful }) => careful === undefined)) return isPreviewQuick;
   for (const script of ["quick", "careful"] as const) {
     const seconds = medianOver((round) => round[script]?.seconds);
     showProgress(`medians: ${script} script ${seconds.toFixed(0)} s; ratio ${(ours / seconds).toFixed(2)}`);
@@ -298,7 +253,8 @@ function printMedians(rounds: readonly Round[]): void {
   const floor = medianOver(({ careful }) => careful?.steps.get("restart API"));
   showProgress(`medians: the floor, API after API: ${floor.toFixed(0)} s`);
   const overlapped = medianOver(({ careful }) => careful && withWaitsOverlapped(careful));
-  printLowerBound("a retirement", { ...forPlan("up"), "the careful script in our order": overlapped });
+  printLowerBound("a retirement", ours, { ...forPlan("up"), "the careful script in our order": overlapped });
+  return isPreviewQuick && (programs === undefined || ours <= maxRatio * medianOver(({ careful }) => careful?.seconds));
 }
 
 await main(async () => {
@@ -317,12 +273,15 @@ await main(async () => {
     throw new Failed(`--leads takes ${leaderships.join(", ")}, not ${options.leads}.`);
   const lab = { masters, ...options, data: Number(options.data) };
   const rounds: Round[] = [];
+  let isQuick = false;
   try {
     while (rounds.length < wanted) rounds.push(await measureRound(rounds.length + 1, lab, alone));
   } finally {
     if (rounds.length < wanted) showProgress(`round ${rounds.length + 1} of ${wanted} failed`);
-    if (rounds.length > 0) printMedians(rounds);
+    if (rounds.length > 0) isQuick = printMedians(rounds, lab);
     await removeLab();
   }
-  return rounds.every(({ up }) => up.clients.failed.length + up.second.clients.failed.length === 0) ? 0 : 1;
+  const isHarmless = ({ up: { clients, second, memoryMiB } }: Round): boolean =>
+    clients.failed.length + (second?.clients.failed.length ?? 0) === 0 && memoryMiB < maxMemoryMiB;
+  return isQuick && rounds.every(isHarmless) ? 0 : 1;
 });

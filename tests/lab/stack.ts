@@ -183,6 +183,11 @@ export class TestStack {
     );
   }
 
+  /** Runs `preview` as an administrator does, and calls the callback whenever there is new output. */
+  watchedPreview(seen: (output: string) => void): Promise<PulumiRun> {
+    return this.watched(seen, ...this.#words("preview", []));
+  }
+
   /** Runs `up`, and calls the callback whenever there is new output. */
   watchedUp(seen: (output: string, child: ChildProcess) => void): Promise<PulumiRun> {
     return this.watched(seen, ...this.#words("up", ["--yes", "--skip-preview", "--diff"]));

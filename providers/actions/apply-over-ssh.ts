@@ -12,7 +12,7 @@ import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
 import { hasSnapshotBetween, intactOrNewerSnapshot, verifiedArchiveKinds } from "../backup/store/stored-sets.ts";
 import { probeApiRead, probeCapacity, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
 import { parseClusterFacts } from "../cluster/api/facts.ts";
-import { clusterProbe } from "../cluster/api/probe.ts";
+import { clusterProbe, clusterProbePurpose } from "../cluster/api/probe.ts";
 import { probeCredentials } from "../cluster/credentials/collect.ts";
 import { parseBalancerFacts } from "../cluster/haproxy/facts.ts";
 import { balancerProbe } from "../cluster/haproxy/probe.ts";
@@ -50,7 +50,7 @@ import { surveyFromHost } from "./etcd/collect.ts";
 const runProbe = <T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> =>
   queryHost(host, script, factQueryOptions, parse);
 
-const clusterQueryOptions = { ...factQueryOptions, what: "listing the Nodes, leases and pods" };
+const clusterQueryOptions = { ...factQueryOptions, what: clusterProbePurpose };
 
 async function probeThisMachine(probeContext: ProbeContext): Promise<LocalFacts> {
   const keyProblem = await probeContext.encryption().then(() => undefined, messageOf);

@@ -76,6 +76,8 @@ const nodeTemplate =
 const nodesQuery = `checked nodes o get nodes -o ${rowsFormat(nodeTemplate)}`;
 const endpointsQuery = "checked endpoints o get endpoints kubernetes -n default -o json";
 
+export const clusterProbePurpose = "listing the Nodes, leases and pods";
+
 /** Queries the Nodes, the API's Endpoints, the controller leases, and the pods on the `leaving` hosts. */
 export const clusterProbe = (leaving: readonly string[], nodeNames: Readonly<Record<string, string>> = {}): string =>
   withFramedOutput(

@@ -1,6 +1,8 @@
 /** Chooses the masters through which the cluster is queried, and never waits for a query that cannot succeed. */
 import { setImmediate } from "node:timers/promises";
+import { clusterProbePurpose } from "../../cluster/api/probe.ts";
 import { type Unknown, type Unreachable, hasAnswered, ifReachable, isReachable } from "../../formats/facts.ts";
+import { abandonQueries } from "../../remote/machine/slow-queries.ts";
 import { allWithRole, returningMasters, stayingAs } from "../model/change-hosts.ts";
 import { isNoLeaderSeen } from "../model/members.ts";
 import type { Change, World } from "../model/world.ts";
@@ -46,7 +48,10 @@ export async function queryThroughMasters(
   if ((await Promise.race([pendingHosts, setImmediate()])) === undefined) void query(...masters[0]);
   const hosts = await pendingHosts;
   const readers = Object.entries({ ...allWithRole(change, "master"), ...returningMasters(change) });
-  if (isNoLeaderSeen(hosts, change) && (await isLeaderless(hosts, readers, queries))) return leaderless;
+  if (isNoLeaderSeen(hosts, change) && (await isLeaderless(hosts, readers, queries))) {
+    abandonQueries(clusterProbePurpose);
+    return leaderless;
+  }
   const [first, ...others] = masters.filter(([name]) => isReachable(hosts[name]) || hasAnswered(hosts[name]));
   if (first === undefined) return { unreachable: (hosts[masters[0][0]] as Unreachable).unreachable };
   let result = await query(...first);

@@ -10,53 +10,65 @@ const gatherMs = 200;
 
 /**
  * @param text what is being waited for, or "" if nothing is any more
- * @param isNews false if the text has changed only because queries have finished
+ * @param isNews whether the text is worth a line in a log: it has a new query, and does not repeat the last such line
  */
 export type WaitListener = (text: string, isNews: boolean) => void;
 
-interface Query {
+interface AwaitedQuery {
   readonly host: string;
   readonly what: string;
+  readonly timer: NodeJS.Timeout;
+  state: "quick" | "slow" | "reported";
 }
 
-const slowQueries = new Set<Query>();
+const awaited = new Set<AwaitedQuery>();
 let listener: WaitListener | undefined;
-let pendingReport: { isNews: boolean } | undefined;
+let reportTimer: NodeJS.Timeout | undefined;
+let lastNews = "";
 
 /** Sets the process's one listener. */
 export function reportWaitsTo(newListener: WaitListener | undefined): void {
   listener = newListener;
+  lastNews = "";
 }
 
-function describeWaits(): string {
-  const parts = [...groupBy([...slowQueries], ({ what }) => what)].map(
+function report(): void {
+  reportTimer = undefined;
+  const slowQueries = [...awaited].filter(({ state }) => state !== "quick");
+  const parts = [...groupBy(slowQueries, ({ what }) => what)].map(
     ([what, queries]) => `${truncatedList([...new Set(queries.map(({ host }) => host))], 3)} (${what})`,
   );
-  return parts.length === 0 ? "" : escapeAsOneLine(`waiting for ${parts.slice(0, 3).join("; ")}`);
+  const text = parts.length === 0 ? "" : escapeAsOneLine(`waiting for ${parts.slice(0, 3).join("; ")}`);
+  const isNews = text !== lastNews && slowQueries.some(({ state }) => state === "slow");
+  if (isNews) lastNews = text;
+  for (const query of slowQueries) query.state = "reported";
+  listener?.(text, isNews);
 }
 
-function scheduleReport(isNews: boolean): void {
-  if (pendingReport !== undefined) {
-    pendingReport.isNews ||= isNews;
-    return;
-  }
-  const report = (pendingReport = { isNews });
-  setTimeout(() => {
-    pendingReport = undefined;
-    listener?.(describeWaits(), report.isNews && slowQueries.size > 0);
-  }, gatherMs).unref();
+function scheduleReport(): void {
+  reportTimer ??= setTimeout(report, gatherMs).unref();
+}
+
+function stopReporting(query: AwaitedQuery): void {
+  clearTimeout(query.timer);
+  if (awaited.delete(query) && query.state === "reported") scheduleReport();
 }
 
 export async function reportIfSlow<T>(host: string, what: string, work: () => Promise<T>): Promise<T> {
-  const query = { host, what };
   const timer = setTimeout(() => {
-    slowQueries.add(query);
-    scheduleReport(true);
+    query.state = "slow";
+    scheduleReport();
   }, slowAfterMs).unref();
+  const query: AwaitedQuery = { host, what, timer, state: "quick" };
+  awaited.add(query);
   try {
     return await work();
   } finally {
-    clearTimeout(timer);
-    if (slowQueries.delete(query)) scheduleReport(false);
+    stopReporting(query);
   }
+}
+
+/** Says that nothing waits any more for the running queries with this purpose. */
+export function abandonQueries(what: string): void {
+  for (const query of awaited) if (query.what === what) stopReporting(query);
 }

@@ -1,7 +1,7 @@
 /** Tests what a user is told while hosts do not answer. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
-import { reportIfSlow, reportWaitsTo } from "../../../providers/remote/machine/slow-queries.ts";
+import { abandonQueries, reportIfSlow, reportWaitsTo } from "../../../providers/remote/machine/slow-queries.ts";
 import { deferred } from "../../../providers/remote/ssh/deferred.ts";
 
 let reports: [text: string, isNews: boolean][] = [];
@@ -55,6 +55,26 @@ it("names the hosts and their queries once, and follows as they answer", async (
     ["waiting for master-1 (listing the pods)", false],
     ["", false],
   ]);
+});
+
+it("a poll that is slow each time is news only once", async () => {
+  for (let poll = 0; poll < 3; poll += 1) {
+    const end = startQuery("master-0", "checking whether the API server is ready");
+    passSeconds(5);
+    await end();
+  }
+  assert.deepEqual(
+    reports.filter(([, isNews]) => isNews),
+    [["waiting for master-0 (checking whether the API server is ready)", true]],
+  );
+});
+
+it("says nothing about a query that has been abandoned", async () => {
+  const end = startQuery("master-0", "listing the pods");
+  abandonQueries("listing the pods");
+  passSeconds(20);
+  await end();
+  assert.deepEqual(reports, []);
 });
 
 it("keeps the line short for 200 nodes, and forgets a query that fails", async () => {

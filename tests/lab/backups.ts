@@ -25,7 +25,8 @@ import { parseEndpointStatus } from "../../providers/formats/etcd/etcdctl-output
 import { sh } from "../../providers/formats/text/quote.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
-import { type SnapshotOptions, inspectSnapshot, takeSnapshot } from "../../providers/resources/etcd-snapshot/apply.ts";
+import { inspectSnapshot } from "../../providers/resources/etcd-snapshot/apply-verify.ts";
+import { type SnapshotOptions, takeSnapshot } from "../../providers/resources/etcd-snapshot/apply.ts";
 import { eventually } from "./stack.ts";
 
 const connections = new ConnectionPool({

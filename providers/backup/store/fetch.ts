@@ -8,15 +8,19 @@ import type { BackupOptions } from "../apply-archive.ts";
 import { type ReceivedFile, receiveFile } from "./receive.ts";
 import { compareWithHost, finalizeOnHost, storedCopyOf } from "./verify-copy.ts";
 
+/**
+ * Compares the local copy with the host's, once, and returns their SHA-256.
+ * @param hashLocalCopy replaces the calculation of the local hash, so that one pass over a large file can also check it
+ */
+export type CompareCopies = (hashLocalCopy?: () => Promise<string>) => Promise<string>;
+
 export interface BackupToFetch {
   readonly kind: BackupKind;
   readonly location: BackupLocation;
   /** The file's size on the host. */
   readonly bytes: number;
-  /** Replaces the calculation of the local copy's SHA-256, so that one pass over a large file can also check it. */
-  readonly hash?: (localCopy: ReceivedFile) => Promise<string>;
-  /** Checks the local copy once it matches the host's, and returns extra manifest fields. */
-  readonly verify: (localCopy: ReceivedFile, sha256: string) => Promise<object>;
+  /** Checks the local copy, and returns extra manifest fields. It may call `compare`, which otherwise runs afterwards. */
+  readonly verify: (localCopy: ReceivedFile, compare: CompareCopies) => Promise<object>;
 }
 
 /**
@@ -26,7 +30,7 @@ export interface BackupToFetch {
 export async function fetchBackup(
   host: RemoteHost,
   options: BackupOptions,
-  { kind, location, bytes, hash = (localCopy) => localCopy.sha256(), verify }: BackupToFetch,
+  { kind, location, bytes, verify }: BackupToFetch,
 ): Promise<LocalBackup & { path: string }> {
   const transfer = {
     script: sh`cat -- ${location.part}`,
@@ -38,8 +42,11 @@ export async function fetchBackup(
   };
   let sha256 = "";
   const localCopy = await receiveFile(host, transfer, async (download) => {
-    sha256 = await compareWithHost(host, { bytes: download.bytes, sha256: () => hash(download) }, location);
-    const extraFields = await verify(download, sha256);
+    let comparison: Promise<string> | undefined;
+    const compare: CompareCopies = (hashLocalCopy = download.sha256) =>
+      (comparison ??= compareWithHost(host, { bytes: download.bytes, sha256: hashLocalCopy }, location));
+    const extraFields = await verify(download, compare);
+    sha256 = await compare();
     await finalizeOnHost(host, location);
     const encryptionFields =
       options.encryption === undefined ? {} : { encrypted: { recipient: options.encryption.recipient } };

@@ -36,7 +36,8 @@ export async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, d
     const { stdout } = await host.run(v2BackupScript(location, options), { what, deadline });
     const bytes = parseHostOutput(host, what, () => parseBackupSize(stdout));
     const countsOnHost = parseHostOutput(host, what, () => parseArchiveCounts(stdout));
-    const verify: BackupToFetch["verify"] = async (receivedFile) => {
+    const verify: BackupToFetch["verify"] = async (receivedFile, compare) => {
+      await compare();
       const localCounts = { entries: 0, files: 0 };
       await readEntries(gunzipStream(await receivedFile.open()), {
         each: ({ type }) => {

@@ -1,9 +1,7 @@
 /** Saves etcd's v3 snapshot and v2 store, and verifies their contents. On the host, only the backup folder changes. */
-import { createHash } from "node:crypto";
 import { type BackupOptions, backupOptions } from "../../backup/apply-archive.ts";
 import type { SnapshotRecord, TestRestore } from "../../backup/snapshot-record.ts";
 import { type BackupToFetch, fetchBackup } from "../../backup/store/fetch.ts";
-import { streamFromAsync } from "../../backup/store/open-archive.ts";
 import { discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { formatMB } from "../../backup/store/write-file.ts";
 import { groupLinesByKey, parseBackupSize } from "../../cluster/archive/script.ts";
@@ -27,7 +25,8 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { takeV2Backup } from "./apply-etcd-v2.ts";
-import { type TestRestoreOptions, testRestore } from "./apply-test-restore.ts";
+import type { TestRestoreOptions } from "./apply-test-restore.ts";
+import { verifyAndRestore } from "./apply-verify.ts";
 
 /** The number of revisions by which a snapshot may be behind the live member. */
 const maxRevisionLag = 10_000n;
@@ -83,25 +82,11 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
     const members = await listSnapshotMembers(host, options);
     options.log(`${host.name}: saved revision ${revision} (${formatMB(snapshot.bytes)}); copying it to this machine`);
     let rehearsal: TestRestore = { rehearsed: false, why: "not yet" };
-    let problem: string | undefined;
-    const hash: BackupToFetch["hash"] = async (receivedFile) => {
-      const inspected = await inspectSnapshot((await receivedFile.open()) as AsyncIterable<Buffer>);
-      problem = inspected.problem;
-      return inspected.sha256;
-    };
-    const verify: BackupToFetch["verify"] = async (receivedFile, sha256) => {
-      if (problem !== undefined) throw damagedSnapshotError(host, location.path, problem);
+    const verify: BackupToFetch["verify"] = async (receivedFile, compare) => {
       const { clusterId, memberId, version } = memberStatus;
       const log = (text: string) => options.log(`${host.name}: ${text}`);
-      rehearsal = await testRestore({
-        open: () => streamFromAsync(receivedFile.open),
-        bytes: receivedFile.bytes,
-        revision,
-        on: options.rehearsal,
-        keys: liveKeys,
-        clusterVersion: version,
-        log,
-      });
+      const restoreOptions = { revision, on: options.rehearsal, keys: liveKeys, clusterVersion: version, log };
+      rehearsal = await verifyAndRestore(host, location, receivedFile, compare, restoreOptions);
       log(describeTestRestore(rehearsal));
       const metadata = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
       return {
@@ -112,11 +97,11 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
         liveKeys,
         rehearsal,
         v2,
-        restore: snapshotRestoreCommands(sha256),
+        restore: snapshotRestoreCommands(await compare()),
       };
     };
     const { bytes } = snapshot;
-    const copy = await fetchBackup(host, options, { kind: "etcd-snapshot", location, bytes, hash, verify });
+    const copy = await fetchBackup(host, options, { kind: "etcd-snapshot", location, bytes, verify });
     return { ...copy, revision, keys, liveKeys, rehearsal, member: host.name, takenAt, v2 };
   });
   options.log(`${host.name}: verified ${record.archive}`);
@@ -275,37 +260,3 @@ function testRestoreTarget({ session, change }: StepContext): TestRestoreOptions
   if (typeof rehearsal === "boolean") return rehearsal ? "this machine" : "nowhere";
   return session.host(rehearsal.host, rehearsal.address);
 }
-
-const trailerBytes = 32;
-
-/** Returns the file's SHA-256, and what is wrong with it. A valid snapshot has whole database pages, then their hash. */
-export async function inspectSnapshot(bytes: AsyncIterable<Buffer>): Promise<{ sha256: string; problem?: string }> {
-  const hash = createHash("sha256");
-  let size = 0;
-  let unhashed: Buffer = Buffer.alloc(0);
-  for await (const chunk of bytes) {
-    size += chunk.length;
-    const mayBeTrailer = chunk.length < trailerBytes ? unhashed.subarray(-trailerBytes) : Buffer.alloc(0);
-    hash.update(unhashed.subarray(0, unhashed.length - mayBeTrailer.length));
-    unhashed = mayBeTrailer.length === 0 ? chunk : Buffer.concat([mayBeTrailer, chunk]);
-  }
-  const trailer = unhashed.subarray(-trailerBytes);
-  hash.update(unhashed.subarray(0, unhashed.length - trailer.length));
-  const [storedHash, computedHash] = [trailer.toString("hex"), hash.copy().digest("hex")];
-  const sha256 = hash.update(trailer).digest("hex");
-  if (size < 1024 || size % 512 !== trailerBytes)
-    return { sha256, problem: `The file has ${size} bytes, which is not a possible size for a complete snapshot.` };
-  if (storedHash === computedHash) return { sha256 };
-  const problem = `The checksum at the end of the file is ${storedHash}, but the SHA-256 of its content is ${computedHash}.`;
-  return { sha256, problem };
-}
-
-const damagedSnapshotError = (host: RemoteHost, path: string, problem: string): RemoteError =>
-  new RemoteError({
-    host: host.name,
-    what: `verifying the snapshot ${path}`,
-    outcome: "failed",
-    seen: "the file on that host is damaged",
-    details: problem,
-    remedy: `Run the same command again to take a new snapshot. If the error repeats, check the disk of ${host.name}.`,
-  });

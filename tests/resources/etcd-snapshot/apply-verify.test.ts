@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { it } from "node:test";
-import { inspectSnapshot } from "../../../providers/resources/etcd-snapshot/apply.ts";
+import { backupLocation } from "../../../providers/formats/backup-names.ts";
+import type { RemoteHost } from "../../../providers/remote/host/host.ts";
+import { inspectSnapshot, verifyAndRestore } from "../../../providers/resources/etcd-snapshot/apply-verify.ts";
 
 const hashOf = (bytes: Buffer): Buffer => createHash("sha256").update(bytes).digest();
 const pages = Buffer.from(Array.from({ length: 4096 }, (_, at) => at % 251));
@@ -29,4 +31,25 @@ it("a file that is shorter than a trailer has its own hash, and a problem", asyn
       sha256: hashOf(bytes).toString("hex"),
       problem: `The file has ${bytes.length} bytes, which is not a possible size for a complete snapshot.`,
     });
+});
+
+it("a copy that differs from the host's is reported before a damaged file, and that before a failed restore", async () => {
+  const host = { name: "master-0" } as RemoteHost;
+  const location = backupLocation("etcd-snapshot", host.name, { directory: "/backup", date: "20261124", run: "a" });
+  const fail = () => Promise.reject(new Error("the restore failed"));
+  const on = { name: "tester", ask: fail, run: fail };
+  const verify = (bytes: Buffer, hostCopy: Buffer) =>
+    verifyAndRestore(
+      host,
+      location,
+      { bytes: bytes.length, open: () => Promise.resolve(inChunksOf(1000, bytes)) },
+      async (hashLocalCopy) => {
+        const hash = (await hashLocalCopy?.()) ?? "";
+        return hash === hashOf(hostCopy).toString("hex") ? hash : Promise.reject(new Error("the copies differ"));
+      },
+      { on, revision: "1", keys: 0, clusterVersion: "3.2.32", log: () => undefined },
+    );
+  await assert.rejects(verify(pages, intact), /the copies differ/);
+  await assert.rejects(verify(pages, pages), /the file on that host is damaged/);
+  await assert.rejects(verify(intact, intact), /the restore failed/);
 });

@@ -57,7 +57,7 @@ describe("in an outage", () => {
   it("without a quorum, doctor and a preview ask each host once, and never the API", async () => {
     const stack = await withoutQuorum();
     const [ofDoctor, ofPreview] = [{}, {}] as [Record<string, number>, Record<string, number>];
-    assert.equal((await stack.doctor(counting(ofDoctor))).problems?.[0]?.code, "etcd-down");
+    assert.equal((await stack.doctor(counting(ofDoctor))).problems[0]?.code, "etcd-down");
     assert.match((await stack.up({ probes: counting(ofPreview) })).refusal, /etcd has lost its quorum/);
     for (const counts of [ofDoctor, ofPreview])
       assert.deepEqual([counts["master"], counts["cluster"], apiQueriesIn(counts)], [3, undefined, []]);
@@ -78,7 +78,7 @@ describe("in an outage", () => {
     it(`a ready API server does not hide a lost quorum, if the member ${isSilent ? "is silent" : "has no leader"}`, async () => {
       const [stack, counts] = [await withoutQuorum(), {} as Record<string, number>];
       const probes = (all: Probes) => counting(counts)({ ...all, ...withReadyApis(isSilent)(all) });
-      assert.match((await stack.doctor(probes)).problems?.[0]?.summary ?? "", /^etcd has lost its quorum: 1 of 3/);
+      assert.match((await stack.doctor(probes)).problems[0]?.summary ?? "", /^etcd has lost its quorum: 1 of 3/);
       assert.deepEqual([counts["apiRead"], counts["cluster"]], [isSilent ? 1 : undefined, undefined]);
       assert.match((await stack.up({ probes })).refusal, /etcd has lost its quorum/);
     });
@@ -102,7 +102,7 @@ describe("in an outage", () => {
   });
 
   it("an API that reads from etcd shows that there is a quorum, although no member answers etcdctl", async () => {
-    const { problems = [] } = await (await adoptedStack()).doctor(withReadyApis(true));
+    const { problems } = await (await adoptedStack()).doctor(withReadyApis(true));
     assert.ok(problems.length > 0);
     assert.doesNotMatch(JSON.stringify(problems), /lost its quorum|could not be checked/);
   });

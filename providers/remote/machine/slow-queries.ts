@@ -32,7 +32,7 @@ export function reportWaitsTo(newListener: WaitListener | undefined): void {
   lastNews = "";
 }
 
-function report(): void {
+function reportWaits(): void {
   reportTimer = undefined;
   const slowQueries = [...awaited].filter(({ state }) => state !== "quick");
   const parts = [...groupBy(slowQueries, ({ what }) => what)].map(
@@ -46,7 +46,7 @@ function report(): void {
 }
 
 function scheduleReport(): void {
-  reportTimer ??= setTimeout(report, gatherMs).unref();
+  reportTimer ??= setTimeout(reportWaits, gatherMs).unref();
 }
 
 function stopReporting(query: AwaitedQuery): void {

@@ -266,14 +266,13 @@ export function parseArchiveCounts(output: string): ArchiveCounts {
 export const parseBackupSize = (stdout: string): number => requireNumber(groupLinesByKey(stdout), "bytes");
 
 export function parseSizeAndHash(stdout: string): { bytes: number; sha256: string } {
-  const fields = groupLinesByKey(stdout);
-  const sha256 = fields.get("sha256")?.[0] ?? "";
+  const sha256 = groupLinesByKey(stdout).get("sha256")?.[0] ?? "";
   if (!/^[0-9a-f]{64}$/.test(sha256))
     throw new Refusal("output-unparsable", {
       summary: "The host did not report the SHA-256 checksum of the new backup.",
       fix: "Run the same command again.",
     });
-  return { bytes: requireNumber(fields, "bytes"), sha256 };
+  return { bytes: parseBackupSize(stdout), sha256 };
 }
 
 export function groupLinesByKey(stdout: string): ReadonlyMap<string, readonly string[]> {

@@ -43,15 +43,13 @@ const trailerBytes = 32;
 export async function inspectSnapshot(bytes: AsyncIterable<Buffer>): Promise<{ sha256: string; problem?: string }> {
   const hash = createHash("sha256");
   let size = 0;
-  let unhashed: Buffer = Buffer.alloc(0);
+  let trailer = Buffer.alloc(0);
   for await (const chunk of bytes) {
     size += chunk.length;
-    const mayBeTrailer = chunk.length < trailerBytes ? unhashed.subarray(-trailerBytes) : Buffer.alloc(0);
-    hash.update(unhashed.subarray(0, unhashed.length - mayBeTrailer.length));
-    unhashed = mayBeTrailer.length === 0 ? chunk : Buffer.concat([mayBeTrailer, chunk]);
+    const unhashedBytes = Buffer.concat([trailer, chunk]);
+    trailer = unhashedBytes.subarray(-trailerBytes);
+    hash.update(unhashedBytes.subarray(0, unhashedBytes.length - trailer.length));
   }
-  const trailer = unhashed.subarray(-trailerBytes);
-  hash.update(unhashed.subarray(0, unhashed.length - trailer.length));
   const [storedHash, computedHash] = [trailer.toString("hex"), hash.copy().digest("hex")];
   const sha256 = hash.update(trailer).digest("hex");
   if (size < 1024 || size % 512 !== trailerBytes)

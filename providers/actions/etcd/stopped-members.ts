@@ -4,14 +4,13 @@ import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
 import { type MasterFacts, hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
 import { allEtcdHosts, identityOf } from "../../engine/model/identity.ts";
-import { matchingMembers } from "../../engine/model/members.ts";
+import { matchingMembers, reachableEtcdHosts } from "../../engine/model/members.ts";
 import { configuredPeers } from "../../engine/model/recovered-cluster.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
-import { ifReachable } from "../../formats/facts.ts";
 import { type Explanation, verbatim } from "../../formats/text/explained-error.ts";
 import { cliCommand, manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
@@ -37,9 +36,6 @@ export const startMemberStep = (host: string, facts: MasterFacts): Step => ({
   title: "start the etcd member that an earlier run stopped, and wait until it is healthy",
   commands: [startEtcdCommand(facts)],
 });
-
-export const reachableEtcdHosts = (world: World, change: Change): Record<string, MasterFacts> =>
-  mapValues(allEtcdHosts(change), (_address, name) => ifReachable(world.hosts[name]));
 
 /** A member without a quorum still returns its list, but only until its liveness probe restarts it. */
 export const memberLists = (world: World, change: Change) =>

@@ -1,10 +1,5 @@
 /** Recognizes a lost quorum, and decides whether a run starts the member that an earlier run stopped. */
-import {
-  reachableEtcdHosts,
-  memberLists,
-  startMemberStep,
-  stoppedMembers,
-} from "../../actions/etcd/stopped-members.ts";
+import { memberLists, startMemberStep, stoppedMembers } from "../../actions/etcd/stopped-members.ts";
 import { findHostProblems } from "../../actions/fitness/problems.ts";
 import { quorumStatus } from "../../actions/recovery/survey.ts";
 import { faultTolerance, quorum } from "../../cluster/etcd/quorum.ts";
@@ -22,7 +17,7 @@ import {
 import { withOnlyStaying } from "../../engine/model/change-edits.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { allEtcdHosts } from "../../engine/model/identity.ts";
-import { isNoLeaderSeen, matchingMembers } from "../../engine/model/members.ts";
+import { isNoLeaderSeen, matchingMembers, reachableEtcdHosts } from "../../engine/model/members.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -39,8 +34,7 @@ export const hasReadyApi = ({ hosts }: World): boolean =>
 
 /** Returns one sentence if the hosts show that etcd has no quorum. */
 export function describeLostQuorum(world: World, change: Change): string | undefined {
-  if (!isNoLeaderSeen(world.hosts, change) || (hasReadyApi(world) && !("isLeaderless" in world.cluster)))
-    return undefined;
+  if (!isNoLeaderSeen(world, change) || (hasReadyApi(world) && !("isLeaderless" in world.cluster))) return undefined;
   const hosts = Object.values(reachableEtcdHosts(world, change));
   const total = memberLists(world, change)[0]?.length ?? Object.keys(allEtcdHosts(change)).length;
   const running = hosts.filter(listensForEtcd).length;

@@ -105,6 +105,10 @@ export function parseClusterFacts(
   };
 }
 
+/** Says why one of the queries failed, so that its result is not mistaken for an empty list. */
+export const queryFailure = (cluster: ClusterFacts | Unreachable, query: "nodes" | "endpoints"): string | undefined =>
+  "unreachable" in cluster ? cluster.unreachable : cluster.unknown.find((text) => text.startsWith(`${query}:`));
+
 function parseClusterNode(row: URLSearchParams): ClusterNode {
   const [addresses, machineId, returnedValue] = [fieldValues(row, "address"), row.get("machine"), row.get("returned")];
   return {

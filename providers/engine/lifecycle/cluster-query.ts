@@ -48,7 +48,7 @@ export async function queryThroughMasters(
   if ((await Promise.race([pendingHosts, setImmediate()])) === undefined) void query(...masters[0]);
   const hosts = await pendingHosts;
   const readers = Object.entries({ ...allWithRole(change, "master"), ...returningMasters(change) });
-  if (isNoLeaderSeen(hosts, change) && (await isLeaderless(hosts, readers, queries))) {
+  if (isNoLeaderSeen({ hosts }, change) && (await isLeaderless(hosts, readers, queries))) {
     abandonQueries(clusterProbePurpose);
     return leaderless;
   }

@@ -1,4 +1,5 @@
 /** The interface and the helpers that fact collectors use to query hosts. */
+import { queryFailure } from "../../cluster/api/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, type Unknown, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
@@ -34,7 +35,7 @@ export function masterToQuery(world: World, change: Change): [name: string, addr
 
 /** Says why the Nodes could not be listed. Any other query of the API would then only wait for its own timeout. */
 export function apiFailure({ cluster }: World): Unknown | undefined {
-  const reason = isReachable(cluster) ? cluster.unknown.find((text) => text.startsWith("nodes:")) : cluster.unreachable;
+  const reason = queryFailure(cluster, "nodes");
   return reason === undefined ? undefined : { unknown: reason };
 }
 

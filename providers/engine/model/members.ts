@@ -2,7 +2,7 @@
 import { type MemberAddress, hasSurveyResult, revisionOf } from "../../cluster/etcd/member-survey.ts";
 import type { ObservedMember, MemberRemovalRequest } from "../../cluster/etcd/quorum.ts";
 import { clientUrl } from "../../cluster/etcd/shell.ts";
-import { type EtcdFacts, seesLeader } from "../../cluster/master/facts.ts";
+import { type EtcdFacts, type MasterFacts, seesLeader } from "../../cluster/master/facts.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
@@ -33,9 +33,12 @@ export function stayingEtcd(world: World, change: Change): { host: string; etcd:
   return undefined;
 }
 
+export const reachableEtcdHosts = ({ hosts }: Pick<World, "hosts">, change: Change): Record<string, MasterFacts> =>
+  mapValues(allEtcdHosts(change), (_address, name) => ifReachable(hosts[name]));
+
 /** True if some etcd hosts could be read, and none of them sees a leader. Perhaps only their etcdctl fails. */
-export function isNoLeaderSeen(hosts: World["hosts"], change: Change): boolean {
-  const members = Object.keys(allEtcdHosts(change)).flatMap((name) => ifReachable(hosts[name]) ?? []);
+export function isNoLeaderSeen(world: Pick<World, "hosts">, change: Change): boolean {
+  const members = Object.values(reachableEtcdHosts(world, change));
   return members.length > 0 && !members.some(seesLeader);
 }
 

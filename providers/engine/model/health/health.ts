@@ -1,5 +1,5 @@
 /** Finds the masters' faults. They are never repaired, as an administrator may have disabled a component on purpose. */
-import type { ClusterFacts } from "../../../cluster/api/facts.ts";
+import { type ClusterFacts, queryFailure } from "../../../cluster/api/facts.ts";
 import { sdnNamespace } from "../../../cluster/api/sdn.ts";
 import { masterLogsCommand } from "../../../cluster/commands.ts";
 import { type MasterFacts, hasRunningControllers, isManifestDisabled } from "../../../cluster/master/facts.ts";
@@ -79,12 +79,8 @@ function memberFaults({ master, facts, world, change }: CheckedMaster): Componen
   return [{ problem: `the etcd member on ${master} is not healthy`, fix }];
 }
 
-/** Returns the cluster's facts, or undefined if `query` failed, so that a failure is not mistaken for an empty list. */
-function factsIfQueried({ cluster }: World, query: "nodes" | "endpoints"): ClusterFacts | undefined {
-  return isReachable(cluster) && !cluster.unknown.some((reason) => reason.startsWith(`${query}:`))
-    ? cluster
-    : undefined;
-}
+const factsIfQueried = ({ cluster }: World, query: "nodes" | "endpoints"): ClusterFacts | undefined =>
+  queryFailure(cluster, query) === undefined ? ifReachable(cluster) : undefined;
 
 const uncheckedFault = (what: string, command: string): ComponentFault => ({
   problem: `${what} could not be checked`,

@@ -6,8 +6,8 @@ import { planHtml } from "../../commands/documents/plan-html.ts";
 import { planDocument } from "../../providers/engine/pages/document.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { planOf } from "../engine/pages/plan.ts";
-import { onlyWithAll } from "../lab/stack.ts";
 import { masterName, powerOff } from "../simulation/support.ts";
+import { onlyWithAll } from "../support/samples.ts";
 import { mastersOf, removalPlanOf } from "../support/world.ts";
 import { inBrowser } from "./browser.ts";
 

@@ -1,8 +1,9 @@
 /** The story of `examples/machines`: no way of running Pulumi deletes a machine before its master is retired. */
 import assert from "node:assert/strict";
-import type { TestContext } from "node:test";
+import type { TestContext, TestOptions } from "node:test";
 import { resourceChain } from "../../providers/resources/chain.ts";
 import { releaseVariable } from "../../providers/resources/machine-guard/refusals.ts";
+import { onlyWithAll } from "../support/samples.ts";
 import { type ExampleSite, ExampleProject } from "./project.ts";
 
 const leaving = "master-3.example.com";
@@ -32,8 +33,8 @@ export async function runMachinesExample(story: TestContext, site: ExampleSite):
     project.write("index.ts", program.replaceAll(new RegExp(`^ +"master-${pattern}\\..*\n`, "gm"), ""));
   project.write("calls.log", "");
   const calls = (verb: string): string[] => project.read("calls.log").match(new RegExp(`(?<=^${verb} ).*`, "gm")) ?? [];
-  const survives = (what: string, work: () => Promise<void>): Promise<void> =>
-    story.test(`the machine survives ${what}`, async () => {
+  const survives = (what: string, options: TestOptions, work: () => Promise<void>): Promise<void> =>
+    story.test(`the machine survives ${what}`, options, async () => {
       await work().finally(() => project.write("index.ts", program));
       assert.deepEqual(calls("delete"), []);
       assert.ok(await site.isRunning(leaving));
@@ -51,12 +52,12 @@ export async function runMachinesExample(story: TestContext, site: ExampleSite):
   const adopted = await project.resources();
   const importAdopted = () => project.succeeds("stack import --force --file state.json");
 
-  await survives("a refused retirement", async () => {
+  await survives("a refused retirement", {}, async () => {
     deleteLines("[23]");
     assert.match(await project.fails("up --skip-preview --continue-on-error"), /below-three-masters/);
   });
 
-  await survives("--target and --exclude", async () => {
+  await survives("--target and --exclude", onlyWithAll, async () => {
     await importAdopted();
     deleteLines("3");
     assert.match(await project.fails(`up --skip-preview --target ${machineUrn}`), replaced);
@@ -64,7 +65,7 @@ export async function runMachinesExample(story: TestContext, site: ExampleSite):
     assert.match(await project.fails(`destroy ${withDependents}`), replaced);
   });
 
-  await survives("a replacement that creates the new machine first", async () => {
+  await survives("a replacement that creates the new machine first", onlyWithAll, async () => {
     await importAdopted();
     assert.match(await project.fails(`up --replace ${machineUrn}`), replaced);
     await project.succeeds(`preview --replace ${machineUrn}`, { [releaseVariable]: leaving });
@@ -73,7 +74,7 @@ export async function runMachinesExample(story: TestContext, site: ExampleSite):
     assert.match(await project.fails("up --skip-preview --continue-on-error"), replaced);
   });
 
-  await survives("a replacement that deletes the old machine first", async () => {
+  await survives("a replacement that deletes the old machine first", onlyWithAll, async () => {
     await importAdopted();
     project.write(
       "index.ts",
@@ -83,20 +84,20 @@ export async function runMachinesExample(story: TestContext, site: ExampleSite):
     assert.match(output, replaced);
   });
 
-  await survives("destroy, and so does the state", async () => {
+  await survives("destroy, and so does the state", {}, async () => {
     await importAdopted();
     assert.match(await project.fails("destroy --skip-preview --continue-on-error"), /is still part of the cluster/);
     assert.equal((await project.resources()).length, adopted.length);
   });
 
-  await survives("a failed retirement, and two failing runs with --continue-on-error", async () => {
+  await survives("a failed retirement, and two failing runs with --continue-on-error", onlyWithAll, async () => {
     deleteLines("3");
     assert.match(await project.fails("up --skip-preview", fault("fail")), /failed on purpose/);
     for (let run = 0; run < 2; run += 1)
       assert.match(await project.fails("up --skip-preview --continue-on-error", fault("fail")), /failed on purpose/);
   });
 
-  await survives("a killed retirement, and partial runs after it", async () => {
+  await survives("a killed retirement, and partial runs after it", onlyWithAll, async () => {
     deleteLines("3");
     await project.fails("up --skip-preview", fault("kill-engine"));
     await project.succeeds("cancel");

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { mapValues } from "../../providers/formats/collections.ts";
+import { onlyWithAll } from "../support/samples.ts";
 import { type ExampleSite, ExampleProject } from "./project.ts";
 
 /** @returns the project, whose program now has a ControlPlane between two snapshots */
@@ -27,6 +28,7 @@ export async function runSnapshotExample(story: TestContext, site: ExampleSite):
 
   await story.test(
     "the upgrade waits for a snapshot that has failed, and for an approval that covers nothing",
+    onlyWithAll,
     async () => {
       await project.succeeds("config set version 3.11.3");
       const fault = { OPENSHIFT_MASTERS_FAULT: "EtcdSnapshot:snapshot:before:fail" };
@@ -46,7 +48,7 @@ export async function runSnapshotExample(story: TestContext, site: ExampleSite):
   const withAddress = (address: string): string =>
     `new masters.ControlPlane("plane", { masters: { a: { address: ${address} } } });`;
 
-  await story.test("mistakes in a program are refused once, and without a stack trace", async () => {
+  await story.test("mistakes in a program are refused once, and without a stack trace", onlyWithAll, async () => {
     const plane = 'const controlPlane = new masters.ControlPlane("first");';
     const mistakes: readonly (readonly [string, RegExp])[] = [
       [`${plane} new masters.ControlPlane("second");`, /a second ControlPlane, "second", beside "first"/g],

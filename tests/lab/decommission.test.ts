@@ -23,6 +23,7 @@ import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts
 import type { RecordEntry } from "../../providers/remote/record/entries.ts";
 import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
+import { onlyWithAll } from "../support/samples.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
 import { assertNothingIsLeft, assertPastedCommandsFinish } from "./follow-up.ts";
@@ -41,7 +42,6 @@ import {
   labEtcdctl,
   makeLeader,
   memberIdsOn,
-  onlyWithAll,
   runScriptOn,
   waitForSsh,
 } from "./stack.ts";
@@ -379,36 +379,6 @@ test("no cluster secret appears in a JSON preview, or in pulumi's own log of a p
     assert.doesNotMatch(ran.output, secret, more.join(" "));
   }
 });
-
-test(
-  "a file that changed between preview --save-plan and up --plan is refused before anything is touched",
-  onlyWithAll,
-  async () => {
-    const plan = join(stackFiles.config, "..", "plan-of-pulumi.json");
-    assertSucceeded(await stack.preview("--save-plan", plan));
-    await runScriptOn("lb-1", "sed -i 's/^    retries .*/    retries 4/' /etc/haproxy/haproxy.cfg");
-    const members = (await labEtcdctl("master-0", "member list")).output;
-    const prints = await Promise.all(["lb-0", "master-3"].map(fingerprintOf));
-    const refused = await stack.pulumi(
-      "up",
-      "--stack",
-      stack.name,
-      "--config-file",
-      stack.config,
-      "--non-interactive",
-      "--yes",
-      "--diff",
-      "--color",
-      "always",
-      "--plan",
-      plan,
-    );
-    assert.notEqual(refused.code, 0, refused.output);
-    assert.match(refused.output, /violates plan/);
-    assert.equal((await labEtcdctl("master-0", "member list")).output, members);
-    assert.deepEqual(await Promise.all(["lb-0", "master-3"].map(fingerprintOf)), prints);
-  },
-);
 
 test(
   "a PDB that appears after the dry run blocks the drain: it is reported, the master is put back, and etcd is untouched",

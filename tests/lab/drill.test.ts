@@ -12,6 +12,7 @@ import { type BackupSet, backupSetsOf } from "../../providers/backup/sets.ts";
 import { storedBackups } from "../../providers/backup/store/stored-sets.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { flipByteIn, newCaShell, repackBackup, updateManifest } from "../backup/drill/corrupt.ts";
+import { onlyWithAll } from "../support/samples.ts";
 import { assertWrongEtcdCaReported, bootedBy, drillFailureAfter, archiveInSet, newestSet } from "./drills.ts";
 import { assertMembers, assertNothingToDo, refusedPreview } from "./members.ts";
 import {
@@ -21,7 +22,6 @@ import {
   labEtcdctl,
   makeLeader,
   memberIdsOn,
-  onlyWithAll,
   runScriptOn,
 } from "./stack.ts";
 

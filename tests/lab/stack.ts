@@ -10,7 +10,6 @@ import { labEnvironment, labSshArgs } from "../../lab/lab.ts";
 import { commandLog, savedOptions, stackConfig } from "../../lab/stack.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 import { unwrappedErrors } from "../support/environment.ts";
-import { isFullRun } from "../support/samples.ts";
 import { reapEarlierProviders } from "./orphans.ts";
 
 export interface PulumiRun {
@@ -22,9 +21,6 @@ export interface PulumiRun {
 }
 
 export const assertSucceeded = (result: PulumiRun): void => assert.equal(result.code, 0, result.output.slice(-6000));
-
-/** Slow variants of what `npm test` covers run only in `npm run test:all`. */
-export const onlyWithAll = isFullRun ? {} : { skip: "npm run test:all" };
 
 const root = join(workFolder, "..");
 

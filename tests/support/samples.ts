@@ -3,6 +3,9 @@
 /** True in `npm run test:all`. */
 export const isFullRun = "OPENSHIFT_MASTERS_TEST_ALL" in process.env;
 
+/** Slow variants of what `npm test` covers run only in `npm run test:all`, or if their file is selected by name. */
+export const onlyWithAll = isFullRun ? {} : { skip: "npm run test:all" };
+
 /** True with `--full-grid`. Every step then meets every fault, on the lab and on the simulator. */
 export const isFullGrid = "OPENSHIFT_MASTERS_TEST_FULL_GRID" in process.env;
 

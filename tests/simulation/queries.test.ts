@@ -39,6 +39,13 @@ it("the plan of a retirement sends one command to each node", async () => {
   assert.deepEqual([counts["searchNode"], counts["node"], counts["hostLeftovers"]], [5, undefined, 5]);
 });
 
+it("a retirement queries the cluster again only after steps that change it", async () => {
+  const [stack, counts] = [await adoptedStack(), {} as Record<string, number>];
+  await stack.deleteLine(m3).mustUp({ skipPreview: true, probes: counting(counts) });
+  const occasions = ["plan", "drain", "stopped API", "restarts", "deleted Node", "summary"];
+  assert.equal(counts["cluster"], occasions.length);
+});
+
 it("doctor runs each query once for all masters", async () => {
   const [stack, counts] = [await adoptedStack({ nodes: 5 }), {} as Record<string, number>];
   const { masters } = await stack.doctor(counting(counts));

@@ -31,7 +31,7 @@ import {
 } from "../model/change-hosts.ts";
 import { withObservedReuse, withoutForeignMachines } from "../model/foreign-machines.ts";
 import { withDeclaredNames, withObservedNames } from "../model/host-names.ts";
-import { identityOf, nodeNameOf } from "../model/identity.ts";
+import { identityOf, nodeNameOf, nodeNamesByHost } from "../model/identity.ts";
 import { missingMasters } from "../model/inventory.ts";
 import { everyRole, forRoles } from "../model/nodes.ts";
 import { hasNoOperations, noHostEverLeft, noHostLeaves, usesFlannel } from "../model/planner.ts";
@@ -321,12 +321,13 @@ export class FactCache {
 
   #cluster(change: Change, pendingHosts: Promise<World["hosts"]>): Promise<World["cluster"]> {
     const leavingNames = Object.keys(leavingAs(forRoles(everyRole, change), "node"));
+    const nodeNames = JSON.stringify(nodeNamesByHost(leavingNames, change));
     const cached =
       <T>(key: string, probe: (host: RemoteHost) => Promise<T>) =>
       (name: string, address: string): Promise<T> =>
         this.#cached(`${key} through ${name}`, () => probe(this.#session.host(name, address)), clusterOrigin);
     return queryThroughMasters(change, pendingHosts, {
-      query: cached(`cluster ${hostsCacheKey(change)}`, (host) => this.#probes.cluster(host, leavingNames, change)),
+      query: cached(`cluster ${nodeNames}`, (host) => this.#probes.cluster(host, leavingNames, change)),
       tryRead: cached("read", (host) => this.#probes.apiRead(host)),
     });
   }

@@ -1,5 +1,5 @@
 /**
- * Updates from release 0.12.0 at the worst moment. That release adopts the cluster, and is killed in the middle of a
+ * Updates from release 0.14.0 at the worst moment. That release adopts the cluster, and is killed in the middle of a
  * retirement. This release finishes the retirement, restores the master, and reads what the old release has stored.
  */
 import assert from "node:assert/strict";
@@ -32,7 +32,7 @@ import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import { assertSucceeded, memberIdsOn, runScriptOn } from "./stack.ts";
 
 /** The checkout must have this commit, so it cannot be a shallow clone. */
-const oldRelease = `git+file://${checkoutRoot}#b761816e431392edc1c5b460b94652b052b2700b`;
+const oldRelease = `git+file://${checkoutRoot}#2e9f8527925ee1c47c25e341fe260ccef0b2b804`;
 const fourMasters = ["master-0", "master-1", "master-2", "master-3"];
 const others = [...fourMasters.slice(0, 3), "lb-0", "lb-1", "node-0"];
 
@@ -48,11 +48,11 @@ let before: { config: string; inventory: string; files: Record<string, string> }
 /** What the old release has stored. The sets are sorted from newest to oldest. */
 let old: { record: string; sets: BackupSet[] };
 
-test("release 0.12.0 adopts the cluster, and is killed right after it has removed the etcd member", async () => {
+test("release 0.14.0 adopts the cluster, and is killed right after it has removed the etcd member", async () => {
   await resetLab({ masters: 4 });
   writeFileSync(join(where, "hosts"), inventoryOfLab());
   await npmInstall(where, oldRelease);
-  assert.equal(installedVersion(), "0.12.0");
+  assert.equal(installedVersion(), "0.14.0");
   await run("init --inventory hosts --yes");
   const written = withShortDrain(readFileSync(config, "utf8"));
   const added = `  openshift-masters:lab: true\n  openshift-masters:backup: { programs: ${stackFiles.programs} }\n`;

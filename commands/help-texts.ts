@@ -21,11 +21,11 @@ export interface CommandHelp {
   readonly manual: ManualLocation;
 }
 
-const stackUsage = "[--stack <name> | --config-file <file>] [--cwd <folder>] [--quiet]";
+export const stackUsage = "[--stack <name> | --config-file <file>] [--cwd <folder>] [--quiet]";
 
 const cwdHelp = { "-C, --cwd <folder>": "Run the command in this folder." };
 
-const stackHelp = (quiet = "Do not print the stack's name or the progress on stderr."): HelpTable => ({
+export const stackHelp = (quiet = "Do not print the stack's name or the progress on stderr."): HelpTable => ({
   "-s, --stack <name>":
     "The stack to use. Defaults to PULUMI_STACK, or else to the project's only stack. The stack chosen with `stack select` is ignored.",
   "--config-file <file>": "Read the stack configuration from this file.",
@@ -134,7 +134,7 @@ export const pulumiCommandHelp = {
     usage: "[--yes] [--stack <name>]",
     options: { ...yesHelp, ...pulumiStackHelp },
     example: "--stack prod",
-    manual: "docs/how-to/install.md#update-or-uninstall",
+    manual: "docs/how-to/install.md#uninstall",
   },
 } as const satisfies Record<string, CommandHelp>;
 
@@ -175,7 +175,7 @@ const ownCommandHelp = {
     usage: "[--stack <name>] [--cwd <folder>]",
     options: { ...pulumiStackHelp, ...cwdHelp },
     example: "--stack prod",
-    manual: "docs/how-to/install.md#update-or-uninstall",
+    manual: "docs/how-to/install.md#work-from-a-checkout",
   },
   doctor: {
     what: "Find what is wrong, and whether each master can be retired",
@@ -214,7 +214,7 @@ const ownCommandHelp = {
       ...cwdHelp,
     },
     example: "--html --output plan.html",
-    manual: "docs/how-to/approve-a-plan.md",
+    manual: "docs/how-to/work-in-a-team.md#get-a-plan-approved",
   },
   report: {
     what: "List the manual steps that remain for retired hosts",
@@ -229,8 +229,8 @@ const ownCommandHelp = {
       ...stackHelp(),
     },
     exitStatus: {
-      0: "No manual steps remain, except wiping the disk.",
-      1: "Other steps remain, or something could not be checked.",
+      0: "No manual steps remain, except wiping the disk. A retired machine that is no longer at its address is not checked, and counts as done.",
+      1: "Other steps remain, or a query failed.",
     },
     example: "master-3",
     manual: "docs/how-to/finish-a-retirement.md",
@@ -238,7 +238,7 @@ const ownCommandHelp = {
   record: {
     what: "Show the audit record of the runs that changed something",
     description: [
-      'Lists the runs, or the steps of one run, and verifies that the audit record was not altered. The result of a run is "done" (nothing failed), "failed", "interrupted", or "pulumi is gone" (Pulumi exited during the run).',
+      'Lists the runs, or the steps of one run, and verifies that the audit record was not altered. The result of a run is "done" (nothing failed), "failed", "interrupted", or "stopped because pulumi exited".',
     ],
     usage: `[<run>] [--journals] [--commands] [--all]\n    [--html [--output <file>]] [--archive <folder>]\n    ${stackUsage}`,
     options: {

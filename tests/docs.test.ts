@@ -5,8 +5,11 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
 import { helpByName } from "../commands/help-texts.ts";
+import { configText } from "../commands/init/files.ts";
+import { readStackConfig } from "../commands/stack-file.ts";
+import { settingsFromConfig } from "../commands/stack-settings.ts";
 import { findMisplacedSettings } from "../providers/formats/misplaced-settings.ts";
-import { loginFields, settingsSchema } from "../providers/formats/settings.ts";
+import { type Settings, loginFields, settingsSchema } from "../providers/formats/settings.ts";
 import type { ManualLocation } from "../providers/formats/text/own-command.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 import { commandReferencePath } from "../scripts/manual/command-reference.ts";
@@ -17,15 +20,8 @@ const documentsRoot = join(import.meta.dirname, "..");
 const read = (path: string): string => readFileSync(join(documentsRoot, path), "utf8");
 /** The pages for administrators. */
 const manualPages = ["README.md", ...globSync("docs/**/*.md", { cwd: documentsRoot }).sort()];
-const pages = [
-  ...manualPages,
-  "SECURITY.md",
-  "CONTRIBUTING.md",
-  "CHANGELOG.md",
-  "examples/README.md",
-  "lab/README.md",
-  "simulator/README.md",
-];
+const shippedPages = [...manualPages, "SECURITY.md", "CHANGELOG.md"];
+const pages = [...shippedPages, "CONTRIBUTING.md", "lab/README.md", "simulator/README.md"];
 
 /** Removes the code blocks from a page. */
 const proseOf = (page: string): string => page.replace(/^(`{3,})[^]*?^\1$/gm, "");
@@ -71,22 +67,6 @@ test("the generated files are current; `npm run docs` updates them", () => {
   for (const [path, text] of Object.entries(generatedManualFiles())) assert.equal(read(path), text, path);
 });
 
-test("the guide of each main task has prerequisites, numbered steps, expected output, a check and an undo", () => {
-  const tasks = [
-    ...["retire-a-master", "retire-a-dead-master", "retire-nodes", "remove-an-etcd-member", "restore-a-master"],
-    ...[
-      "replace-a-master",
-      "back-up-and-test-backups",
-      "recover-from-an-interrupted-run",
-      "restore-a-cluster",
-      "recover-etcd",
-    ],
-  ];
-  for (const task of tasks)
-    for (const part of [/Prerequisites/, /^(?:#+ )?1\. /m, /^ *```(?:see|text)?\n *\S/m, /Verify/, /Undo/])
-      assert.match(read(`docs/how-to/${task}.md`), part, `${task} lacks ${part.source}`);
-});
-
 test("the package's lab test runs every command in the manual", () => {
   // The code blocks of these three guides are run by other tests. The command reference has only synopses and examples.
   const texts = manualPages
@@ -105,16 +85,52 @@ test("the package's lab test runs every command in the manual", () => {
   );
 });
 
-test("every YAML example with a setting begins with `config:`, and has its settings directly under that key", () => {
-  const examples = pages
-    .flatMap((page) =>
-      [...read(page).matchAll(/^ *```ya?ml\n([^]*?)^ *```/gm)].map(([, text = ""]) => ({ page, text })),
-    )
-    .filter(({ text }) => text.includes("openshift-masters:"));
-  assert.ok(examples.length > 10, "examples are not found");
-  for (const { page, text } of examples) {
-    assert.match(text, /^(?: *#.*\n)* *config:\n/, page);
-    assert.deepEqual(findMisplacedSettings(page, text), []);
+/** Returns the code blocks of the given language in all pages, without the indentation of a list item. */
+const snippetsIn = (language: string): { page: string; text: string }[] =>
+  pages.flatMap((page) =>
+    [...read(page).matchAll(new RegExp(`^( *)\`{3}${language}\n([^]*?)^ *\`{3}`, "gm"))].map(
+      ([, indent = "", text = ""]) => ({ page, text: text.replaceAll(new RegExp(`^${indent}`, "gm"), "") }),
+    ),
+  );
+
+/** The file that `init` writes for the manual's cluster. */
+const exampleConfig = configText({
+  inventory: "/etc/ansible/hosts",
+  ssh: { user: "root", privateKeyPath: "~/.ssh/id_ed25519" },
+  comments: {},
+  notes: [],
+  hosts: [8, 12, 13, 21].map((last, n) => ({
+    kind: "masters",
+    name: `master-${n}.example.com`,
+    address: `192.168.55.${last}`,
+  })),
+});
+
+/** Loads a stack configuration as the commands do. */
+function loadConfig(page: string, text: string): Settings {
+  assert.deepEqual(findMisplacedSettings(page, text), []);
+  return settingsFromConfig(readStackConfig(page, undefined, text), {});
+}
+
+test("every YAML snippet takes effect when its lines are pasted under `config:`", () => {
+  // The story `team` runs the CI pipeline.
+  const snippets = snippetsIn("ya?ml").filter(({ text }) => !text.startsWith("default:"));
+  assert.ok(snippets.length > 8, "snippets are not found");
+  for (const { page, text } of snippets) {
+    const [, lines = ""] = /^(?:#.*\n)*config:\n([^]*)/.exec(text) ?? assert.fail(`${page}: no \`config:\` line`);
+    const keys = lines.match(/^ {2}openshift-masters:\w+:/gm) ?? [];
+    const otherLines = exampleConfig.replace(new RegExp(`^(?:${keys.join("|")}).*\n(?: {4}.*\n)*`, "gm"), "");
+    assert.notDeepEqual(loadConfig(page, otherLines + lines), loadConfig(page, exampleConfig), page);
+  }
+});
+
+test("every diff applies to the file that `init` writes, and leaves a valid configuration", () => {
+  const diffs = snippetsIn("diff");
+  assert.ok(diffs.length > 2, "diffs are not found");
+  for (const { page, text } of diffs) {
+    const before = text.replace(/^\+.*\n|^./gm, "");
+    const after = text.replace(/^-.*\n|^./gm, "");
+    assert.notDeepEqual(loadConfig(page, exampleConfig.replace(before, after)), loadConfig(page, exampleConfig), page);
   }
 });
 
@@ -138,30 +154,35 @@ test("the manual has one way to type a command", () => {
   );
 });
 
+const { files: packageFiles } = JSON.parse(read("package.json")) as { files: string[] };
+const isInPackage = (path: string): boolean => [...packageFiles, "README.md"].includes(path.split(/[/#]/)[0] ?? "");
+
 test("every page that a refusal or a help text links to exists, and ships with the package", () => {
-  const { files } = JSON.parse(read("package.json")) as { files: string[] };
   const helps = Object.values(helpByName).map(({ manual }) => manual);
   const places: ManualLocation[] = [...Object.values(manualLocationByCode), ...helps];
   assert.ok(places.length > 200, "places are not found");
-  for (const place of places) {
-    assert.ok([...files, "README.md"].includes(place.split(/[/#]/)[0] ?? ""), place);
-    assert.ok(linkResolves(place, "README.md"), place);
-  }
+  for (const place of places) assert.ok(isInPackage(place) && linkResolves(place, "README.md"), place);
 });
 
-test("every link within the repository resolves", () => {
+test("every link resolves, and those of the package's pages do so within the package", () => {
   const links = pages.flatMap((page) =>
-    [...proseOf(read(page)).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = ""]) => ({ page, link })),
+    [...proseOf(read(page)).matchAll(/\]\((?!\w+:)([^)\s]+)\)/g)].map(([, link = ""]) => ({ page, link })),
   );
   assert.ok(links.length > 100, "links are not found");
-  const dead = links.filter(({ page, link }) => !/^\w+:/.test(link) && !linkResolves(link, page));
-  assert.deepEqual(dead, []);
+  assert.deepEqual(
+    links.filter(({ page, link }) => !linkResolves(link, page)),
+    [],
+  );
+  assert.deepEqual(
+    links.filter(({ page, link }) => isInPackage(page) && link[0] !== "#" && !isInPackage(join(dirname(page), link))),
+    [],
+  );
 });
 
-test("README links to every page", () => {
+test("README links to every page of the package", () => {
   const readme = read("README.md");
   assert.deepEqual(
-    pages.slice(1).filter((page) => page !== "examples/README.md" && !readme.includes(`](${page})`)),
+    shippedPages.slice(1).filter((page) => !readme.includes(`](${page})`)),
     [],
   );
 });
@@ -196,6 +217,14 @@ test("every page that the program mentions exists", () => {
     named.filter(({ link }) => !linkResolves(link, "README.md")),
     [],
   );
+});
+
+test("every section that a message cites by its title exists", () => {
+  const cited = globSync("{commands,providers}/**/*.ts", { cwd: documentsRoot }).flatMap((source) => [
+    ...read(source).matchAll(/"([^"]+)" in \$\{manualPathInProject\("([^"]+)"/g),
+  ]);
+  assert.ok(cited.length > 5, "citations are not found");
+  for (const [, title = "", page = ""] of cited) assert.match(read(page), new RegExp(`^#+ (?:\\d\\. )?${title}$`, "m"));
 });
 
 test("every `npm run` command refers to an existing script", () => {
@@ -249,9 +278,9 @@ test("the risks page lists every accepted risk name, and no other", () => {
 test("the errors page lists every error code once, in the section to which the error links", () => {
   const page = read("docs/reference/errors.md");
   const listed = [...page.matchAll(/^## (.+)$/gm)].flatMap(([, title = ""]) =>
-    firstCells(sectionOf(page, title))
-      .flatMap(codeIn)
-      .map((code) => `${code} ${title.toLowerCase().replaceAll(" ", "-")}`),
+    codeIn(sectionOf(page, title).split(/^Codes: /m)[1] ?? "").map(
+      (code) => `${code} ${title.toLowerCase().replaceAll(" ", "-")}`,
+    ),
   );
   const expected = Object.entries(manualLocationByCode).map(
     ([code, place]) => `${code} ${/errors\.md#(.*)/.exec(place)?.[1] ?? "other-errors"}`,

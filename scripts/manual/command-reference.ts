@@ -1,6 +1,13 @@
 /** Generates the manual's command reference from the texts of `--help`. */
 import { relative } from "node:path";
-import { type CommandHelp, type HelpTable, helpByName } from "../../commands/help-texts.ts";
+import {
+  type CommandHelp,
+  type HelpTable,
+  helpByName,
+  isOwnCommand,
+  stackHelp,
+  stackUsage,
+} from "../../commands/help-texts.ts";
 
 export const commandReferencePath = "docs/reference/commands.md";
 
@@ -13,33 +20,50 @@ function renderMarkdownTable(columns: readonly [string, string], table: HelpTabl
   return [columns, ["---", "---"], ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }
 
+const renderOptions = (options: HelpTable): string => renderMarkdownTable(["Option", "Description"], options);
+const linkedSummary = ({ what, manual }: CommandHelp): string => `[${what}](${relative("docs/reference", manual)}).`;
+const hasStackOptions = ({ usage }: CommandHelp): boolean => usage.includes(stackUsage);
+
 function renderCommand(name: string, help: CommandHelp): string[] {
-  const { what, description, usage, options, exitStatus, example, manual } = help;
-  const codeBlock = (args: string): string => `\`\`\`\nnpx openshift-masters ${name} ${args}\n\`\`\``;
+  const { description, usage, options, exitStatus = {} } = help;
+  const sharedOptions = hasStackOptions(help) ? stackHelp() : {};
+  const statuses = Object.entries(exitStatus).map(([status, meaning]) => `- Exit status ${status}: ${meaning}`);
   return [
     `## ${name}`,
-    ...[`${what}.`, ...description].map(escapeMarkdown),
-    codeBlock(usage),
-    renderMarkdownTable(["Option", "Description"], options),
-    ...(exitStatus === undefined ? [] : [renderMarkdownTable(["Exit status", "Meaning"], exitStatus)]),
-    "Example:",
-    codeBlock(example),
-    `See [${manual.replace(/^docs\/|\.md.*/g, "")}](${relative("docs/reference", manual)}).`,
+    ...[linkedSummary(help), ...description].map(escapeMarkdown),
+    `\`\`\`\nnpx openshift-masters ${name} ${usage.replace(stackUsage, "").trimEnd()}\n\`\`\``,
+    renderOptions(Object.fromEntries(Object.entries(options).filter(([option]) => !(option in sharedOptions)))),
+    ...(statuses.length === 0 ? [] : [escapeMarkdown(statuses.join("\n"))]),
   ];
 }
 
 export function commandReference(): string {
-  const summaries = Object.entries(helpByName).map(
-    ([name, { what }]) => `- [\`${name}\`](#${name.replace(" ", "-")}): ${what}.`,
-  );
+  const commands = Object.entries(helpByName);
+  const pulumiCommands = commands.filter(([name]) => !isOwnCommand(name));
+  const withStackOptions = commands.filter(([, help]) => hasStackOptions(help)).map(([name]) => `\`${name}\``);
   const blocks = [
     "<!-- `npm run docs` generates this page from commands/help-texts.ts. -->",
     "# Command reference",
-    "Run every command in the project's folder. `--help` prints the same text as this page.",
-    summaries.join("\n"),
-    "Any other command, such as `config` or `login`, is passed to Pulumi and returns Pulumi's exit status. Our own commands return 0 if they succeed, and 1 if they are refused or fail.",
-    "To enable completion in bash or zsh, run `source <(npx openshift-masters completion)`.",
-    ...Object.entries(helpByName).flatMap(([name, help]) => renderCommand(name, help)),
+    "The tool's own commands exit with 0 if they succeed, and with 1 if they are refused or fail. To enable completion in bash or zsh, run `source <(npx openshift-masters completion)`.",
+    "## Pulumi's commands",
+    "These commands, and any others such as `config` or `login`, are passed to Pulumi and return its exit status.",
+    renderMarkdownTable(
+      ["Command", "Description"],
+      Object.fromEntries(pulumiCommands.map(([name, help]) => [name, linkedSummary(help)])),
+    ),
+    "`up` has these options in addition to Pulumi's:",
+    renderOptions(
+      Object.fromEntries(
+        Object.entries(helpByName.up.options).filter(([option]) => /^--(?:approved|table)/.test(option)),
+      ),
+    ),
+    "## Stack selection",
+    `The commands ${withStackOptions.join(", ")} share these options. They read the stack's file and the defaults in \`Pulumi.yaml\`, but not Pulumi ESC environments. They ignore \`stack select\`, because a cron job would otherwise use whichever stack somebody selected last.`,
+    renderOptions({
+      ...stackHelp("Print only the result. `backup` and `drill` print only what needs attention."),
+      "-s, --stack <name>": "The stack to use. Defaults to PULUMI_STACK, or else to the project's only stack.",
+    }),
+    ...commands.filter(([name]) => isOwnCommand(name)).flatMap(([name, help]) => renderCommand(name, help)),
   ];
   return `${blocks.join("\n\n")}\n`;
 }

@@ -8,10 +8,14 @@ import { codeFolder } from "../../providers/formats/text/own-command.ts";
 /** The documentation, and the results that tests record. */
 const isNotSource = /^docs\/|^tests\/grid\/faults\.json$|^(?!tests\/).*\.md$/;
 
-/** Stories run the code blocks of these pages, so those blocks count as source. */
-const executedPages = ["install", "rebuild-the-control-plane", "restore-a-cluster", "work-in-a-team"].map(
-  (name) => `docs/how-to/${name}.md`,
-);
+/** The tests that need the lab run the code blocks of these pages, so those blocks count as source. */
+const executedPages = [
+  "rebuild-the-control-plane",
+  "recover-from-an-interrupted-run",
+  "restore-a-cluster",
+  "use-in-your-program",
+  "work-in-a-team",
+].map((name) => `docs/how-to/${name}.md`);
 
 /** Lists the files that git tracks or would track, relative to the checkout. */
 export const checkoutFiles = (checkout = codeFolder): string[] =>

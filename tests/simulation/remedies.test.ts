@@ -78,6 +78,11 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     risks: ["below-three-masters", "even-members"],
     provoke: async () => (await adoptedStack({ masters: 3 })).deleteLine(m2),
   },
+  "two masters become one": {
+    codes: ["below-three-masters"],
+    risks: ["below-three-masters"],
+    provoke: async () => (await adoptedStack({ masters: 2 })).deleteLine(m1),
+  },
   "two masters are left, and etcd has hosts of its own": {
     codes: ["below-three-masters"],
     risks: ["below-three-masters"],

@@ -136,10 +136,17 @@ function paragraphsOf({ code, details, affects, fix }: Problem): string[] {
 function firstProblemParagraphs({ problems: [problem], hosts }: Diagnosis): string[] {
   if (problem === undefined) return [];
   const [name, ...others] = problem.hosts;
-  const canRetire =
-    !problem.outage && others.length === 0 && hosts.length > 1 && hosts.some((host) => host.name === name);
-  const retirement = `If you cannot repair ${name ?? ""}, you can still retire it: delete its entry from \`openshift-masters:masters\`. \`${pulumiCli("preview")}\` then shows what that takes.`;
-  return [...paragraphsOf(problem), ...(canRetire ? [retirement] : [])];
+  const host = hosts.find((each) => each.name === name);
+  if (host === undefined || problem.outage || others.length > 0 || hosts.length === 1) return paragraphsOf(problem);
+  // `doctor` does not read the state, but an adoption leaves a backup.
+  const adoption =
+    host.backup === undefined
+      ? ` If the cluster is not adopted yet, first see ${manualPathInProject("docs/how-to/retire-a-sick-master.md")}`
+      : "";
+  return [
+    ...paragraphsOf(problem),
+    `If you cannot repair ${host.name}, you can still retire it, even if the table says \`no\`: delete its entry from \`openshift-masters:masters\`. \`${pulumiCli("preview")}\` then shows what that takes.${adoption}`,
+  ];
 }
 
 const manualOf = ({ problems: [problem] }: Diagnosis): string[] =>
@@ -171,7 +178,9 @@ function withoutRepeats(diagnosis: Diagnosis): Diagnosis {
 
 function sectionsOf(whole: Diagnosis): PageSection[] {
   const diagnosis = withoutRepeats(whole);
-  const { masters, problems, pending, stack = "<stack>" } = diagnosis;
+  const { problems, pending, stack = "<stack>" } = diagnosis;
+  // What it would take to retire the only master is of no use.
+  const masters = diagnosis.masters.length > 1 ? diagnosis.masters : [];
   const notes = masters[0]?.toKnow.filter((text) => masters.every(({ toKnow }) => toKnow.includes(text))) ?? [];
   // While a retirement is pending, the other answers are about retiring a second master with it.
   const asked = masters.some(({ name }) => pending.includes(name))
@@ -202,7 +211,7 @@ function sectionsOf(whole: Diagnosis): PageSection[] {
     ...findingSections(diagnosis, diagnosis.made),
     { title: "What depends on the masters", lines: [...new Set(masters.flatMap(({ dependents = [] }) => dependents))] },
     { title: "Last drill (test boot of a backup)", lines: drillLines(diagnosis) },
-    { title: "Notes", lines: masters.length > 1 ? notes : [] },
+    { title: "Notes", lines: notes },
   ].filter(({ lines }) => lines.length > 0);
 }
 

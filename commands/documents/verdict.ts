@@ -1,5 +1,5 @@
 /** Sums a diagnosis up: the cluster's state in one sentence, and what to do next. */
-import { cliCommand, pulumiCli } from "../../providers/formats/text/own-command.ts";
+import { cliCommand, manualPathInProject, pulumiCli } from "../../providers/formats/text/own-command.ts";
 import type { Diagnosis } from "./diagnosis.ts";
 
 export function topicsNeedingAttention(diagnosis: Diagnosis): string[] {
@@ -39,6 +39,11 @@ export function verdictOf(diagnosis: Diagnosis): Verdict {
     return {
       summary: `The remaining hosts are healthy, and ${describePendingRemovals(diagnosis)}.`,
       next: `Run \`${pulumiCli("preview")}\` to see the plan, and \`${pulumiCli("up")}\` to finish it.`,
+    };
+  if (masters.length === 1)
+    return {
+      summary: "The only master is healthy, but the cluster has no redundancy.",
+      next: `Keep your backups current, and add masters when you can. See ${manualPathInProject("docs/how-to/replace-a-master.md")}`,
     };
   if (masters.length > 0 && masters.every(({ answer }) => answer === "no"))
     return { summary: "The masters are ready, but none can be retired now.", next: "See the reasons below." };

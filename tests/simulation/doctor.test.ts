@@ -5,6 +5,7 @@ import { doctorExitStatus } from "../../commands/doctor.ts";
 import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
 import { diagnosisSchema } from "../../commands/documents/diagnosis.ts";
 import { type Sickness, sicknesses } from "../../lab/sicknesses.ts";
+import { isReachable } from "../../providers/formats/facts.ts";
 import { explanationText } from "../../providers/formats/text/explained-error.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import { site } from "../../simulator/model/install.ts";
@@ -47,6 +48,19 @@ To retire any master, accept these risks in Pulumi.<stack>.yaml:
   assert.deepEqual(statuses, [0, 0]);
 });
 
+it("tells a cluster of one master that it has no redundancy, and not how to retire that master", async () => {
+  const { text } = await examine(await adoptedStack({ masters: 1 }));
+  assert.match(text, /^The only master is healthy, but the cluster has no redundancy\./);
+  assert.doesNotMatch(text, /retiring|acknowledge|Check the entries/);
+});
+
+it("mentions the adoption if a sick master has never been backed up", async () => {
+  const stack = sicken(await adoptedStack(), "disk-read-only", m0);
+  assert.doesNotMatch((await examine(stack)).text, /not adopted/);
+  stack.cluster.archives = [];
+  assert.match((await examine(stack)).text, /you can still retire it.* If the cluster is not adopted yet/);
+});
+
 for (const sickness of sicknesses)
   it(`${sickness}: the first five lines have the cause and the next command`, async () => {
     const { page, problems, statuses } = await examine(sicken(await threeMasters(), sickness, m1));
@@ -80,6 +94,21 @@ describe("without a quorum", () => {
       problems.map(({ code, hosts }) => [code, ...hosts]),
       [["etcd-down"], ["member-unhealthy", m1], ["etcd-certificate-expiry", m2]],
     );
+  });
+
+  it("doctor says so in the first seconds too, while the survivor still reports its leader", async () => {
+    const stack = powerOff(powerOff(await threeMasters(), m1), m2);
+    const diagnosis = await stack.doctor((simulated) => ({
+      master: async (host, folder) => {
+        const facts = await simulated.master(host, folder);
+        if (!isReachable(facts)) return facts;
+        const status = { ...(facts.etcd?.status ?? assert.fail("no status")), leaderId: "40bef1f6c79b3163" };
+        return { ...facts, etcd: facts.etcd && { ...facts.etcd, status } };
+      },
+    }));
+    const text = oneLineOf(diagnosisText(diagnosis));
+    assert.match(text, /^etcd seems to have lost its quorum: 1 of 3 members is left\. Run `[^`]*recover`/);
+    assert.doesNotMatch(text, /To fix or accept/);
   });
 
   it("a refusal begins with it", async () => {

@@ -82,7 +82,7 @@ function unreachableCause(name: string, facts: Unreachable | undefined, change: 
       ? `Log in with ${login}, and fix the error below.`
       : `Check that the machine is running, and that ${login} works.`,
     breaks: ["host"],
-    manual: hasAnswered(facts) ? sickMasterGuide : `${sickMasterGuide}#retire-a-dead-master`,
+    manual: sickMasterGuide,
   };
 }
 

@@ -34,11 +34,17 @@ export const hasReadyApi = ({ hosts }: World): boolean =>
 
 /** Returns one sentence if the hosts show that etcd has no quorum. */
 export function describeLostQuorum(world: World, change: Change): string | undefined {
-  if (!isNoLeaderSeen(world, change) || (hasReadyApi(world) && !("isLeaderless" in world.cluster))) return undefined;
   const hosts = Object.values(reachableEtcdHosts(world, change));
   const total = memberLists(world, change)[0]?.length ?? Object.keys(allEtcdHosts(change)).length;
   const running = hosts.filter(listensForEtcd).length;
   const count = `${running} of ${pluralize(total, "member")} ${running === 1 ? "is" : "are"}`;
+  if (!isNoLeaderSeen(world, change)) {
+    // For some seconds after the other members have failed, a member still reports its leader.
+    const isAnswering = hosts.some(({ etcd }) => etcd?.healthy) || isReachable(world.cluster);
+    const isMinority = hosts.length > 0 && running < quorum(total);
+    return isMinority && !isAnswering ? `etcd seems to have lost its quorum: ${count} left.` : undefined;
+  }
+  if (hasReadyApi(world) && !("isLeaderless" in world.cluster)) return undefined;
   if (running < quorum(total)) return `etcd has lost its quorum: ${count} left.`;
   return quorumStatus(world) === "lost"
     ? `etcd has lost its quorum: ${count} running, but there is no leader.`

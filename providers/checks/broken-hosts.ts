@@ -170,7 +170,7 @@ export function powerOffAdvice(name: string, world: World, change: Change): Advi
     ],
     [
       true,
-      `Power ${name} off. Its pods stop without a drain. ${balancerWarning(name, change)}`,
+      `Power ${name} off${leavesAs(name, change, "node") ? ", and wait until its Node is NotReady" : ""}. Its pods stop without a drain. ${balancerWarning(name, change)}`,
       { do: "power-off", hosts },
     ],
     [(own?.alarms.length ?? 0) > 0, etcdctl(["alarm", "disarm"]), { do: "disarm" }],

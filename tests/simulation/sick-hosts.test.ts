@@ -8,7 +8,7 @@ import { smallClusterRisks } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import { applyRemedy } from "../../simulator/invariants/advice.ts";
 import { checkRetryHelps } from "../../simulator/invariants/second-run.ts";
-import { site } from "../../simulator/model/install.ts";
+import { installCluster, site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import { cureMachine, makeSick, podWithHungVolume } from "../../simulator/model/sickness.ts";
 import { appPod } from "../../simulator/model/workloads.ts";
@@ -41,6 +41,14 @@ for (const sickness of sicknesses.filter((each) => /^(?:kubelet|runtime|disk|mou
     await assertNoUpdate(stack);
     const { steps } = await quickUp(stack.configure({ backup: { ...stack.config.backup, stamp: "again" } }));
     assert.ok(steps.some((step) => step.do === "backup" && step.host === m0));
+  });
+
+for (const sickness of sicknesses.filter((each) => each !== "etcd-nospace"))
+  it(`with ${sickness}, a master of a cluster that is not adopted yet is retired as the manual says`, async () => {
+    const stack = sick(new Stack(installCluster({ masters: 4 })), m1, sickness);
+    if ((await stack.preflight()).reasons.length === 0) await quickUp(stack);
+    await quickUp(powerOff(stack.saveHost(m1), m1).deleteLine(m1).acknowledge(`host-gone:${m1}`));
+    assert.deepEqual(stack.cluster.voters.map(({ name }) => name).sort(), [m0, m2, m3]);
   });
 
 describe("a leaving host that cannot do its steps", () => {

@@ -96,7 +96,7 @@ const snippetsIn = (language: string): { page: string; text: string }[] =>
 /** The file that `init` writes for the manual's cluster. */
 const exampleConfig = configText({
   inventory: "/etc/ansible/hosts",
-  ssh: { user: "root", privateKeyPath: "~/.ssh/id_ed25519" },
+  ssh: { user: "root", become: false, privateKeyPath: "~/.ssh/id_ed25519" },
   comments: {},
   notes: [],
   hosts: [8, 12, 13, 21].map((last, n) => ({

@@ -10,6 +10,7 @@ import {
   survivingMembers,
   type RecoverySurvey,
 } from "../../providers/actions/recovery/survey.ts";
+import { formatAge } from "../../providers/backup/collect-status.ts";
 import { keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
 import { notesOnArchive } from "../../providers/checks/list-of-masters/new-machines.ts";
 import {
@@ -78,7 +79,7 @@ function describeHost(name: string, survey: RecoverySurvey): string {
 
 const describeSet = (set: SnapshotSet, { world }: RecoverySurvey, now: number): string =>
   [
-    `${set.name}: ${pluralize(Math.floor((now - Date.parse(set.takenAt)) / 3_600_000), "hour")} old`,
+    `${set.name}: ${formatAge((now - Date.parse(set.takenAt)) / 1000)} old`,
     `revision ${set.revision}`,
     ...(set.drill === undefined ? [] : [`${set.drill} its drill`]),
     ...(set.offSite === undefined ? [] : [set.offSite === "damaged" ? "only off-site, and damaged" : "only off-site"]),

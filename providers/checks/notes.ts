@@ -33,10 +33,10 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
       const reason = isReachable(facts)
         ? ""
         : `As expected, the host is unreachable. Cause: ${escapeAsOneLine(facts?.unreachable ?? noFactsReason)}`;
-      const formatNote = (steps: readonly string[], ifStarted: string): string =>
+      const formatNote = (steps: readonly string[], ...ifStarted: readonly string[]): string =>
         [
           `You acknowledged that ${name} is permanently gone.`,
-          ifStarted,
+          ...ifStarted,
           `These steps are skipped: ${steps.join("; ")}.`,
           ...describeArchivedCas(world, change, name),
           reason,
@@ -55,13 +55,10 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
         ...(change.settings.etcd.purge ? ["renaming its etcd data folder"] : []),
         "stopping and disabling its node service",
       ];
-      return formatNote(skippedSteps, describeGoneMasterStart());
+      // The plan has a warning about starting a master again.
+      return formatNote(skippedSteps);
     }),
 });
-
-const describeGoneMasterStart = (): string =>
-  "Do not start it on the cluster's network again. Its API server would use the old etcd endpoints, and its controllers would compete for the leader lease. " +
-  `If you ever need the machine again, read ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")} before you start it.`;
 
 function describeArchivedCas(world: World, change: Change, name: string): string[] {
   return (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {

@@ -27,11 +27,9 @@ describe("the note about a host that is gone", () => {
   const acknowledged = (n: number) => removalPlanOf(4, [n], [`host-gone:${master(n)}`]).change;
   const without = (n: number) => poweredOff(healthyWorld(4, [master(n)]), master(n));
 
-  it("lists the skipped steps and what to do if the machine comes back", () => {
+  it("lists the skipped steps and the cause", () => {
     assert.deepEqual(notesOf(checkGoneHosts, without(3), acknowledged(3)), [
-      "You acknowledged that master-3.example.com is permanently gone. Do not start it on the cluster's network again. " +
-        "Its API server would use the old etcd endpoints, and its controllers would compete for the leader lease. " +
-        "If you ever need the machine again, read docs/how-to/finish-a-retirement.md#start-a-retired-host before you start it. " +
+      "You acknowledged that master-3.example.com is permanently gone. " +
         "These steps are skipped: backing it up; draining it; reading any CAs from its disk; " +
         "disabling its static pods (controller.yaml, apiserver.yaml and etcd.yaml); stopping and disabling its node service. " +
         "As expected, the host is unreachable. Cause: master-3.example.com: Timed out while waiting for handshake",

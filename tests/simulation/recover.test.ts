@@ -109,9 +109,12 @@ describe("after a recovery", () => {
     const { summary } = await recovered(stack, withoutTwo);
     assert.match(
       summary,
-      /Delete the entries of master-0\S+ master-2\S+ .* Add host-gone:.*, below-three-masters to .* Put one entry back at a time/,
+      /Delete the entries of master-0\S+ master-2\S+ .* Add host-gone:.*, below-three-masters to .* API is briefly down again.* Put one entry back at a time/,
     );
-    await deleteGone(stack, withoutTwo.gone).mustUp();
+    const outage = /Warning: Only one master remains, so the API is unavailable/;
+    deleteGone(stack, withoutTwo.gone);
+    assert.doesNotMatch(oneLineOf((await stack.copy().configure({ restart: "later" }).mustUp()).plan), outage);
+    assert.match(oneLineOf((await stack.mustUp()).plan), outage);
     for (const name of withoutTwo.gone) {
       const machine = reinstall(stack.cluster, stack.cluster.machine(name));
       await stack.putLine(name).acknowledge(newMachineRisk(machine), "second-member").mustUp();

@@ -81,12 +81,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
       ...hostGoneRefusals,
     ].map(withAdvice),
     routine: routineNotes,
-    notes: [
-      ...routineNotes,
-      ...(stayingMasters(change).length === 1
-        ? ["Only one master remains, so the API is unavailable while its API server restarts."]
-        : []),
-    ],
+    notes: routineNotes,
   };
 };
 

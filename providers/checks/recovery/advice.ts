@@ -136,13 +136,19 @@ export function stepsAfterRecovery({ change }: RecoverySurvey, { lost, leftOut, 
       ...sentence(paused, (list) => `Set \`etcd: false\` for ${list}.`),
       ...sentence(risks, (list) => `Add ${list} to \`openshift-masters:acknowledge\`.`),
       `Run ${up}, which also records the recovery ${record.id} in the stack.`,
+      ...sentence(retired.filter(isMaster), () =>
+        hostsWithPod(record, apiPod.manifest).length === 1
+          ? "That run restarts the only API server, so the API is briefly down again. To postpone the restart, set `restart: later`."
+          : "That run restarts the API servers, one at a time.",
+      ),
+      ...sentence(risks, () => `Then remove those risks, and run \`${cliCommand("report")}\`.`),
       ...sentence(record.rebuilt, () => `Then remove the machine-changed risks, and run \`${cliCommand("backup")}\`.`),
     ].join(" "),
     ...sentence(paused, (list) => `Repair ${list}. Remove \`etcd: false\` from one entry at a time, and run ${up}.`),
     ...sentence(
       retired.filter(isMaster),
       (list) =>
-        `Reinstall ${list}. Put one entry back at a time, and run ${up}. See ${manualPathInProject("docs/how-to/replace-a-master.md")}.`,
+        `When you have machines for ${list}, reinstall them. Put one entry back at a time, and run ${up}. See ${manualPathInProject("docs/how-to/replace-a-master.md")}.`,
     ),
     ...sentence(
       retired.filter((name) => name in change.settings.etcd.hosts),

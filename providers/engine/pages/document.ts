@@ -55,7 +55,7 @@ export const planSchema = z
     plan: textSchema.describe("The plan's id. It changes only if the plan's files, commands or hosts change"),
     made: textSchema.describe("When the plan was made, in ISO 8601"),
     title: textSchema,
-    warnings: textList.optional().describe("Warnings about a change that may be a mistake"),
+    warnings: textList.optional().describe("Warnings about an outage, or about a change that may be a mistake"),
     recovery: z.literal(true).optional().describe("Set if the run only starts what a retirement had stopped"),
     standing: textSchema,
     seconds: secondsSchema,

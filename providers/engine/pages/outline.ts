@@ -72,7 +72,7 @@ export interface OutlineRow {
 
 export interface Outline {
   readonly title: string;
-  /** Signs that the change may be a mistake. They are shown directly below the title. */
+  /** An outage, and signs that the change may be a mistake. They are shown directly below the title. */
   readonly warnings: readonly string[];
   /** The status of the masters and etcd, before and after the change. */
   readonly standing: string;
@@ -96,7 +96,7 @@ export function outlineOf(plan: Plan): Outline {
   const removalIndex = parts.findIndex(({ steps }) => steps.some((step) => step.do === "remove-member"));
   return {
     title: parts.length === 0 ? "Nothing to do" : headline(plan, leavingNames),
-    warnings: parts.length === 0 ? [] : nodeWarnings(plan),
+    warnings: parts.length === 0 ? [] : [...nodeWarnings(plan), ...outageWarnings(plan)],
     standing: describeStatusAfter(world, change, leavingNames),
     parts,
     seconds: sumOf(parts, ({ seconds }) => seconds + checkSeconds) - overlapSeconds(plan),
@@ -122,6 +122,13 @@ function nodeWarnings({ world, change }: Plan): string[] {
     `This change retires ${retiredText}. If you did not intend that, check \`openshift-masters:nodes\` for entries that are missing or wrongly indented.`,
   ];
 }
+
+const outageWarnings = ({ change, parts }: Plan): string[] =>
+  stayingMasters(change).length === 1 && parts.some(({ steps }) => steps.some((step) => step.do === "restart-master"))
+    ? [
+        "Only one master remains, so the API is unavailable while its API server restarts. To postpone that, set `openshift-masters:restart: later`.",
+      ]
+    : [];
 
 function describeUndo({ world, change }: Plan, leavingNames: readonly string[]): string {
   const entries = (count: number): string => (count === 1 ? "the entry" : "the entries");
@@ -161,7 +168,7 @@ export const goneMasterWarnings = ({ world, change }: Pick<Plan, "world" | "chan
     .filter((name) => isAcknowledgedGone(name, world, change))
     .map(
       (name) =>
-        `Do not start ${name} on the cluster's network. Its API server and controllers would run again. See ${manualPathInProject("docs/how-to/finish-a-retirement.md")}`,
+        `Do not start ${name} on the cluster's network. Its API server and controllers would run again. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`,
     );
 
 /** Describes the hosts that an earlier run retired, but that this plan still has to remove from config files. */

@@ -283,7 +283,8 @@ it("the summary's follow-up has at most four lines of tasks, and points to the r
   3 of 3 masters ready, etcd 3 of 3 healthy
     warning       Do not start master-3.example.com on the cluster's
                     network. Its API server and controllers would run
-                    again. See docs/how-to/finish-a-retirement.md
+                    again. See
+                    docs/how-to/finish-a-retirement.md#start-a-retired-host
     backups
       /srv/long/long/long/long/long/long/long/long/long/long/long/long/backups
     follow-up     destroy 2 credentials on the retired host; edit

@@ -20,7 +20,7 @@ import { pluralize } from "../engine/pages/layout.ts";
 import { formatHosts } from "../engine/pages/outline.ts";
 import { isReachable } from "../formats/facts.ts";
 import { joinSentences } from "../formats/text/explained-error.ts";
-import { manualPathInProject, pulumiCli } from "../formats/text/own-command.ts";
+import { pulumiCli } from "../formats/text/own-command.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { noFactsReason } from "./list-of-masters/advice.ts";

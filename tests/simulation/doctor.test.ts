@@ -12,6 +12,7 @@ import { site } from "../../simulator/model/install.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
+import { healthyWorld } from "../support/world.ts";
 import { assertDiagnosed } from "./expected-diagnoses.ts";
 import { etcdName, masterName, nodeName, oneLineOf, powerOff, quickUp } from "./support.ts";
 
@@ -105,6 +106,9 @@ describe("without a quorum", () => {
         const status = { ...(facts.etcd?.status ?? assert.fail("no status")), leaderId: "40bef1f6c79b3163" };
         return { ...facts, etcd: facts.etcd && { ...facts.etcd, status } };
       },
+      // The API server stays up, so oc runs and reports its own timeout.
+      cluster: () =>
+        Promise.resolve({ ...healthyWorld(3, []).cluster, nodes: [], unknown: ["nodes: context deadline exceeded"] }),
     }));
     const text = oneLineOf(diagnosisText(diagnosis));
     assert.match(text, /^etcd seems to have lost its quorum: 1 of 3 members is left\. Run `[^`]*recover`/);

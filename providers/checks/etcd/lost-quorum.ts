@@ -2,6 +2,7 @@
 import { memberLists, startMemberStep, stoppedMembers } from "../../actions/etcd/stopped-members.ts";
 import { findHostProblems } from "../../actions/fitness/problems.ts";
 import { quorumStatus } from "../../actions/recovery/survey.ts";
+import { queryFailure } from "../../cluster/api/facts.ts";
 import { faultTolerance, quorum } from "../../cluster/etcd/quorum.ts";
 import { listensForEtcd, runsEtcd, seesLeader } from "../../cluster/master/facts.ts";
 import type { Recovery } from "../../engine/ledger/decision.ts";
@@ -40,7 +41,7 @@ export function describeLostQuorum(world: World, change: Change): string | undef
   const count = `${running} of ${pluralize(total, "member")} ${running === 1 ? "is" : "are"}`;
   if (!isNoLeaderSeen(world, change)) {
     // For some seconds after the other members have failed, a member still reports its leader.
-    const isAnswering = hosts.some(({ etcd }) => etcd?.healthy) || isReachable(world.cluster);
+    const isAnswering = hosts.some(({ etcd }) => etcd?.healthy) || queryFailure(world.cluster, "nodes") === undefined;
     const isMinority = hosts.length > 0 && running < quorum(total);
     return isMinority && !isAnswering ? `etcd seems to have lost its quorum: ${count} left.` : undefined;
   }

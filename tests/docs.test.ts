@@ -68,7 +68,7 @@ test("the generated files are current; `npm run docs` updates them", () => {
 });
 
 test("the package's lab test runs every command in the manual", () => {
-  // The code blocks of these three guides are run by other tests. The command reference has only synopses and examples.
+  // The code blocks of these three guides are run by other tests. The command reference has only synopses.
   const texts = manualPages
     .filter((page) => ![commandReferencePath, "docs/how-to/rebuild-the-control-plane.md"].includes(page))
     .map((page) =>
@@ -115,7 +115,7 @@ function loadConfig(page: string, text: string): Settings {
 test("every YAML snippet takes effect when its lines are pasted under `config:`", () => {
   // The story `team` runs the CI pipeline.
   const snippets = snippetsIn("ya?ml").filter(({ text }) => !text.startsWith("default:"));
-  assert.ok(snippets.length > 8, "snippets are not found");
+  assert.ok(snippets.length >= 10, "snippets are not found");
   for (const { page, text } of snippets) {
     const [, lines = ""] = /^(?:#.*\n)*config:\n([^]*)/.exec(text) ?? assert.fail(`${page}: no \`config:\` line`);
     const keys = lines.match(/^ {2}openshift-masters:\w+:/gm) ?? [];

@@ -258,7 +258,7 @@ describe("the doctor command", () => {
     const text = diagnosisText(page).replaceAll(/\s+/g, " ");
     assert.match(
       text,
-      /^The cluster is degraded: the etcd member on master-2\S+ is not healthy.* retire it.*: delete its entry/,
+      /^The cluster is degraded: the etcd member on master-2\S+ is not healthy.* retire it, even if the table says `no`: delete its entry/,
     );
     assert.doesNotMatch(text, /problems|To fix or accept/i);
     const markup = diagnosisHtml(page);

@@ -1163,6 +1163,19 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
 
 describe("notes", () => {
   const { world, change } = removalPlanOf(4, [3]);
+  it("describes the last etcd member when only one master is left", () => {
+    const { world: two, change: last } = removalPlanOf(2, [1], ["below-three-masters"]);
+    assert.deepEqual(refusalsAndNotes(two, last, mastersOf(2)), {
+      refusals: [],
+      transient: [],
+      notes: [
+        "etcd goes from 2 to 1 member (quorum 1). It will tolerate no member failure, the same as now.",
+        "The etcd member master-1.example.com (91bc3c398fb3c146) will be removed. Before: 2 of 2 members healthy, quorum 2, no member can fail. After: 1 of 1 members healthy, quorum 1, no member can fail.",
+        drained(master(1)),
+        leaseOf(0),
+      ],
+    });
+  });
   const notes = (state: World) => judge(state, change, four).notes.join("\n");
   it("reports a node that cannot be reached", () => {
     assert.match(

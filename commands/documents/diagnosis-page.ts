@@ -1,6 +1,7 @@
 /** Renders the result of `doctor` as text for a terminal, and as a self-contained HTML page. */
 import type { DrillSummary } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
+import { sickMasterGuide } from "../../providers/checks/causes/on-host.ts";
 import { type HealthComponent, capitalizeReason } from "../../providers/engine/model/check-result.ts";
 import { renderParagraphs } from "../../providers/engine/pages/error-page.ts";
 import {
@@ -24,7 +25,7 @@ import { alignColumns } from "../../providers/remote/record/show.ts";
 import type { Diagnosis, HostState, Problem, RetirementAnswer } from "./diagnosis.ts";
 import { findingSections } from "./findings.ts";
 import { html, htmlList, htmlPage, htmlTable, prose } from "./html.ts";
-import { describePendingRemovals, verdictOf } from "./verdict.ts";
+import { describePendingRemovals, hasOneMaster, verdictOf } from "./verdict.ts";
 
 const columnTitles = ["", "can retire?", "API", "etcd", "pools", "cert expiry", "last backup"] as const;
 
@@ -133,15 +134,17 @@ function paragraphsOf({ code, details, affects, fix }: Problem): string[] {
 }
 
 /** Returns the rest of the first problem, whose summary and next step are the verdict. */
-function firstProblemParagraphs({ problems: [problem], hosts }: Diagnosis): string[] {
+function firstProblemParagraphs(diagnosis: Diagnosis): string[] {
+  const [problem] = diagnosis.problems;
   if (problem === undefined) return [];
   const [name, ...others] = problem.hosts;
-  const host = hosts.find((each) => each.name === name);
-  if (host === undefined || problem.outage || others.length > 0 || hosts.length === 1) return paragraphsOf(problem);
+  const host = diagnosis.hosts.find((each) => each.name === name);
+  if (host === undefined || problem.outage || others.length > 0 || hasOneMaster(diagnosis))
+    return paragraphsOf(problem);
   // `doctor` does not read the state, but an adoption leaves a backup.
   const adoption =
     host.backup === undefined
-      ? ` If the cluster is not adopted yet, first see ${manualPathInProject("docs/how-to/retire-a-sick-master.md")}`
+      ? ` If the cluster is not adopted yet, first see ${manualPathInProject(sickMasterGuide)}`
       : "";
   return [
     ...paragraphsOf(problem),
@@ -180,7 +183,7 @@ function sectionsOf(whole: Diagnosis): PageSection[] {
   const diagnosis = withoutRepeats(whole);
   const { problems, pending, stack = "<stack>" } = diagnosis;
   // What it would take to retire the only master is of no use.
-  const masters = diagnosis.masters.length > 1 ? diagnosis.masters : [];
+  const masters = hasOneMaster(diagnosis) ? [] : diagnosis.masters;
   const notes = masters[0]?.toKnow.filter((text) => masters.every(({ toKnow }) => toKnow.includes(text))) ?? [];
   // While a retirement is pending, the other answers are about retiring a second master with it.
   const asked = masters.some(({ name }) => pending.includes(name))

@@ -17,6 +17,8 @@ export function topicsNeedingAttention(diagnosis: Diagnosis): string[] {
   return Object.entries(counts).flatMap(([topic, count]) => (count > 0 ? topic : []));
 }
 
+export const hasOneMaster = ({ hosts }: Diagnosis): boolean => hosts.length === 1;
+
 export interface Verdict {
   readonly summary: string;
   readonly next?: string | undefined;
@@ -40,7 +42,7 @@ export function verdictOf(diagnosis: Diagnosis): Verdict {
       summary: `The remaining hosts are healthy, and ${describePendingRemovals(diagnosis)}.`,
       next: `Run \`${pulumiCli("preview")}\` to see the plan, and \`${pulumiCli("up")}\` to finish it.`,
     };
-  if (masters.length === 1)
+  if (hasOneMaster(diagnosis))
     return {
       summary: "The only master is healthy, but the cluster has no redundancy.",
       next: `Keep your backups current, and add masters when you can. See ${manualPathInProject("docs/how-to/replace-a-master.md")}`,

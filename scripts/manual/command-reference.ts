@@ -8,6 +8,7 @@ import {
   stackHelp,
   stackUsage,
 } from "../../commands/help-texts.ts";
+import { filterKeys } from "../../providers/formats/collections.ts";
 
 export const commandReferencePath = "docs/reference/commands.md";
 
@@ -32,7 +33,7 @@ function renderCommand(name: string, help: CommandHelp): string[] {
     `## ${name}`,
     ...[linkedSummary(help), ...description].map(escapeMarkdown),
     `\`\`\`\nnpx openshift-masters ${name} ${usage.replace(stackUsage, "").trimEnd()}\n\`\`\``,
-    renderOptions(Object.fromEntries(Object.entries(options).filter(([option]) => !(option in sharedOptions)))),
+    renderOptions(filterKeys(options, (option) => !(option in sharedOptions))),
     ...(statuses.length === 0 ? [] : [escapeMarkdown(statuses.join("\n"))]),
   ];
 }
@@ -52,11 +53,7 @@ export function commandReference(): string {
       Object.fromEntries(pulumiCommands.map(([name, help]) => [name, linkedSummary(help)])),
     ),
     "`up` has these options in addition to Pulumi's:",
-    renderOptions(
-      Object.fromEntries(
-        Object.entries(helpByName.up.options).filter(([option]) => /^--(?:approved|table)/.test(option)),
-      ),
-    ),
+    renderOptions(filterKeys(helpByName.up.options, (option) => /^--(?:approved|table)/.test(option))),
     "## Stack selection",
     `The commands ${withStackOptions.join(", ")} share these options. They read the stack's file and the defaults in \`Pulumi.yaml\`, but not Pulumi ESC environments. They ignore \`stack select\`, because a cron job would otherwise use whichever stack somebody selected last.`,
     renderOptions({

@@ -27,7 +27,7 @@ import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
 import { type Cause, partsNeedingApi, partsNeedingKubelet } from "./cause.ts";
 
-const sickMasterGuide = "docs/how-to/retire-a-sick-master.md";
+export const sickMasterGuide = "docs/how-to/retire-a-sick-master.md";
 
 const partsBrokenBy: Partial<Record<RefusalCode, readonly HealthComponent[]>> = {
   "disk-full": partsNeedingKubelet,

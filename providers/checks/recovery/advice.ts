@@ -142,7 +142,10 @@ export function stepsAfterRecovery({ change }: RecoverySurvey, { lost, leftOut, 
           : "That run restarts the API servers, one at a time.",
       ),
       ...sentence(risks, () => `Then remove those risks, and run \`${cliCommand("report")}\`.`),
-      ...sentence(record.rebuilt, () => `Then remove the machine-changed risks, and run \`${cliCommand("backup")}\`.`),
+      ...sentence(
+        record.rebuilt,
+        () => `Finally, remove the machine-changed risks, and run \`${cliCommand("backup")}\`.`,
+      ),
     ].join(" "),
     ...sentence(paused, (list) => `Repair ${list}. Remove \`etcd: false\` from one entry at a time, and run ${up}.`),
     ...sentence(

@@ -47,6 +47,7 @@ ${existsShell}
 ${errorHelpersShell}
 file() { exists "$2" 2>/dev/null; case $? in
   1) frame "$1" absent; return ;;
+  2) frame "$1" checked; printf '%.2000s::2' "$_why"; return ;;
   0) [ -f "$2" ] && [ -r "$2" ] || { frame "$1" unreadable; return; } ;; esac
   part "$1" head -c ${maxFileBytes + 1} -- "$2"; }
 sections() {

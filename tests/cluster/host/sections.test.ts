@@ -191,6 +191,11 @@ for (const shell of shells)
       ],
       ["a command fails silently", "f() { echo half; return 3; }; part a f", /"a": exit code 3$/],
       ["a file cannot be looked up", `file a ${hidden}`, /File name too long/],
+      [
+        "the program that looks a file up is broken",
+        `ls() { echo ls is broken >&2; return 126; }; file a ${host.at("none")}`,
+        /"a": ls is broken$/,
+      ],
       ["a file cannot be read", "file a /proc/self/mem", /Input\/output error/],
       ["a folder cannot be looked up", `part a if_present ls -A ${hidden}`, /File name too long/],
       ["a test cannot look up its path", `f() { ! exists ${hidden} || echo there; }; part a f`, /File name too long/],

@@ -1,7 +1,17 @@
 /** Fakes many hosts on this machine. One sshd serves all addresses, and each login sees its host's name and /etc. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
@@ -45,6 +55,8 @@ function createHostFiles(hostsFolder: string, address: string, conf: string, at:
 
 function writeFakeTools(hostsFolder: string): string {
   mkdirSync(join(hostsFolder, "bin"));
+  // On Debian, awk is a link through /etc/alternatives, which a host's own /etc lacks.
+  symlinkSync(realpathSync("/usr/bin/awk"), join(hostsFolder, "bin/awk"));
   const script = (path: string, text: string) => {
     writeFileSync(path, `#!/bin/sh\n${text}`, { mode: 0o755 });
     return path;

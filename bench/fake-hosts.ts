@@ -1,17 +1,7 @@
 /** Fakes many hosts on this machine. One sshd serves all addresses, and each login sees its host's name and /etc. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
@@ -44,8 +34,10 @@ const confIn = (hostsFolder: string, address: string): string => join(hostsFolde
 function createHostFiles(hostsFolder: string, address: string, conf: string, at: number): void {
   mkdirSync(join(hostsFolder, address, "etc/sysconfig"), { recursive: true });
   mkdirSync(join(hostsFolder, address, "lock"));
-  for (const name of ["passwd", "group", "nsswitch.conf", "ld.so.cache", "localtime"])
-    if (existsSync(join("/etc", name))) copyFileSync(join("/etc", name), join(hostsFolder, address, "etc", name));
+  // On Debian, programs such as awk are links through /etc/alternatives.
+  for (const name of ["passwd", "group", "nsswitch.conf", "ld.so.cache", "localtime", "alternatives"])
+    if (existsSync(join("/etc", name)))
+      cpSync(join("/etc", name), join(hostsFolder, address, "etc", name), { recursive: true });
   writeFileSync(confIn(hostsFolder, address), conf);
   writeFileSync(join(hostsFolder, address, "etc/machine-id"), `${fakeMachineId(address)}\n`);
   // The restart times are spread evenly between 0.2 and 1.0 s, in a scrambled order.
@@ -55,8 +47,6 @@ function createHostFiles(hostsFolder: string, address: string, conf: string, at:
 
 function writeFakeTools(hostsFolder: string): string {
   mkdirSync(join(hostsFolder, "bin"));
-  // On Debian, awk is a link through /etc/alternatives, which a host's own /etc lacks.
-  symlinkSync(realpathSync("/usr/bin/awk"), join(hostsFolder, "bin/awk"));
   const script = (path: string, text: string) => {
     writeFileSync(path, `#!/bin/sh\n${text}`, { mode: 0o755 });
     return path;

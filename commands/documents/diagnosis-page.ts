@@ -1,7 +1,7 @@
 /** Renders the result of `doctor` as text for a terminal, and as a self-contained HTML page. */
 import type { DrillSummary } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
-import { sickMasterGuide } from "../../providers/checks/causes/on-host.ts";
+import { sickMasterGuide } from "../../providers/checks/causes/cause.ts";
 import { type HealthComponent, capitalizeReason } from "../../providers/engine/model/check-result.ts";
 import { renderParagraphs } from "../../providers/engine/pages/error-page.ts";
 import {

@@ -19,6 +19,8 @@ export interface Cause extends Explanation {
   readonly manual: ManualLocation;
 }
 
+export const sickMasterGuide = "docs/how-to/retire-a-sick-master.md";
+
 export const causeOfRefusal = (
   { code, explanation }: { readonly code: RefusalCode; readonly explanation: Explanation },
   hosts: readonly string[],

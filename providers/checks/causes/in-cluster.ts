@@ -17,7 +17,7 @@ import { describeLostQuorum, hasReadyApi, recoverAdvice } from "../etcd/lost-quo
 import { checkMembers } from "../etcd/members.ts";
 import { checkLoadBalancers } from "../load-balancers.ts";
 import { refuseAllUnreachable } from "../reaching-the-hosts/unreachable.ts";
-import { type Cause, causeOfRefusal, partsNeedingApi, partsNeedingKubelet } from "./cause.ts";
+import { type Cause, causeOfRefusal, partsNeedingApi, partsNeedingKubelet, sickMasterGuide } from "./cause.ts";
 import { findHostCauses } from "./on-host.ts";
 import { hostOfRefusal } from "./refusals.ts";
 
@@ -120,7 +120,7 @@ function alarms({ world, change }: Observation): Cause[] {
         "Repeat that on the other members, one at a time. If it frees too little, raise ETCD_QUOTA_BACKEND_BYTES in etcd.conf, and restart etcd.",
         `Then clear the alarm. ${disarmOn(first)}`,
       ],
-      manual: "docs/how-to/retire-a-sick-master.md#symptoms",
+      manual: `${sickMasterGuide}#symptoms`,
     };
   });
 }

@@ -25,9 +25,7 @@ import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, sh, truncatedList } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
-import { type Cause, partsNeedingApi, partsNeedingKubelet } from "./cause.ts";
-
-export const sickMasterGuide = "docs/how-to/retire-a-sick-master.md";
+import { type Cause, partsNeedingApi, partsNeedingKubelet, sickMasterGuide } from "./cause.ts";
 
 const partsBrokenBy: Partial<Record<RefusalCode, readonly HealthComponent[]>> = {
   "disk-full": partsNeedingKubelet,

@@ -45,9 +45,10 @@ checked() { frame "$1" checked; shift; ( "$@" ) 2>&1; _checked=$?; printf '::%s'
 value() { frame "$1" 0; printf %s "$2"; }
 ${existsShell}
 ${errorHelpersShell}
+failed_lookup() { printf '%.2000s' "$_why"; return 2; }
 file() { exists "$2" 2>/dev/null; case $? in
   1) frame "$1" absent; return ;;
-  2) frame "$1" checked; printf '%.2000s::2' "$_why"; return ;;
+  2) checked "$1" failed_lookup; return ;;
   0) [ -f "$2" ] && [ -r "$2" ] || { frame "$1" unreadable; return; } ;; esac
   part "$1" head -c ${maxFileBytes + 1} -- "$2"; }
 sections() {

@@ -110,7 +110,7 @@ function caHolderNotes(world: World, change: Change, holders: CaHolders): string
   const isCaOnHost = holder.made === undefined && holder.archive === undefined;
   if (deadFirstHost !== undefined && isCaOnHost && isStillInCluster(deadFirstHost, world, change))
     notes.push(
-      `New certificates may reuse serial numbers that ${deadFirstHost} has already issued. This does not block the change. ${deadFirstHost} is unreachable, so ${holder.host} provides ${what}. The serial number on ${holder.host} is ${holder.serial}.`,
+      `New certificates may reuse serial numbers that ${deadFirstHost} has already issued. This does not block the change. ${deadFirstHost} is unreachable, so ${holder.host} provides ${what}. The serial number on ${holder.host} is ${holder.serial}. If ${deadFirstHost} has issued higher ones, write a hexadecimal number above them to ${holder.path} on ${holder.host}.`,
     );
   return notes;
 }

@@ -49,6 +49,7 @@ describe("a retirement", () => {
     assert.deepEqual(hostsEdits(await stack.deleteLine(m3).mustUp()), []);
     assert.equal("HostsFile" in stack.state.resources, false);
     const run = await stack.waitDays(90).configure({ etcHosts: "clean" }).mustUp();
+    assert.match(run.plan, /Remove the remaining references to master-3\.example\.com$/m);
     assert.deepEqual(run.actions, hostsEdits(run));
     assert.deepEqual(hostsWithEntry(stack), []);
     await assertIdle(stack);

@@ -154,7 +154,7 @@ describe("drift", () => {
     loseServerLine(stack);
     assert.deepEqual((await stack.mustUp({ refresh: false })).steps, []);
     const run = await stack.mustUp();
-    assert.match(run.plan, /restore missing server lines/);
+    assert.match(run.plan, /Repair drift: [^]*restore missing server lines/);
     assert.deepEqual(run.actions, ["balance lb-0", "balance lb-1"]);
     assert.deepEqual((await stack.mustUp()).updated, []);
   });

@@ -171,27 +171,31 @@ export const goneMasterWarnings = ({ world, change }: Pick<Plan, "world" | "chan
         `Do not start ${name} on the cluster's network. Its API server and controllers would run again. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`,
     );
 
-/** Describes the hosts that an earlier run retired, but that this plan still has to remove from config files. */
-export function describeOldLeftovers({ change, before, parts }: Pick<Plan, "change" | "before" | "parts">): string[] {
-  const steps = parts.flatMap((part) => part.steps);
+type PlannedSteps = Pick<Plan, "change" | "before" | "parts">;
+
+/** Returns the hosts that an earlier run retired, but that this plan still has to remove from config files. */
+function hostsWithOldLeftovers({ change, before, parts }: PlannedSteps): string[] {
   const leavingNames = newlyLeavingHosts(change, before);
-  const earlierHosts = new Set(
-    steps
-      .flatMap(({ takesOut = [] }) => takesOut)
-      .filter((name) => !leavingNames.includes(name) && !isLeavingNode(name, change)),
-  );
+  const removedNames = parts.flatMap(({ steps }) => steps.flatMap(({ takesOut = [] }) => takesOut));
+  return [...new Set(removedNames)].filter((name) => !leavingNames.includes(name) && !isLeavingNode(name, change));
+}
+
+export function describeOldLeftovers(plan: PlannedSteps): string[] {
+  const { change, parts } = plan;
+  const steps = parts.flatMap((part) => part.steps);
   const editedHosts = (name: string): string =>
     formatHosts(
       steps.filter(({ takesOut = [] }) => takesOut.includes(name)).map(({ host }) => host),
       change,
     );
-  return [...groupBy(earlierHosts, editedHosts)].map(
+  return [...groupBy(hostsWithOldLeftovers(plan), editedHosts)].map(
     ([hosts, names]) =>
       `${truncatedList(names, 5)} ${names.length === 1 ? "was removed earlier but is" : "were removed earlier but are"} still listed in files on ${hosts}. This run also removes those references.`,
   );
 }
 
-function headline({ change, before }: Plan, leavingNames: readonly string[]): string {
+function headline(plan: Plan, leavingNames: readonly string[]): string {
+  const { change, before } = plan;
   const nameAndAddress = (name: string): string =>
     `${name} (${(leavingHosts(change)[name] ?? stayingHosts(change)[name])?.address ?? ""})`;
   const retiringNames = leavingNames.filter((name) => retiringHosts(change).includes(name));
@@ -217,6 +221,8 @@ function headline({ change, before }: Plan, leavingNames: readonly string[]): st
   if (sentences.length > 0) return sentences.join(". ");
   const masters = stayingMasters(change);
   if (before === undefined) return `Adopt ${pluralize(masters.length, "master")}: only backups are taken`;
+  const earlierHosts = hostsWithOldLeftovers(plan);
+  if (earlierHosts.length > 0) return `Remove the remaining references to ${truncatedList(earlierHosts, 5)}`;
   return "Repair drift: the hosts differ from their expected state";
 }
 

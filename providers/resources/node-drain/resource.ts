@@ -57,7 +57,9 @@ function summarizeDrain(steps: readonly Step[], world: World, change: Change): R
     ...(drains.length === 0 ? [] : [describeDrains(drains, world, change)]),
     ...(goneHosts.length === 0
       ? []
-      : [`${formatHosts(goneHosts, change)}: cordon only, no drain (unreachable, and you acknowledged host-gone)`]),
+      : [
+          `${formatHosts(goneHosts, change)}: cordon only, no drain (unreachable, and you acknowledged host-gone); deleting a Node evicts its pods`,
+        ]),
   ];
   return { what: "drain", on: clauses.join("; ") };
 }

@@ -116,13 +116,13 @@ describe("the plan", () => {
     };
     it("claims no eviction and no stopped node service", () =>
       assert.deepEqual(rowsFor(4, [3]), [
-        "drain: master-3: cordon only, no drain (unreachable, and you acknowledged host-gone)",
+        "drain: master-3: cordon only, no drain (unreachable, and you acknowledged host-gone); deleting a Node evicts its pods",
         "node: master-3: delete the Node",
       ]));
     it("counts only the pods of a reachable master that is retired with it", () =>
       assert.equal(
         rowsFor(5, [3, 4])[0],
-        "drain: master-4: evict 1 pod (default/router-1-abcde); master-3: cordon only, no drain (unreachable, and you acknowledged host-gone)",
+        "drain: master-4: evict 1 pod (default/router-1-abcde); master-3: cordon only, no drain (unreachable, and you acknowledged host-gone); deleting a Node evicts its pods",
       ));
   });
   it("as JSON has a note of several lines on one line", () => {

@@ -918,7 +918,7 @@ describe("the certificate authorities", () => {
       const { notes } = judge(withMaster(gone, master(2), { authority: holdsAll }), acknowledged, four);
       assert.equal(
         notes.filter((message) =>
-          /^New certificates may reuse serial numbers that master-0\S+ has already issued\. .* master-0\S+ is unreachable, so master-2\S+ provides /.test(
+          /^New certificates may reuse serial numbers that master-0\S+ has already issued\. .* master-0\S+ is unreachable, so master-2\S+ provides .* write a hexadecimal number above them to \/etc\/\S+serial\S* on master-2\S+$/.test(
             message,
           ),
         ).length,

@@ -171,16 +171,16 @@ export const goneMasterWarnings = ({ world, change }: Pick<Plan, "world" | "chan
         `Do not start ${name} on the cluster's network. Its API server and controllers would run again. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`,
     );
 
-type PlannedSteps = Pick<Plan, "change" | "before" | "parts">;
+type PlannedChange = Pick<Plan, "change" | "before" | "parts">;
 
 /** Returns the hosts that an earlier run retired, but that this plan still has to remove from config files. */
-function hostsWithOldLeftovers({ change, before, parts }: PlannedSteps): string[] {
+function hostsWithOldLeftovers({ change, before, parts }: PlannedChange): string[] {
   const leavingNames = newlyLeavingHosts(change, before);
   const removedNames = parts.flatMap(({ steps }) => steps.flatMap(({ takesOut = [] }) => takesOut));
   return [...new Set(removedNames)].filter((name) => !leavingNames.includes(name) && !isLeavingNode(name, change));
 }
 
-export function describeOldLeftovers(plan: PlannedSteps): string[] {
+export function describeOldLeftovers(plan: PlannedChange): string[] {
   const { change, parts } = plan;
   const steps = parts.flatMap((part) => part.steps);
   const editedHosts = (name: string): string =>

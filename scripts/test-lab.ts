@@ -92,8 +92,9 @@ async function runStories(paths: readonly string[], options: Options, runPart: P
 
 const runUnrecorded: PartRunner = (_part, work) => work();
 
-/** Only a part that runs as it does in `npm run test:all` counts for a release. */
-const countsForRelease = (options: Options): boolean => options.programs === undefined && !options["full-grid"];
+/** Only `npm run test:all` records results, and only with the default programs and faults. */
+const countsForRelease = (options: Options): boolean =>
+  options.all && options.programs === undefined && !options["full-grid"];
 
 /** Installs what the tests need. The main story's cluster is created while the Pulumi CLI may be compiling. */
 const buildAndPrepareLab = (): Promise<unknown> => buildLab("3.2.32", (etcd) => prepareLab({ masters: 5, etcd }));

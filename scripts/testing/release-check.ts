@@ -33,8 +33,8 @@ export async function checkRelease(checkout: string, results: TestResults, parts
   if (missing.length > 0)
     throw new Refusal("release", {
       summary: `Not every test has passed on source tree ${results.tree}.`,
-      details: `These have failed or have not run on this machine: ${missing.join(", ")}.`,
-      fix: "Run `npm run test:all`. It skips what has already passed on this tree.",
+      details: `These have failed or have not run: ${missing.join(", ")}.`,
+      fix: "Run `npm run test:all`, and commit its results. It skips what has already passed on this tree.",
     });
   return version;
 }

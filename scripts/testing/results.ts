@@ -1,11 +1,10 @@
-/** Remembers, outside the checkout, which parts of `npm run test:all` have passed on each source tree. */
+/** Records which parts of `npm run test:all` have passed. The record is committed, so another machine can continue. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { z } from "zod";
 import { sumOf } from "../../providers/formats/collections.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { codeFolder } from "../../providers/formats/text/own-command.ts";
-import { cacheFolder } from "../../tools/requirements.ts";
 import { sourceTreeHash } from "./source-tree.ts";
 import { storyName, testFilesOf } from "./tiers.ts";
 
@@ -17,7 +16,10 @@ export const allTestParts = (): string[] => [
   ...testFilesOf("story", "grid").map(storyName),
 ];
 
-const resultsSchema = z.record(z.string(), z.object({ passed: z.boolean(), seconds: z.number() }));
+const recordSchema = z.object({
+  tree: z.string(),
+  parts: z.record(z.string(), z.object({ passed: z.boolean(), seconds: z.number() })),
+});
 
 /** The latest result of each part, on the source tree that the checkout had when this object was created. */
 export class TestResults {
@@ -25,14 +27,16 @@ export class TestResults {
   readonly #checkout: string;
   readonly #file: string;
 
-  constructor(checkout = codeFolder, folder = join(cacheFolder(), "test-results")) {
+  constructor(checkout = codeFolder) {
     this.tree = sourceTreeHash(checkout);
     this.#checkout = checkout;
-    this.#file = join(folder, `${this.tree}.json`);
+    this.#file = join(checkout, "tests/results.json");
   }
 
-  #read(): z.infer<typeof resultsSchema> {
-    return existsSync(this.#file) ? resultsSchema.parse(JSON.parse(readFileSync(this.#file, "utf8"))) : {};
+  #read(): z.infer<typeof recordSchema>["parts"] {
+    if (!existsSync(this.#file)) return {};
+    const { tree, parts } = recordSchema.parse(JSON.parse(readFileSync(this.#file, "utf8")));
+    return tree === this.tree ? parts : {};
   }
 
   hasPassed(part: string): boolean {
@@ -44,9 +48,9 @@ export class TestResults {
     const started = Date.now();
     const passed = await run();
     if (sourceTreeHash(this.#checkout) !== this.tree) return passed;
-    const results = { ...this.#read(), [part]: { passed, seconds: Math.round((Date.now() - started) / 1000) } };
+    const parts = { ...this.#read(), [part]: { passed, seconds: Math.round((Date.now() - started) / 1000) } };
     mkdirSync(dirname(this.#file), { recursive: true });
-    writeFileSync(`${this.#file}.part`, JSON.stringify(results, null, 1));
+    writeFileSync(`${this.#file}.part`, `${JSON.stringify({ tree: this.tree, parts }, null, 2)}\n`);
     renameSync(`${this.#file}.part`, this.#file);
     return passed;
   }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { codeFolder } from "../../providers/formats/text/own-command.ts";
 
 /** The documentation, and the results that tests record. */
-const isNotSource = /^docs\/|^tests\/grid\/faults\.json$|^(?!tests\/).*\.md$/;
+const isNotSource = /^docs\/|^tests\/(?:grid\/faults|results)\.json(?:\.part)?$|^(?!tests\/).*\.md$/;
 
 /** The tests that need the lab run the code blocks of these pages, so those blocks count as source. */
 const executedPages = [

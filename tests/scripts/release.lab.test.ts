@@ -28,7 +28,7 @@ function createCheckout(context: TestContext) {
   git("init", "-q");
   git("add", ".");
   git("commit", "-qm", "First");
-  return { checkout, write, git, results: () => new TestResults(checkout, join(folder, "results")) };
+  return { checkout, write, git, results: () => new TestResults(checkout) };
 }
 
 test("a result survives changes to the prose and to recorded results, and a commit", async (context) => {
@@ -42,11 +42,24 @@ test("a result survives changes to the prose and to recorded results, and a comm
   assert.ok(results().hasPassed("story"));
 });
 
+test("a clone continues with the committed results", async (context) => {
+  const { checkout, git, results } = createCheckout(context);
+  await results().record("first", passes);
+  git("add", ".");
+  git("commit", "-qm", "Results");
+  git("clone", "-q", ".", "../clone");
+  const inClone = new TestResults(join(checkout, "../clone"));
+  await inClone.record("second", passes);
+  assert.match(inClone.format(["first", "second"]), /^2 of 2 have passed /m);
+});
+
 test("a result does not apply to other source, or to other commands in a guide that a story runs", async (context) => {
   for (const [path, text] of Object.entries({ "index.ts": "2", "new.ts": "", [guide]: "```sh\nrm\n```\n" })) {
     const { write, results } = createCheckout(context);
     await results().record("story", passes);
     write(path, text);
+    assert.ok(!results().hasPassed("story"), path);
+    await results().record("other story", passes);
     assert.ok(!results().hasPassed("story"), path);
   }
 });
@@ -63,14 +76,17 @@ test("a result is not stored if the source changed while the test ran", async (c
 });
 
 test("a release is refused until the latest run of every part has passed", async (context) => {
-  const { checkout, results } = createCheckout(context);
+  const { checkout, git, results } = createCheckout(context);
   const parts = ["first", "second", "third"];
   await results().record("first", passes);
   await results().record("second", passes);
   await results().record("second", fails);
   assert.match(results().format(parts), /^first +passed .*\nsecond +FAILED .*\nthird +not run\n1 of 3 have passed /);
-  await assert.rejects(checkRelease(checkout, results(), parts), /have not run on this machine: second, third\./);
+  git("add", ".");
+  git("commit", "-qm", "Some results");
+  await assert.rejects(checkRelease(checkout, results(), parts), /have failed or have not run: second, third\./);
   for (const part of parts) await results().record(part, passes);
+  git("commit", "-qam", "All results");
   assert.equal(await checkRelease(checkout, results(), parts), "1.2.3");
 });
 

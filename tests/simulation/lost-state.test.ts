@@ -1,17 +1,17 @@
 /** Kills each operation, then loses the state or restores an older one. `npm run test:all` kills at every step. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { smallClusterRisks } from "../../simulator/config.ts";
+import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
 import { describeStep } from "../../simulator/describe.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import { followAdvice } from "../../simulator/invariants/advice.ts";
-import { announcesSecondRun } from "../../simulator/invariants/second-run.ts";
-import { site } from "../../simulator/model/install.ts";
+import { announcesSecondRun, checkNothingLeft } from "../../simulator/invariants/second-run.ts";
+import { reinstall, site } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { isFullGrid, isFullRun } from "../support/samples.ts";
 import { assertAdviceResolves, requestedOperations } from "./requests.ts";
-import { quickUp } from "./support.ts";
+import { masterName, quickUp, refusalOfUp } from "./support.ts";
 
 /** A refusal may require a manual step, such as adding a server line, which the simulator cannot perform. */
 async function needsManualWork(stack: Stack, accepted: Stack["config"]): Promise<boolean> {
@@ -42,7 +42,9 @@ for (const [name, { before, request }] of Object.entries(requestedOperations))
       await quickUp(killed, killAt(steps.indexOf(step), "within"));
       for (const state of states) {
         const stack = killed.copy().restoreState(state);
-        if (await needsManualWork(stack, accepted)) continue;
+        // Only the state shows that a machine is half set up, so the manual says to install it again.
+        if (name === "a replacement" && (await stack.preflight()).refusal !== "") request(stack, 1);
+        else if (await needsManualWork(stack, accepted)) continue;
         await assertAdviceResolves(stack, accepted).catch((cause: unknown) => {
           throw new Error(`after a kill in ${describeStep(step)}: ${(cause as Error).message}`, { cause });
         });
@@ -55,4 +57,18 @@ it("the plan announces the second run that finishes an etcd host's retirement", 
   const stack = await adoptedStack({ members }, { acknowledge: [...smallClusterRisks] });
   await quickUp(stack.deleteLine(site.etcd(2).name), killAt("restart-master"));
   assert.ok(announcesSecondRun(await stack.restoreState().mustUp()));
+});
+
+it("a half-built machine that is retired with an old state is restored after a new installation", async () => {
+  const stack = await adoptedStack({ masters: 5 }, { acknowledge: [...smallClusterRisks] });
+  const [name, oldState] = [masterName(3), stack.state];
+  const installAgain = (): Stack =>
+    stack.acknowledge(...smallClusterRisks, newMachineRisk(reinstall(stack.cluster, site.master(3))));
+  await quickUp(installAgain(), killAt("start-node-service"));
+  stack.restoreState(oldState).deleteLine(name);
+  await quickUp(stack.acknowledge(...stack.config.acknowledge, `host-gone:${name}`));
+  assert.match(await refusalOfUp(stack.putLine(name)), /meant to replace \S+, install its operating system again/);
+  await quickUp(installAgain());
+  assert.ok(stack.cluster.memberOn(stack.cluster.machine(name)));
+  assert.deepEqual(await checkNothingLeft(stack), []);
 });

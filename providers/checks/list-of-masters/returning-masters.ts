@@ -75,6 +75,7 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
             (risk) =>
               `This may also be the disk of ${name} after a repair or a move. ${checkMachineAdvice(name, facts.identity)}, acknowledge \`${risk}\`.`,
           ),
+          `If this machine is meant to replace ${name}, install its operating system again. It can then be set up from the backup.`,
           scaleUpAlternative(name),
         ],
       },

@@ -1,4 +1,4 @@
-/** `npm run release` tags the commit, if every part of `npm run test:all` has passed on its source tree. */
+/** `npm run release` tags the commit, if every part of `npm run test:all` has a result that counts for it. */
 import { codeFolder } from "../providers/formats/text/own-command.ts";
 import { Failed, runCommand } from "../tools/command.ts";
 import { main } from "../tools/progress.ts";
@@ -11,8 +11,9 @@ await main(async () => {
   const version = await checkRelease(codeFolder, results, allTestParts());
   // The manual is not part of the source tree, so it may have changed since its tests ran.
   if (!(await runQuickTests({ files: ["tests/docs.test.ts"] }))) throw new Failed("The manual's tests have failed.");
-  const message = `openshift-masters ${version}\n\n${results.format(allTestParts())}`;
+  const table = results.format(allTestParts());
+  const message = `openshift-masters ${version}\n\n${table}`;
   await runCommand("git", ["-C", codeFolder, "tag", "--annotate", `v${version}`, "--message", message]);
-  console.log(`Created the tag v${version}. Run \`npm pack\` to build the tarball.`);
+  console.log(`${table}\nCreated the tag v${version}. Run \`npm pack\` to build the tarball.`);
   return 0;
 });

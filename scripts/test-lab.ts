@@ -2,7 +2,7 @@
  * `npm run test:lab` installs what the tests need, and then runs the local tests and the main lab scenarios (stories),
  * or only those given as arguments. `--check` also runs `npm run check`, after shellcheck is installed.
  * `npm run test:all` passes `--all`, which runs `npm test`, the checks, the local tests and every story, except those
- * that have already passed on this source tree.
+ * whose recorded result already counts for a release.
  */
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -93,7 +93,7 @@ async function runStories(paths: readonly string[], options: Options, runPart: P
 const runUnrecorded: PartRunner = (_part, work) => work();
 
 /** Only `npm run test:all` records results, and only with the default programs and faults. */
-const countsForRelease = (options: Options): boolean =>
+const isRecorded = (options: Options): boolean =>
   options.all && options.programs === undefined && !options["full-grid"];
 
 /** Installs what the tests need. The main story's cluster is created while the Pulumi CLI may be compiling. */
@@ -103,14 +103,15 @@ async function runEverything(options: Options): Promise<boolean> {
   setTestEnvironment(options, true);
   await buildAndPrepareLab();
   const results = new TestResults();
-  const runUnlessPassed: PartRunner = async (part, work) => results.hasPassed(part) || results.record(part, work);
-  const runPart = countsForRelease(options) ? runUnlessPassed : runUnrecorded;
+  const runUnlessPassed: PartRunner = async (part, work) =>
+    results.countsForRelease(part) || results.record(part, work);
+  const runPart = isRecorded(options) ? runUnlessPassed : runUnrecorded;
   const passed = [
     await runPart(localParts.quick, () => runQuickTests({ files: testFilesOf("quick") })),
     await runLocalParts([...testFilesOf("local"), ...hostScriptTests()], true, runPart),
     await runStories(testFilesOf("story", "grid"), options, runPart),
   ];
-  if (countsForRelease(options)) console.log(results.format(allTestParts()));
+  if (isRecorded(options)) console.log(results.format(allTestParts()));
   return passed.every(Boolean);
 }
 
@@ -119,7 +120,7 @@ async function runSelected(files: readonly string[], options: Options): Promise<
   setTestEnvironment(options, true);
   await buildLab("3.2.32");
   const results = new TestResults();
-  const runPart: PartRunner = countsForRelease(options) ? (part, work) => results.record(part, work) : runUnrecorded;
+  const runPart: PartRunner = isRecorded(options) ? (part, work) => results.record(part, work) : runUnrecorded;
   const localFiles = files.filter((path) => tierPatterns.local.test(path));
   const stories = files.filter((path) => !localFiles.includes(path));
   const passed = [

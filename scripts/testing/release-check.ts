@@ -8,7 +8,7 @@ import type { TestResults } from "./results.ts";
 
 /**
  * Returns the version that the checkout can be released as.
- * @param parts the tests that must have passed on its source tree
+ * @param parts the tests that must have passed
  * @throws Refusal if it is not ready
  */
 export async function checkRelease(checkout: string, results: TestResults, parts: readonly string[]): Promise<string> {
@@ -29,12 +29,12 @@ export async function checkRelease(checkout: string, results: TestResults, parts
       summary: `CHANGELOG.md has no section "## ${version}".`,
       fix: "Add that section, and describe what is new for users.",
     });
-  const missing = parts.filter((part) => !results.hasPassed(part));
+  const missing = parts.filter((part) => !results.countsForRelease(part));
   if (missing.length > 0)
     throw new Refusal("release", {
-      summary: `Not every test has passed on source tree ${results.tree}.`,
-      details: `These have failed or have not run: ${missing.join(", ")}.`,
-      fix: "Run `npm run test:all`, and commit its results. It skips what has already passed on this tree.",
+      summary: "Not every part of the tests has a result that counts for this release.",
+      details: `These have failed, have not run, or must run again: ${missing.join(", ")}.`,
+      fix: "Run `npm run test:all`, and commit its results. It skips the parts that already count.",
     });
   return version;
 }

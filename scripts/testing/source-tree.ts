@@ -1,5 +1,5 @@
-/** Identifies the content of the checkout, whether or not it is committed. */
-import { execFileSync } from "node:child_process";
+/** Reads the content of the checkout, whether or not it is committed, and compares it with earlier commits. */
+import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -34,11 +34,39 @@ export function hashOfFiles(paths: readonly string[], read: (path: string) => st
   return hash.digest("hex").slice(0, 12);
 }
 
-/** Returns a hash of everything that can change the result of a story. */
-export function sourceTreeHash(checkout = codeFolder): string {
-  const paths = checkoutFiles(checkout).filter((path) => executedPages.includes(path) || !isNotSource.test(path));
-  return hashOfFiles(paths, (path) => {
-    const content = readFileSync(join(checkout, path));
-    return executedPages.includes(path) ? (content.toString().match(/^ *```[^]*?^ *```$/gm) ?? []).join("") : content;
+/** Returns git's output, or undefined if it fails, for example because the clone does not have a commit. */
+function queryGit(checkout: string, ...args: readonly string[]): string | undefined {
+  const { status, stdout } = spawnSync("git", args, { cwd: checkout, encoding: "utf8" });
+  return status === 0 ? stdout.trim() : undefined;
+}
+
+export const headCommit = (checkout: string): string =>
+  execFileSync("git", ["rev-parse", "--short=12", "HEAD"], { cwd: checkout, encoding: "utf8" }).trim();
+
+const codeBlocks = (page = ""): string => (page.match(/^ *```[^]*?^ *```$/gm) ?? []).join("");
+
+/** Checks that nothing that can change the result of a story differs between the checkout and the commit. */
+export function hasSourceOf(checkout: string, commit: string): boolean {
+  const changed = queryGit(checkout, "diff", "-z", "--name-only", "--no-renames", commit, "--");
+  const untracked = queryGit(checkout, "ls-files", "-z", "--others", "--exclude-standard");
+  if (changed === undefined || untracked === undefined) return false;
+  return `${changed}${untracked}`.split("\0").every((path) => {
+    if (!executedPages.includes(path)) return path === "" || isNotSource.test(path);
+    const current = existsSync(join(checkout, path)) ? readFileSync(join(checkout, path), "utf8") : "";
+    return codeBlocks(current) === codeBlocks(queryGit(checkout, "show", `${commit}:${path}`));
   });
+}
+
+/**
+ * Checks that the commit is in the checkout's history, and later than the previous release. A clone without tags does
+ * not know that release, so only the commits that already had the current version are known to be later.
+ */
+export function isSincePreviousRelease(checkout: string, commit: string): boolean {
+  const isAncestor = (earlier: string, later: string): boolean =>
+    queryGit(checkout, "merge-base", "--is-ancestor", earlier, later) !== undefined;
+  if (!isAncestor(commit, "HEAD")) return false;
+  const tag = queryGit(checkout, "describe", "--tags", "--abbrev=0", "--match", "v[0-9]*");
+  if (tag !== undefined) return !isAncestor(commit, tag);
+  const versionChange = queryGit(checkout, "log", "-1", "--format=%H", '-G"version":', "--", "package.json");
+  return versionChange !== undefined && isAncestor(versionChange, commit);
 }

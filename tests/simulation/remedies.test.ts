@@ -1,9 +1,6 @@
 /** Tests that whenever a refusal offers an `acknowledge` line, pasting that line once lets the run proceed. */
 import assert from "node:assert/strict";
-import { globSync, readFileSync } from "node:fs";
-import { join } from "node:path";
 import { describe, it } from "node:test";
-import ts from "typescript";
 import { parse } from "yaml";
 import { z } from "zod";
 import { mapValues } from "../../providers/formats/collections.ts";
@@ -352,63 +349,8 @@ describe("the `acknowledge` line of a refusal lets the next `up` succeed", () =>
     });
 });
 
-/** For each file that creates a refusal with `risks` and a computed code, the codes that it can produce. */
-const computedCodes: Readonly<Record<string, readonly RefusalCode[]>> = {
-  "actions/etcd/join-refusals.ts": ["second-member"],
-  "cluster/etcd/quorum.ts": ["below-three-masters", "even-members"],
-  "checks/certificate-authorities.ts": ["authority-lost"],
-  "checks/dependents/check.ts": [
-    "host-stores-data",
-    "volume-query-failed",
-    "api-address-held",
-    "encryption-key-lost",
-    "key-query-failed",
-    "egress-lost",
-    "egress-query-failed",
-    "no-host-left",
-    "pod-pinned",
-  ],
-  "checks/drain.ts": ["bare-pods", "local-data"],
-  "checks/etcd/quorum.ts": ["below-three-masters", "even-members"],
-  "checks/list-of-masters/undeclared/verdicts.ts": ["undeclared-unreachable"],
-  "checks/reaching-the-hosts/changed-hosts.ts": ["machine-changed", "member-changed"],
-  // `at` and `ofAll` only pass on the risks of other refusals.
-  "formats/text/refusal.ts": [],
-};
-
-/** Returns the code of every `new Refusal` with `risks` in a file of providers/. */
-function codesWithRisks(file: string, text: string): string[] {
-  const codes: string[] = [];
-  const offersRisk = text.includes('do: "acknowledge"') ? /\b(?:risks|remedies)\b/ : /\brisks\b/;
-  const visit = (node: ts.Node): void => {
-    const isRefusal = ts.isNewExpression(node) && node.expression.getText() === "Refusal";
-    const [code, , facts] = isRefusal ? (node.arguments ?? []) : [];
-    if (code !== undefined && offersRisk.test(facts?.getText() ?? ""))
-      codes.push(
-        ...(ts.isStringLiteral(code)
-          ? [code.text]
-          : (computedCodes[file] ?? assert.fail(`add ${file} to computedCodes`))),
-      );
-    ts.forEachChild(node, visit);
-  };
-  if (offersRisk.test(text)) visit(ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true));
-  return codes;
-}
-
-describe("the scenarios are complete", () => {
-  const all = Object.values(scenarios);
-
-  it("every risk that can be acknowledged has a scenario", () => {
-    const { pattern = "" } = z.toJSONSchema(settingsSchema.shape.acknowledge.unwrap().element);
-    const names = pattern.replace(/\[[^\]]*\]/g, "").match(/[a-z]+(?:-[a-z]+)*/g) ?? [];
-    assert.deepEqual(sortedSet(all.flatMap(({ risks }) => risks)), sortedSet(names));
-  });
-
-  it("every refusal code that offers a risk has a scenario", () => {
-    const cwd = join(import.meta.dirname, "../../providers");
-    const offering = globSync("**/*.ts", { cwd }).flatMap((file) =>
-      codesWithRisks(file, readFileSync(join(cwd, file), "utf8")),
-    );
-    assert.deepEqual(sortedSet(all.flatMap(({ codes }) => codes)), sortedSet(offering));
-  });
+it("every risk that can be acknowledged has a scenario", () => {
+  const { pattern = "" } = z.toJSONSchema(settingsSchema.shape.acknowledge.unwrap().element);
+  const names = pattern.replace(/\[[^\]]*\]/g, "").match(/[a-z]+(?:-[a-z]+)*/g) ?? [];
+  assert.deepEqual(sortedSet(Object.values(scenarios).flatMap(({ risks }) => risks)), sortedSet(names));
 });

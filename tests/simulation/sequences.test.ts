@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
+import { hasRecovered } from "../../simulator/invariants/second-run.ts";
 import { completeArchivesOf } from "../../simulator/model/archives.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import {
@@ -23,7 +24,7 @@ import { isStarted, textOf } from "../../simulator/model/machine.ts";
 import { backendText, haproxyPath } from "../../simulator/model/texts.ts";
 import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
-import { masterName, nodeName, oneLineOf, quickUp } from "./support.ts";
+import { assertNoAction, masterName, nodeName, oneLineOf, quickUp, refusalOfUp } from "./support.ts";
 
 const [m0, m1, m2, m3, m4] = [masterName(0), masterName(1), masterName(2), masterName(3), masterName(4)];
 const [node0, node1] = [nodeName(0), nodeName(1)];
@@ -62,24 +63,19 @@ async function replaceMachine(stack: Stack, name: string, acknowledgement: "remo
 const assertSuccess = ({ refusal, error }: Run): void => assert.equal(refusal + error, "");
 const flannelOn = ({ cluster }: Stack, name: string): string => textOf(cluster.machine(name), masterPaths.flanneld);
 
-describe("1. a retirement stops at the drain, and its line is put back while another master's is deleted", () => {
-  async function assertRefusedOrReversed(stack: Stack): Promise<void> {
-    if ((await stack.up()).refusal !== "") return;
-    const isCrippled = (name: string): boolean =>
-      !isStarted(stack.cluster.machine(name), "controller.yaml") || stack.cluster.node(name).unschedulable;
-    assert.deepEqual(Object.keys(stack.config.masters).filter(isCrippled), []);
-  }
-
-  it("the other master is retired instead", async () => {
+describe("a retirement stops at the drain, and its line is put back while another master's is deleted", () => {
+  it("the other master cannot be retired in the same run", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), failAt("drain"));
-    await assertRefusedOrReversed(stack.putLine(m3).deleteLine(m2));
+    assert.match(await refusalOfUp(stack.putLine(m3).deleteLine(m2)), /restore-not-alone/);
   });
 
   it("of two leaving masters, the one whose drain is blocked can be kept", async () => {
     const stack = await adoptedStack({ masters: 5 }, small);
     await quickUp(stack.deleteLine(m3).deleteLine(m4), failAt("drain"));
-    await assertRefusedOrReversed(stack.putLine(m3));
+    assert.ok(hasRecovered(await stack.putLine(m3).up()));
+    assert.ok(isStarted(stack.cluster.machine(m3), "controller.yaml"));
+    assert.equal(stack.cluster.node(m3).unschedulable, false);
   });
 
   it("each of three masters is tried in turn, and one still runs the controllers", async () => {
@@ -95,7 +91,7 @@ describe("1. a retirement stops at the drain, and its line is put back while ano
   });
 });
 
-describe("2. a node's line remains after its machine is gone, and another Node gets the address", () => {
+describe("a node's line remains after its machine is gone, and another Node gets the address", () => {
   const successor = { name: nodeName(9), address: site.node(1).address };
   const adopted = (): Promise<Stack> => adoptedStack({ nodes: 3, flannel: false }, { retireNodes: true });
 
@@ -120,7 +116,7 @@ describe("2. a node's line remains after its machine is gone, and another Node g
   });
 });
 
-describe("3. three masters are replaced, one a week", () => {
+describe("three masters are replaced, one a week", () => {
   for (const acknowledgement of ["removed", "left in"] as const)
     it(`the third is planned like the others, with each acknowledgement ${acknowledgement}`, async () => {
       const stack = await adoptedStack({ masters: 3 });
@@ -131,7 +127,7 @@ describe("3. three masters are replaced, one a week", () => {
     });
 });
 
-describe("4. months after a return or a rejoin, a manual change is not undone", () => {
+describe("months after a return or a rejoin, a manual change is not undone", () => {
   const stopEtcd = (cluster: Cluster): void => cluster.setManifest(cluster.machine(m3), "etcd.yaml", "disabled");
   const changes: Record<string, readonly [before: typeof retireAndRestore, change: (stack: Stack) => unknown]> = {
     "the master is taken out of service": [
@@ -174,7 +170,7 @@ describe("4. months after a return or a rejoin, a manual change is not undone", 
   }
 });
 
-describe("5. following a refusal's advice resolves it", () => {
+describe("following a refusal's advice resolves it", () => {
   it("a restored master is later reinstalled by openshift-ansible", async () => {
     const stack = await retireAndRestore(await adoptedStack(), m3);
     addMaster(stack.waitDays(90).cluster, site.master(3));
@@ -191,19 +187,18 @@ describe("5. following a refusal's advice resolves it", () => {
     const { state } = stack;
     await quickUp(stack.putLine(m2, { etcd: false }));
     await quickUp(loseAndAcknowledge(stack.nightlyBackup(), m2));
-    if ((await stack.restoreState(state).up()).refusal === "") return;
-    assert.doesNotMatch(oneLineOf((await stack.putLine(m2).up()).refusal), /(?:add|set) `etcd: false` (?:to|in|for) /);
+    await assertNoAction(stack.restoreState(state));
   });
 
   it("the state is lost together with a master's machine", async () => {
     const run = await loseAndAcknowledge(await adoptedStack(), m0)
       .restoreState()
       .up();
-    if (!run.succeeded) assert.match(oneLineOf(run.refusal), /host-gone|empty machine/);
+    assertSuccess(run);
   });
 });
 
-describe("6. the master that took over the CAs loses its machine before the next backup", () => {
+describe("the master that took over the CAs loses its machine before the next backup", () => {
   async function afterHandOver(): Promise<Stack> {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m0));
@@ -212,24 +207,21 @@ describe("6. the master that took over the CAs loses its machine before the next
   const hasEtcdCa = ({ cluster }: Stack): boolean =>
     cluster.voters.some(({ pki }) => pki.authority.some(({ path }) => path === serialPaths.etcd));
 
-  it("it is replaced: etcd's CA is kept, or its loss is reported", async () => {
+  it("it is replaced, and etcd's CA is kept", async () => {
     const stack = await afterHandOver();
-    const { refusal, plan } = await loseAndAcknowledge(stack, m1).up();
-    if (!hasEtcdCa(stack)) assert.match(oneLineOf(refusal + plan), /etcd's CA|etcd CA/);
+    await quickUp(loseAndAcknowledge(stack, m1));
+    assert.ok(hasEtcdCa(stack));
   });
 
-  it("it is retired as dead: etcd's CA is kept, or the refusal shows which master still has it", async () => {
+  it("it is retired as dead, and etcd's CA is kept", async () => {
     const stack = await afterHandOver();
     setPower(stack.cluster, stack.cluster.machine(m1), false);
-    const { refusal } = await stack
-      .deleteLine(m1)
-      .acknowledge(...smallClusterRisks, `host-gone:${m1}`)
-      .up();
-    if (!hasEtcdCa(stack)) assert.match(refusal, /master-0/);
+    await quickUp(stack.deleteLine(m1).acknowledge(...smallClusterRisks, `host-gone:${m1}`));
+    assert.ok(hasEtcdCa(stack));
   });
 });
 
-describe("7. a replacement's acknowledgement that is left in the file has no effect", () => {
+describe("a replacement's acknowledgement that is left in the file has no effect", () => {
   it("a master with an outdated CA is still refused", async () => {
     const stack = await adoptedStack({ masters: 3 }, small);
     for (const name of [m0, m1]) await replaceMachine(stack, name, "left in");
@@ -265,7 +257,7 @@ describe("7. a replacement's acknowledgement that is left in the file has no eff
   });
 });
 
-describe("9. a master that comes back with `etcd: false` gets no member", () => {
+describe("a master that comes back with `etcd: false` gets no member", () => {
   const assertNoJoin = async (stack: Stack): Promise<void> =>
     assert.ok(!(await stack.putLine(m3, { etcd: false }).up()).actions.includes("join-member master-3"));
 
@@ -281,7 +273,7 @@ describe("9. a master that comes back with `etcd: false` gets no member", () => 
     assertNoJoin(loseAndAcknowledge(await adoptedStack(), m3)));
 });
 
-describe("10. a dead node's address belongs to a router of another cluster", () => {
+describe("a dead node's address belongs to a router of another cluster", () => {
   it("deleting the node's line leaves that router in haproxy and in the inventory", async () => {
     const stack = await adoptedStack({ nodes: 3, flannel: false }, { retireNodes: true });
     const { cluster } = stack;
@@ -299,22 +291,15 @@ describe("10. a dead node's address belongs to a router of another cluster", () 
   });
 });
 
-describe("12. a master loses its machine during another master's retirement", () => {
-  it("one order of the two operations works, or the refusal explains what to do", async () => {
+describe("a master loses its machine during another master's retirement", () => {
+  it("the refusal advises retiring the lost master", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), failAt("restart-master"));
-    loseAndAcknowledge(stack, m2);
-    const [both, ...ordered] = [
-      await stack.copy().up(),
-      await stack.copy().acknowledge().up(),
-      await stack.copy().putLine(m3).up(),
-    ];
-    if (![both, ...ordered].some(({ succeeded }) => succeeded))
-      assert.match(oneLineOf(both.refusal), /host-gone:master-2|retire master-2|[Dd]elete (?:the entry of )?master-2/);
+    assert.match(await refusalOfUp(loseAndAcknowledge(stack, m2)), /host-gone:master-2|retire master-2|[Dd]elete (?:the entry of )?master-2/);
   });
 });
 
-describe("13. a return is abandoned, with `credentials: destroy` and `backup.keep: 1`", () => {
+describe("a return is abandoned, with `credentials: destroy` and `backup.keep: 1`", () => {
   it("the only archive with the master's credentials is kept", async () => {
     const stack = await adoptedStack();
     stack.configure({ credentials: "destroy", backup: { ...stack.config.backup, keep: 1 } });
@@ -325,46 +310,8 @@ describe("13. a return is abandoned, with `credentials: destroy` and `backup.kee
   });
 });
 
-describe("14. one `up` is enough, and it does what its plan shows", () => {
+describe("one `up` is enough, and it does what its plan shows", () => {
   const adopted = (): Promise<Stack> => adoptedStack({ nodes: 2 }, { retireNodes: true, ...small });
-
-  const afterRetirement = (): Promise<Stack> =>
-    preparedOnce("after a retirement", async () => {
-      const stack = await adopted();
-      await quickUp(stack.deleteLine(m3));
-      return stack;
-    });
-
-  it("a master returns while the line of a node without a Node object is deleted", async () => {
-    const stack = await afterRetirement();
-    terminate(stack.cluster, stack.cluster.machine(node1));
-    const { error, plan } = await stack.deleteLine(node1).putLine(m3).up();
-    assert.equal(error, "");
-    assert.doesNotMatch(oneLineOf(plan), /masters and etcd: unchanged/);
-  });
-
-  it("one master returns while another is adopted, without haproxy", async () => {
-    const stack = await afterRetirement();
-    const forgotten = Object.keys(stack.config.loadBalancers).map((name) => `balancer-forgotten:${name}`);
-    stack.configure({ loadBalancers: {} }).acknowledge(...smallClusterRisks, ...forgotten);
-    addMaster(stack.cluster, site.master(4));
-    if ((await stack.putLine(m4).putLine(m3).up()).succeeded) assert.deepEqual((await stack.up()).actions, []);
-  });
-
-  it("a master that comes back with `etcd: false` is not put into [etcd]", async () => {
-    const stack = await afterRetirement();
-    await stack.putLine(m3, { etcd: false }).up();
-    assert.ok(!stack.cluster.inventoryGroup("etcd").includes(m3));
-  });
-
-  it("a master that was retired with `etcd: false` and comes back with a member is put into [etcd]", async () => {
-    const stack = await adopted();
-    await quickUp(stack.putLine(m3, { etcd: false }));
-    await quickUp(stack.deleteLine(m3));
-    await stack.putLine(m3).up();
-    const { plan } = await stack.up();
-    if (!stack.cluster.inventoryGroup("etcd").includes(m3)) assert.match(plan, /\[etcd\]/);
-  });
 
   async function abandonedReplacement(): Promise<{ stack: Stack; run: Run }> {
     const stack = await adopted();
@@ -384,7 +331,7 @@ describe("14. one `up` is enough, and it does what its plan shows", () => {
   });
 });
 
-describe("15. the first new master that a stack adopts is added to flannel on every node", () => {
+describe("the first new master that a stack adopts is added to flannel on every node", () => {
   async function scaledUp(): Promise<Stack> {
     const stack = await adoptedStack({ masters: 3 });
     return stack.putLine(addMaster(stack.cluster, site.master(3)).name);

@@ -4,7 +4,6 @@ import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFile
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { after, test } from "node:test";
-import fc from "fast-check";
 import { pruneBackups } from "../../providers/backup/apply-prune.ts";
 import { saveDrillResult } from "../../providers/backup/drill/collect-last-drills.ts";
 import { backupSetTime } from "../../providers/backup/sets.ts";
@@ -15,6 +14,7 @@ import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { localRunner } from "../../providers/remote/machine/local-host.ts";
 import { etcdSnapshot } from "../../providers/resources/etcd-snapshot/resource.ts";
 import { masterBackup } from "../../providers/resources/master-backup/resource.ts";
+import { fc } from "../support/fast-check.ts";
 import { samples } from "../support/samples.ts";
 import { removalPlanOf } from "../support/world.ts";
 import { damageFile, setOfDay, storeBackup } from "./stored-files.ts";

@@ -1,7 +1,6 @@
 /** Tests the generated documents, including that text from hosts and administrators is always escaped. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { planDifferences } from "../../commands/approved.ts";
 import { diagnosisHtml, diagnosisText } from "../../commands/documents/diagnosis-page.ts";
 import {
@@ -29,6 +28,7 @@ import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
 import { planOf } from "../engine/pages/plan.ts";
+import { fc } from "../support/fast-check.ts";
 import {
   fileFactsOf,
   healthyWorld,

@@ -1,11 +1,11 @@
 /** Tests the lines of the progress display, and when `up` uses it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { canDisplayProgress } from "../../commands/pulumi-args.ts";
 import { relevantOutput } from "../../commands/up/pulumi-output.ts";
 import { PlanRows } from "../../commands/up/rows.ts";
 import type { DisplayRow, ProgressEvent } from "../../providers/engine/lifecycle/progress-events.ts";
+import { fc } from "../support/fast-check.ts";
 
 const planRow = (what: string, ...resources: string[]): DisplayRow => ({
   key: what,

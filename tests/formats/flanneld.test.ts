@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import fc from "fast-check";
 import { dropEndpoint } from "../../providers/formats/flanneld.ts";
+import { fc } from "../support/fast-check.ts";
 
 const stock = readFileSync(new URL("../fixtures/flanneld", import.meta.url), "utf8");
 const host = { name: "master-3.example.com", addresses: ["192.168.55.21", "fd00::21"] };

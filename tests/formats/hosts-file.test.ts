@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import {
   type HostsEntry,
   parseHostsEntries,
   withRestoredEntries,
   withoutEntries,
 } from "../../providers/formats/hosts-file.ts";
+import { fc } from "../support/fast-check.ts";
 
 const isOf =
   (host: string) =>

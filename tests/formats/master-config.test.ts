@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import fc from "fast-check";
 import { parse } from "yaml";
 import {
   addClientUrl,
@@ -10,6 +9,7 @@ import {
   dropNoProxy,
   masterCountOf,
 } from "../../providers/formats/master-config.ts";
+import { fc } from "../support/fast-check.ts";
 
 const fixture = (name: string): string => readFileSync(new URL(`../fixtures/${name}`, import.meta.url), "utf8");
 const stock = fixture("master-config.yaml");

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { apiThroughBalancer } from "../../providers/cluster/haproxy/server-state.ts";
 import { checkSettings, findMisspelledKeys } from "../../providers/formats/check-settings.ts";
 import { settingKeys } from "../../providers/formats/settings.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { fc } from "../support/fast-check.ts";
 import { mastersOf, settingsWith } from "../support/world.ts";
 
 type RawSettings = Record<string, unknown>;

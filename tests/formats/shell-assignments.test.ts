@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import fc from "fast-check";
 import { dropItems, effectiveAssignment } from "../../providers/formats/shell-assignments.ts";
 import { sh } from "../../providers/formats/text/quote.ts";
+import { fc } from "../support/fast-check.ts";
 import { samples } from "../support/samples.ts";
 
 const value = (text: string): string | undefined => effectiveAssignment(text, "KEY")?.value;

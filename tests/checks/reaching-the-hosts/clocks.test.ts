@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { checkClocks, maxClockSkewSeconds } from "../../../providers/checks/reaching-the-hosts/clocks.ts";
 import { type ClockDifference, clockDifference } from "../../../providers/cluster/host/facts.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
+import { fc } from "../../support/fast-check.ts";
 import { withRefusalMessages, preflightTexts as judge } from "../../support/preflight.ts";
 import { changeWithout, master, mastersOf, removalPlanOf, withMaster } from "../../support/world.ts";
 

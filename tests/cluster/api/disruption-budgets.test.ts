@@ -1,7 +1,6 @@
 /** How the output of `pdbProbe` is parsed, and which pods a PDB selects. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import {
   type Pdb,
   type PdbFacts,
@@ -9,6 +8,7 @@ import {
   pdbProbe,
   selectsPod,
 } from "../../../providers/cluster/api/disruption-budgets.ts";
+import { fc } from "../../support/fast-check.ts";
 import { jsonPart, rowOf, rowsPart } from "../../support/oc-output.ts";
 import { probeOutput } from "../../support/world.ts";
 

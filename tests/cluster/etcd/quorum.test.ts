@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import fc from "fast-check";
 import {
   type ObservedMember,
   type QuorumState,
@@ -10,6 +9,7 @@ import {
   quorum,
 } from "../../../providers/cluster/etcd/quorum.ts";
 import { refusalTexts } from "../../../providers/formats/text/refusal.ts";
+import { fc } from "../../support/fast-check.ts";
 import { samples } from "../../support/samples.ts";
 
 const BOTH_RISKS = ["below-three-masters", "even-members"];

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { hostPatterns, findMatchingLines } from "../../../providers/cluster/host/patterns.ts";
+import { fc } from "../../support/fast-check.ts";
 
 const words = hostPatterns("master-1.example.com", "192.168.55.21");
 

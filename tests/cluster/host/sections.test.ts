@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { promisify } from "node:util";
-import fc from "fast-check";
 import { parseMachine } from "../../../providers/cluster/host/facts.ts";
 import { maxFileBytes, withFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
 import {
@@ -20,6 +19,7 @@ import { sh } from "../../../providers/formats/text/quote.ts";
 import { queryHost } from "../../../providers/remote/host/host.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
+import { fc } from "../../support/fast-check.ts";
 import { type FakePart, decodeProbeOutput, probeOutput } from "../../support/world.ts";
 
 const exitOrState = (section: Section): unknown =>

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { parseClusterFacts } from "../../../providers/cluster/api/facts.ts";
 import { parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import { parseMasterFacts, parseNodeFacts } from "../../../providers/cluster/master/facts.ts";
 import { QueryFailed, isReachable } from "../../../providers/formats/facts.ts";
+import { fc } from "../../support/fast-check.ts";
 import { jsonPart, leasesPart, podRowOf, readyNodeRow, rowOf, rowsPart } from "../../support/oc-output.ts";
 import {
   type FakePart,

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { after, describe, it } from "node:test";
-import fc from "fast-check";
 import { probeProfile } from "../../../providers/backup/collect-compared-files.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { openTar } from "../../../providers/backup/store/open-archive.ts";
@@ -19,6 +18,7 @@ import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
+import { fc } from "../../support/fast-check.ts";
 import { changeWithout, decodeProbeOutput, probeOutput } from "../../support/world.ts";
 import { selfSignedPem } from "./self-signed.ts";
 

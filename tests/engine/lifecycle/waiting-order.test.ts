@@ -1,7 +1,6 @@
 /** Tests the dependencies between resources, and that the order of parallel resources does not affect the result. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { refuseSkippedResources, requireApproval } from "../../../providers/engine/lifecycle/approval.ts";
 import { declaredResources, resourceDependencies } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
@@ -11,6 +10,7 @@ import { balancerBatches } from "../../../providers/engine/model/schedule.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
 import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
+import { fc } from "../../support/fast-check.ts";
 import { mastersOf, removalPlanOf, settingsWith } from "../../support/world.ts";
 
 type BalancerSort = "reloads" | "restarts" | "command";

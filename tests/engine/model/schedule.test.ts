@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { type ScheduleStage, scheduleOf } from "../../../providers/engine/model/schedule.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import { planFlannel } from "../../../providers/actions/plan-flannel.ts";
+import { fc } from "../../support/fast-check.ts";
 import { removalPlanOf } from "../../support/world.ts";
 
 const backup = (host: string): Step => ({ do: "backup", host, what: "master", title: "backup" });

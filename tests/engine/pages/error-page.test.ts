@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import {
   renderError,
   renderExplanation,
@@ -11,6 +10,7 @@ import { ExplainedError, verbatim, withoutQuotedOutput } from "../../../provider
 import { manualPath } from "../../../providers/formats/text/own-command.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
+import { fc } from "../../support/fast-check.ts";
 
 const errorsPage = manualPath("docs/reference/errors.md");
 const command = verbatim("oc --config=/etc/origin/master/admin.kubeconfig get node master-1.example.com -o yaml");

@@ -1,8 +1,8 @@
 /** A page never splits a command, a path or a name, because administrators copy them. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { labelledItems, pageColumns } from "../../../providers/engine/pages/layout.ts";
+import { fc } from "../../support/fast-check.ts";
 
 const label = "left to you";
 const anyWord = fc.stringMatching(/^[a-z0-9][a-z0-9./:-]{0,90}$/);

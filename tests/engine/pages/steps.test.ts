@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { applyPatch } from "diff";
-import fc from "fast-check";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import { diffOf, editsOfStep, renderSteps, stepLabel } from "../../../providers/engine/pages/steps.ts";
 import { type FileReplacement, isReachable } from "../../../providers/formats/facts.ts";
@@ -9,6 +8,7 @@ import { maskLine } from "../../../providers/formats/text/mask.ts";
 import { planMembership } from "../../../providers/resources/etcd-membership/plan.ts";
 import { planMasterConfig } from "../../../providers/actions/plan-master-config.ts";
 import { cpuMilliseconds } from "../../support/cpu-time.ts";
+import { fc } from "../../support/fast-check.ts";
 import { fileFactsOf, master, memberIdOf, removalPlanOf, withFile } from "../../support/world.ts";
 
 const edit = (before: string, after: string, path = "/etc/origin/master/master-config.yaml"): FileReplacement => ({

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import fc from "fast-check";
 import { hostAndPort, dropMember, parseInitialCluster } from "../../../providers/formats/etcd/conf.ts";
+import { fc } from "../../support/fast-check.ts";
 
 const defaultConf = readFileSync(new URL("../../fixtures/etcd.conf", import.meta.url), "utf8");
 const leaving = { name: "master-3.example.com", peerURLs: ["https://192.168.55.21:2380"] };

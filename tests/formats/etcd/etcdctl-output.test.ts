@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import fc from "fast-check";
 import * as etcdctl from "../../../providers/formats/etcd/etcdctl-output.ts";
+import { fc } from "../../support/fast-check.ts";
 
 const fixture = (name: string): string =>
   readFileSync(new URL(`../../fixtures/etcdctl/${name}`, import.meta.url), "utf8");

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { bindsReachingHosts } from "../../../providers/formats/haproxy/binds.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
@@ -10,6 +9,7 @@ import {
   hostServerEntries,
   serverEntries,
 } from "../../../providers/formats/haproxy/edit.ts";
+import { fc } from "../../support/fast-check.ts";
 import { dropServers, serversOf } from "./one-file.ts";
 
 const leaving: HostIdentity = { name: "master-1.example.com", addresses: ["192.168.55.12", "api-1.internal"] };

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { parseServerStats } from "../../../providers/formats/haproxy/stats.ts";
+import { fc } from "../../support/fast-check.ts";
 import {
   dropServers,
   expectedAfterRestore,

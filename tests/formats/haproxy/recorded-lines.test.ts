@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
@@ -11,6 +10,7 @@ import {
   recordServerLines,
   restoreHostServers,
 } from "../../../providers/formats/haproxy/recorded-lines.ts";
+import { fc } from "../../support/fast-check.ts";
 
 const path = "/etc/haproxy/haproxy.cfg";
 const rememberedHost: HostIdentity = { name: "master-1.example.com", addresses: ["192.168.55.12"] };

@@ -1,6 +1,6 @@
 /** Random inventories for fast-check, which combine every form of host line, section and YAML mapping. */
-import fc from "fast-check";
 import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
+import { fc } from "../../support/fast-check.ts";
 
 const groups = ["masters", "etcd", "nodes", "new_nodes", "glusterfs", "OSEv3", "ungrouped", "all"] as const;
 /** `ungrouped` gets no children, because Ansible itself handles that case inconsistently. */

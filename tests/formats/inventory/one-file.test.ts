@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
+import { fc } from "../../support/fast-check.ts";
 import { samples } from "../../support/samples.ts";
 import { dropFromInventory, restoreToInventory } from "./one-file.ts";
 import { firstHostIn, groupsIn } from "./read.ts";

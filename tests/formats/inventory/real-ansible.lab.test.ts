@@ -7,7 +7,6 @@ import { spawnSync } from "node:child_process";
 import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import fc from "fast-check";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import { readInventory } from "../../../providers/formats/inventory/file.ts";
 import { type InventoryFormat, detectInventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
@@ -19,6 +18,7 @@ import {
   readWithAnsible,
   withoutAnsible,
 } from "../../resources/ansible-inventory/ansible.ts";
+import { fc } from "../../support/fast-check.ts";
 import { extension, iniInventory, yamlInventory } from "./forms.ts";
 import { mergedVariables } from "./read.ts";
 

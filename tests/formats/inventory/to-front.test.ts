@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 import { planInventory } from "../../../providers/actions/inventory/plan.ts";
+import { fc } from "../../support/fast-check.ts";
 import {
   caFactsAt,
   inventoryOfFile,

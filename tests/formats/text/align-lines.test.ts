@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { alignLines } from "../../../providers/formats/text/align-lines.ts";
+import { fc } from "../../support/fast-check.ts";
 
 const align = (before: string, after: string, ...gaps: number[]): string =>
   alignLines(Array.from(before), Array.from(after), new Set(gaps))

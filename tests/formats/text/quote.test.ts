@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import fc from "fast-check";
 import { escapeControls, lastLines, quote, sh } from "../../../providers/formats/text/quote.ts";
+import { fc } from "../../support/fast-check.ts";
 
 test("plain words are left unquoted, and other words are quoted", () => {
   const table: [string, string][] = [

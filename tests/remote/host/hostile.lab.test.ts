@@ -4,7 +4,6 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
-import fc from "fast-check";
 import { takeArchive } from "../../../providers/backup/apply-archive.ts";
 import { maxFileBytes, withFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
 import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
@@ -14,6 +13,7 @@ import { type RemoteHost, queryHost } from "../../../providers/remote/host/host.
 import { lockAllHosts } from "../../../providers/remote/lock/take-lock.ts";
 import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { printMarkerShell } from "../../../providers/remote/ssh/login-noise.ts";
+import { fc } from "../../support/fast-check.ts";
 import { type Sshd, startMaster, startSshd } from "../sshd.ts";
 
 let sshd: Sshd;

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import {
   type HolderConnection,
   type LocalMachine,
@@ -12,6 +11,7 @@ import {
   parseLockLine,
 } from "../../../providers/remote/lock/owner.ts";
 import { checkLockClearable, parseLockFacts, formatLock } from "../../../providers/remote/lock/status.ts";
+import { fc } from "../../support/fast-check.ts";
 
 const origin = { machine: "aa11", boot: "bb22", pidns: "4026531836", start: "700", engine: "127.0.0.1:4711" };
 const owner: LockOwner = {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import fc from "fast-check";
 import { runConcurrently, withBackgroundTasks } from "../../../providers/remote/machine/concurrently.ts";
+import { fc } from "../../support/fast-check.ts";
 
 /** Runs fake tasks that take a few event loop turns, and tracks how many run at once. */
 class TaskTracker {

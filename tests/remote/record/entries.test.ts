@@ -1,7 +1,6 @@
 /** Tests writing and parsing the lines of the audit record. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { explanationText } from "../../../providers/formats/text/explained-error.ts";
 import {
   type RecordEntry,
@@ -13,6 +12,7 @@ import {
 } from "../../../providers/remote/record/entries.ts";
 import { parseRecord, describeRunEnd } from "../../../providers/remote/record/read.ts";
 import { formatRunDetails, formatRunTable } from "../../../providers/remote/record/show.ts";
+import { fc } from "../../support/fast-check.ts";
 
 const at = "2026-11-30T09:51:29.123Z";
 const run = "095129-a1b2c3";

@@ -14,7 +14,6 @@ import {
 import { join } from "node:path";
 import { type TestContext, after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import fc from "fast-check";
 import { reserveClosedPort } from "../../../lab/ports.ts";
 import { probeMachine } from "../../../providers/cluster/host/collect.ts";
 import type { LogInSettings } from "../../../providers/formats/settings.ts";
@@ -24,6 +23,7 @@ import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
+import { fc } from "../../support/fast-check.ts";
 import { type Sshd, keygen, startSshd, testUser } from "../sshd.ts";
 import { shortDeadline, waitUntil } from "../until.ts";
 

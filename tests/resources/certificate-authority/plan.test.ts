@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { caDriftNotes, findCaHolders, currentCaHolder } from "../../../providers/actions/ca-holders.ts";
 import type { ArchivedCa } from "../../../providers/cluster/archive/archived-ca.ts";
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
@@ -10,6 +9,7 @@ import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { Refusal, FactsUnavailable } from "../../../providers/formats/text/refusal.ts";
 import { planCaHandOvers } from "../../../providers/resources/certificate-authority/plan.ts";
+import { fc } from "../../support/fast-check.ts";
 import {
   archivedCaOf,
   caFactsAt,

@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import fc from "fast-check";
 import { parseCopyTexts, copyTextsProbe } from "../../../providers/cluster/host/kept-copies.ts";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
 import { restoreFromSavedCopy } from "../../../providers/engine/model/joining.ts";
+import { fc } from "../../support/fast-check.ts";
 
 test("reads each copy that mentions the host once, newest first, from the folder of the link's target", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "kept texts-"));

@@ -1,7 +1,6 @@
 /** Tests what a preview reports and refuses for a drain, what the plan shows, and how server lines are restored. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { describeRemainingPods, dryRunDrain } from "../../../providers/actions/drain/dry-run.ts";
 import { describeNodeStatus, nodeServiceStatus } from "../../../providers/actions/drain/node-status.ts";
 import { planBalancerReturn } from "../../../providers/actions/pools/plan-put-back.ts";
@@ -13,6 +12,7 @@ import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { serverLinesToStore } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
+import { fc } from "../../support/fast-check.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
   haproxyText,

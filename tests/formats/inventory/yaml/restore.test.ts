@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import { editInventory } from "../../../../providers/formats/inventory/edit.ts";
 import { readInventory } from "../../../../providers/formats/inventory/file.ts";
 import { inventoryDifference } from "../../../../providers/formats/inventory/model/compare.ts";
 import { Refusal } from "../../../../providers/formats/text/refusal.ts";
+import { fc } from "../../../support/fast-check.ts";
 import { samples } from "../../../support/samples.ts";
 import { yamlInventory } from "../forms.ts";
 import { dropFromInventory, restoreToInventory } from "../one-file.ts";

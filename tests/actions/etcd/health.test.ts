@@ -3,8 +3,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { checkEtcdHealth, etcdRefusals } from "../../../providers/actions/etcd/health.ts";
 import type { MemberSurvey, SurveyedMember } from "../../../providers/cluster/etcd/member-survey.ts";
+import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { EndpointHash } from "../../../providers/formats/etcd/etcdctl-output.ts";
+import { asEtcdMembers } from "../../../providers/formats/roles.ts";
 import { refusalTexts } from "../../../providers/formats/text/refusal.ts";
 import { withRefusalMessages, preflightTexts as judge, checkedRefusals } from "../../support/preflight.ts";
 import {
@@ -267,6 +269,24 @@ describe("etcd's health", () => {
       assert.deepEqual([found.refusals ?? [], found.transient ?? []], [[], []]);
       assertMessages(found.notes, [/^The certificate \/etc\/etcd\/peer\.crt on master-1\.example\.com expired on/]);
       assert.deepEqual(etcdRefusals(state, of), []);
+    });
+});
+
+describe("if two of four masters leave only etcd", () => {
+  const leaving = asEtcdMembers({ [master(2)]: masterAddress(2), [master(3)]: masterAddress(3) });
+  const twoLeave = withLeaving(changeWithout(4, []), leaving);
+  for (const [who, differing, codes] of [
+    ["one leaving member", [3], []],
+    ["both leaving members, so that no majority agrees", [2, 3], ["data-differs"]],
+    ["one remaining member", [1], ["data-differs"]],
+  ] as const)
+    it(`${codes.length === 0 ? "accepts" : "refuses"} another hash on ${who}`, () => {
+      const state = withSurvey(Object.fromEntries(differing.map((n) => [n, surveyedMember(n, { hash: "78" })])));
+      const { refusals = [] } = checkEtcdHealth(state, twoLeave);
+      assert.deepEqual(
+        refusals.map(({ code }) => code),
+        codes,
+      );
     });
 });
 

@@ -200,6 +200,15 @@ test("a damaged archive does not count, even if its size is correct", async () =
   assert.deepEqual(site.days("master", "m0"), onBothSides(3, 4));
 });
 
+test("a set with one damaged file does not replace an older set that is intact", async () => {
+  const site = new BackupSite(2);
+  await site.nights([1, 2]);
+  damageFile(site.file("etcd-config", "m1", 2).archive);
+  await site.nights([3]);
+  for (const kind of ["master", "etcd-snapshot"] as const)
+    assert.deepEqual(site.days(kind, "m0"), onBothSides(1, 2, 3), kind);
+});
+
 test("a truncated copy on a host does not count as a backup on that host", async () => {
   const site = new BackupSite(3);
   await site.nights([1]);

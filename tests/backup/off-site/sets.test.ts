@@ -2,47 +2,13 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { backupCommandOptions } from "../../../commands/backup.ts";
 import { withRemoteId } from "../../../commands/backup/remote-id.ts";
-import {
-  drilledMarker,
-  isUsableOffSite,
-  offSiteName,
-  offSiteSetsIn,
-  verifiedMarker,
-  type OffSiteSet,
-  type RemoteObject,
-} from "../../../providers/backup/off-site/objects.ts";
+import { drilledMarker, isUsableOffSite, type RemoteObject } from "../../../providers/backup/off-site/objects.ts";
 import { offSiteExpiry } from "../../../providers/backup/off-site/retention.ts";
-import { backupLocation, type BackupKind } from "../../../providers/formats/backup-names.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
-import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
 import { setOfDay } from "../stored-files.ts";
+import { ownCa, setsIn, uploadOn } from "./listing.ts";
 
-const now = Date.UTC(2026, 5);
-const [ownCa, otherCa] = ["a".repeat(16), "b".repeat(16)];
-
-function uploadOn(
-  day: number,
-  { ca = ownCa, masters = ["m0"], inactive = "", snapshot = true, id = "00000000" } = {},
-): RemoteObject[] {
-  const set = setOfDay(day);
-  const files: (readonly [BackupKind, string])[] = [
-    ...masters.map((host) => ["master", host] as const),
-    ["etcd-config", "m0"],
-    ...(snapshot ? [["etcd-snapshot", "m0"] as const] : []),
-  ];
-  const objects = files.flatMap(([kind, host]) => {
-    const { file } = backupLocation(kind, host, { directory: "/b", date: set.slice(0, 8), run: set.slice(9) });
-    const backup = { kind, host, set, archive: "", isInactive: host === inactive };
-    return [`${file}.age`, `${file}.age.json`].map((name) => ({
-      path: `${set}/${id}-${ca}/${offSiteName(backup, name, sha256Hex(name))}`,
-      bytes: 9,
-    }));
-  });
-  return [...objects, { path: `${set}/${id}-${ca}/${verifiedMarker(objects, { ca, revision: "7" })}`, bytes: 1 }];
-}
-
-const setsIn = (...uploads: readonly RemoteObject[][]): OffSiteSet[] =>
-  offSiteSetsIn(uploads.flat(), "/local", new Set(), now);
+const otherCa = "b".repeat(16);
 
 describe("a listing", () => {
   test("has a set only after its marker, and shows any missing or resized object", () => {

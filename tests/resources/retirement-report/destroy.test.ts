@@ -21,16 +21,19 @@ import { hashedFilesScript, parseHashedFiles } from "../../../providers/cluster/
 import { destroyableCredentials } from "../../../providers/cluster/credentials/table.ts";
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, KnownIdentities, World } from "../../../providers/engine/model/world.ts";
 import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { machineOf, systemUuidPath } from "../../../providers/formats/machines.ts";
+import { asEtcdMembers } from "../../../providers/formats/roles.ts";
 import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import {
+  changeWithout,
   master,
   masterAddress,
   probeOutput,
@@ -383,6 +386,12 @@ describe("nothing is destroyed", () => {
       { ...retiredChange, cluster: { unreachable: "x" } },
       /the remaining masters could not be queried/,
     ],
+    [
+      "the Nodes could not be listed",
+      withCluster(retiredChange, { nodes: [], unknown: ["nodes: no response"] }),
+      /the remaining masters could not be queried/,
+    ],
+    ["no member of etcd answers", withEtcd(retiredChange, { healthy: false }), /masters could not be queried/],
     ["it is a member of etcd", withEtcd(retiredChange, { members }), /still an etcd member \(id ed4f0efd277d7599\)/],
     [
       "its Node still exists",
@@ -445,6 +454,17 @@ describe("the plan", () => {
         planReport(world, of, resourceChain).map((step) => [step.do, "destroyed" in step]),
         [["report", false]],
       );
+  });
+  it("destroys the credentials of a host that leaves etcd only if it is neither a master nor a node", () => {
+    const leavesEtcd = (of: Change): Change => withLeaving(of, asEtcdMembers({ [name]: masterAddress(3) }));
+    const kinds = (world: World, of: Change) => planReport(world, leavesEtcd(of), resourceChain).map((step) => step.do);
+    const staysMaster = { ...changeWithout(4, []), settings: change.settings };
+    assert.deepEqual(kinds(before.world, staysMaster), ["report"]);
+    assert.deepEqual(kinds(before.world, change), ["report"]);
+    const withoutNode = withCluster(before.world, ({ nodes }) => ({
+      nodes: nodes.filter((node) => node.name !== name),
+    }));
+    assert.deepEqual(kinds(withoutNode, change), ["destroy-credentials", "report"]);
   });
   it("only the leaving host's backup includes credentials outside the usual folders", () => {
     const backups = (of: Change) => planBackups(before.world, of).map((step) => step.withCredentials === true);

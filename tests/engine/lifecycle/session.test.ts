@@ -326,7 +326,8 @@ describe("the permit to change a host", () => {
     const asked: string[] = [];
     const hold = () => {
       asked.push(readFileSync(transcript, "utf8"));
-      return Promise.resolve({ line, lost: new Promise(() => undefined), release: () => undefined });
+      const ask = () => Promise.resolve("");
+      return Promise.resolve({ line, ask, lost: new Promise(() => undefined), release: () => undefined });
     };
     session.host = (name, address) => ({ name, address, hold }) as unknown as RemoteHost;
     const { [m3]: address = "", ...survivors } = four;

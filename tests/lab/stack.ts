@@ -248,11 +248,16 @@ export const triggeredFaultsIn = (result: PulumiRun): string[] => [
   ...new Set([...result.output.matchAll(faultPattern)].map((match) => match[1] ?? "")),
 ];
 
+/** OpenSSH's default key exchange takes more CPU time than the rest of a login. RHEL 7 has only the older ones. */
+const quickKeyExchange = ["-o", "KexAlgorithms=curve25519-sha256"];
+
 /** Runs a script on a lab host as root. It uses OpenSSH, so that the check is independent of the program. */
 export function runScriptOn(host: string, script: string): Promise<PulumiRun> {
   const started = Date.now();
   return new Promise((resolve) => {
-    const child = spawn("ssh", labSshArgs(host, [script]), { stdio: ["ignore", "pipe", "pipe"] });
+    const child = spawn("ssh", [...quickKeyExchange, ...labSshArgs(host, [script])], {
+      stdio: ["ignore", "pipe", "pipe"],
+    });
     let output = "";
     child.stdout.setEncoding("utf8").on("data", (part: string) => (output += part));
     child.stderr.setEncoding("utf8").on("data", (part: string) => (output += part));

@@ -1,7 +1,10 @@
-/** The first master accepts a login, but its commands fail. */
+/**
+ * Hosts that accept a login, but fail. One adopted cluster meets failing programs, an expired password, a failing load
+ * balancer, a read-only disk and a hung runtime. In the end, its first master is retired.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import { before, test } from "node:test";
+import { before, describe, test } from "node:test";
 import { readStackConfig } from "../../commands/stack-file.ts";
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
 import { everyHost, qualifiedName } from "../../lab/cluster.ts";
@@ -13,18 +16,18 @@ import { credentialsOf } from "../../providers/cluster/credentials/table.ts";
 import { hostPatterns } from "../../providers/cluster/host/patterns.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
-import { assertCaHolders, caFilesOn } from "./authorities.ts";
-import { underClientLoad } from "./members.ts";
-import { TestStack, assertSucceeded, fingerprintOf, memberIdsByHost, memberIdsOn } from "./stack.ts";
+import { sickFirstMasterTests } from "./sick-first-master.ts";
+import { assertConcurrentStepIsReversed } from "./side-by-side.ts";
+import { TestStack, assertSucceeded, fingerprintOf, memberIdsOn } from "./stack.ts";
 
-const staying = ["master-1", "master-2", "master-3"];
 const brokenProgramsShell = String.raw`for p; do
   printf '#!/bin/sh\necho %s is broken >&2; exit 126\n' $p | install -D /dev/stdin /var/tmp/broken/$p/$p; done`;
 let stack: TestStack;
 
 before(async () => {
   await resetLab({ masters: 4 });
-  stack = await TestStack.create("sick-master");
+  // Other stories restart the API servers.
+  stack = (await TestStack.create("sick-master")).set("restart", "later");
   assertSucceeded(await stack.up());
 });
 
@@ -115,14 +118,14 @@ test("with an expired password, the retirement is refused with the host's messag
       .flat()
       .filter((line) => !/^\/etc(?:\/(?:passwd|shadow-?|\.pwd\.lock))? /.test(line)),
   ];
-  const initial = await observe();
+  const [config, initial] = [readFileSync(stack.config, "utf8"), await observe()];
   await runInHost("master-0", "chage -d 0 root");
   const runs = [
     await stack.drop("master-0").up(),
     await stack.acknowledge(`host-gone:${qualifiedName("master-0")}`).up(),
   ];
   await runInHost("master-0", "chage -d -1 root");
-  stack.acknowledge();
+  writeFileSync(stack.config, config);
   for (const { code, output } of runs) {
     assert.notEqual(code, 0, output);
     assert.match(output, /Nothing was changed\.[^]*master-0\S+ accepts a login[^]*Your password has expired/);
@@ -130,10 +133,7 @@ test("with an expired password, the retirement is refused with the host's messag
   assert.deepEqual(await observe(), initial);
 });
 
-test("once the password is repaired, the master is retired with both CAs handed over and no failed request", async () => {
-  const caFiles = await caFilesOn("master-0");
-  await underClientLoad("the first master is retired", staying, async () => assertSucceeded(await stack.up()));
-  await assertCaHolders(stack, "master-1");
-  assert.equal(await caFilesOn("master-1"), caFiles);
-  assert.deepEqual([...(await memberIdsByHost("master-1")).keys()], staying);
-});
+test("if the first load balancer fails while the controllers stop, restoring the line starts them again", () =>
+  assertConcurrentStepIsReversed(stack));
+
+describe("a first master that cannot do its steps", () => sickFirstMasterTests(() => stack));

@@ -1,20 +1,16 @@
 /** Lets one of two concurrent steps of a retirement fail, and then reverses the retirement. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { test } from "node:test";
-import { resetLab } from "../../lab/lab.ts";
 import { giveLeasesTo, leaseHoldersOn } from "./control-plane.ts";
 import { underClientLoad, upAsPlanned } from "./members.ts";
 import { assertBack } from "./returns.ts";
-import { TestStack, assertSucceeded } from "./stack.ts";
+import type { TestStack } from "./stack.ts";
 
 const stay = ["master-0", "master-1", "master-2"];
 
-test("if the first load balancer fails while the controllers stop, restoring the line starts them again", async () => {
-  await resetLab({ masters: 4 });
+/** The stack must have adopted four masters, and has them all again afterwards. */
+export async function assertConcurrentStepIsReversed(stack: TestStack): Promise<void> {
   await giveLeasesTo("master-3", stay);
-  const stack = await TestStack.create("side-by-side", 4);
-  assertSucceeded(await stack.up());
   const config = readFileSync(stack.config, "utf8");
   await underClientLoad("a retirement fails, and is reversed", stay, async () => {
     const ran = await stack.drop("master-3").meeting(["LoadBalancerPool:balance:in:fail"], () => stack.up());
@@ -32,4 +28,4 @@ test("if the first load balancer fails while the controllers stop, restoring the
     assert.ok(plan.parts.some(({ what }) => what === "start pods"));
   });
   await assertBack("master-3", stack);
-});
+}

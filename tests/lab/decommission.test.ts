@@ -23,8 +23,9 @@ import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts
 import type { RecordEntry } from "../../providers/remote/record/entries.ts";
 import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
-import { onlyWithAll } from "../support/samples.ts";
+import { isFullRun, onlyWithAll } from "../support/samples.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
+import { bootedBy } from "./drills.ts";
 import { ObservedEffects } from "./effects.ts";
 import { assertNothingIsLeft, assertPastedCommandsFinish } from "./follow-up.ts";
 import { assertReturnWithDegradedMaster, diagnosisOf } from "./health.ts";
@@ -259,6 +260,19 @@ test("the backups are complete and private, both on the host and on this machine
     "nothing is left in etcd's folder",
   );
 });
+
+test(
+  "their set boots, and is compared with the live cluster",
+  { skip: isFullRun && "part of the story drill" },
+  async () => {
+    const { snapshot } = (await stack.outputs()) as { snapshot: { revision: string } };
+    const { master, revision, objects } = await bootedBy(stack, "--master", "master-2.example.com");
+    assert.deepEqual(
+      [master, revision, objects[0]],
+      ["master-2.example.com", snapshot.revision, { kind: "Nodes", backup: 5, today: 5 }],
+    );
+  },
+);
 
 test("the state holds no key material, and the provider's text is small and constant", () => {
   const state = stack
@@ -823,8 +837,11 @@ test("the next plan mentions only the next master, and does not need the hosts r
   assert.equal(await countLoginsOn("master-4"), logins + 2);
 });
 
-test("a retired master is refused until it has the new front-proxy CA, then returns under load despite a degraded master", () =>
-  assertReturnWithDegradedMaster("master-3", stack));
+test(
+  "a retired master is refused until it has the new front-proxy CA, then returns under load despite a degraded master",
+  onlyWithAll,
+  () => assertReturnWithDegradedMaster("master-3", stack),
+);
 
 test(
   "a retirement that stopped at the drain cannot be swapped for another, and is reversed by restoring its line",

@@ -50,6 +50,7 @@ type Options = ReturnType<typeof parseOptions>["values"];
 
 /** Passes the options to the test processes. */
 function setTestEnvironment(options: Options, runsWholeStories: boolean): void {
+  process.env["OPENSHIFT_MASTERS_TEST_THOROUGH"] = "1";
   if (runsWholeStories) process.env["OPENSHIFT_MASTERS_TEST_ALL"] = "1";
   if (options["full-grid"]) process.env["OPENSHIFT_MASTERS_TEST_FULL_GRID"] = "1";
   if (options.programs !== undefined) {

@@ -3,12 +3,14 @@ import { existsSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { codeFolder } from "../../providers/formats/text/own-command.ts";
 import { Failed } from "../../tools/command.ts";
-import { storyName, testFilesOf } from "./tiers.ts";
+import { isThoroughRun, storyName, testFilesOf } from "./tiers.ts";
 
 export interface TestSelection {
   readonly files: readonly string[];
   /** If set, only the tests whose title or suite title contains this text are run. */
   readonly title?: string;
+  /** If set, the tests with `slowTag` are left out. */
+  readonly withoutSlow?: true;
 }
 
 /** @param arg a file or folder, relative to where npm was called or to the checkout; or any part of a path */
@@ -22,7 +24,7 @@ function matchPaths(files: readonly string[], arg: string): string[] {
 /** Selects the files for `npm test`, by path or else by test title. @throws Failed if an argument matches nothing */
 export function selectQuickTests(args: readonly string[]): TestSelection {
   const all = testFilesOf("quick");
-  if (args.length === 0) return { files: all };
+  if (args.length === 0) return { files: all, ...(!isThoroughRun() && { withoutSlow: true }) };
   const unmatched = args.find((arg) => matchPaths(all, arg).length === 0);
   if (unmatched === undefined) return { files: [...new Set(args.flatMap((arg) => matchPaths(all, arg)))] };
   if (matchPaths(testFilesOf("local", "story", "grid"), unmatched).length > 0)

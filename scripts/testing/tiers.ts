@@ -14,6 +14,12 @@ export const tierPatterns = {
   grid: /^tests\/grid\/[^/]+\.test\.ts$/,
 } as const;
 
+/** In the title of a test or a suite. A plain `npm test` leaves it out; CI runs it, and so does a selection. */
+export const slowTag = "[slow]";
+
+/** True in `.ci/run`, `npm run test:lab` and `npm run test:all`. */
+export const isThoroughRun = (): boolean => "OPENSHIFT_MASTERS_TEST_THOROUGH" in process.env;
+
 export type Tier = keyof typeof tierPatterns;
 
 /** Returns sorted paths, relative to the checkout. */

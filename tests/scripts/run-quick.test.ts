@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import type { TestSelection } from "../../scripts/testing/selection.ts";
+import { slowTag } from "../../scripts/testing/tiers.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "run-quick-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -20,6 +21,7 @@ function outputOfRuns(selections: readonly TestSelection[]): string {
   const runner = writeFile(
     "runner.mjs",
     `import { runQuickTests } from ${JSON.stringify(import.meta.resolve("../../scripts/testing/run-quick.ts"))};
+process.stderr.write = process.stdout.write.bind(process.stdout);
 for (const selection of ${JSON.stringify(selections)}) console.log("success:", await runQuickTests(selection));`,
   );
   // Node refuses to start a test run inside a test process, which it detects by this variable.
@@ -43,4 +45,12 @@ test("a title selects tests in several files, and in a suite that is declared as
     writeFile("later.mjs", `test.suite("later", async () => { await import("node:zlib"); ${tests} });`),
   ];
   assert.match(outputOfRuns([{ files, title: "wanted" }]), /^(?=[^]*^success: true$)[^]*\b2 tests passed/m);
+});
+
+test("a test that is tagged as slow is left out only on request, and a failure is shown before the report", () => {
+  const tagged = `test("${slowTag} fails", () => { throw new Error("it ran"); });`;
+  const files = [writeFile("tagged.mjs", `test.suite("suite", () => { test("passes", () => {}); ${tagged} });`)];
+  const [quick = "", whole = ""] = outputOfRuns([{ files, withoutSlow: true }, { files }]).split(/^success: true$/m);
+  assert.match(quick, /running 1 test file …[^]*left to CI[^]*\b1 tests passed/);
+  assert.match(whole, /FAILED: \S+ fails$[^]*it ran[^]*^success: false$/m);
 });

@@ -16,6 +16,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join, relative } from "node:path";
+import { sampleOf } from "./samples.ts";
 
 /** Returns the path of a tool, skipping the shims of version managers, or undefined if it is not installed. */
 export const findTool = (name: string): string | undefined =>
@@ -28,8 +29,8 @@ export const findTool = (name: string): string | undefined =>
 const tools =
   "sh base64 cut tr tail head sort grep awk sed stat readlink date timeout cat ls hostname sleep env rm mv".split(" ");
 
-/** The installed shells that a host may have as sh: dash, and bash as on RHEL. */
-export const shells = ["dash", "bash"].filter((name) => findTool(name) !== undefined);
+/** The installed shells that a host may have as sh: bash as on RHEL, and dash. The sample has only dash. */
+export const shells = sampleOf(["bash", "dash"]).filter((name) => findTool(name) !== undefined);
 
 export interface FakeHostResult {
   readonly code: number | null;

@@ -1,4 +1,5 @@
 /** Limits the number of cases that expensive tests try. */
+import { isThoroughRun } from "../../scripts/testing/tiers.ts";
 
 /** True in `npm run test:all`. */
 export const isFullRun = "OPENSHIFT_MASTERS_TEST_ALL" in process.env;
@@ -9,11 +10,11 @@ export const onlyWithAll = isFullRun ? {} : { skip: "npm run test:all" };
 /** True with `--full-grid`. Every step then meets every fault, on the lab and on the simulator. */
 export const isFullGrid = "OPENSHIFT_MASTERS_TEST_FULL_GRID" in process.env;
 
-const isThorough = isFullRun || "OPENSHIFT_MASTERS_TEST_THOROUGH" in process.env;
+const isThorough = isThoroughRun();
 
-/** Returns the full count in `.ci/run` and `npm run test:all`, otherwise a quarter. Use it for expected counts too. */
+/** Returns the full count in a thorough run, such as CI, otherwise a quarter. Use it for expected counts too. */
 export const samples = (count: number): number => (isThorough ? count : Math.ceil(count / 4));
 
-/** Returns all cases in `.ci/run` and `npm run test:all`, otherwise every eighth. */
-export const sampleOf = <T>(cases: readonly T[]): T[] =>
-  cases.filter((_case, at) => isThorough || at % 8 === 5 % cases.length);
+/** Returns all cases in a thorough run, such as CI, otherwise one in `every`, and at least one. */
+export const sampleOf = <T>(cases: readonly T[], every = 8): T[] =>
+  cases.filter((_case, at) => isThorough || at % every === 5 % Math.min(every, cases.length));

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { suite, test } from "node:test";
@@ -78,10 +79,15 @@ suite("runCommand", () => {
     }));
   test("kills the command's children too on a timeout", async () => {
     const folder = mkdtempSync(join(tmpdir(), "run-test-"));
-    const grandchild = `(sleep 2; touch ${folder}/alive) & wait`;
+    const pipe = join(folder, "pipe");
+    await runCommand("mkfifo", [pipe]);
+    // The reader gets the end of the file once every writer has gone.
+    const [writer, reader] = [await open(pipe, "r+"), await open(pipe, "r")];
+    const grandchild = `(sleep 20; echo alive) >${pipe} & wait`;
     await assert.rejects(runCommand("sh", ["-c", grandchild], { timeoutSeconds: 0.3 }), /timed out and was stopped/);
-    await pause(2200);
-    assert.equal(existsSync(join(folder, "alive")), false);
+    await writer.close();
+    assert.equal(await reader.readFile("utf8"), "");
+    await reader.close();
     rmSync(folder, { recursive: true });
   });
 });

@@ -65,7 +65,7 @@ test("the page shows the backup's age, differences and expiring certificates, an
   for (const page of [drillText, drillHtml]) assert.match(page(failed), /FAILED the test boot[^]*a\.db is damaged/);
 });
 
-test("a drill that cannot run replaces the previous page, and is reported in JSON and by doctor", async () => {
+test("[slow] a drill that cannot run replaces the previous page, and is reported in JSON and by doctor", async () => {
   const old = { "drill.html": drillHtml(passed), "backups/m0/notes": "" };
   const [empty, unclear] = [{}, { "Pulumi.staging.yaml": "" }].map((more) =>
     writeProject({ "Pulumi.prod.yaml": stackText(), ...old, ...more }),

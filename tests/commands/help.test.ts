@@ -35,7 +35,7 @@ test("each command accepts the arguments of its example", () => {
     assert.doesNotThrow(() => readers[name](helpByName[name].example.split(" ")), name);
 });
 
-test("a refusal links to the command's page for a usage error, and otherwise to the page about its reason", () => {
+test("[slow] a refusal links to the command's page for a usage error, and otherwise to the page about its reason", () => {
   for (const [words, end] of [
     [["lock", "open"], `  See ${join(codeFolder, "docs/how-to/work-in-a-team.md#the-lock")}`],
     [["up", "--approved"], `  See ${join(codeFolder, "docs/how-to/retire-a-master.md")}`],

@@ -43,7 +43,7 @@ async function messageOfStack(
 const adopted = (): Promise<Stack> => adoptedStack({ nodes: 2 }, { retireNodes: true });
 const idle = "keep the masters as they are";
 
-it("lists each operation, repeats it after an interruption, and omits it once it has finished", async () => {
+it("[slow] lists each operation, repeats it after an interruption, and omits it once it has finished", async () => {
   const stack = await adopted();
   const operations: [edit: () => unknown, message: string][] = [
     [() => stack.putLine(m3, { etcd: false }), "remove the etcd member of master-3"],

@@ -51,7 +51,7 @@ test("a variable for a load balancer's commands may be a key", () => {
   assert.deepEqual(checkSettings({ ...minimal, loadBalancers: { f5 } }).loadBalancers, { f5 });
 });
 
-test("commands name the setting or the option, and fail only if they need the key", () => {
+test("[slow] commands name the setting or the option, and fail only if they need the key", () => {
   const folder = writeProject({ "Pulumi.prod.yaml": stackText(`./backups, encrypt: ${key}`).replace("./no-key", key) });
   for (const [args, expectedStatus, message] of [
     [["record"], 0, /Warning: .* private key in place of a path[^]*backup\.encrypt/],

@@ -35,7 +35,7 @@ test("settings that Pulumi reads, anchors and other keys are accepted", () => {
     assert.deepEqual(findIn(text), [], text);
 });
 
-test("commands without the engine warn, and otherwise do what they do without the setting", () => {
+test("[slow] commands without the engine warn, and otherwise do what they do without the setting", () => {
   const folder = writeProject({
     "Pulumi.good.yaml": stackText(),
     "Pulumi.bad.yaml": `${stackText()}openshift-masters:backup:\n  encrypt: ./backup.pub\n`,

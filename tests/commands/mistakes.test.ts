@@ -10,6 +10,7 @@ import { readStackConfig } from "../../commands/stack-file.ts";
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
+import { sampleOf } from "../support/samples.ts";
 import { cliArgs, writeProject, runCli, stackText } from "./cli.ts";
 
 const project = writeProject({
@@ -56,7 +57,7 @@ const mistakes: [words: string, says: RegExp][] = [
   ["record --archive folder", /^Error: Could not read the audit record \S+transcript\.jsonl \(not a regular file\)/],
   ["backup -C missing", /^Error: Could not change to the folder "missing" \(ENOENT\)/],
 ];
-for (const [words, message] of mistakes)
+for (const [words, message] of sampleOf(mistakes, 4))
   test(words, () => {
     const { status, stderr } = runCli(["-C", project, ...words.split(" ")]);
     assert.match(stderr, message);

@@ -17,7 +17,7 @@ const folderWith = (lines: readonly string[]): string => writeProject({ "transcr
 const recordOf = (lines: readonly string[], ...words: string[]): CliResult =>
   runCli(["record", "--archive", folderWith(lines), ...words]);
 
-test("a retirement is found behind more nightly backups than fit into memory", () => {
+test("[slow] a retirement is found behind more nightly backups than fit into memory", () => {
   const folder = folderWith(retirement);
   for (let night = 2; night < 500; night += 1)
     appendFileSync(join(folder, "transcript.jsonl"), `${nightlyRun(night).join("\n")}\n`);
@@ -32,7 +32,7 @@ test("a retirement is found behind more nightly backups than fit into memory", (
   assert.match(record(), /^Not shown: 449 earlier runs[^]* 1 +35 +done\n$/);
 });
 
-test("two runs that got the same id on different days are two runs", () => {
+test("[slow] two runs that got the same id on different days are two runs", () => {
   const lines = [...sealedRun("021500-bbbbbb", 1), ...sealedRun("021500-bbbbbb", 900)];
   const { status, stdout } = recordOf(lines);
   assert.deepEqual([status, stdout.match(/^021500-bbbbbb/gm)?.length], [0, 2]);
@@ -56,7 +56,7 @@ test("a run whose first line is missing is reported as altered, on the terminal 
   }
 });
 
-test("a run without seals is reported as altered if its version wrote seals, and otherwise only gets a note", () => {
+test("[slow] a run without seals is reported as altered if its version wrote seals, and otherwise only gets a note", () => {
   const bare = (begin: object): string[] => withoutSeals(sealedRun("120000-aaaaaa", 1, begin));
   const commit = (start: string): string => start.padEnd(40, "0");
   for (const begin of [
@@ -89,7 +89,7 @@ test("a transcript that was copied through Windows keeps its seals", () => {
   assert.equal(status, 0, stdout);
 });
 
-test("a folder without a transcript is refused if it was given explicitly, or if a page is requested", () => {
+test("[slow] a folder without a transcript is refused if it was given explicitly, or if a page is requested", () => {
   const folder = writeProject({ "Pulumi.prod.yaml": stackText() });
   for (const words of [
     ["--archive", "typo"],
@@ -111,7 +111,7 @@ test("a dangling link next to the backups does not break the page", () => {
   assert.equal(runCli(["record", "--archive", folder, "--html"]).status, 0);
 });
 
-test("escape sequences in an altered transcript reach neither the terminal nor the page", () => {
+test("[slow] escape sequences in an altered transcript reach neither the terminal nor the page", () => {
   const hostile = "\x1b[2J\u202e";
   const lines = sealedRun(`a${hostile}`, 1, { leaves: [hostile] }).filter((_, at) => at !== 2);
   for (const words of [[], ["--html"]]) {

@@ -21,7 +21,7 @@ function archiveOf(words: readonly string[], environment = {}): string {
   return /\((.*)\/transcript\.jsonl\)/.exec(stdout)?.[1] ?? stdout;
 }
 
-test("with two stacks, every command refuses to guess", () => {
+test("[slow] with two stacks, every command refuses to guess", () => {
   for (const command of ["backup", "drill", "doctor", "record", "lock show", "restore --host m0 --from a.tar"]) {
     const { status, stderr } = runCli([...command.split(" "), "--cwd", two]);
     assert.equal(status, 1, command);
@@ -59,7 +59,7 @@ test("only the checkout's own `prod` is an example", () => {
   assert.deepEqual([chosen(two), chosen(writeProject({ "Pulumi.prod.yaml": "" }))], ["staging", "prod"]);
 });
 
-test("pulumi's spellings of the options work, and the project is found from a subfolder", () => {
+test("[slow] pulumi's spellings of the options work, and the project is found from a subfolder", () => {
   for (const words of [
     ["record", "-s", "prod", "--cwd", two],
     ["record", "-sprod", `-C${two}`],
@@ -76,7 +76,7 @@ test("a path on the command line is relative to where the command was typed", ()
   assert.ok(existsSync(join(two, "sub/drill.json")));
 });
 
-test("the stack's name is printed on stderr, unless --quiet is given", () => {
+test("[slow] the stack's name is printed on stderr, unless --quiet is given", () => {
   const words = ["record", "-C", two, "-s", "prod"];
   assert.equal(runCli(words).stderr, `Stack: prod (${two}/Pulumi.prod.yaml)\n`);
   assert.equal(runCli([...words, "--quiet"]).stderr, "");

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ownCliVariable, programRoot } from "../../providers/formats/text/own-command.ts";
 
 for (const entry of ["providers/engine-providers.ts", "components/control-plane.ts"])
-  test(`${entry} shows commands as they are typed through our command line`, () => {
+  test(`[slow] ${entry} shows commands as they are typed through our command line`, () => {
     const script = `require("./${entry}"); require("./providers/formats/text/own-command.ts").pulumiCli("up")`;
     const env = { ...process.env, [ownCliVariable]: "1" };
     const shown = execFileSync(process.execPath, ["-p", script], { cwd: programRoot, env, encoding: "utf8" });

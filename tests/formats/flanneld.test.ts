@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { dropEndpoint } from "../../providers/formats/flanneld.ts";
 import { fc } from "../support/fast-check.ts";
+import { samples } from "../support/samples.ts";
 
 const stock = readFileSync(new URL("../fixtures/flanneld", import.meta.url), "utf8");
 const host = { name: "master-3.example.com", addresses: ["192.168.55.21", "fd00::21"] };
@@ -62,6 +63,6 @@ test("removes exactly the host's URLs, for every combination of the two keys", (
         assert.equal(dropEndpoint(file(first, two), host).text, file(first.filter(stays), two.filter(stays)));
       },
     ),
-    { numRuns: 1000 },
+    { numRuns: samples(1000) },
   );
 });

@@ -7,6 +7,7 @@ import {
   withoutEntries,
 } from "../../providers/formats/hosts-file.ts";
 import { fc } from "../support/fast-check.ts";
+import { samples } from "../support/samples.ts";
 
 const isOf =
   (host: string) =>
@@ -60,7 +61,7 @@ describe("restoring", () => {
         for (const host of isReversed ? ["b", "a"] : ["a", "b"]) text = withRestoredEntries(text, copies, isOf(host));
         assert.equal(text, original);
       }),
-      { seed: 1, numRuns: 2000 },
+      { seed: 1, numRuns: samples(2000) },
     ));
 
   it("puts the line after its former neighbor in a file that was edited in the meantime", () =>
@@ -84,7 +85,7 @@ describe("restoring", () => {
       assert.equal(withRestoredEntries(text, ["10.0.0.1 a\n"], isOf("a")), text);
   });
 
-  it("handles a file of 100,000 lines", () => {
+  it("[slow] handles a file of 100,000 lines", () => {
     const lines = Array.from({ length: 100_000 }, (_, n) => `0.0.0.0 ad${n}.example.net\n`);
     const original = lines.toSpliced(70_000, 0, "10.0.0.1 a\n").join("");
     assert.ok(withRestoredEntries(without(original, "a"), [original], isOf("a")) === original);

@@ -10,6 +10,7 @@ import {
   masterCountOf,
 } from "../../providers/formats/master-config.ts";
 import { fc } from "../support/fast-check.ts";
+import { samples } from "../support/samples.ts";
 
 const fixture = (name: string): string => readFileSync(new URL(`../fixtures/${name}`, import.meta.url), "utf8");
 const stock = fixture("master-config.yaml");
@@ -217,7 +218,7 @@ test("for any layout, removes only the URL, keeps the other lines, and is idempo
         assert.deepEqual(dropMasterFromConfig(text, host, count), { text, dropped: [] });
       },
     ),
-    { numRuns: 500 },
+    { numRuns: samples(500) },
   );
 });
 

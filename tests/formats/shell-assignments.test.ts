@@ -171,7 +171,7 @@ test("dropping items equals filtering the list, for any quoting, and changes not
         if (result.dropped.length === 0) assert.equal(result.text, text);
       },
     ),
-    { numRuns: 3000 },
+    { numRuns: samples(3000) },
   );
 });
 

@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
 import { brotliDecompressSync } from "node:zlib";
 import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
+import { groupBy } from "../../providers/formats/collections.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import { isAcceptedExit } from "../../providers/remote/host/host.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";
@@ -115,21 +116,20 @@ for (const scene of scenes)
       );
       assert.notEqual(work.length, 0);
     });
-    for (const answer of scene.answers.filter((each) => !hasTwin(each, scene))) {
+    const cases = scene.answers.flatMap((answer) => {
       const title = `${answer.probe}: ${answer.what} on ${answer.host}`;
       // Each answer meets every damage in its first scene, and in later scenes with --full-grid.
-      if (damagedBefore.has(title) && !isFullGrid) continue;
+      if (hasTwin(answer, scene) || (damagedBefore.has(title) && !isFullGrid)) return [];
       damagedBefore.add(title);
-      // The sample differs from answer to answer, so that every kind of damage is tried.
-      const all = damagesOf(answer.stdout);
-      const start = damagedBefore.size % all.length;
+      return damagesOf(answer.stdout).map((damage) => ({ title, answer, damage }));
+    });
+    for (const [title, some] of groupBy(sampleOf(cases, 71), (each) => each.title))
       it(title, async () => {
         const problems: string[] = [];
-        for (const damage of sampleOf([...all.slice(start), ...all.slice(0, start)])) {
+        for (const { answer, damage } of some) {
           const problem = judge(await (intact ??= replay(scene)), await replay(scene, answer, damage), damage);
           if (problem !== undefined) problems.push(`${damage.title}: ${problem}`);
         }
         assert.deepEqual(problems, []);
       });
-    }
   });

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
-test("only the declarations that an entry uses are kept, also through `export *`", (context) => {
+test("[slow] only the declarations that an entry uses are kept, also through `export *`", (context) => {
   const folder = mkdtempSync(join(tmpdir(), "declarations-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const files = {

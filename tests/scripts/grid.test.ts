@@ -56,7 +56,7 @@ describe("the sample", () => {
       ...["A:a in kill-engine", "A:d after kill-provider"],
     ]);
   });
-  it("injects every kind of fault at three steps or more, and only at steps that the operation has", async () => {
+  it("[slow] injects every kind of fault at three steps or more, and only at steps that the operation has", async () => {
     const kinds: FaultKind[] = [];
     for (const name of Object.keys(gridOperations) as GridOperationName[]) {
       const [modelled, { faults }] = [await modelledSteps(name), gridOperations[name]];

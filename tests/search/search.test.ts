@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { nodeDrain } from "../../providers/resources/node-drain/resource.ts";
 import { describeFinding, searchStories } from "../../simulator/search/search.ts";
-import { isFullRun } from "../support/samples.ts";
+import { isFullRun, samples } from "../support/samples.ts";
 
 /** The number of stories is limited, so that a faster machine cannot find violations that a slower one misses. */
-const limits = isFullRun ? { stories: 600, seconds: 300 } : { stories: 60, seconds: 20 };
+const limits = isFullRun ? { stories: 600, seconds: 300 } : { stories: samples(8) };
 
 it("finds no violation of an invariant", async (t) => {
   const { stories, runs, found } = await searchStories({ firstSeed: 1, ...limits }, () => true);
@@ -15,7 +15,7 @@ it("finds no violation of an invariant", async (t) => {
   for (const [name, [seed = 0]] of found) assert.fail(await describeFinding(seed, name));
 });
 
-it("finds a bug that is injected into the product, and reports the shortest story that shows it", async (t) => {
+it("[slow] finds a bug that is injected into the product, and reports the shortest story that shows it", async (t) => {
   const { plan } = nodeDrain;
   t.mock.method(nodeDrain, "plan", (...given: Parameters<typeof plan>) =>
     plan(...given).map((step) => (step.do === "cordon" ? { ...step, node: step.host } : step)),

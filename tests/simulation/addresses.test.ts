@@ -21,7 +21,7 @@ async function withMovedMaster(): Promise<Stack> {
   return stack;
 }
 
-test("a master's entry is corrected after its address has changed, and it is retired and restored there", async () => {
+test("[slow] a master's entry is corrected after its address has changed, and it is retired and restored there", async () => {
   const stack = await withMovedMaster();
   assert.match(await refusalOfUp(stack), /correct the address to 192\.168\.55\.77/);
   await assertNoAction(stack.putLine(name, { address }));
@@ -32,7 +32,7 @@ test("a master's entry is corrected after its address has changed, and it is ret
   assert.ok(stack.cluster.serves(stack.cluster.machine(name)));
 });
 
-test("a master without a member can change its address, and rejoin etcd", async () => {
+test("[slow] a master without a member can change its address, and rejoin etcd", async () => {
   const stack = await adoptedStack();
   await quickUp(stack.putLine(name, { address: oldAddress, etcd: false }));
   changeAddress(stack.cluster, stack.cluster.machine(name), address);
@@ -51,7 +51,7 @@ test("a new address is refused while a pool has the old one, or another machine 
   assert.match(await refusalOfUp(stack), /is a different machine now/);
 });
 
-test("a master that serves at a new address is not gone, and the refusal has its new entry", async () => {
+test("[slow] a master that serves at a new address is not gone, and the refusal has its new entry", async () => {
   const stack = (await withMovedMaster()).deleteLine(name);
   assert.match(await refusalOfUp(stack), /is Ready at 192\.168\.55\.77.*put its entry back/);
   assert.match(
@@ -87,7 +87,7 @@ function listEverywhere(cluster: Cluster, other: Machine): () => void {
 }
 
 for (const [role, { host, shape }] of Object.entries(leavers))
-  test(`the machine that has the address of a dead ${role} stays in every file, even if it is off in the second run`, async () => {
+  test(`[slow] the machine that has the address of a dead ${role} stays in every file, even if it is off in the second run`, async () => {
     const stack = await adoptedStack(
       { ...shape, clones: true, hostsFiles: true },
       { retireNodes: true, etcHosts: "clean" },
@@ -107,7 +107,7 @@ for (const [role, { host, shape }] of Object.entries(leavers))
     assert.ok(!JSON.stringify(filesOfSite(stack.cluster)).includes(`${host.address}:2379`));
   });
 
-test("a Node that has the address of a dead master is recognized without SSH", async () => {
+test("[slow] a Node that has the address of a dead master is recognized without SSH", async () => {
   const stack = await adoptedStack({ flannel: false, hostsFiles: true });
   const { cluster } = stack;
   cluster.inventory.text = cluster.inventory.text.replaceAll(name, `ocp-m3 ansible_host=${oldAddress}`);

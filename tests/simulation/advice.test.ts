@@ -29,7 +29,7 @@ const changes: Readonly<Record<string, (stack: Stack) => unknown>> = {
 };
 
 for (const [remedy, change] of Object.entries(changes))
-  void it(`resolves a refusal with "${remedy}"`, async () =>
+  void it(`[slow] resolves a refusal with "${remedy}"`, async () =>
     assert.deepEqual(await follow(await newStack(), change), { result: remedy, unfollowed: [] }));
 
 it("declares a master at the address that the remedy gives", async () => {
@@ -38,7 +38,7 @@ it("declares a master at the address that the remedy gives", async () => {
   assert.equal(result, `declare master-2 masters ${stack.cluster.machine(host).address}`);
 });
 
-it("reports a remedy that has no effect, and takes another", async () => {
+it("[slow] reports a remedy that has no effect, and takes another", async () => {
   const { result, unfollowed } = await follow(await newStack(), (stack) =>
     terminate(stack.deleteLine(other).cluster, stack.cluster.machine(host)),
   );

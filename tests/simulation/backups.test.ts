@@ -25,7 +25,7 @@ const backedUpHolders = ({ steps }: Run): string[] => steps.filter(isHolderBacku
 const keeping = (stack: Stack, keep: number): Stack => stack.configure({ backup: { ...stack.config.backup, keep } });
 
 describe("the new holder of the CAs is backed up after the hand-over", () => {
-  it("before the retirement continues, and without overwriting another backup of the same run", async () => {
+  it("[slow] before the retirement continues, and without overwriting another backup of the same run", async () => {
     const stack = await adoptedStack();
     const run = await stack.deleteLine(m0).mustUp();
     assert.match(oneLineOf(run.plan), /then back up master-1/);
@@ -37,13 +37,13 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
     await assertNoUpdate(stack);
   });
 
-  it("an etcd host gets an archive of /etc/etcd", async () => {
+  it("[slow] an etcd host gets an archive of /etc/etcd", async () => {
     const stack = await adoptedStack({ members: [0, 1, 2, 3].map(site.etcd) });
     assert.deepEqual(backedUpHolders(await stack.deleteLine(etcdName(0)).mustUp()), [etcdName(1)]);
     assert.ok(hasEtcdCa(archivesOf(stack, etcdName(1), "etcd-config")[0]));
   });
 
-  it("no host is backed up twice if the leaving master holds no CA", async () => {
+  it("[slow] no host is backed up twice if the leaving master holds no CA", async () => {
     assert.deepEqual(backedUpHolders(await (await adoptedStack()).deleteLine(m3).mustUp()), []);
   });
 
@@ -52,7 +52,7 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
     failAt(isHolderBackup),
     { how: "lose-answer", at: isHolderBackup } as const,
   ])
-    it(`the next up takes that backup if the run stopped just before it (${stop.how})`, async () => {
+    it(`[slow] the next up takes that backup if the run stopped just before it (${stop.how})`, async () => {
       const stack = await adoptedStack();
       await quickUp(stack.deleteLine(m0), stop);
       assert.deepEqual(backedUpHolders(await stack.mustUp()), [m1]);
@@ -60,13 +60,13 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
       await assertNoUpdate(stack);
     });
 
-  it("that backup is not taken again if the run was killed just after it", async () => {
+  it("[slow] that backup is not taken again if the run was killed just after it", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m0), killAt(isHolderBackup, "after"));
     assert.deepEqual(backedUpHolders(await stack.mustUp()), []);
   });
 
-  it("the extra archive does not push out a complete backup set, and expires like the others", async () => {
+  it("[slow] the extra archive does not push out a complete backup set, and expires like the others", async () => {
     const stack = keeping(await adoptedStack(), 2);
     await quickUp(stack.deleteLine(m0));
     const [, ofSet] = archivesOf(stack, m1);
@@ -86,7 +86,7 @@ describe("a return is abandoned, with `backup.keep: 1`", () => {
   const pathsOf = ({ cluster }: Stack): string[] =>
     cluster.archives.flatMap(({ kind, host, archive }) => (host === m3 && kind !== "etcd-snapshot" ? archive : []));
 
-  it("a master without its credentials is not backed up, and can still be restored", async () => {
+  it("[slow] a master without its credentials is not backed up, and can still be restored", async () => {
     const stack = await returnBegun("destroy");
     const before = pathsOf(stack);
     await stack.deleteLine(m3).mustUp();
@@ -94,7 +94,7 @@ describe("a return is abandoned, with `backup.keep: 1`", () => {
     await stack.putLine(m3).mustUp();
   });
 
-  it("a master that is out of service and has files is backed up, and keeps its older archives", async () => {
+  it("[slow] a master that is out of service and has files is backed up, and keeps its older archives", async () => {
     const stack = await returnBegun("keep");
     const before = pathsOf(stack);
     await stack.deleteLine(m3).mustUp();
@@ -129,7 +129,7 @@ describe("a lost archive that cannot be taken again is reported once", () => {
   });
 });
 
-it("takes a dead first master's CAs from its archive, although another machine answers at its address", async () => {
+it("[slow] takes a dead first master's CAs from its archive, although another machine answers at its address", async () => {
   const stack = await adoptedStack();
   const first = site.master(0);
   const { authority } = stack.cluster.machine(first.name).pki;
@@ -139,7 +139,7 @@ it("takes a dead first master's CAs from its archive, although another machine a
   assert.deepEqual(stack.cluster.machine(site.master(1).name).pki.authority, authority);
 });
 
-it("takes the current serial numbers from a host that was saved after its entry was deleted", async () => {
+it("[slow] takes the current serial numbers from a host that was saved after its entry was deleted", async () => {
   const stack = await adoptedStack();
   const machine = stack.cluster.machine(m0);
   machine.pki = { ...machine.pki, authority: machine.pki.authority.map((ca) => ({ ...ca, serial: "7FFF" })) };
@@ -163,7 +163,7 @@ describe("a full backup folder", () => {
     }),
   });
 
-  it("on every remaining member refuses a retirement until one has space, but not an idle up", async () => {
+  it("[slow] on every remaining member refuses a retirement until one has space, but not an idle up", async () => {
     const stack = await adoptedStack();
     const everywhere = fullOn(m0, m1, masterName(2), m3);
     await stack.mustUp(everywhere);
@@ -184,7 +184,7 @@ describe("a resumed run", () => {
     ["remove-lost-member", (stack) => stack.acknowledge(newMachineRisk(reinstall(stack.cluster, site.master(3))))],
   ];
   for (const [step, request] of changes)
-    it(`takes a new snapshot before ${step}`, async () => {
+    it(`[slow] takes a new snapshot before ${step}`, async () => {
       const stack = await request(await adoptedStack());
       await quickUp(stack, failAt(step));
       const run = await stack.waitDays(0.05).mustUp();
@@ -195,7 +195,7 @@ describe("a resumed run", () => {
       await assertNoUpdate(stack);
     });
 
-  it("relies on a recent nightly snapshot, but its plan allows for the hour to pass", async () => {
+  it("[slow] relies on a recent nightly snapshot, but its plan allows for the hour to pass", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), failAt("drain"));
     const run = await stack.waitDays(120).nightlyBackup().mustUp();
@@ -203,7 +203,7 @@ describe("a resumed run", () => {
     assert.deepEqual(snapshotHosts(run), []);
   });
 
-  it("takes no snapshot once the member is removed", async () => {
+  it("[slow] takes no snapshot once the member is removed", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), killAt("remove-member", "after"));
     assert.deepEqual(snapshotHosts(await stack.waitDays(120).mustUp()), []);

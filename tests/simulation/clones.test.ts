@@ -35,7 +35,7 @@ const platforms = {
 };
 
 for (const [what, adopt] of Object.entries(platforms))
-  test(`clones with ${what} are told apart, retired and restored`, async () => {
+  test(`[slow] clones with ${what} are told apart, retired and restored`, async () => {
     const stack = (await adopt()).configure({ credentials: "destroy" });
     const withoutBalancer = stack.copy().deleteLine(name).deleteLine(site.balancer(1).name);
     assert.match(await refusalOfUp(withoutBalancer), /balancer-forgotten:lb-1/);
@@ -52,7 +52,7 @@ for (const [what, adopt] of Object.entries(platforms))
     await assertNoUpdate(stack);
   });
 
-test("a fresh clone gets a master's keys only if its system UUID is acknowledged", async () => {
+test("[slow] a fresh clone gets a master's keys only if its system UUID is acknowledged", async () => {
   const stack = await clones();
   const first = reinstall(stack.cluster, { name, address });
   stack.acknowledge(`machine-changed:${name}:${first.id.slice(0, 12)}`);
@@ -64,7 +64,7 @@ test("a fresh clone gets a master's keys only if its system UUID is acknowledged
   assert.ok(stack.cluster.serves(second));
 });
 
-test("a machine id alone still confirms a machine that is not a clone", async () => {
+test("[slow] a machine id alone still confirms a machine that is not a clone", async () => {
   const stack = await clones();
   const machine = reinstall(stack.cluster, { name, address });
   machine.id = "b".repeat(32);
@@ -82,7 +82,7 @@ test("a retired master with a new mainboard is restored from its disk once that 
   await assertNoAction(stack.acknowledge());
 });
 
-test("a state of format 3 learns the system UUIDs without an update", async () => {
+test("[slow] a state of format 3 learns the system UUIDs without an update", async () => {
   const stack = await clones();
   stack.state = asFormat3(stack.state);
   assert.doesNotMatch(JSON.stringify(stack.state), /systemUuid/);

@@ -55,12 +55,12 @@ describe("an interrupted retirement is finished by the next run", async () => {
   ];
   for (const [kind, at] of sampleOf(points)) {
     for (const [what, way] of Object.entries(ways))
-      it(`${what} at ${kind}`, async () => {
+      it(`[slow] ${what} at ${kind}`, async () => {
         await quickUp(stack.deleteLine(m3), { ...way, at });
         await retireFourth();
         await assertNoAction(stack);
       });
-    it(`begun by the first release, and killed at ${kind}`, async () => {
+    it(`[slow] begun by the first release, and killed at ${kind}`, async () => {
       await quickUp(stack.deleteLine(m3), killAt(at, "after"));
       stack.state = asFirstRelease(stack.state);
       await retireFourth();
@@ -78,12 +78,12 @@ describe("a node that was unreachable is updated when it is reachable again", ()
     stack.cluster.machine(nodeName(0)).ssh = true;
   });
 
-  it("regardless of how many runs there were in between", async () => {
+  it("[slow] regardless of how many runs there were in between", async () => {
     assert.deepEqual((await quickUp(stack)).actions, ["edit node-0 flanneld", "restart-flannel node-0"]);
     await assertNoAction(stack);
   });
 
-  it("but only gets a note if its file may refer to the master's successor", async () => {
+  it("[slow] but only gets a note if its file may refer to the master's successor", async () => {
     addNode(stack.cluster, fourth);
     assert.match(
       (await assertNoAction(stack)).notes.join("\n"),
@@ -114,7 +114,7 @@ describe("a retired master is not retired again, whichever host has its name or 
   };
   for (const [what, reuse] of Object.entries(reuses))
     for (const isLater of [false, true])
-      it(`${what}, ${isLater ? "after another up" : "at once"}`, async () => {
+      it(`[slow] ${what}, ${isLater ? "after another up" : "at once"}`, async () => {
         stack = await preparedOnce(`retired, and idle since: ${isLater}`, async () => {
           await retireFourth();
           if (isLater) await assertNoAction(stack);
@@ -125,7 +125,7 @@ describe("a retired master is not retired again, whichever host has its name or 
         await assertNoAction(stack);
       });
 
-  it("an undeclared master in its place is refused with the line to add, whatever is acknowledged", async () => {
+  it("[slow] an undeclared master in its place is refused with the line to add, whatever is acknowledged", async () => {
     addMaster(stack.cluster, fourth, { id: (await retireFourth()).id, everywhere: true });
     for (const risks of [[], [`machine-changed:${m3}`, `member-changed:${m3}`, `host-gone:${m3}`]])
       assert.match(
@@ -136,7 +136,7 @@ describe("a retired master is not retired again, whichever host has its name or 
     await retireFourth();
   });
 
-  it("a host that becomes a master again right after a new state finished its retirement is refused", async () => {
+  it("[slow] a host that becomes a master again right after a new state finished its retirement is refused", async () => {
     await quickUp(stack.deleteLine(m3), killAt("remove-member", "after"));
     stack.restoreState();
     // The machine is the same, and the old member was removed before this state could store its id.
@@ -161,7 +161,7 @@ describe("deleting a line does not always retire a master", () => {
       );
     });
 
-  it("a machine that replaced it since the last `up` is refused, whatever is acknowledged, until an `up` has stored it", async () => {
+  it("[slow] a machine that replaced it since the last `up` is refused, whatever is acknowledged, until an `up` has stored it", async () => {
     addMaster(stack.cluster, fourth, { everywhere: true });
     const changed = [`machine-changed:${m3}`, `member-changed:${m3}`];
     for (const risks of [[], changed])
@@ -189,7 +189,7 @@ describe("deleting a line does not always retire a master", () => {
     await assertNoAction(stack.acknowledge());
   });
 
-  it("if a state from before its retirement is restored, nothing is done and no working master is retired", async () => {
+  it("[slow] if a state from before its retirement is restored, nothing is done and no working master is retired", async () => {
     const { state } = stack;
     await retireFourth();
     stack.restoreState(state);
@@ -216,7 +216,7 @@ describe("a cluster's second retirement", () => {
   });
 
   for (const isLater of [false, true])
-    it(`does not mention the master that left before, ${isLater ? "after another up" : "at once"}`, async () => {
+    it(`[slow] does not mention the master that left before, ${isLater ? "after another up" : "at once"}`, async () => {
       assert.ok(mentions(await quickUp(stack.deleteLine(first)), first).length > 20);
       if (isLater) await assertNoAction(stack);
       const run = await quickUp(stack.deleteLine(second));
@@ -225,7 +225,7 @@ describe("a cluster's second retirement", () => {
       assert.equal(run.steps.filter((step) => step.do === "backup" && step.what === "master").length, 4);
     });
 
-  it("finishes what the first retirement left undone, and repeats nothing else", async () => {
+  it("[slow] finishes what the first retirement left undone, and repeats nothing else", async () => {
     const node = stack.cluster.machine(nodeName(0));
     node.ssh = false;
     await quickUp(stack.deleteLine(first));
@@ -277,13 +277,13 @@ describe("the CAs end on the new first master", () => {
     stack = await adoptedStack({ masters: 5 }, { acknowledge: ["even-members"] });
   });
 
-  it("if the first master and the next in line leave in one run", async () => {
+  it("[slow] if the first master and the next in line leave in one run", async () => {
     const run = await stack.deleteLine(m0).deleteLine(m1).mustUp();
     assert.deepEqual(handOvers(run), handOversFrom(m0));
     await assertHandedOver("1F");
   });
 
-  it("with their current serial numbers, if the master that received them is retired next", async () => {
+  it("[slow] with their current serial numbers, if the master that received them is retired next", async () => {
     await quickUp(stack.deleteLine(m0));
     const holder = stack.cluster.machine(m1);
     holder.pki = { ...holder.pki, authority: [authorityOf("openshift", "20"), authorityOf("etcd", "20")] };

@@ -72,7 +72,7 @@ describe("a volume that a host serves", () => {
     assert.match(foreign.notes, /Could not resolve the name of the storage server master-3\.example\.org/);
   });
 
-  it("is refused if its server is an address that only the host itself reports", async () => {
+  it("[slow] is refused if its server is an address that only the host itself reports", async () => {
     const probes: UpOptions["probes"] = (simulated) => ({
       master: async (host, folder) => {
         const facts = await simulated.master(host, folder);
@@ -95,14 +95,14 @@ describe("a volume that a host serves", () => {
     assert.match(notes, /master-3\.example\.com is in the inventory group \[nfs\]/);
   });
 
-  it("is shown in the plan and in the summary once its loss is acknowledged", async () => {
+  it("[slow] is shown in the plan and in the summary once its loss is acknowledged", async () => {
     const stack = (await stackWith(servedBy(master3))).deleteLine(master3).acknowledge(`lost-replicas:${master3}`);
     const { plan, summary } = await stack.mustUp();
     for (const page of [plan, summary])
       assert.match(oneLineOf(page), /dependents master-3\.example\.com serves the NFS volume pv-1/);
   });
 
-  it("is refused on an etcd host too, but not if a master only leaves etcd", async () => {
+  it("[slow] is refused on an etcd host too, but not if a master only leaves etcd", async () => {
     const stack = await adoptedStack({ members: [0, 1, 2, 3].map((n) => site.etcd(n)) });
     servedBy(etcdName(3))(stack.cluster);
     assert.match(await refusalOfUp(stack.deleteLine(etcdName(3))), /serves the NFS volume pv-1/);
@@ -125,7 +125,7 @@ describe("a retirement that has begun", () => {
     [etcdName(3)]: [{ members }, "remove-member"],
   };
   for (const [name, [shape, firstStep]] of Object.entries(cases))
-    it(`of ${name} is not stopped by a new dependent`, async () => {
+    it(`[slow] of ${name} is not stopped by a new dependent`, async () => {
       const start = (await adoptedStack(shape, { retireNodes: true })).deleteLine(name);
       await afterEachKill(start, async (stack, killed) => {
         const hasBegun = killed.steps.slice(0, -1).some((step) => step.do === firstStep);
@@ -138,7 +138,7 @@ describe("a retirement that has begun", () => {
       assert.match(oneLineOf((await start.mustUp()).plan), /dependents \S+ serves the NFS volume/);
     });
 
-  it("does not report what was moved away after a failed backup", async () => {
+  it("[slow] does not report what was moved away after a failed backup", async () => {
     const stack = (await stackWith(servedBy(master3))).deleteLine(master3).acknowledge(`lost-replicas:${master3}`);
     await quickUp(stack, failAt("backup"));
     stack.cluster.volumes = [];
@@ -146,7 +146,7 @@ describe("a retirement that has begun", () => {
     assert.doesNotMatch(plan + summary, /dependents/);
   });
 
-  it("is not inferred from a failed backup or from an administrator's cordon", async () => {
+  it("[slow] is not inferred from a failed backup or from an administrator's cordon", async () => {
     const failed = (await stackWith(() => undefined)).deleteLine(master3);
     await quickUp(failed, failAt("backup"));
     servedBy(master3)(failed.cluster);
@@ -174,7 +174,7 @@ describe("a hostPath mount", () => {
       assert.equal(await refusalFor(node1, mounting({ path })), "", path);
   });
 
-  it("is still in the plan and the summary of a run that resumes after the drain or the Node's deletion", async () => {
+  it("[slow] is still in the plan and the summary of a run that resumes after the drain or the Node's deletion", async () => {
     const start = (await stackWith(mounting({}))).deleteLine(node1).acknowledge(`lost-replicas:${node1}`);
     for (const step of ["delete-node", "edit-inventory"] as const) {
       const stack = start.copy();
@@ -294,7 +294,7 @@ describe("an egress IP", () => {
     }
   }
 
-  it("of one leaving node is not overwritten by the commands for another", async () => {
+  it("[slow] of one leaving node is not overwritten by the commands for another", async () => {
     const stack = await stackWith(hosting());
     stack.cluster.projects.push({ name: "shop", egressIPs: [second] });
     stack.cluster.node(node2).egress = { egressIPs: [second], egressCIDRs: [] };
@@ -326,7 +326,7 @@ describe("the egress IPs of a master that returns", () => {
     return stack.putLine(master3);
   }
 
-  it("are restored exactly once, even if runs are killed", async () => {
+  it("[slow] are restored exactly once, even if runs are killed", async () => {
     await afterEachKill(await retiredWith(manual), async (stack) => {
       await quickUp(stack);
       assert.deepEqual(stack.cluster.node(master3).egress, manual);
@@ -335,7 +335,7 @@ describe("the egress IPs of a master that returns", () => {
     });
   });
 
-  it("stay on the node that uses them now, and the plan says so", async () => {
+  it("[slow] stay on the node that uses them now, and the plan says so", async () => {
     const stack = await retiredWith(manual);
     stack.cluster.node(node1).egress = { egressIPs: [ip], egressCIDRs: [] };
     const { plan } = await stack.mustUp();
@@ -346,13 +346,13 @@ describe("the egress IPs of a master that returns", () => {
     assert.deepEqual(stack.cluster.node(master3).egress?.egressIPs, [second]);
   });
 
-  it("are assigned by the SDN if the master had an egress CIDR", async () => {
+  it("[slow] are assigned by the SDN if the master had an egress CIDR", async () => {
     const stack = await retiredWith({ egressIPs: [ip], egressCIDRs: ["192.168.55.192/27"] });
     await quickUp(stack);
     assert.deepEqual(stack.cluster.node(master3).egress, { egressIPs: [], egressCIDRs: ["192.168.55.192/27"] });
   });
 
-  it("are still remembered after an abandoned return", async () => {
+  it("[slow] are still remembered after an abandoned return", async () => {
     const stack = await retiredWith(manual);
     await quickUp(stack, killAt("restore-node"));
     await quickUp(stack.deleteLine(master3));
@@ -405,7 +405,7 @@ describe("an application", () => {
       ...more,
     });
 
-  it("whose pods share only a PDB is drained one pod at a time", async () => {
+  it("[slow] whose pods share only a PDB is drained one pod at a time", async () => {
     const stack = await stackWith((cluster) => {
       cluster.pods.push(member("a", node1), member("b", node2));
       cluster.budgets = [appPdb("db", 1)];
@@ -431,14 +431,14 @@ describe("an application", () => {
       cluster.services = [{ namespace: "demo", selector: new Map([["app", "db"]]) }];
     };
 
-  it("is waited for between the drains of two masters", async () => {
+  it("[slow] is waited for between the drains of two masters", async () => {
     const stack = await adoptedStack({ masters: 5 });
     withService(member("a", master3), member("b", masterName(4)))(stack.cluster);
     const [, second] = awaitedIn(await stack.deleteLine(master3).deleteLine(masterName(4)).mustUp());
     assert.ok(second?.includes("a 1"), String(second));
   });
 
-  it("is waited for after an interrupted run, but not forever", async () => {
+  it("[slow] is waited for after an interrupted run, but not forever", async () => {
     const stack = (await stackWith(withService(member("a", node1), member("b", node2))))
       .deleteLine(node1)
       .deleteLine(node2);
@@ -469,7 +469,7 @@ describe("doctor", () => {
     return session.collectFacts(retirementOf(name, settings), undefined, preflight.extraFacts);
   }
 
-  it("reports what depends on each master", async () => {
+  it("[slow] reports what depends on each master", async () => {
     const stack = await stackWith(servedBy(master3));
     const answers = [];
     for (const name of [master2, master3]) {

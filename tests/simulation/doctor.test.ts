@@ -31,7 +31,7 @@ async function examine(stack: Stack) {
   return { ...diagnosis, page, text: oneLineOf(page), statuses, codes: diagnosis.problems.map(({ code }) => code) };
 }
 
-it("calls a healthy cluster of three healthy, in ten lines", async () => {
+it("[slow] calls a healthy cluster of three healthy, in ten lines", async () => {
   const { page, statuses } = await examine(await threeMasters());
   assert.equal(
     page,
@@ -55,7 +55,7 @@ it("tells a cluster of one master that it has no redundancy, and not how to reti
   assert.doesNotMatch(text, /retiring|acknowledge|Check the entries/);
 });
 
-it("mentions the adoption if a sick master has never been backed up", async () => {
+it("[slow] mentions the adoption if a sick master has never been backed up", async () => {
   const stack = sicken(await adoptedStack(), "disk-read-only", m0);
   assert.doesNotMatch((await examine(stack)).text, /not adopted/);
   stack.cluster.archives = [];
@@ -63,7 +63,7 @@ it("mentions the adoption if a sick master has never been backed up", async () =
 });
 
 for (const sickness of sicknesses)
-  it(`${sickness}: the first five lines have the cause and the next command`, async () => {
+  it(`[slow] ${sickness}: the first five lines have the cause and the next command`, async () => {
     const { page, problems, statuses } = await examine(sicken(await threeMasters(), sickness, m1));
     assertDiagnosed(page, sickness);
     assert.deepEqual([problems.map(({ hosts }) => hosts), statuses[1]], [[[m1]], 1]);
@@ -97,7 +97,7 @@ describe("without a quorum", () => {
     );
   });
 
-  it("doctor says so in the first seconds too, while the survivor still reports its leader", async () => {
+  it("[slow] doctor says so in the first seconds too, while the survivor still reports its leader", async () => {
     const stack = powerOff(powerOff(await threeMasters(), m1), m2);
     const diagnosis = await stack.doctor((simulated) => ({
       master: async (host, folder) => {
@@ -151,7 +151,7 @@ describe("a refusal has one error for one cause", () => {
       );
     });
 
-  it("a full disk on which etcd has failed", async () => {
+  it("[slow] a full disk on which etcd has failed", async () => {
     const stack = sicken(await adoptedStack({ masters: 6 }), "disk-full", m1);
     stack.cluster.machine(m1).etcdFault = "crashes";
     stack.cluster.settle();
@@ -169,7 +169,7 @@ describe("a refusal has one error for one cause", () => {
 describe("a pending removal", () => {
   const pending = /^The remaining hosts are healthy, and the retirement of master-3\S+ is pending\. Run `[^`]*preview`/;
 
-  it("is what a deleted entry means, until the retirement is finished", async () => {
+  it("[slow] is what a deleted entry means, until the retirement is finished", async () => {
     const stack = (await adoptedStack()).deleteLine(m3);
     const { text, statuses } = await examine(stack);
     assert.match(text, pending);
@@ -209,7 +209,7 @@ it("blames a load balancer that is down, and not the masters", async () => {
   assert.deepEqual([codes, text.match(/Timed out/g)?.length], [["balancer-unreachable"], 1]);
 });
 
-it("--strict fails for what does not block a retirement", async () => {
+it("[slow] --strict fails for what does not block a retirement", async () => {
   const [withoutBackups, withDeadNode] = [await adoptedStack(), powerOff(await adoptedStack(), nodeName(0))];
   withoutBackups.cluster.archives = [];
   const { text, statuses } = await examine(withoutBackups);
@@ -225,7 +225,7 @@ it("blames a partition for the API servers that still wait for the silent member
   assert.doesNotMatch(page, /To fix or accept/);
 });
 
-it("quotes a host's own error in the first five lines, and keeps what depends on that host", async () => {
+it("[slow] quotes a host's own error in the first five lines, and keeps what depends on that host", async () => {
   const output = ["WARNING: Your password has expired.", "Password change required but no TTY available."];
   const unreachable = explanationText({
     summary: `Collecting facts on ${m1} failed after 0.3 s: exit code 1.`,

@@ -36,7 +36,7 @@ for (const [role, name] of Object.entries({
   "a remaining master": m1,
   "a load balancer": site.balancer(0).name,
 }))
-  it(`refuses a retirement and quotes the host if every command fails on ${role}`, async () => {
+  it(`[slow] refuses a retirement and quotes the host if every command fails on ${role}`, async () => {
     const run = await (await adoptedStack()).deleteLine(m0).up({ probes: failingOn(name) });
     assert.deepEqual(run.steps, []);
     assert.ok(
@@ -45,7 +45,7 @@ for (const [role, name] of Object.entries({
     );
   });
 
-it("postpones the work on a node on which every command fails", async () => {
+it("[slow] postpones the work on a node on which every command fails", async () => {
   const stack = (await adoptedStack()).deleteLine(m0);
   const { notes } = await stack.mustUp({ probes: failingOn(nodeName(0)) });
   assert.ok(notes.some((note) => note.includes("The next run tries again") && note.includes(expired)));
@@ -53,13 +53,13 @@ it("postpones the work on a node on which every command fails", async () => {
   assert.deepEqual(kindsInOrder(steps.filter(({ host }) => host === nodeName(0))), ["edit", "restart-flannel"]);
 });
 
-it("quotes a login that prints a message instead of running the command, and exits with 0", async () => {
+it("[slow] quotes a login that prints a message instead of running the command, and exits with 0", async () => {
   const run = await (await adoptedStack()).deleteLine(m0).up({ probes: answering(m0, "echo Please log in as centos") });
   assert.match(run.refusal, /Please log in as centos/);
 });
 
 for (const name of [m0, nodeName(0)])
-  it(`${name} is not gone while it accepts a login, and can leave once it is repaired or off`, async () => {
+  it(`[slow] ${name} is not gone while it accepts a login, and can leave once it is repaired or off`, async () => {
     const stack = (await adoptedStack({ nodes: 2 }, { retireNodes: true }))
       .deleteLine(name)
       .acknowledge(`host-gone:${name}`);
@@ -72,7 +72,7 @@ for (const name of [m0, nodeName(0)])
     await stack.mustUp();
   });
 
-it("a machine that cannot be read is gone only if its machine id is another one", async () => {
+it("[slow] a machine that cannot be read is gone only if its machine id is another one", async () => {
   const stack = powerOff(await adoptedStack(), m0)
     .deleteLine(m0)
     .acknowledge(`host-gone:${m0}`);
@@ -81,14 +81,14 @@ it("a machine that cannot be read is gone only if its machine id is another one"
   await stack.mustUp(withId("0123abcd"));
 });
 
-it("a master whose API server is an endpoint is not gone, although its Node is NotReady", async () => {
+it("[slow] a master whose API server is an endpoint is not gone, although its Node is NotReady", async () => {
   const stack = (await adoptedStack()).deleteLine(m0).acknowledge(`host-gone:${m0}`);
   stack.cluster.stopService(Object.assign(stack.cluster.machine(m0), { ssh: false }), nodeUnit);
   assert.match(await refusalOfUp(stack), /acknowledged as gone, but it is still running/);
   await powerOff(stack, m0).mustUp();
 });
 
-it("the report does not call a retired host off while it accepts a login", async () => {
+it("[slow] the report does not call a retired host off while it accepts a login", async () => {
   const stack = (await adoptedStack()).deleteLine(m0);
   await stack.mustUp();
   stack.cluster.machine(m0).commandError = expired;

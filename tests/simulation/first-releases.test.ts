@@ -40,7 +40,7 @@ for (const commit of ["3785390", "ede7d90"])
 
     for (const isReinstalled of [false, true])
       for (const isDeclared of [false, true])
-        it(`changes nothing in two runs if the machine is now a node${isReinstalled ? ", reinstalled" : ""}${isDeclared ? ", declared" : ""}`, async () => {
+        it(`[slow] changes nothing in two runs if the machine is now a node${isReinstalled ? ", reinstalled" : ""}${isDeclared ? ", declared" : ""}`, async () => {
           const stack = opened();
           addNode(stack.cluster, fourth, isReinstalled ? undefined : known[fourth.name]?.machine?.machineId);
           if (isDeclared) stack.putLine(fourth.name);

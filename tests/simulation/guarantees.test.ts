@@ -15,7 +15,7 @@ async function assertMemberStays(stack: Stack, happen: () => unknown, reason: Re
   assert.deepEqual([stack.cluster.voters.length, violations], [4, []]);
 }
 
-it("a member stays if its host's backups have disappeared, until new ones are taken", async () => {
+it("[slow] a member stays if its host's backups have disappeared, until new ones are taken", async () => {
   const stack = await adoptedStack();
   const { cluster } = stack;
   const lose = () => (cluster.archives = cluster.archives.filter(({ host }) => host !== m0));
@@ -42,7 +42,7 @@ for (const [lost, reason] of [
     assert.deepEqual([holder.pki.authority.length, holder.pki.signers], [2, first.pki.signers]);
   });
 
-it("a member stays if its host has issued a certificate since the handover", async () => {
+it("[slow] a member stays if its host has issued a certificate since the handover", async () => {
   const stack = await adoptedStack();
   const first = stack.cluster.machine(m0);
   const issue = () => (first.pki = { ...first.pki, authority: [authorityOf("openshift", "FFF")] });
@@ -50,14 +50,14 @@ it("a member stays if its host has issued a certificate since the handover", asy
   await stack.mustUp();
 });
 
-it("a cluster that has no CA anywhere retires its first master", async () => {
+it("[slow] a cluster that has no CA anywhere retires its first master", async () => {
   const stack = await adoptedStack();
   for (const machine of stack.cluster.machines) machine.pki = { ...machine.pki, authority: [] };
   await stack.deleteLine(m0).mustUp();
   assert.equal(stack.cluster.members.length, 3);
 });
 
-it("a member stays if host-gone was acknowledged early, and its master then only stops accepting SSH", async () => {
+it("[slow] a member stays if host-gone was acknowledged early, and its master then only stops accepting SSH", async () => {
   const stack = (await adoptedStack()).deleteLine(m0).acknowledge(`host-gone:${m0}`);
   const happen = (): void => {
     stack.cluster.machine(m0).ssh = false;
@@ -69,7 +69,7 @@ it("a member stays if host-gone was acknowledged early, and its master then only
   assert.equal(stack.cluster.voters.length, 4);
 });
 
-it("a refusal in the middle of a run does not claim that nothing was changed", async () => {
+it("[slow] a refusal in the middle of a run does not claim that nothing was changed", async () => {
   const stack = (await adoptedStack()).deleteLine(m0);
   const happen = (): unknown => (stack.cluster.machine(m0).ssh = false);
   const { refusal } = await stack.up({ incident: { at: "restart-master", happen } });

@@ -12,6 +12,7 @@ import { nodeUnit } from "../../simulator/model/machine.ts";
 import { backendText } from "../../simulator/model/texts.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack, UpOptions } from "../../simulator/stack.ts";
+import { sampleOf } from "../support/samples.ts";
 import { masterName, nodeName, oneLineOf, powerOff, quickUp, refusalOfUp } from "./support.ts";
 
 const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
@@ -103,7 +104,7 @@ function loseBackups(stack: Stack): Stack {
 }
 
 describe("a degraded master is reported with its fix, and is not repaired", () => {
-  for (const [name, { part, text, change, probes }] of Object.entries(states))
+  for (const [name, { part, text, change, probes }] of sampleOf(Object.entries(states), 4))
     it(name, async () => {
       const stack = await sdnStack();
       change?.(stack);
@@ -143,7 +144,7 @@ describe("`doctor` also reports a fault for which every run is refused", () => {
   });
 });
 
-it("a missing server line is a fault until `up` has restored it", async () => {
+it("[slow] a missing server line is a fault until `up` has restored it", async () => {
   const stack = await sdnStack();
   await quickUp(stack);
   editHaproxies(stack.cluster, (text) => text.replace(/.* master1 .*\n/, ""));
@@ -152,7 +153,7 @@ it("a missing server line is a fault until `up` has restored it", async () => {
   assert.match(summary, /4 of 4 masters ready/);
 });
 
-it("a pool that lists only some masters is not a fault of the other masters", async () => {
+it("[slow] a pool that lists only some masters is not a fault of the other masters", async () => {
   const stack = await sdnStack();
   editHaproxies(stack.cluster, (text) => text + backendText("some", [0, 1, 2].map(site.master), 8443));
   assert.match((await stack.doctor()).standing, /^4 of 4 masters ready/);
@@ -166,14 +167,14 @@ it("a component that cannot be checked does not count as healthy", async () => {
   assert.equal(hosts[0]?.faults[0]?.problem, `the sdn pod of ${m0} could not be checked`);
 });
 
-it("SDN pods are not queried without OpenShift SDN, and a master with `etcd: false` needs no member", async () => {
+it("[slow] SDN pods are not queried without OpenShift SDN, and a master with `etcd: false` needs no member", async () => {
   const stack = (await adoptedStack()).putLine(m3, { etcd: false });
   const { summary } = await stack.mustUp({ probes: () => ({ sdn: () => assert.fail("queried") }) });
   assert.match(summary, /4 of 4 masters ready/);
   assert.ok((await stack.doctor()).hosts.every(({ healthy }) => healthy));
 });
 
-it("a cordon is shown, and is not a fault", async () => {
+it("[slow] a cordon is shown, and is not a fault", async () => {
   const stack = await sdnStack();
   stack.cluster.node(m1).unschedulable = true;
   const diagnosis = await stack.doctor();
@@ -183,7 +184,7 @@ it("a cordon is shown, and is not a fault", async () => {
     assert.match(page, /4 of 4 masters ready \(master-1 cordoned\)/);
 });
 
-it("the summary waits for controllers that went down during the run, and reports them if they stay down", async () => {
+it("[slow] the summary waits for controllers that went down during the run, and reports them if they stay down", async () => {
   for (const [seconds, expected] of [
     [40, /3 of 3 masters ready/],
     [Infinity, /2 of 3 masters ready/],
@@ -199,7 +200,7 @@ it("the summary waits for controllers that went down during the run, and reports
   }
 });
 
-it("the summary reports a remaining master whose Node became NotReady during a retirement", async () => {
+it("[slow] the summary reports a remaining master whose Node became NotReady during a retirement", async () => {
   const stack = (await sdnStack()).deleteLine(m3);
   const { cluster } = stack;
   const { plan, summary } = await stack.mustUp({
@@ -218,7 +219,7 @@ it("the summary reports a remaining master whose Node became NotReady during a r
 });
 
 describe("a change that would leave no controllers running", () => {
-  it("is refused until one remaining master runs them", async () => {
+  it("[slow] is refused until one remaining master runs them", async () => {
     const stack = (await sdnStack()).deleteLine(m3);
     disableControllers(stack.cluster, m0, m1, m2);
     assert.match(

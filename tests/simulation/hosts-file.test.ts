@@ -30,7 +30,7 @@ const append = (stack: Stack, host: string, text: string): void =>
 const assertIdle = async (stack: Stack): Promise<void> => assert.deepEqual((await stack.mustUp()).steps, []);
 
 describe("a retirement", () => {
-  it("deletes the entries after the APIs have restarted, and the plan shows it", async () => {
+  it("[slow] deletes the entries after the APIs have restarted, and the plan shows it", async () => {
     const stack = await newStack();
     const before = hostsOn(stack, m0);
     const run = await stack.deleteLine(m3).mustUp();
@@ -44,7 +44,7 @@ describe("a retirement", () => {
     await assertIdle(stack);
   });
 
-  it("touches nothing without the setting, and cleans up once it is set", async () => {
+  it("[slow] touches nothing without the setting, and cleans up once it is set", async () => {
     const stack = await newStack({ etcHosts: "keep" });
     assert.deepEqual(hostsEdits(await stack.deleteLine(m3).mustUp()), []);
     assert.equal("HostsFile" in stack.state.resources, false);
@@ -62,7 +62,7 @@ describe("a retirement", () => {
     assert.deepEqual([hostsWithEntry(stack, n1), hostsWithEntry(stack, m3)], [[m3], [n1]]);
   });
 
-  it("is cleaned up only once: an entry added later is kept, even after the record on the masters has been rotated", async () => {
+  it("[slow] is cleaned up only once: an entry added later is kept, even after the record on the masters has been rotated", async () => {
     const stack = await newStack();
     await stack.deleteLine(m3).mustUp();
     append(stack, m0, entry);
@@ -72,7 +72,7 @@ describe("a retirement", () => {
     assert.deepEqual(hostsWithEntry(stack), [m0]);
   });
 
-  it("converges after a kill at any edit", async () => {
+  it("[slow] converges after a kill at any edit", async () => {
     for (const phase of ["before", "after"] as const) {
       const stack = await newStack();
       await stack.deleteLine(m3).mustUp({ stop: killAt((step) => step.do === "edit" && step.host === lb0, phase) });
@@ -84,7 +84,7 @@ describe("a retirement", () => {
 });
 
 describe("the cleanup waits", () => {
-  it("while an API restart is pending", async () => {
+  it("[slow] while an API restart is pending", async () => {
     const stack = await newStack({ restart: "later" });
     const run = await stack.deleteLine(m3).mustUp();
     assert.deepEqual(hostsEdits(run), []);
@@ -97,7 +97,7 @@ describe("the cleanup waits", () => {
     assert.deepEqual(hostsWithEntry(stack), []);
   });
 
-  it("for a node that is unreachable", async () => {
+  it("[slow] for a node that is unreachable", async () => {
     const stack = await adoptedStack({ hostsFiles: true, nodes: 2, flannel: false }, { etcHosts: "clean" });
     stack.cluster.machine(n0).ssh = false;
     const run = await stack.deleteLine(m3).mustUp();
@@ -108,7 +108,7 @@ describe("the cleanup waits", () => {
     assert.deepEqual((await stack.mustUp()).actions, ["edit node-0 hosts"]);
   });
 
-  it("for a host whose edit fails, and the retirement still finishes", async () => {
+  it("[slow] for a host whose edit fails, and the retirement still finishes", async () => {
     const stack = await newStack();
     const at = ({ host, title }: { host: string; title: string }) => host === n0 && title.startsWith(hostsFilePath);
     const run = await stack.deleteLine(m3).up({ stop: failAt(at) });
@@ -118,7 +118,7 @@ describe("the cleanup waits", () => {
     await assertIdle(stack);
   });
 
-  it("while the retired host serves a volume", async () => {
+  it("[slow] while the retired host serves a volume", async () => {
     const stack = await newStack();
     stack.cluster.volumes.push(nfsVolume("registry", m3));
     const run = await stack.acknowledge(`lost-replicas:${m3}`).deleteLine(m3).mustUp();
@@ -134,7 +134,7 @@ describe("the cleanup waits", () => {
 });
 
 describe("an entry is kept", () => {
-  it("for a master that only leaves etcd, and for a node that keeps its member", async () => {
+  it("[slow] for a master that only leaves etcd, and for a node that keeps its member", async () => {
     const member = site.etcd(0);
     const members = [...[0, 1, 2, 3].map(site.master), member];
     const stack = await adoptedStack({ hostsFiles: true, members }, { etcHosts: "clean", retireNodes: true });
@@ -146,14 +146,14 @@ describe("an entry is kept", () => {
     assert.deepEqual(allFiles(stack), before);
   });
 
-  it("if a Node has taken the retired host's place", async () => {
+  it("[slow] if a Node has taken the retired host's place", async () => {
     const stack = await newStack({ etcHosts: "keep" });
     await stack.deleteLine(m3).mustUp();
     addNode(stack.cluster, site.master(3));
     assert.deepEqual(hostsEdits(await stack.configure({ etcHosts: "clean" }).mustUp()), []);
   });
 
-  it("if its line has another name, or the address of another host", async () => {
+  it("[slow] if its line has another name, or the address of another host", async () => {
     const stack = await newStack();
     const lines = `192.168.55.21 ${m3} api.example.com\n192.168.55.5 ${m3}\n`;
     append(stack, m0, lines);
@@ -165,7 +165,7 @@ describe("an entry is kept", () => {
     );
   });
 
-  it("in a file that a configuration management tool owns, and the plan says so", async () => {
+  it("[slow] in a file that a configuration management tool owns, and the plan says so", async () => {
     const stack = await newStack();
     append(stack, n0, "# Ansible managed\n");
     const run = await stack.deleteLine(m3).mustUp();
@@ -177,7 +177,7 @@ describe("an entry is kept", () => {
     await assertIdle(stack);
   });
 
-  it("on the bastion and on this machine, if SSH reaches the retired host by name", async () => {
+  it("[slow] on the bastion and on this machine, if SSH reaches the retired host by name", async () => {
     const stack = await newStack({ ssh: { bastion: { host: site.balancer(0).address, user: "ops" } } });
     Object.assign(stack.config.masters[m3] ?? {}, { sshAddress: m3 });
     await stack.mustUp();
@@ -192,7 +192,7 @@ describe("an entry is kept", () => {
     assert.deepEqual(hostsWithEntry(stack), [m0, lb0]);
   });
 
-  it("on a load balancer whose configuration still uses the name", async () => {
+  it("[slow] on a load balancer whose configuration still uses the name", async () => {
     const stack = await newStack();
     editHaproxies(stack.cluster, (text) => `${text}\npeers all\n    peer old ${m3}:1024\n`);
     const run = await stack.deleteLine(m3).mustUp();
@@ -206,7 +206,7 @@ describe("an entry is kept", () => {
 
 describe("a return", () => {
   for (const etcHosts of ["clean", "keep"] as const)
-    it(`first restores every file byte for byte, with etcHosts: ${etcHosts}`, async () => {
+    it(`[slow] first restores every file byte for byte, with etcHosts: ${etcHosts}`, async () => {
       const stack = await newStack();
       const before = allFiles(stack);
       await stack.deleteLine(m3).mustUp();
@@ -219,7 +219,7 @@ describe("a return", () => {
       assert.deepEqual(hostsWithEntry(stack), []);
     });
 
-  it("keeps later edits, including the deletion of another host's entry", async () => {
+  it("[slow] keeps later edits, including the deletion of another host's entry", async () => {
     const stack = await newStack({ acknowledge: ["below-three-masters", "even-members"] });
     const before = hostsOn(stack, m0);
     await stack.deleteLine(m3).mustUp();
@@ -229,7 +229,7 @@ describe("a return", () => {
     assert.equal(hostsOn(stack, m0), `${before.replace(/.*master-2\n/, "")}10.0.0.1 new\n`);
   });
 
-  it("reports where the entry could not be restored", async () => {
+  it("[slow] reports where the entry could not be restored", async () => {
     const stack = await newStack();
     await stack.deleteLine(m3).mustUp();
     append(stack, n0, "# This file is managed by Puppet\n");

@@ -53,12 +53,12 @@ const stopPod = (host: string, manifest: string): Step => ({
   title: "",
 });
 
-it("the unmodified product violates no invariant in these scenarios", async () => {
+it("[slow] the unmodified product violates no invariant in these scenarios", async () => {
   assert.equal(await violationIn(retirementAndReturn), undefined);
   assert.equal(await violationIn(storyOf("take a master out of service manually")), undefined);
 });
 
-it("invariant 1 fails if etcd is stopped on two remaining masters", async (t) => {
+it("[slow] invariant 1 fails if etcd is stopped on two remaining masters", async (t) => {
   breakPlan(t, staticPods, (steps) =>
     steps.length === 0 ? [] : [1, 2].map((n) => stopPod(masterName(n), "etcd.yaml")),
   );
@@ -69,14 +69,14 @@ it("invariant 1 fails if etcd is stopped on two remaining masters", async (t) =>
   );
 });
 
-it("invariant 2 fails if the wrong Node is cordoned", async (t) => {
+it("[slow] invariant 2 fails if the wrong Node is cordoned", async (t) => {
   breakPlan(t, nodeDrain, (steps) =>
     steps.map((step) => (step.do === "cordon" ? { ...step, node: masterName(2) } : step)),
   );
   assert.equal(await violationIn(retirement), "2: a declared host loses its scheduling");
 });
 
-it("invariant 3 fails if an administrator's cordon is removed during another master's retirement", async (t) => {
+it("[slow] invariant 3 fails if an administrator's cordon is removed during another master's retirement", async (t) => {
   const last = ["patch", '{"spec":{"unschedulable":null}}'];
   const uncordon: Step = { do: "restore-node", host: masterName(1), node: masterName(2), first: [], last, title: "" };
   breakPlan(t, staticPods, (steps) => (steps.length === 0 ? [] : [...steps, uncordon]));
@@ -86,7 +86,7 @@ it("invariant 3 fails if an administrator's cordon is removed during another mas
   assert.equal(await violationIn({ ...retirement, rounds }), "3: a host that nobody changed gets its scheduling back");
 });
 
-it("invariant 4 fails if an update runs a step that was not in the plan", async (t) => {
+it("[slow] invariant 4 fails if an update runs a step that was not in the plan", async (t) => {
   const restart: Step = { do: "restart-flannel", host: masterName(0), title: "" };
   // The `files` input is added at the end of `check`, so only an update sees it.
   breakPlan(t, ansibleInventory, (steps, inputs) =>
@@ -95,14 +95,14 @@ it("invariant 4 fails if an update runs a step that was not in the plan", async 
   assert.equal(await violationIn(retirement), "4: restart-flannel was not in the plan");
 });
 
-it("invariant 5 fails if a return does not start the controllers", async (t) => {
+it("[slow] invariant 5 fails if a return does not start the controllers", async (t) => {
   breakPlan(t, masterReturn, (steps) =>
     steps.filter((step) => !("manifest" in step) || step.manifest !== "controller.yaml"),
   );
   assert.equal(await violationIn(retirementAndReturn), "5: a declared master is left without its controllers");
 });
 
-it("invariant 5 fails if every refresh considers the backups lost", async (t) => {
+it("[slow] invariant 5 fails if every refresh considers the backups lost", async (t) => {
   t.mock.method(masterBackup, "lost", () => Promise.resolve(["an archive is gone"]));
   assert.equal(await violationIn(retirement), "5: a second up has backups or reports to make");
 });
@@ -117,7 +117,7 @@ it("invariant 6 fails if the advice of two refusals forms a loop", async (t) => 
   assert.equal(await violationIn(retirement), "6: the refusals lead in a circle");
 });
 
-it("invariant 6 fails if a step fails in every run", async (t) => {
+it("[slow] invariant 6 fails if a step fails in every run", async (t) => {
   breakPlan(t, staticPods, (steps) => steps.map((step) => stopPod(step.host, "missing.yaml")));
   assert.equal(await violationIn(retirement), "6: StaticPods fails in every run");
 });
@@ -125,7 +125,7 @@ it("invariant 6 fails if a step fails in every run", async (t) => {
 /** These masters have no member, so the product's own check before a member's removal does not stop the run. */
 const withoutMember: Story = { ...retirement, shape: "4 masters, etcd on 3 hosts of its own" };
 
-it("invariant 7 fails if a master is not backed up", async (t) => {
+it("[slow] invariant 7 fails if a master is not backed up", async (t) => {
   const stack = await adoptedStack(storyShapes[withoutMember.shape], { acknowledge: [...smallClusterRisks] });
   breakPlan(t, masterBackup, () => []);
   stack.cluster.archives = [];
@@ -133,7 +133,7 @@ it("invariant 7 fails if a master is not backed up", async (t) => {
   assert.deepEqual(violations.map(classOf), ["7: a host leaves without a backup"]);
 });
 
-it("invariant 8 fails if a CA is not handed over", async (t) => {
+it("[slow] invariant 8 fails if a CA is not handed over", async (t) => {
   breakPlan(t, certificateAuthority, () => []);
   assert.equal(await violationIn(withoutMember), "8: a host leaves with the only copy of a CA");
 });

@@ -21,7 +21,7 @@ describe("one run removes a host and restores a master", () => {
     return stack.deleteLine(node1).putLine(m3);
   }
 
-  it("a master returns while the line of a node without a Node object is deleted", async () => {
+  it("[slow] a master returns while the line of a node without a Node object is deleted", async () => {
     const stack = await returnWithDeadNode();
     const { steps, plan } = await stack.mustUp();
     assert.equal(steps.filter((step) => step.do === "edit-inventory").length, 1);
@@ -30,7 +30,7 @@ describe("one run removes a host and restores a master", () => {
   });
 
   for (const when of ["before", "after"] as const)
-    it(`with inventory.commit, killed ${when} the edit`, async () => {
+    it(`[slow] with inventory.commit, killed ${when} the edit`, async () => {
       const stack = await returnWithDeadNode();
       const { inventory } = stack.cluster;
       inventory.committed = inventory.text;
@@ -41,7 +41,7 @@ describe("one run removes a host and restores a master", () => {
       assert.equal(stack.cluster.inventory.committed, stack.cluster.inventory.text);
     });
 
-  it("a master is retired while a working master is missing from the inventory", async () => {
+  it("[slow] a master is retired while a working master is missing from the inventory", async () => {
     const stack = await adopted();
     await quickUp(stack.deleteLine(node1));
     const { inventory } = stack.cluster;
@@ -56,7 +56,7 @@ describe("one run removes a host and restores a master", () => {
 
 describe("a returning master is listed in [etcd] only if it has a member", () => {
   for (const when of [undefined, "before", "after"] as const)
-    it(`with \`etcd: false\` it is never listed${when === undefined ? "" : `, killed ${when} the edit`}`, async () => {
+    it(`[slow] with \`etcd: false\` it is never listed${when === undefined ? "" : `, killed ${when} the edit`}`, async () => {
       const stack = await adopted();
       await quickUp(stack.deleteLine(m3));
       await quickUp(stack.putLine(m3, { etcd: false }), when && killAt("edit-inventory", when));
@@ -66,7 +66,7 @@ describe("a returning master is listed in [etcd] only if it has a member", () =>
     });
 
   for (const copies of ["all", "the newest"])
-    it(`it is listed if it was retired with \`etcd: false\` and returns with a member, with ${copies} of the copies kept`, async () => {
+    it(`[slow] it is listed if it was retired with \`etcd: false\` and returns with a member, with ${copies} of the copies kept`, async () => {
       const start = await adopted();
       await quickUp(start.putLine(m3, { etcd: false }));
       await quickUp(start.deleteLine(m3));

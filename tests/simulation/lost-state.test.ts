@@ -20,7 +20,7 @@ async function needsManualWork(stack: Stack, accepted: Stack["config"]): Promise
 }
 
 for (const [name, { before, request }] of Object.entries(requestedOperations))
-  void it(`${name} is killed, and its state is lost or replaced`, async () => {
+  void it(`[slow] ${name} is killed, and its state is lost or replaced`, async () => {
     const start = await adoptedStack(
       { masters: 5, nodes: 2 },
       { retireNodes: true, acknowledge: [...smallClusterRisks] },
@@ -59,7 +59,7 @@ it("the plan announces the second run that finishes an etcd host's retirement", 
   assert.ok(announcesSecondRun(await stack.restoreState().mustUp()));
 });
 
-it("a half-built machine that is retired with an old state is restored after a new installation", async () => {
+it("[slow] a half-built machine that is retired with an old state is restored after a new installation", async () => {
   const stack = await adoptedStack({ masters: 5 }, { acknowledge: [...smallClusterRisks] });
   const [name, oldState] = [masterName(3), stack.state];
   const installAgain = (): Stack =>

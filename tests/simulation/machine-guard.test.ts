@@ -34,7 +34,7 @@ const retirements: Readonly<Record<string, () => Promise<readonly [Stack, string
 };
 
 for (const [role, prepare] of Object.entries(retirements))
-  it(`the machine of a ${role} is kept until the last step of its retirement is done`, async () => {
+  it(`[slow] the machine of a ${role} is kept until the last step of its retirement is done`, async () => {
     const [start, host] = await prepare();
     assert.match(await verdictAfterUp(start.copy(), host), /is still part of the cluster/);
     const { steps } = await quickUp(start.deleteLine(host).copy());
@@ -47,7 +47,7 @@ for (const [role, prepare] of Object.entries(retirements))
     }
   });
 
-it("a machine may be deleted long after its host was retired, but not after the host was restored", async () => {
+it("[slow] a machine may be deleted long after its host was retired, but not after the host was restored", async () => {
   const stack = (await adoptedStack()).deleteLine(m3);
   await quickUp(stack);
   assert.equal(await verdictAfterUp(stack.waitDays(30), m3), allowed);
@@ -61,12 +61,12 @@ it("a dead master's machine is kept while the retirement is refused", async () =
   assert.equal(await verdictAfterUp(stack.acknowledge(`host-gone:${m3}`), m3), allowed);
 });
 
-it("API restarts that are left for later do not keep the machine", async () => {
+it("[slow] API restarts that are left for later do not keep the machine", async () => {
   const stack = await adoptedStack({}, { restart: "later" });
   assert.equal(await verdictAfterUp(stack.deleteLine(m3), m3), allowed);
 });
 
-it("a run that skips Preflight confirms nothing", async () => {
+it("[slow] a run that skips Preflight confirms nothing", async () => {
   const stack = (await adoptedStack()).deleteLine(m3);
   await quickUp(stack);
   assert.match(await verdictAfterUp(stack, m3, { targets: [] }), /skips the control plane/);

@@ -71,7 +71,7 @@ describe("an etcd host whose line is deleted", () => {
   const restarts = [1, 2, 3, 0].map((n) => `restart-master master-${n}`);
   const flannel = ["master-0", "master-1", "master-2", "master-3", "node-0"].map((host) => `restart-flannel ${host}`);
 
-  it("leaves etcd and every list of members; no Node, pool or master is removed", async () => {
+  it("[slow] leaves etcd and every list of members; no Node, pool or master is removed", async () => {
     const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e3);
     const run = await stack.mustUp();
     assert.deepEqual(stepsOn(run), [
@@ -87,7 +87,7 @@ describe("an etcd host whose line is deleted", () => {
     await assertNoUpdate(stack);
   });
 
-  it("hands over the CA and the leadership first, and is resumed after a kill at any step", async () => {
+  it("[slow] hands over the CA and the leadership first, and is resumed after a kill at any step", async () => {
     const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e0);
     assert.deepEqual(stepsOn(await quickUp(stack.copy())).slice(1, 4), [
       "hand-over etcd-1",
@@ -97,7 +97,7 @@ describe("an etcd host whose line is deleted", () => {
     await assertResumes(stack);
   });
 
-  it("is found by its member's peer URL in a state of an earlier release, and backups are taken", async () => {
+  it("[slow] is found by its member's peer URL in a state of an earlier release, and backups are taken", async () => {
     const stack = await adoptedStack(twoOnMasters);
     stack.state = withoutProperties(asFormat2(stack.state), ["etcdHosts"]);
     assert.match(await refusalOfUp(stack.deleteLine(e2)), /Only 2 etcd members would remain/);
@@ -110,7 +110,7 @@ describe("an etcd host whose line is deleted", () => {
     ]);
   });
 
-  it("needs host-gone if it is dead, and its CA then comes from its archive", async () => {
+  it("[slow] needs host-gone if it is dead, and its CA then comes from its archive", async () => {
     const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e0);
     powerOff(stack, e0);
     const withoutArchives = stack.copy();
@@ -121,7 +121,7 @@ describe("an etcd host whose line is deleted", () => {
     assert.deepEqual(filesWith(stack.cluster, e0), []);
   });
 
-  it("is finished by the next run if it is dead and a run was killed after its member was removed", async () => {
+  it("[slow] is finished by the next run if it is dead and a run was killed after its member was removed", async () => {
     const stack = powerOff(await adoptedStack(fourEtcdHosts), e0)
       .deleteLine(e0)
       .acknowledge(`host-gone:${e0}`);
@@ -139,7 +139,7 @@ describe("an etcd host whose line is deleted", () => {
     assert.deepEqual((await quickUp(stack.acknowledge())).steps, []);
   });
 
-  it("remains a node, with its credentials, if it is also declared as a node", async () => {
+  it("[slow] remains a node, with its credentials, if it is also declared as a node", async () => {
     const cluster = installCluster({ ...fourEtcdHosts, flannel: false });
     installNode(cluster, cluster.machine(e3));
     const stack = new Stack(cluster).configure({ credentials: "destroy" });
@@ -153,7 +153,7 @@ describe("an etcd host whose line is deleted", () => {
     assert.equal(cluster.inventory.text, before.replace(`${e3}\n`, ""));
   });
 
-  it("loses only etcd's credentials with `credentials: destroy`", async () => {
+  it("[slow] loses only etcd's credentials with `credentials: destroy`", async () => {
     const { steps } = await quickUp(
       (await adoptedStack(fourEtcdHosts)).configure({ credentials: "destroy" }).deleteLine(e3),
     );
@@ -169,7 +169,7 @@ describe("an etcd host whose line is deleted", () => {
     );
   });
 
-  it("does not leave if its line is only renamed, and later leaves only under its new name", async () => {
+  it("[slow] does not leave if its line is only renamed, and later leaves only under its new name", async () => {
     const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e3);
     const renamed = "other.example.com";
     assert.deepEqual((await quickUp(stack.putLine(renamed, { address: site.etcd(3).address }, "etcd"))).steps, []);
@@ -215,7 +215,7 @@ describe("an etcd host whose line is deleted", () => {
     assert.match(run.notes.join("\n"), /now runs etcd for a different cluster/);
   });
 
-  it("lists the Nodes whose flannel is not edited", async () => {
+  it("[slow] lists the Nodes whose flannel is not edited", async () => {
     const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(e3);
     addNode(stack.cluster, site.node(7));
     assert.match(
@@ -228,7 +228,7 @@ describe("an etcd host whose line is deleted", () => {
 describe("a remaining member that is down", () => {
   const down = `member-down:${e2}`;
 
-  it("lets a master retire once that is acknowledged", async () => {
+  it("[slow] lets a master retire once that is acknowledged", async () => {
     const stack = (await adoptedStack({ members: fourEtcdHosts.members.slice(0, 3) })).deleteLine(m3);
     powerOff(stack, e2);
     assert.match(
@@ -243,7 +243,7 @@ describe("a remaining member that is down", () => {
     );
   });
 
-  it("keeps the CA that it holds, even if a dead master leaves", async () => {
+  it("[slow] keeps the CA that it holds, even if a dead master leaves", async () => {
     const stack = (await adoptedStack(fourEtcdHosts)).deleteLine(m3);
     for (const name of [e0, m3]) powerOff(stack, name);
     const run = await quickUp(stack.acknowledge(`member-down:${e0}`, `host-gone:${m3}`));
@@ -260,7 +260,7 @@ describe("a remaining member that is down", () => {
     );
   });
 
-  it("has its etcd.conf fixed when it is back, even many runs later", async () => {
+  it("[slow] has its etcd.conf fixed when it is back, even many runs later", async () => {
     const stack = await adoptedStack(fourEtcdHosts);
     powerOff(stack, e2);
     await quickUp(stack.deleteLine(e3).acknowledge(down));
@@ -297,7 +297,7 @@ describe("a master with `etcd: false`", () => {
       return stack.putLine(m3);
     });
 
-  it("loses only its member, and keeps its API, Node, NO_PROXY entries and OpenShift's CA", async () => {
+  it("[slow] loses only its member, and keeps its API, Node, NO_PROXY entries and OpenShift's CA", async () => {
     const stack = await withoutMember(m0);
     const { cluster } = stack;
     const run = await stack.mustUp();
@@ -317,7 +317,7 @@ describe("a master with `etcd: false`", () => {
     await assertResumes(await withoutMember(m0));
   });
 
-  it("has the inventory edit committed, even after a kill before the commit", async () => {
+  it("[slow] has the inventory edit committed, even after a kill before the commit", async () => {
     const stack = (await withoutMember(m3)).configure({ inventory: { path: "/srv/stack/hosts", commit: true } });
     stack.cluster.inventory.committed = stack.cluster.inventory.text;
     const killed = stack.copy();
@@ -345,7 +345,7 @@ describe("a master with `etcd: false`", () => {
     assert.ok((await quickUp(withHashes("1", "1", "1", "2").putLine(m2))).actions.includes("remove-member master-3"));
   });
 
-  it("rejoins when the setting is deleted, and all files are as before except for its own initial cluster state", async () => {
+  it("[slow] rejoins when the setting is deleted, and all files are as before except for its own initial cluster state", async () => {
     const stack = await aboutToJoin();
     const run = await stack.mustUp();
     assert.deepEqual(stepsOn(run).slice(0, 3), [
@@ -366,7 +366,7 @@ describe("a master with `etcd: false`", () => {
     await assertResumes(await aboutToJoin());
   });
 
-  it("can leave and rejoin repeatedly, and be retired afterwards without a refusal about its new member", async () => {
+  it("[slow] can leave and rejoin repeatedly, and be retired afterwards without a refusal about its new member", async () => {
     const stack = await aboutToJoin();
     for (const [line, action] of [
       [{}, "join"],
@@ -387,7 +387,7 @@ describe("a master with `etcd: false`", () => {
     assert.doesNotMatch(run.steps.flatMap(({ commands = [] }) => commands).join(), /member add|member\.removed/);
   });
 
-  it("is not added again, only waited for, if a run was killed right after its member was added", async () => {
+  it("[slow] is not added again, only waited for, if a run was killed right after its member was added", async () => {
     const stack = await aboutToJoin();
     const machine = stack.cluster.machine(m3);
     machine.etcdFault = "crashes";
@@ -400,7 +400,7 @@ describe("a master with `etcd: false`", () => {
     await assertNoUpdate(stack);
   });
 
-  it("rejoins only in a run of its own, and only while all other members are healthy", async () => {
+  it("[slow] rejoins only in a run of its own, and only while all other members are healthy", async () => {
     const stack = (await withoutMember(m3)).acknowledge(...smallClusterRisks);
     await quickUp(stack);
     await quickUp(stack.putLine(m2, { etcd: false }));
@@ -418,7 +418,7 @@ describe("a master with `etcd: false`", () => {
     );
   });
 
-  it("becomes the second member only if that is acknowledged", async () => {
+  it("[slow] becomes the second member only if that is acknowledged", async () => {
     const stack = await adoptedStack({ members: [0, 1].map(site.master) }, { acknowledge: [...smallClusterRisks] });
     await quickUp(stack.putLine(m1, { etcd: false }));
     assert.match(await refusalOfUp(stack.putLine(m1)), /acknowledge `second-member`/);
@@ -448,7 +448,7 @@ describe("a master with `etcd: false`", () => {
       assert.ok(refusal.includes(words), refusal);
     });
 
-  it("changes nothing for a master that never had a member, whether the setting is added or deleted", async () => {
+  it("[slow] changes nothing for a master that never had a member, whether the setting is added or deleted", async () => {
     const stack = await adoptedStack(twoOnMasters);
     for (const line of [{ etcd: false }, {}]) assert.deepEqual((await quickUp(stack.putLine(m3, line))).steps, []);
   });
@@ -471,7 +471,7 @@ describe("a member that was removed manually", () => {
     return stack;
   }
 
-  it("is refused while it is declared, and deleting its line removes the rest", async () => {
+  it("[slow] is refused while it is declared, and deleting its line removes the rest", async () => {
     const stack = await adoptedStack(fourEtcdHosts);
     removeMemberOf(stack.cluster, stack.cluster.machine(e3));
     assert.match(await refusalOfUp(stack), /If the member was removed on purpose, delete the entry of etcd-3/);
@@ -479,7 +479,7 @@ describe("a member that was removed manually", () => {
     assert.deepEqual(filesWith(stack.cluster, e3), []);
   });
 
-  it("is reported as drift if it is not declared, and is cleaned up without connecting to its host", async () => {
+  it("[slow] is reported as drift if it is not declared, and is cleaned up without connecting to its host", async () => {
     const stack = await neverDeclared();
     assert.notDeepEqual(filesWith(stack.cluster, e3), []);
     const { plan, steps } = await stack.mustUp();
@@ -495,7 +495,7 @@ describe("a member that was removed manually", () => {
     await assertNoUpdate(stack);
   });
 
-  it("is left alone if its URL may belong to a current member under another name", async () => {
+  it("[slow] is left alone if its URL may belong to a current member under another name", async () => {
     const stack = await neverDeclared((cluster) => {
       cluster.edit(cluster.machine(m1), masterPaths.masterConfig, (text) =>
         text.replace(`  - https://${e2}:2379\n`, ""),
@@ -505,7 +505,7 @@ describe("a member that was removed manually", () => {
     assert.ok(textOf(stack.cluster.machine(m1), masterPaths.masterConfig).includes(e3));
   });
 
-  it("is left alone while it is being added", async () => {
+  it("[slow] is left alone while it is being added", async () => {
     await assertNoUpdate(await neverDeclared((cluster) => addToInventory(cluster, "new_etcd", e3)));
   });
 });

@@ -78,7 +78,7 @@ it("a running API does not read its configuration again", () => {
   assert.equal(cluster.serves(machine), false);
 });
 
-it("after a lost response, the result is read back from the cluster and the run continues", async () => {
+it("[slow] after a lost response, the result is read back from the cluster and the run continues", async () => {
   const stack = (await adoptedStack()).deleteLine(masterName(3));
   const run = await quickUp(stack, { how: "lose-answer", at: "remove-member", phase: "after" });
   assert.equal(run.succeeded, true);

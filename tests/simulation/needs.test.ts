@@ -97,7 +97,7 @@ for (const [kind, need, prepare, fault, reason] of cases) {
   });
 
   if (fault === lostBackups) continue;
-  it(`${kind} waits for "${need}", and reads the facts again after each pause`, async (t) => {
+  it(`[slow] ${kind} waits for "${need}", and reads the facts again after each pause`, async (t) => {
     const stack = await prepare();
     const { cluster } = stack;
     let pauses = 0;

@@ -32,7 +32,7 @@ async function assertWaitsForNetwork(stack: Stack): Promise<void> {
   assert.match((await stack.up({ skipPreview: true })).error, /the pod network of master-3\S+ does not work/);
 }
 
-it("the CNI file is removed before the node service starts; the API and the Node wait for the network", async () => {
+it("[slow] the CNI file is removed before the node service starts; the API and the Node wait for the network", async () => {
   const { steps } = await (await returning(true)).mustUp();
   assert.match(
     commandsOf(steps).join("\n"),
@@ -41,13 +41,13 @@ it("the CNI file is removed before the node service starts; the API and the Node
   assert.deepEqual(stepsWithSdn(steps), ["start-node-service", "enable-manifest", "restore-node"]);
 });
 
-it("a cluster with flannel neither removes the file nor waits", async () => {
+it("[slow] a cluster with flannel neither removes the file nor waits", async () => {
   const { steps } = await quickUp(await returning(false));
   assert.deepEqual(stepsWithSdn(steps), []);
   assert.deepEqual(commandsOf(steps), ["systemctl enable origin-node.service", "systemctl start origin-node.service"]);
 });
 
-it("a running node service keeps its CNI file", async () => {
+it("[slow] a running node service keeps its CNI file", async () => {
   const stack = await returning(true);
   const machine = stack.cluster.machine(m3);
   stack.cluster.startService(machine, "origin-node");
@@ -56,7 +56,7 @@ it("a running node service keeps its CNI file", async () => {
   assert.deepEqual(commandsOf(steps), ["systemctl enable origin-node.service", "systemctl start origin-node.service"]);
 });
 
-it("without a network, a retired master's API stays off and the pools do not list it", async () => {
+it("[slow] without a network, a retired master's API stays off and the pools do not list it", async () => {
   const stack = await returning(true);
   await assertWaitsForNetwork(stack);
   assert.deepEqual([startedOn(stack.cluster.machine(m3)), isListed(stack)], [["etcd.yaml"], false]);
@@ -66,7 +66,7 @@ it("without a network, a retired master's API stays off and the pools do not lis
   await assertNoUpdate(stack);
 });
 
-it("a run that was killed after the API started waits again", async () => {
+it("[slow] a run that was killed after the API started waits again", async () => {
   const stack = await returning(true);
   await quickUp(stack, killAt("restore-node"));
   await assertWaitsForNetwork(stack);

@@ -56,7 +56,7 @@ describe("a new master is added to NO_PROXY under the same kinds of names as the
 describe("a returning master's NO_PROXY", () => {
   const adding = (item: string) => (text: string) => text.replace(".svc", `$&,${item}`);
 
-  it("gets the entries added to all remaining masters, but not those added to only some", async () => {
+  it("[slow] gets the entries added to all remaining masters, but not those added to only some", async () => {
     const stack = await adoptedStack();
     const before = envOf(stack, 1);
     await quickUp(stack.deleteLine(masterName(1)));
@@ -67,7 +67,7 @@ describe("a returning master's NO_PROXY", () => {
     await assertNoUpdate(stack);
   });
 
-  it("handles NO_PROXY and no_proxy separately", async () => {
+  it("[slow] handles NO_PROXY and no_proxy separately", async () => {
     const stack = await adoptedStack();
     editEnv(stack, [0, 1, 2, 3], (text) => `${text}no_proxy=localhost\n`);
     const before = envOf(stack, 1);
@@ -77,7 +77,7 @@ describe("a returning master's NO_PROXY", () => {
     assert.equal(envOf(stack, 1), before.replace("no_proxy=localhost", "$&,node-9"));
   });
 
-  it("is byte for byte as before if nothing has changed, even where the lists differed", async () => {
+  it("[slow] is byte for byte as before if nothing has changed, even where the lists differed", async () => {
     const stack = await adoptedStack();
     editEnv(stack, [0, 2, 3], adding([0, 2, 3].map((n) => site.master(n).address).join()));
     const all = (): string[] => [0, 1, 2, 3].map((n) => envOf(stack, n));
@@ -88,7 +88,7 @@ describe("a returning master's NO_PROXY", () => {
   });
 });
 
-it("the only master gets no new entries while its restore waits for an unreachable node", async () => {
+it("[slow] the only master gets no new entries while its restore waits for an unreachable node", async () => {
   const stack = await adoptedStack({ masters: 3 }, { acknowledge: [...smallClusterRisks] });
   await quickUp(stack.deleteLine(masterName(0)));
   await quickUp(powerOff(stack, nodeName(0)).putLine(masterName(0)));

@@ -67,7 +67,7 @@ const workerNodes = ({ nodes }: Cluster): string[] =>
 const drainsOf = ({ steps }: Run): Step<"drain-node">[] => steps.filter((step) => step.do === "drain-node");
 
 describe("nodes whose lines are deleted", () => {
-  it("leave pools, cluster and inventory in that order, and the control plane is not touched", async () => {
+  it("[slow] leave pools, cluster and inventory in that order, and the control plane is not touched", async () => {
     const stack = without(await adoptedWithNodes(), infra1, node1);
     const run = await stack.mustUp();
     assert.deepEqual(allSteps(run), [
@@ -106,7 +106,7 @@ describe("nodes whose lines are deleted", () => {
     );
   });
 
-  it("are finished by the next run, whichever step the first was killed at", async () => {
+  it("[slow] are finished by the next run, whichever step the first was killed at", async () => {
     const start = without(await adoptedWithNodes(), infra1, node1);
     const undisturbed = start.copy();
     await quickUp(undisturbed);
@@ -118,7 +118,7 @@ describe("nodes whose lines are deleted", () => {
     });
   });
 
-  it("are cordoned before a master that leaves with them is drained, so that its pods cannot move to them", async () => {
+  it("[slow] are cordoned before a master that leaves with them is drained, so that its pods cannot move to them", async () => {
     const stack = without(await adoptedWithNodes(), node3).deleteLine(masterName(3));
     assert.deepEqual(
       (await quickUp(stack)).actions.filter((step) => /^(?:cordon|drain|delete-node)/.test(step)),
@@ -134,7 +134,7 @@ describe("nodes whose lines are deleted", () => {
     await assertNoUpdate(stack);
   });
 
-  it("follow a master that leaves with them in the title of the plan", async () => {
+  it("[slow] follow a master that leaves with them in the title of the plan", async () => {
     const { plan } = await without(await adoptedWithNodes(), node3)
       .deleteLine(masterName(3))
       .mustUp();
@@ -144,7 +144,7 @@ describe("nodes whose lines are deleted", () => {
     );
   });
 
-  it("are identified by their Node names, and reached with the SSH settings of their deleted lines", async () => {
+  it("[slow] are identified by their Node names, and reached with the SSH settings of their deleted lines", async () => {
     const stack = new Stack(installCluster({ nodes: 4 })).configure({ retireNodes: true }).deleteLine(node3);
     const machine = Object.assign(stack.cluster.machine(node3), { sshPort: 2222 });
     await quickUp(stack.putLine("mail.example.com", { address: machine.address, port: 2222 }, "nodes"));
@@ -161,7 +161,7 @@ describe("no node is retired by a line that", () => {
     "gets another address": (stack) => stack.putLine(node1, { address: "192.168.55.99" }),
   };
   for (const [what, edit] of Object.entries(cases))
-    it(`${what}, even in a later run`, async () => {
+    it(`[slow] ${what}, even in a later run`, async () => {
       const stack = edit(await adoptedWithNodes());
       assert.deepEqual((await quickUp(stack)).steps, []);
       assert.deepEqual((await quickUp(stack.configure({ retireNodes: true }))).steps, []);
@@ -183,7 +183,7 @@ describe("no node is retired by a line that", () => {
       );
     });
 
-  it("is added back during the retirement, and the plan lists what to undo", async () => {
+  it("[slow] is added back during the retirement, and the plan lists what to undo", async () => {
     const stack = await adoptedWithNodes();
     await quickUp(without(stack, node1), killAt("stop-node-service"));
     const run = await quickUp(stack.putLine(node1));
@@ -205,7 +205,7 @@ describe("no node is retired by a line that", () => {
 });
 
 describe("a node's retirement does not stay open forever", () => {
-  it("does not touch a host that gets the same name and address a year later, with or without a Node", async () => {
+  it("[slow] does not touch a host that gets the same name and address a year later, with or without a Node", async () => {
     const stack = without(await adoptedWithNodes(), infra1);
     const { cluster } = stack;
     await quickUp(stack);
@@ -220,7 +220,7 @@ describe("a node's retirement does not stay open forever", () => {
     assert.deepEqual((await quickUp(stack)).steps, []);
   });
 
-  it("does not apply to a load balancer that is declared later", async () => {
+  it("[slow] does not apply to a load balancer that is declared later", async () => {
     const stack = await adoptedWithNodes({
       loadBalancers: { [site.balancer(0).name]: { address: site.balancer(0).address } },
     });
@@ -228,7 +228,7 @@ describe("a node's retirement does not stay open forever", () => {
     assert.deepEqual((await quickUp(stack.putLine(site.balancer(1).name))).steps, []);
   });
 
-  it("is finished by the next run if a step fails after the Node was deleted", async () => {
+  it("[slow] is finished by the next run if a step fails after the Node was deleted", async () => {
     const stack = without(await adoptedWithNodes(), node1);
     await quickUp(stack, failAt("edit-inventory"));
     assert.deepEqual((await stack.mustUp()).actions, ["edit-inventory this machine"]);
@@ -293,7 +293,7 @@ describe("retiring a node is refused if it", () => {
     return refusal;
   }
 
-  it("is the only one that is UP in a pool", async () => {
+  it("[slow] is the only one that is UP in a pool", async () => {
     const stopRouter = (cluster: Cluster): unknown =>
       (cluster.pods = cluster.pods.map((pod) => (pod.node === infra0 ? { ...pod, hostPorts: [] } : pod)));
     assert.match(
@@ -302,7 +302,7 @@ describe("retiring a node is refused if it", () => {
     );
   });
 
-  it("is not Ready and has pods", async () => {
+  it("[slow] is not Ready and has pods", async () => {
     assert.match(await awaited((cluster) => (cluster.node(node1).ready = false), node1), /is NotReady/);
   });
 
@@ -315,7 +315,7 @@ describe("retiring a node is refused if it", () => {
 
 describe("a node that is gone", () => {
   for (const ready of [true, false])
-    it(`is ${ready ? "drained while its Node is Ready" : "not drained"}, and nothing is done on it`, async () => {
+    it(`[slow] is ${ready ? "drained while its Node is Ready" : "not drained"}, and nothing is done on it`, async () => {
       const stack = without(await adoptedWithNodes(), node1).acknowledge(`host-gone:${node1}`);
       setPower(stack.cluster, Object.assign(stack.cluster.machine(node1), { ssh: false }), ready);
       const { actions } = await quickUp(stack);
@@ -326,7 +326,7 @@ describe("a node that is gone", () => {
       ]);
     });
 
-  it("is only removed from pools and inventory if its Node was already deleted", async () => {
+  it("[slow] is only removed from pools and inventory if its Node was already deleted", async () => {
     const stack = without(await adoptedWithNodes(), infra1);
     stack.cluster.deleteNode(infra1);
     const { steps } = await quickUp(stack);
@@ -348,7 +348,7 @@ describe("a node with an etcd member", () => {
     return stack;
   }
 
-  it("is not to be powered off while it remains an etcd host", async () => {
+  it("[slow] is not to be powered off while it remains an etcd host", async () => {
     const stack = without(await withMemberOnNode(), host);
     makeSick(stack.cluster, stack.cluster.machine(host), "commands-fail");
     const refusal = await refusalOfUp(stack.acknowledge(`member-down:${host}`));
@@ -365,7 +365,7 @@ describe("a node with an etcd member", () => {
     assert.deepEqual([stack.cluster.members.length, stack.cluster.findNode(host)], [3, undefined]);
   });
 
-  it("keeps its member and docker, and a note says so", async () => {
+  it("[slow] keeps its member and docker, and a note says so", async () => {
     const stack = without(await withMemberOnNode(), host);
     const { actions, notes } = await quickUp(stack);
     assert.deepEqual(
@@ -378,7 +378,7 @@ describe("a node with an etcd member", () => {
     await assertNoUpdate(stack);
   });
 
-  it("can give up its two roles in two separate changes, in either order", async () => {
+  it("[slow] can give up its two roles in two separate changes, in either order", async () => {
     const start = await withMemberOnNode();
     assert.match(
       await refusalOfUp(start.copy().deleteLine(host)),
@@ -401,7 +401,7 @@ describe("the drains of several nodes", () => {
     [...groupBy(drainsOf(run), ({ wave }) => wave?.number).values()].map((steps) => steps.map(({ node }) => node));
   const withoutThree = (stack: Stack): Stack => without(stack, node1, node2, node3);
 
-  it("run one after the other, and each waits for the pods that were evicted before", async () => {
+  it("[slow] run one after the other, and each waits for the pods that were evicted before", async () => {
     const run = await quickUp(withoutThree(await adoptedWithNodes()));
     assert.deepEqual(wavesIn(run), [[node1], [node2], [node3]]);
     const web = { namespace: "demo", owner: "ReplicationController", controller: "web", ready: 2 };
@@ -411,7 +411,7 @@ describe("the drains of several nodes", () => {
     );
   });
 
-  it("run in parallel up to drain.atOnce, unless they share a PDB or an application", async () => {
+  it("[slow] run in parallel up to drain.atOnce, unless they share a PDB or an application", async () => {
     const shared = { labels: new Map([["app", "web"]]) };
     const ways: [CapacityPod[], Pdb[]][] = [
       [[appPod("a", node1, shared), appPod("b", node2, shared)], [appPdb("web", 2)]],
@@ -428,7 +428,7 @@ describe("the drains of several nodes", () => {
     }
   });
 
-  it("take one line of the plan, and the routers take another", async () => {
+  it("[slow] take one line of the plan, and the routers take another", async () => {
     const planOf = async (...names: string[]): Promise<string> =>
       oneLineOf((await without(await adoptedWithNodes(), ...names).mustUp()).plan);
     assert.match(
@@ -438,7 +438,7 @@ describe("the drains of several nodes", () => {
     assert.match(await planOf(infra1, node0, node1, node2, node3), /5 hosts in 5 batches: evict 4 pods/);
   });
 
-  it("leave the node that a PDB blocks until last, and the plan reports it", async () => {
+  it("[slow] leave the node that a PDB blocks until last, and the plan reports it", async () => {
     const stack = withApplications(await adoptedWithNodes(), [appPod("web", node1)], [appPdb("web", 0)]);
     const run = await withoutThree(stack).up();
     assert.deepEqual(wavesIn(run), [[node2], [node3], [node1]]);

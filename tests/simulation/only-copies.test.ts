@@ -37,7 +37,7 @@ describe("a floating address", () => {
     return stack;
   }
 
-  it("is refused on its holder until it has moved, and the restore says how to enable keepalived", async () => {
+  it("[slow] is refused on its holder until it has moved, and the restore says how to enable keepalived", async () => {
     const stack = (await withKeepalived()).deleteLine(m0);
     assert.match(await refusalOfUp(stack), /192.168.55.250.* On master-0\S+ run `systemctl disable keepalived && /);
     await quickUp(await followRemedies(stack));
@@ -72,7 +72,7 @@ describe("a floating address", () => {
     ["is one of several", "console.example.com", [virtualAddress, "192.168.55.251"], "yes"],
     ["is not the API's", "console.example.com", ["192.168.55.251"], "yes"],
   ] as const)
-    it(`that ${title} can retire: ${expected}`, async () => {
+    it(`[slow] that ${title} can retire: ${expected}`, async () => {
       const stack = await withKeepalived();
       const { cluster } = stack;
       cluster.edit(
@@ -136,7 +136,7 @@ async function withKeys(onFirst: readonly string[], onOthers: readonly string[])
 
 describe("an encryption key", () => {
   for (const onOthers of [["old"], []])
-    it(`is refused until the others, which have ${onOthers.length} keys, have loaded it`, async () => {
+    it(`[slow] is refused until the others, which have ${onOthers.length} keys, have loaded it`, async () => {
       const stack = await withKeys(["new", ...onOthers], onOthers);
       const { masters, differences } = await stack.doctor();
       assert.deepEqual(
@@ -151,7 +151,7 @@ describe("an encryption key", () => {
       await quickUp(stack.putLine(m0));
     });
 
-  it("may be missing on the leaving master, which needs it to return", async () => {
+  it("[slow] may be missing on the leaving master, which needs it to return", async () => {
     const stack = await withKeys(["old"], ["new", "old"]);
     await quickUp(stack.deleteLine(m0));
     assert.match(await refusalOfUp(stack.putLine(m0)), /copy \S+encryption-config.yaml from master-1/);
@@ -166,7 +166,7 @@ describe("an encryption key", () => {
     assert.match(text, /into the encryption configuration of master-2\S+ master-3/);
   });
 
-  it("is refused in a half-finished retirement, which the run's own edits do not cause", async () => {
+  it("[slow] is refused in a half-finished retirement, which the run's own edits do not cause", async () => {
     const stack = (await withKeys(["old"], ["old"])).deleteLine(m0);
     await quickUp(stack, killAt("restart-master"));
     assert.equal((await stack.preflight()).refusal, "");
@@ -175,7 +175,7 @@ describe("an encryption key", () => {
     await quickUp(await followRemedies(stack));
   });
 
-  it("is unknown while the leaving master's configuration is not YAML", async () => {
+  it("[slow] is unknown while the leaving master's configuration is not YAML", async () => {
     const stack = (await withKeys(["new"], [])).deleteLine(m0);
     const edit = (how: (text: string) => string) =>
       stack.cluster.edit(stack.cluster.machine(m0), masterPaths.masterConfig, how);
@@ -185,14 +185,14 @@ describe("an encryption key", () => {
     await quickUp(await followRemedies(stack));
   });
 
-  it("does not hold up a run that was killed while it shredded the configuration", async () => {
+  it("[slow] does not hold up a run that was killed while it shredded the configuration", async () => {
     const stack = (await withKeys(["old"], ["old"])).configure({ credentials: "destroy" }).deleteLine(m0);
     await quickUp(stack, killAt("destroy-credentials"));
     stack.cluster.edit(stack.cluster.machine(m0), masterPaths.masterConfig, () => "{");
     assert.equal((await stack.preflight()).refusal, "");
   });
 
-  it("may be dropped by the others once its master is retired", async () => {
+  it("[slow] may be dropped by the others once its master is retired", async () => {
     const stack = (await withKeys(["old"], ["old"])).deleteLine(m0);
     await quickUp(stack);
     for (const master of stack.cluster.servingMasters) {
@@ -202,7 +202,7 @@ describe("an encryption key", () => {
     await assertNoAction(stack);
   });
 
-  it("is reported as unknown on a dead master", async () => {
+  it("[slow] is reported as unknown on a dead master", async () => {
     const stack = powerOff((await withKeys(["old"], ["old"])).nightlyBackup(), m3);
     const { plan } = await stack.deleteLine(m3).acknowledge(`host-gone:${m3}`).mustUp();
     assert.match(oneLineOf(plan), /could not be checked for encryption keys/);

@@ -8,7 +8,7 @@ import { smallClusterRisks } from "../../simulator/config.ts";
 import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
-import { isFullGrid, isFullRun } from "../support/samples.ts";
+import { isFullGrid, isFullRun, sampleOf } from "../support/samples.ts";
 import { assertAdviceResolves, requestedOperations } from "./requests.ts";
 import { quickUp } from "./support.ts";
 
@@ -36,27 +36,27 @@ const pairs = Object.entries(requestedOperations).flatMap((first) =>
   Object.entries(requestedOperations).map((second) => ({ first, second })),
 );
 
-for (const [at, { first, second }] of pairs.entries())
-  if (isFullRun || isFullGrid || at % 6 === 4)
-    void it(`${first[0]} is interrupted, and ${second[0]} follows`, async () => {
-      const start = await adoptedStack(
-        { masters: 5, nodes: 3 },
-        { retireNodes: true, acknowledge: [...smallClusterRisks] },
-      );
-      for (const [n, [, { before }]] of [first, second].entries()) if (before?.(start, n)) await quickUp(start);
-      first[1].request(start, 0);
-      const stops = sampledStops(await stopsOf(start), at);
-      assert.notDeepEqual(stops, []);
-      for (const stop of stops) {
-        const stack = start.copy();
-        const { stoppedAt } = await quickUp(stack, stop);
-        const accepted = structuredClone(stack.config);
-        second[1].request(stack, 1);
-        await assertAdviceResolves(stack, accepted).catch((cause: unknown) => {
-          throw new Error(
-            `after a ${stop.how} ${stop.phase ?? ""} ${stoppedAt?.do ?? ""}: ${(cause as Error).message}`,
-            { cause },
-          );
+const triedPairs = [...pairs.entries()].filter(([at]) => isFullRun || isFullGrid || at % 6 === 4);
+
+for (const [at, { first, second }] of sampleOf(triedPairs))
+  void it(`${first[0]} is interrupted, and ${second[0]} follows`, async () => {
+    const start = await adoptedStack(
+      { masters: 5, nodes: 3 },
+      { retireNodes: true, acknowledge: [...smallClusterRisks] },
+    );
+    for (const [n, [, { before }]] of [first, second].entries()) if (before?.(start, n)) await quickUp(start);
+    first[1].request(start, 0);
+    const stops = sampledStops(await stopsOf(start), at);
+    assert.notDeepEqual(stops, []);
+    for (const stop of stops) {
+      const stack = start.copy();
+      const { stoppedAt } = await quickUp(stack, stop);
+      const accepted = structuredClone(stack.config);
+      second[1].request(stack, 1);
+      await assertAdviceResolves(stack, accepted).catch((cause: unknown) => {
+        throw new Error(`after a ${stop.how} ${stop.phase ?? ""} ${stoppedAt?.do ?? ""}: ${(cause as Error).message}`, {
+          cause,
         });
-      }
-    });
+      });
+    }
+  });

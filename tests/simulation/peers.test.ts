@@ -70,7 +70,7 @@ const harmless: Readonly<Record<string, MachineChange>> = {
 };
 
 describe("a return", () => {
-  it("is refused after redeploy-certificates.yml, until all the files that the refusal lists are copied", async () => {
+  it("[slow] is refused after redeploy-certificates.yml, until all the files that the refusal lists are copied", async () => {
     const stack = await aboutToReturn();
     redeployCertificates(stack.cluster);
     const refusal = await refusalOfUp(stack);
@@ -102,7 +102,7 @@ describe("a return", () => {
       assert.equal(notes.filter((note) => note.startsWith(`${m3} differs`) && note.includes(title)).length, 1);
     });
 
-  it("leaves no hash of a password file in the state or in the output", async () => {
+  it("[slow] leaves no hash of a password file in the state or in the output", async () => {
     const stack = await aboutToReturn();
     const run = await changed(stack, [m0, m1, m2], harmless["the identity provider files"] ?? assert.fail()).mustUp();
     assert.match(run.notes.join("\n"), /htpasswd/);
@@ -128,7 +128,7 @@ describe("a return", () => {
     );
   });
 
-  it("is not blocked if the master's API never stopped", async () => {
+  it("[slow] is not blocked if the master's API never stopped", async () => {
     const stack = (await adoptedStack()).deleteLine(m3);
     await quickUp(stack, killAt("cordon", "after"));
     const run = await changed(stack, [m0, m1, m2], newSecret("service-signer.key")).putLine(m3).mustUp();
@@ -159,14 +159,14 @@ it("a replacement is refused from an archive that is older than redeploy-certifi
 });
 
 describe("doctor", () => {
-  it("finds nothing on a healthy cluster", async () => {
+  it("[slow] finds nothing on a healthy cluster", async () => {
     const { differences, expiringCertificates, pendingCertificateRequests, unchecked } = await (
       await adoptedStack()
     ).doctor();
     assert.deepEqual([differences, expiringCertificates, pendingCertificateRequests, unchecked].flat(), []);
   });
 
-  it("shows drift between the masters, but still says that each can be retired", async () => {
+  it("[slow] shows drift between the masters, but still says that each can be retired", async () => {
     const stack = changed(await adoptedStack(), [m2], newSecret("serviceaccounts.private.key"));
     const diagnosis = await changed(stack, [m0], harmless["a container image"] ?? assert.fail()).doctor();
     assert.deepEqual(diagnosisSchema.parse(diagnosis), diagnosis);

@@ -20,7 +20,7 @@ it("says how to stop a retired master that runs again, although there is nothing
   );
 });
 
-it("says all that a lost CA means, on a full page", async () => {
+it("[slow] says all that a lost CA means, on a full page", async () => {
   const stack = await adoptedStack({ masters: 5 });
   for (const name of [m0, m3]) powerOff(stack.deleteLine(name), name);
   stack.cluster.archives = [];
@@ -29,24 +29,24 @@ it("says all that a lost CA means, on a full page", async () => {
   assert.doesNotMatch(plan.slice(plan.indexOf("    warning")), /…/);
 });
 
-it("has a row for destroying credentials, between the check and the report", async () => {
+it("[slow] has a row for destroying credentials, between the check and the report", async () => {
   const { plan } = await (await adoptedStack({}, { credentials: "destroy" })).deleteLine(m3).mustUp();
   assert.match(plan, /^ 13 verify .*\n 14 credentials +destroy the credentials on master-3 .*\n 15 report /m);
 });
 
-it("estimates a retirement as it was measured with the binaries of 3.11", async () => {
+it("[slow] estimates a retirement as it was measured with the binaries of 3.11", async () => {
   const { masters } = await (await adoptedStack()).doctor();
   const seconds = masters[3]?.seconds ?? 0;
   assert.ok(seconds >= 197 && seconds <= 231, `${seconds} s`);
 });
 
-it("does not advise adding a leaving master to the inventory", async () => {
+it("[slow] does not advise adding a leaving master to the inventory", async () => {
   const stack = await adoptedStack();
   stack.cluster.inventory.text = stack.cluster.inventory.text.replaceAll(`${m3}\n`, "");
   assert.doesNotMatch(oneLineOf((await stack.deleteLine(m3).mustUp()).plan), /is a configured master/);
 });
 
-it("calls an unfinished restore a restore", async () => {
+it("[slow] calls an unfinished restore a restore", async () => {
   const stack = await adoptedStack({ masters: 5 });
   await quickUp(stack.deleteLine(m3).deleteLine(m4));
   await quickUp(stack.putLine(m4), failAt("balance"));

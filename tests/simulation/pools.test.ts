@@ -28,7 +28,7 @@ describe("a router shard's only host leaves", () => {
     return stack.deleteLine(infra1.name);
   }
 
-  it("is refused once for all load balancers, with `lone-server`", async () => {
+  it("[slow] is refused once for all load balancers, with `lone-server`", async () => {
     const { reasons } = await (await withShard()).preflight();
     assert.deepEqual(
       reasons.map(({ code, risks }) => [code, risks]),
@@ -36,7 +36,7 @@ describe("a router shard's only host leaves", () => {
     );
   });
 
-  it("leaves the pool empty once that is acknowledged, and the other pools keep their servers", async () => {
+  it("[slow] leaves the pool empty once that is acknowledged, and the other pools keep their servers", async () => {
     const stack = (await withShard()).acknowledge("lone-server:shard");
     assert.match((await stack.mustUp()).notes.join("\n"), /leaves backend shard on .* without a server/);
     assert.deepEqual(serversIn(stack, "shard"), [[], []]);
@@ -44,13 +44,13 @@ describe("a router shard's only host leaves", () => {
     await assertNoUpdate(stack);
   });
 
-  it("is finished after a kill", async () =>
+  it("[slow] is finished after a kill", async () =>
     afterEachKill((await withShard()).acknowledge("lone-server:shard"), async (stack) => {
       await quickUp(stack);
       assert.deepEqual(serversIn(stack, "shard"), [[], []]);
     }));
 
-  it("does not allow emptying a pool whose remaining server is DOWN", async () => {
+  it("[slow] does not allow emptying a pool whose remaining server is DOWN", async () => {
     const stack = (await withShard()).acknowledge("lone-server:shard");
     editHaproxies(stack.cluster, (text) => text + serverLine(site.node(0), 443));
     assert.match(await refusalOfUp(stack), /would leave backend shard on \S+ without a server that is UP/);
@@ -84,7 +84,7 @@ describe("`lone-server` does not empty the pool of the API", () => {
 
 describe("a master returns after a playbook has renumbered the servers", () => {
   for (const n of [0, 1, 2])
-    it(`master-${n} gets a free name at its old position`, async () => {
+    it(`[slow] master-${n} gets a free name at its old position`, async () => {
       const stack = await adoptedStack();
       await quickUp(stack.deleteLine(masterName(n)));
       editHaproxies(stack.cluster, (text) => {

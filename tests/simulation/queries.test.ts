@@ -31,7 +31,7 @@ it("an idle up queries each host once", async () => {
   assert.deepEqual([run.updated, counts["master"], counts["balancer"], counts["cluster"]], [[], 4, 2, 1]);
 });
 
-it("the plan of a retirement sends one command to each node", async () => {
+it("[slow] the plan of a retirement sends one command to each node", async () => {
   const [stack, counts] = [await adoptedStack({ nodes: 5 }), {} as Record<string, number>];
   const stop = { how: "kill", at: "backup" } as const;
   await stack.deleteLine(m3).mustUp({ skipPreview: true, stop, probes: counting(counts) });
@@ -39,14 +39,14 @@ it("the plan of a retirement sends one command to each node", async () => {
   assert.deepEqual([counts["searchNode"], counts["node"], counts["hostLeftovers"]], [5, undefined, 5]);
 });
 
-it("a retirement queries the cluster again only after steps that change it", async () => {
+it("[slow] a retirement queries the cluster again only after steps that change it", async () => {
   const [stack, counts] = [await adoptedStack(), {} as Record<string, number>];
   await stack.deleteLine(m3).mustUp({ skipPreview: true, probes: counting(counts) });
   const occasions = ["plan", "drain", "stopped API", "restarts", "deleted Node", "summary"];
   assert.equal(counts["cluster"], occasions.length);
 });
 
-it("doctor runs each query once for all masters", async () => {
+it("[slow] doctor runs each query once for all masters", async () => {
   const [stack, counts] = [await adoptedStack({ nodes: 5 }), {} as Record<string, number>];
   const { masters } = await stack.doctor(counting(counts));
   assert.deepEqual(new Set(masters.map(({ answer }) => answer)), new Set(["yes"]));
@@ -61,7 +61,7 @@ describe("in an outage", () => {
   const withoutQuorum = async (): Promise<Stack> =>
     powerOff(powerOff(await adoptedStack({ masters: 3 }), masterName(0)), masterName(2)).deleteLine(masterName(2));
 
-  it("without a quorum, doctor and a preview ask each host once, and never the API", async () => {
+  it("[slow] without a quorum, doctor and a preview ask each host once, and never the API", async () => {
     const stack = await withoutQuorum();
     const [ofDoctor, ofPreview] = [{}, {}] as [Record<string, number>, Record<string, number>];
     assert.equal((await stack.doctor(counting(ofDoctor))).problems[0]?.code, "etcd-down");
@@ -82,7 +82,7 @@ describe("in an outage", () => {
     });
 
   for (const isSilent of [false, true])
-    it(`a ready API server does not hide a lost quorum, if the member ${isSilent ? "is silent" : "has no leader"}`, async () => {
+    it(`[slow] a ready API server does not hide a lost quorum, if the member ${isSilent ? "is silent" : "has no leader"}`, async () => {
       const [stack, counts] = [await withoutQuorum(), {} as Record<string, number>];
       const probes = (all: Probes) => counting(counts)({ ...all, ...withReadyApis(isSilent)(all) });
       assert.match((await stack.doctor(probes)).problems[0]?.summary ?? "", /^etcd has lost its quorum: 1 of 3/);
@@ -126,13 +126,13 @@ describe("in an outage", () => {
     assert.match(run.refusal, /etcd has lost its quorum/);
   });
 
-  it("the cluster is not queried through a master that is known to be off", async () => {
+  it("[slow] the cluster is not queried through a master that is known to be off", async () => {
     const [stack, counts] = [powerOff(await adoptedStack(), masterName(0)), {} as Record<string, number>];
     await stack.doctor(counting(counts));
     assert.equal(counts["cluster"], 1);
   });
 
-  it("once the Nodes could not be listed, the volumes are unknown without a query", async () => {
+  it("[slow] once the Nodes could not be listed, the volumes are unknown without a query", async () => {
     const [stack, counts] = [await adoptedStack(), {} as Record<string, number>];
     const run = await stack.deleteLine(m3).up({
       probes: (probes) => ({
@@ -149,7 +149,7 @@ describe("in an outage", () => {
 });
 
 describe("drift", () => {
-  it("is shown and repaired by up, except with --refresh=false", async () => {
+  it("[slow] is shown and repaired by up, except with --refresh=false", async () => {
     const stack = await adoptedStack();
     loseServerLine(stack);
     assert.deepEqual((await stack.mustUp({ refresh: false })).steps, []);
@@ -159,7 +159,7 @@ describe("drift", () => {
     assert.deepEqual((await stack.mustUp()).updated, []);
   });
 
-  it("is found by an explicit refresh", async () => {
+  it("[slow] is found by an explicit refresh", async () => {
     const stack = await adoptedStack();
     loseServerLine(stack);
     await stack.refresh();
@@ -170,7 +170,7 @@ describe("drift", () => {
 describe("an idle up updates the outputs", () => {
   const moveLeader = ({ cluster }: Stack): void => void (cluster.leader = cluster.members[1]?.id ?? "");
 
-  it("of the resource whose facts have changed", async () => {
+  it("[slow] of the resource whose facts have changed", async () => {
     const stack = await adoptedStack();
     moveLeader(stack);
     const run = await stack.mustUp();
@@ -179,7 +179,7 @@ describe("an idle up updates the outputs", () => {
     assert.match(JSON.stringify(outputsOf(stack, "EtcdMembership")["etcd"]), /"leader":"master-1/);
   });
 
-  it("after a return too", async () => {
+  it("[slow] after a return too", async () => {
     const stack = await adoptedStack();
     await stack.deleteLine(m3).mustUp();
     await stack.putLine(m3).mustUp();

@@ -26,7 +26,7 @@ async function assertRebuilds(stack: Stack, masters = 3): Promise<RecoveryRun> {
 }
 
 for (const shape of [{}, { sdn: true, clones: true }])
-  it(`a project without a state rebuilds the masters with their CAs, and adopts them: ${JSON.stringify(shape)}`, async () => {
+  it(`[slow] a project without a state rebuilds the masters with their CAs, and adopts them: ${JSON.stringify(shape)}`, async () => {
     const stack = await adoptedStack({ masters: 3, ...shape });
     const { pki } = stack.cluster.machine(first);
     withEmptyMasters(stack).restoreState();
@@ -113,7 +113,7 @@ it("refuses expired certificates until the clocks are set as it advises", async 
   await assertRebuilds(stack);
 });
 
-it("uses an older archive of a master that missed the last backup, unless it is outdated or missing", async () => {
+it("[slow] uses an older archive of a master that missed the last backup, unless it is outdated or missing", async () => {
   const start = withEmptyMasters((await adoptedStack({ masters: 3 })).waitDays(1).nightlyBackup());
   const { archives } = start.cluster;
   start.cluster.archives = archives.filter(({ host, set }) => host !== third || set !== archives[0]?.set);
@@ -140,7 +140,7 @@ it("uses an older archive of a master that missed the last backup, unless it is 
   }
 });
 
-it("a master that gets its machine later is replaced, although the new state has never had it", async () => {
+it("[slow] a master that gets its machine later is replaced, although the new state has never had it", async () => {
   const stack = powerOff(await allLost(), third).restoreState();
   await assertRebuilds(stack, 2);
   await stack
@@ -154,7 +154,7 @@ it("a master that gets its machine later is replaced, although the new state has
   assert.equal(stack.cluster.voters.length, 3);
 });
 
-it("the set from before a retirement does not bring the retired master back", async () => {
+it("[slow] the set from before a retirement does not bring the retired master back", async () => {
   const stack = await adoptedStack({ masters: 4 });
   await stack.deleteLine(masterName(3)).mustUp();
   await assertRebuilds(withEmptyMasters(stack));
@@ -173,7 +173,7 @@ it("continues with another set, and without a machine that fails", async () => {
   assert.equal(stack.cluster.servingMasters.length, 2);
 });
 
-it("prefers the data on an etcd disk that has survived the reinstallation, or on one dedicated member", async () => {
+it("[slow] prefers the data on an etcd disk that has survived the reinstallation, or on one dedicated member", async () => {
   const stack = await adoptedStack({ masters: 3 });
   const { etcdData } = stack.cluster.machine(second);
   withEmptyMasters(stack).cluster.machine(second).etcdData = etcdData;
@@ -185,7 +185,7 @@ it("prefers the data on an etcd disk that has survived the reinstallation, or on
 
 const dedicated = { members: [0, 1, 2].map(site.etcd) };
 
-it("keeps the data of dedicated etcd hosts that have survived", async () => {
+it("[slow] keeps the data of dedicated etcd hosts that have survived", async () => {
   const stack = await allLost(dedicated);
   await assertRecoveryRefused(stack, fromSet(stack), "quorum-present", /To rebuild the masters with the current data/);
   await recovered(stack.copy(), fromSet(stack, { rollBack: true }));

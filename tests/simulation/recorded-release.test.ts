@@ -47,7 +47,7 @@ function withRecordedState(stack: Stack, { state, config, identities, transcript
 }
 
 for (const story of operationStories)
-  describe(Object.keys(story.operations).join(", "), async () => {
+  describe(`[slow] ${Object.keys(story.operations).join(", ")}`, async () => {
     for (const { operation, killed, finished, steps } of await runOnModel(story))
       for (const { commit, recordings } of releases) {
         const recorded = (when: "killed" | "finished"): Recording =>

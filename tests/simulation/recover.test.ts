@@ -75,7 +75,7 @@ const situations: Readonly<Record<string, () => Promise<[Stack, RecoveryRequest]
   },
 };
 
-for (const [title, prepare] of Object.entries(situations))
+for (const [title, prepare] of sampleOf(Object.entries(situations), 2))
   it(`${title}: the recovery ends the same after a kill at any point, and a plain up follows`, async () => {
     const [start, request] = await prepare();
     const whole = start.copy();
@@ -104,7 +104,7 @@ for (const [title, prepare] of Object.entries(situations))
   });
 
 describe("after a recovery", () => {
-  it("the lost masters are retired and replaced in the printed order, and every list has them again", async () => {
+  it("[slow] the lost masters are retired and replaced in the printed order, and every list has them again", async () => {
     const stack = await twoLost();
     const { summary } = await recovered(stack, withoutTwo);
     assert.match(
@@ -132,7 +132,7 @@ describe("after a recovery", () => {
     await stack.putLine(first).mustUp();
   });
 
-  it("a master with a new member can be retired at once", async () => {
+  it("[slow] a master with a new member can be retired at once", async () => {
     const stack = await adoptedStack({ masters: 4 });
     await recovered(stack, fromSet(stack, { rollBack: true }));
     await stack.deleteLine(third).mustUp();
@@ -159,7 +159,7 @@ describe("after a recovery", () => {
     assert.deepEqual(namesOf(stack.cluster.voters), [first, second]);
   });
 
-  it("a lost master is retired although the snapshot has the Node of its earlier machine", async () => {
+  it("[slow] a lost master is retired although the snapshot has the Node of its earlier machine", async () => {
     const stack = await threeMasters();
     const request = fromSet(stack, { gone: [first, third] });
     await quickUp(stack.acknowledge(newMachineRisk(reinstall(stack.cluster, site.master(2)))));
@@ -201,7 +201,7 @@ describe("a recovery that cannot go on as planned", () => {
   });
 
   for (const name of [first, second])
-    it(`ends as the survey advises if ${name} fails at any step`, async () => {
+    it(`[slow] ends as the survey advises if ${name} fails at any step`, async () => {
       const start = await allDamaged();
       const { steps } = await recovered(start.copy(), fromSet(start));
       for (const at of someOf(
@@ -355,7 +355,7 @@ it("what cannot be read is listed, even if no host is lost", async () => {
 });
 
 for (const [title, { before, request }] of Object.entries(requestedOperations))
-  it(`the quorum is lost in the middle of ${title}, and up finishes after the recovery`, async () => {
+  it(`[slow] the quorum is lost in the middle of ${title}, and up finishes after the recovery`, async () => {
     const start = await adoptedStack(
       { masters: 5, nodes: 3 },
       { retireNodes: true, acknowledge: [...smallClusterRisks] },

@@ -97,7 +97,7 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
     ["etcd as a service", { members: [0, 1, 2].map(site.etcd) }, etcdName(0), etcdName(2)],
   ] as const)
     for (const isPutBack of [false, true])
-      it(`is restored with ${what} and the entry ${isPutBack ? "put back" : "deleted"}`, async () => {
+      it(`[slow] is restored with ${what} and the entry ${isPutBack ? "put back" : "deleted"}`, async () => {
         const stack = powerOff(await interrupted(killAt("remove-member"), shape, stopped), dead);
         if (isPutBack) stack.putLine(stopped);
         for (const probes of [undefined, silentMembers])
@@ -113,7 +113,7 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
         await finish(stack, isPutBack ? stopped : dead);
       });
 
-  it("is restored during `etcd: false`", async () => {
+  it("[slow] is restored during `etcd: false`", async () => {
     const stack = (await adopt()).putLine(leader, { etcd: false });
     await quickUp(stack, killAt("remove-member"));
     await recover(powerOff(stack, third));
@@ -121,7 +121,7 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
     await finish(retireDead(stack, third).putLine(leader), leader);
   });
 
-  it("is restored after an interruption of that run", async () => {
+  it("[slow] is restored after an interruption of that run", async () => {
     const start = retireDead(await withoutQuorum(), third);
     for (const how of ["kill", "fail", "lose-answer"] as const)
       for (const phase of ["before", "after"] as const) {
@@ -131,7 +131,7 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
       }
   });
 
-  it("is explained by the run that fails", async () => {
+  it("[slow] is explained by the run that fails", async () => {
     const stack = (await adopt()).deleteLine(leader);
     const { error } = await stack.up({ incident: { at: "remove-member", happen: () => powerOff(stack, third) } });
     assert.match(oneLineOf(error), /etcd is disabled on master-0.* plans to start it again/);
@@ -140,14 +140,14 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
     await finish(retireDead(stack, third).putLine(leader), leader);
   });
 
-  it("is restored without a member list only if the member cannot have been removed", async () => {
+  it("[slow] is restored without a member list only if the member cannot have been removed", async () => {
     await recover(await withoutQuorum(), { probes: silentMembers });
     const { refusal } = await (await withoutQuorum({ masters: 3 })).up({ probes: silentMembers });
     assert.match(oneLineOf(refusal), /run this on master-0.example.com: mv \S+disabled\/etcd.yaml/);
     assert.doesNotMatch(refusal, lastResort);
   });
 
-  it("refuses each recovery in the preview until the host can start its pods", async () => {
+  it("[slow] refuses each recovery in the preview until the host can start its pods", async () => {
     const stack = retireDead(await withoutQuorum(), third).putLine(leader);
     for (const advice of [/etcd has no quorum until/, /Or leave master-0/]) {
       makeSick(stack.cluster, stack.cluster.machine(leader), "runtime-hung");
@@ -159,13 +159,13 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
     }
   });
 
-  it("never starts a removed member", async () => {
+  it("[slow] never starts a removed member", async () => {
     const stack = powerOff(await interrupted(killAt("remove-member", "after"), { masters: 3 }), third);
     assert.match(await refusalOfUp(stack), lastResort);
     assert.deepEqual((await stack.up({ probes: silentMembers })).steps, []);
   });
 
-  it("never starts a member that somebody else stopped", async () => {
+  it("[slow] never starts a member that somebody else stopped", async () => {
     const stack = await adopt();
     stack.cluster.setManifest(stack.cluster.machine(fourth), "etcd.yaml", "disabled");
     await quickUp(stack.deleteLine(fourth), killAt("drain"));
@@ -187,7 +187,7 @@ describe("reversing a retirement while another master is broken", () => {
     [3, leader, third, retireDead],
     [3, third, leader, retireSick],
   ] as const)
-    it(`keeps ${kept} of ${masters} from every step before its member's removal (${retire.name})`, async () => {
+    it(`[slow] keeps ${kept} of ${masters} from every step before its member's removal (${retire.name})`, async () => {
       const start = (await adopt({ masters })).deleteLine(kept);
       const { steps } = await quickUp(start.copy());
       const last = steps.findIndex((step) => step.do === "remove-member");
@@ -203,7 +203,7 @@ describe("reversing a retirement while another master is broken", () => {
   const halfRetired = async (shape?: ClusterShape, at: Stop["at"] = "remove-member") =>
     (await interrupted(killAt(at), shape, fourth)).putLine(fourth);
 
-  it("continues after a kill in either run", async () => {
+  it("[slow] continues after a kill in either run", async () => {
     const start = retireDead(await halfRetired(), second);
     const reversed = start.copy();
     for (const at of sampleOf([...(await recover(reversed)).steps.keys()])) {
@@ -214,24 +214,24 @@ describe("reversing a retirement while another master is broken", () => {
     await afterEachKill(reversed, (stack) => finish(stack, fourth));
   });
 
-  it("comes first while the broken master is declared, and the advice to retire that master then works", async () => {
+  it("[slow] comes first while the broken master is declared, and the advice to retire that master then works", async () => {
     const stack = retireSick(await halfRetired(), second).putLine(second);
     assert.match((await recover(stack)).error, /Repair master-1.example.com, or retire/);
     assert.match(await refusalOfUp(stack), /You can retire master-1/);
     await finish(stack.deleteLine(second), fourth);
   });
 
-  it("continues a reversal that had begun", async () => {
+  it("[slow] continues a reversal that had begun", async () => {
     await afterEachKill(await halfRetired(), (stack) => finish(retireDead(stack, second), fourth));
   });
 
-  it("starts a stopped leader although etcd still has its quorum", async () => {
+  it("[slow] starts a stopped leader although etcd still has its quorum", async () => {
     const stack = await interrupted(killAt("remove-member"), { masters: 5 });
     await recover(retireDead(stack, third).putLine(leader));
     await finish(stack, leader);
   });
 
-  it("advises postponing the restore, and not the sick master's retirement, once the member is removed", async () => {
+  it("[slow] advises postponing the restore, and not the sick master's retirement, once the member is removed", async () => {
     const stack = await adopt();
     await quickUp(stack.deleteLine(fourth));
     const either = await stack.copy().putLine(fourth).deleteLine(second).preflight();
@@ -245,12 +245,12 @@ describe("reversing a retirement while another master is broken", () => {
     await finish(stack.putLine(fourth), leader);
   });
 
-  it("keeps a master that has no member", async () => {
+  it("[slow] keeps a master that has no member", async () => {
     const stack = await halfRetired({ members: [0, 1, 2].map(site.etcd) }, "delete-node");
     await finish(retireDead(stack, second), fourth);
   });
 
-  it("makes a later retirement a new one, which can be reversed too", async () => {
+  it("[slow] makes a later retirement a new one, which can be reversed too", async () => {
     const stack = powerOff(await halfRetired(), second);
     await recover(stack);
     setPower(stack.cluster, stack.cluster.machine(second), true);
@@ -276,19 +276,19 @@ describe("a dead load balancer", () => {
     return stack;
   }
 
-  it("is given up as advised, at any step of a retirement", async () => {
+  it("[slow] is given up as advised, at any step of a retirement", async () => {
     await afterEachKill((await adopt()).deleteLine(fourth), async (stack) =>
       finish(await loseAndFollowAdvice(stack), leader),
     );
   });
 
-  it("is given up as advised, in a reversal while a master is dead too", async () => {
+  it("[slow] is given up as advised, in a reversal while a master is dead too", async () => {
     const stack = retireDead(await interrupted(killAt("drain")), third).putLine(leader);
     await recover(await loseAndFollowAdvice(stack));
     await finish(stack.acknowledge(...stack.config.acknowledge, `balancer-forgotten:${dead}`), leader);
   });
 
-  it("stops the run in which it dies, and its outdated pool is reported when it returns", async () => {
+  it("[slow] stops the run in which it dies, and its outdated pool is reported when it returns", async () => {
     const stack = (await adopt()).deleteLine(fourth);
     const { error } = await stack.up({ incident: { at: "balance", happen: () => powerOff(stack, dead) } });
     assert.match(error, /lb-0/);
@@ -298,7 +298,7 @@ describe("a dead load balancer", () => {
     assert.match(notes.join(), /master-3.* was retired, but appears again in the haproxy backend on lb-0/);
   });
 
-  it("must be replaced if it was the only one", async () => {
+  it("[slow] must be replaced if it was the only one", async () => {
     const stack = await adopt();
     await quickUp(stack.deleteLine(other).acknowledge(`balancer-forgotten:${other}`));
     await quickUp(stack.deleteLine(fourth), killAt("restart-master", "within"));

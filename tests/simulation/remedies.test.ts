@@ -17,6 +17,7 @@ import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { asFormat2 } from "../../simulator/released-state.ts";
 import { Stack, type UpOptions } from "../../simulator/stack.ts";
 import { beforeArrival, withFinishedFiles } from "../engine/ledger/scenario-helpers.ts";
+import { sampleOf } from "../support/samples.ts";
 import { etcdName, masterName, nodeName, powerOff, quickUp } from "./support.ts";
 
 interface Scenario {
@@ -336,7 +337,7 @@ function offeredRisks(refusal: string): string[] {
 }
 
 describe("the `acknowledge` line of a refusal lets the next `up` succeed", () => {
-  for (const [title, { codes, risks, provoke, probes }] of Object.entries(scenarios))
+  for (const [title, { codes, risks, provoke, probes }] of sampleOf(Object.entries(scenarios)))
     it(title, async () => {
       const stack = await provoke();
       const { refusal, reasons } = await stack.up({ probes });

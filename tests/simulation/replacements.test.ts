@@ -61,7 +61,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     assert.match(next.notes.join("\n"), /Remove `machine-changed\S+ from \S+ It is no longer needed/);
   }
 
-  it("one run takes a snapshot, restores its files, replaces the dead member, and only then sends it clients", async () => {
+  it("[slow] one run takes a snapshot, restores its files, replaces the dead member, and only then sends it clients", async () => {
     const stack = await lost();
     const dead = stack.cluster.members.find(({ name }) => name === m2)?.id;
     const { steps } = await stack.mustUp();
@@ -74,14 +74,14 @@ describe("a master's machine is lost, and an empty machine has its name and addr
   });
 
   for (const name of [m2, m0])
-    it(`${name}: after a kill at any step, the next run finishes`, async () => {
+    it(`[slow] ${name}: after a kill at any step, the next run finishes`, async () => {
       await afterEachKill(await lost(name), async (stack) => {
         await quickUp(stack);
         await assertRestored(stack, name);
       });
     });
 
-  it("the next change can retire it, or replace its machine again", async () => {
+  it("[slow] the next change can retire it, or replace its machine again", async () => {
     const stack = await lost();
     await quickUp(stack);
     const retired = await quickUp(
@@ -96,7 +96,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     assert.ok(kinds.includes("remove-lost-member"));
   });
 
-  it("if the replacement is abandoned at any step and the machine is off, it is retired as a dead master", async () => {
+  it("[slow] if the replacement is abandoned at any step and the machine is off, it is retired as a dead master", async () => {
     await afterEachKill(await lost(), async (stack) => {
       powerOff(stack, m2);
       await quickUp(stack.deleteLine(m2).acknowledge(...smallClusterRisks, `host-gone:${m2}`));
@@ -105,7 +105,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     });
   });
 
-  it("a master that was retired while it was dead comes back once the machine is acknowledged", async () => {
+  it("[slow] a master that was retired while it was dead comes back once the machine is acknowledged", async () => {
     const stack = await adoptedStack();
     powerOff(stack, m3);
     await quickUp(stack.deleteLine(m3).acknowledge(`host-gone:${m3}`));
@@ -119,7 +119,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     assert.deepEqual(textsWithout(stack.cluster, m3), textsWithout(installCluster(), m3));
   });
 
-  it("the first master that was retired while it was dead comes back in one run, and is first again", async () => {
+  it("[slow] the first master that was retired while it was dead comes back in one run, and is first again", async () => {
     const stack = powerOff(await adoptedStack({ masters: 3 }), m0);
     const { cluster } = stack;
     await quickUp(stack.deleteLine(m0).acknowledge(...smallClusterRisks, `host-gone:${m0}`));
@@ -186,7 +186,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
       assert.match(await refusalOfUp(stack), pattern);
     });
 
-  it("refused: another member is unhealthy", async () => {
+  it("[slow] refused: another member is unhealthy", async () => {
     const stack = replace(await adoptedStack({ masters: 5 }), m2);
     stack.cluster.machine(m1).etcdFault = "unhealthy";
     assert.match(await refusalOfUp(stack), /member on master-1\S+ is not healthy/);
@@ -210,7 +210,7 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
   const poolEdits = (steps: readonly Step[]): string[] =>
     steps.flatMap((step) => (step.do === "balance" && step.host === lb0 ? [step.title.replace(/, reload.*/, "")] : []));
 
-  it("it is added wherever it is missing, and is only backed up if it is listed everywhere", async () => {
+  it("[slow] it is added wherever it is missing, and is only backed up if it is listed everywhere", async () => {
     const stack = await scaledUp();
     await stack.mustUp();
     assert.deepEqual(textsWithout(stack.cluster), textsWithout(installCluster()));
@@ -221,7 +221,7 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
     assert.deepEqual(kindsInOrder((await quickUp(whole.putLine(m3))).steps), ["backup", "snapshot"]);
   });
 
-  it("replacing a working master, it enters the pools first, and every API and flanneld restarts once", async () => {
+  it("[slow] replacing a working master, it enters the pools first, and every API and flanneld restarts once", async () => {
     const stack = (await scaledUp()).deleteLine(m0);
     const { steps } = await stack.mustUp();
     assert.deepEqual(poolEdits(steps), [`add ${m3} to the pools`, `remove ${m0} from the pools`]);
@@ -231,7 +231,7 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
     assert.deepEqual(textsWithout(stack.cluster, m0), await textsAfterRetiring(m0));
   });
 
-  it("both edits of haproxy's file are in the preview, and the second builds on the first", async () => {
+  it("[slow] both edits of haproxy's file are in the preview, and the second builds on the first", async () => {
     const { steps } = await quickUp((await scaledUp()).deleteLine(m2));
     const edits = steps.filter((step) => step.do === "balance").filter(({ host }) => host === lb0);
     const [first, second] = edits.flatMap((step) => step.edits);
@@ -243,14 +243,14 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
     );
   });
 
-  it("replacing a dead master, the first reload removes the dead one from the pools", async () => {
+  it("[slow] replacing a dead master, the first reload removes the dead one from the pools", async () => {
     const stack = (await scaledUp()).deleteLine(m2).acknowledge(`host-gone:${m2}`);
     powerOff(stack, m2);
     assert.deepEqual(poolEdits((await quickUp(stack)).steps), [`add ${m3} to the pools and remove ${m2}`]);
     assert.deepEqual(textsWithout(stack.cluster, m2), await textsAfterRetiring(m2));
   });
 
-  it("replacing a dead master, the next run finishes after a kill between the pool edit and the reload", async () => {
+  it("[slow] replacing a dead master, the next run finishes after a kill between the pool edit and the reload", async () => {
     const stack = powerOff(await scaledUp(), m1)
       .deleteLine(m1)
       .acknowledge(`host-gone:${m1}`);
@@ -271,7 +271,7 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
     await assertNoUpdate(stack);
   });
 
-  it("replacing the only master, no pool or list is ever empty", async () => {
+  it("[slow] replacing the only master, no pool or list is ever empty", async () => {
     const stack = (await scaledUp(1)).deleteLine(m0).acknowledge("below-three-masters");
     await quickUp(stack);
     assert.match(
@@ -284,7 +284,7 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
     );
   });
 
-  it("after a kill at any step, the next run finishes", async () => {
+  it("[slow] after a kill at any step, the next run finishes", async () => {
     const wanted = await textsAfterRetiring(m2);
     await afterEachKill((await scaledUp()).deleteLine(m2), async (stack) => {
       await quickUp(stack);
@@ -293,7 +293,7 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
     });
   });
 
-  it("an unreachable node gets the endpoint later, even if a master was retired earlier", async () => {
+  it("[slow] an unreachable node gets the endpoint later, even if a master was retired earlier", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3));
     const node = stack.cluster.machine(node0);

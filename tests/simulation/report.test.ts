@@ -49,7 +49,7 @@ const probesForbiddenAt =
       ]),
     );
 
-it("with `credentials: destroy` and `etcHosts: clean`, the summary and the report list only wiping the disk", async () => {
+it("[slow] with `credentials: destroy` and `etcHosts: clean`, the summary and the report list only wiping the disk", async () => {
   const stack = await newStack(bothOptions);
   const { summary } = await stack.deleteLine(m3).mustUp();
   assert.match(summary, /follow-up +wipe each retired host's disk, unless you still use the\s+host\n +for details/);
@@ -58,7 +58,7 @@ it("with `credentials: destroy` and `etcHosts: clean`, the summary and the repor
   assert.match(reportText(report), /^The only remaining manual step concerns the retired host's disk\./);
 });
 
-it("the report names the folders to wipe, which may be on several disks", async () => {
+it("[slow] the report names the folders to wipe, which may be on several disks", async () => {
   const stack = await newStack(bothOptions);
   stack.cluster.edit(stack.cluster.machine(m3), masterPaths.etcdConf, (text) => `${text}ETCD_WAL_DIR=/fast/wal\n`);
   await stack.deleteLine(m3).mustUp();
@@ -82,7 +82,7 @@ it("a stack without a retired host has no follow-up actions", async () => {
   );
 });
 
-it("an action disappears once it is done", async () => {
+it("[slow] an action disappears once it is done", async () => {
   const stack = await afterRetirement();
   const report = await stack.report(["master-3"]);
   assert.deepEqual([report.done, kindsIn(report)], [false, ["remove-references", "destroy-credentials", "wipe-disk"]]);
@@ -111,7 +111,7 @@ it("three nodes share the same actions, which take three lines of the summary", 
   );
 });
 
-it("the command for /etc/hosts deletes the entries and keeps a copy that a return can use", async (t) => {
+it("[slow] the command for /etc/hosts deletes the entries and keeps a copy that a return can use", async (t) => {
   const stack = await afterRetirement();
   const [command = ""] = (await stack.report()).actions[0]?.commands ?? [];
   const folder = mkdtempSync(join(tmpdir(), "report-"));
@@ -126,14 +126,14 @@ it("the command for /etc/hosts deletes the entries and keeps a copy that a retur
 describe("no further command is run at an address", () => {
   const { address } = site.master(3);
 
-  it("that belongs to another machine", async () => {
+  it("[slow] that belongs to another machine", async () => {
     const stack = await afterRetirement({ etcHosts: "clean" });
     reinstall(stack.cluster, site.master(3));
     const report = await stack.report([], probesForbiddenAt(address));
     assert.deepEqual([report.done, report.hosts[0]?.state, report.actions[0]?.on], [true, "replaced", []]);
   });
 
-  it("with another host key", async () => {
+  it("[slow] with another host key", async () => {
     const stack = await afterRetirement({ etcHosts: "clean" });
     const machine = () => Promise.resolve({ unreachable: "the host key has changed", isOtherMachine: true } as const);
     const { hosts } = await stack.report([], (probes) => ({ ...probesForbiddenAt(address)?.(probes), machine }));
@@ -154,7 +154,7 @@ describe("no destructive command is suggested", () => {
     assert.doesNotMatch(JSON.stringify(report), /shred/);
   };
 
-  it("while the retirement is unfinished", async () => {
+  it("[slow] while the retirement is unfinished", async () => {
     for (const at of ["remove-member", "record-end"] as const) {
       const stack = await newStack();
       await stack.deleteLine(m3).mustUp({ stop: killAt(at) });
@@ -164,7 +164,7 @@ describe("no destructive command is suggested", () => {
     }
   });
 
-  it("on a host that has registered its Node again", async () => {
+  it("[slow] on a host that has registered its Node again", async () => {
     const stack = await afterRetirement();
     stack.cluster.startService(stack.cluster.machine(m3), nodeUnit);
     stack.cluster.settle();
@@ -173,14 +173,14 @@ describe("no destructive command is suggested", () => {
     assertNoShred(report);
   });
 
-  it("while the cluster cannot be queried", async () => {
+  it("[slow] while the cluster cannot be queried", async () => {
     const stack = await afterRetirement();
     assertNoShred(await stack.report([], () => ({ cluster: () => Promise.resolve({ unreachable: "refused" }) })));
   });
 });
 
 describe("an unreachable host", () => {
-  it("is not done until it is acknowledged as gone", async () => {
+  it("[slow] is not done until it is acknowledged as gone", async () => {
     const stack = await afterRetirement({ etcHosts: "clean" });
     setPower(stack.cluster, stack.cluster.machine(m3), false);
     assert.deepEqual(kindsIn(await stack.report()), ["check-again"]);
@@ -189,20 +189,20 @@ describe("an unreachable host", () => {
     assert.match(reportText(report), /rotate\s+the\s+credentials\s+that\s+were\s+on\s+it/);
   });
 
-  it("is done if its credentials were destroyed", async () => {
+  it("[slow] is done if its credentials were destroyed", async () => {
     const stack = await afterRetirement(bothOptions);
     setPower(stack.cluster, stack.cluster.machine(m3), false);
     assert.equal((await stack.report()).done, true);
   });
 
-  it("leaves the search incomplete if it is declared", async () => {
+  it("[slow] leaves the search incomplete if it is declared", async () => {
     const stack = await afterRetirement(bothOptions);
     stack.cluster.machine(site.node(0).name).ssh = false;
     assert.deepEqual(kindsIn(await stack.report()), ["check-again", "wipe-disk"]);
   });
 });
 
-it("a pending restart is listed first, and the /etc/hosts entries wait for it", async () => {
+it("[slow] a pending restart is listed first, and the /etc/hosts entries wait for it", async () => {
   const report = await (await afterRetirement({ ...bothOptions, restart: "later" })).report();
   assert.deepEqual(kindsIn(report), ["restart-apis", "remove-references", "wipe-disk"]);
   assert.match(report.actions[1]?.title ?? "", /^Keep .* in \/etc\/hosts for now$/);
@@ -213,13 +213,13 @@ it("a pending restart is listed first, and the /etc/hosts entries wait for it", 
   assert.deepEqual(report.actions[1]?.commands, []);
 });
 
-it("a volume on the host has to be moved first", async () => {
+it("[slow] a volume on the host has to be moved first", async () => {
   const stack = await afterRetirement(bothOptions);
   stack.cluster.volumes.push(nfsVolume("registry", m3));
   assert.deepEqual(kindsIn(await stack.report()), ["move-data", "wipe-disk"]);
 });
 
-it("a master that only left etcd is not wiped, and a master that is back is not listed", async () => {
+it("[slow] a master that only left etcd is not wiped, and a master that is back is not listed", async () => {
   const stack = await afterRetirement(bothOptions);
   await stack.putLine(m3).mustUp();
   assert.deepEqual((await stack.report()).hosts, []);
@@ -228,7 +228,7 @@ it("a master that only left etcd is not wiped, and a master that is back is not 
   assert.deepEqual([report.hosts[0]?.retiredAs, report.actions], ["staying master", []]);
 });
 
-it("a retired master that is now a node is not done while it has the master's credentials", async () => {
+it("[slow] a retired master that is now a node is not done while it has the master's credentials", async () => {
   const stack = await afterRetirement();
   const machine = stack.cluster.machine(m3);
   stack.putLine(m3, {}, "nodes");
@@ -248,7 +248,7 @@ it("a retired master that is now a node is not done while it has the master's cr
   assert.deepEqual(kindsIn(await stack.report()), ["check-again"]);
 });
 
-it("a retired node that the stack has forgotten is not done until it is acknowledged as gone", async () => {
+it("[slow] a retired node that the stack has forgotten is not done until it is acknowledged as gone", async () => {
   const stack = await newStack();
   const { name } = site.node(0);
   stack.cluster.write(stack.cluster.machine(name), masterPaths.nodeKubeconfig, "");
@@ -262,7 +262,7 @@ it("a retired node that the stack has forgotten is not done until it is acknowle
   assert.equal((await stack.acknowledge(`host-gone:${name}`).report()).done, true);
 });
 
-it("reads the states of earlier releases", async () => {
+it("[slow] reads the states of earlier releases", async () => {
   for (const asReleased of [asFirstRelease, asFormat2]) {
     const stack = await afterRetirement();
     stack.state = asReleased(stack.state);
@@ -270,14 +270,14 @@ it("reads the states of earlier releases", async () => {
   }
 });
 
-it("text that comes from a host is escaped in the output", async () => {
+it("[slow] text that comes from a host is escaped in the output", async () => {
   const stack = await afterRetirement();
   const report = await stack.report([], () => ({ machine: () => Promise.resolve({ unreachable: "<b>\u001b[2J" }) }));
   assert.match(reportText(report), /<b>\\x1b\[2J/);
   assert.match(reportHtml(report), /&lt;b&gt;\\x1b\[2J/);
 });
 
-it("is not done while the volumes cannot be listed, because the host may serve one", async () => {
+it("[slow] is not done while the volumes cannot be listed, because the host may serve one", async () => {
   const storage = () => Promise.resolve({ unknown: "Forbidden" });
   const report = await (await afterRetirement(bothOptions)).report([], () => ({ storage }));
   assert.deepEqual([report.done, kindsIn(report)], [false, ["check-again", "wipe-disk"]]);

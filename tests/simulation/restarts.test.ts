@@ -31,7 +31,7 @@ for (const [operation, leave] of Object.entries(leaveBy))
     const fewestKnown = ({ cluster }: Stack): number =>
       Math.min(...cluster.servingMasters.map(({ apiEndpoints }) => apiEndpoints.length));
 
-    it("restarts only the APIs that could lose all the members they know while etcd keeps its quorum", async () => {
+    it("[slow] restarts only the APIs that could lose all the members they know while etcd keeps its quorum", async () => {
       const stack = await beforeFifthMember();
       const tooFew = stack.cluster.servingMasters.filter(({ apiEndpoints }) => apiEndpoints.length <= 2);
       const run = await stack.mustUp();
@@ -43,7 +43,7 @@ for (const [operation, leave] of Object.entries(leaveBy))
       assert.deepEqual((await stack.mustUp()).steps, []);
     });
 
-    it("restarts them after a kill, and when `restart` changes from `later` to `now`", async () => {
+    it("[slow] restarts them after a kill, and when `restart` changes from `later` to `now`", async () => {
       const stack = await beforeFifthMember();
       const later = stack.copy().configure({ restart: "later" });
       await stack.mustUp({ stop: killAt("restart-master") });
@@ -54,7 +54,7 @@ for (const [operation, leave] of Object.entries(leaveBy))
     });
   });
 
-it("a restart that a killed run has requested is finished before the master is put back into the pools", async () => {
+it("[slow] a restart that a killed run has requested is finished before the master is put back into the pools", async () => {
   const stack = await adoptedStack();
   await stack.deleteLine(name(3)).configure({ restart: "later" }).mustUp();
   const requested = stack.cluster.now;

@@ -57,7 +57,7 @@ async function assertAsBefore(stack: Stack, name: string): Promise<void> {
 }
 
 describe("a retired master's line is put back", () => {
-  it("the master works before it gets traffic, and no API is restarted", async () => {
+  it("[slow] the master works before it gets traffic, and no API is restarted", async () => {
     const stack = await declaredAgain();
     const { steps } = await stack.mustUp();
     assert.deepEqual(kindsInOrder(steps), [
@@ -69,7 +69,7 @@ describe("a retired master's line is put back", () => {
     await assertAsBefore(stack, m3);
   });
 
-  it("the plan shows the retirement date, the new counts and how to undo, and reports no differences", async () => {
+  it("[slow] the plan shows the retirement date, the new counts and how to undo, and reports no differences", async () => {
     const { plan, notes } = await (await declaredAgain()).mustUp();
     assert.match(plan, /^Restore master-3\.example\.com \(192\.168\.55\.21\), retired on 2026-01-06\n/);
     assert.match(
@@ -80,21 +80,21 @@ describe("a retired master's line is put back", () => {
   });
 
   for (const name of [m3, m0])
-    it(`${name}: after a kill at any step, the next run finishes`, async () => {
+    it(`[slow] ${name}: after a kill at any step, the next run finishes`, async () => {
       await afterEachKill(await declaredAgain(name), async (stack) => {
         await quickUp(stack);
         await assertAsBefore(stack, name);
       });
     });
 
-  it("a retirement that was killed at any step is reversed", async () => {
+  it("[slow] a retirement that was killed at any step is reversed", async () => {
     await afterEachKill((await adopted()).deleteLine(m3), async (stack) => {
       await quickUp(stack.putLine(m3));
       await assertAsBefore(stack, m3);
     });
   });
 
-  it("a retirement that was killed after the drain is planned as partly retired, with only the parts it needs", async () => {
+  it("[slow] a retirement that was killed after the drain is planned as partly retired, with only the parts it needs", async () => {
     const stack = (await adopted()).deleteLine(m3);
     await quickUp(stack, killAt("drain", "after"));
     const { plan } = await stack.putLine(m3).mustUp();
@@ -106,7 +106,7 @@ describe("a retired master's line is put back", () => {
     await assertAsBefore(stack, m3);
   });
 
-  it("a return that is abandoned at any kind of step becomes a retirement again, and the labels are kept", async () => {
+  it("[slow] a return that is abandoned at any kind of step becomes a retirement again, and the labels are kept", async () => {
     const start = await declaredAgain();
     for (const kind of sampleOf([...new Set((await quickUp(start.copy())).steps.map((step) => step.do))])) {
       const stack = start.copy();
@@ -118,7 +118,7 @@ describe("a retired master's line is put back", () => {
     }
   });
 
-  it("two retirements that stopped after the drain are reversed together", async () => {
+  it("[slow] two retirements that stopped after the drain are reversed together", async () => {
     const stack = await adopted(5);
     const atApi = killAt((step) => step.do === "disable-manifest" && step.manifest === "apiserver.yaml");
     await quickUp(stack.deleteLine(m3).deleteLine(m4), atApi);
@@ -127,7 +127,7 @@ describe("a retired master's line is put back", () => {
     for (const name of [m3, m4]) assert.equal(stack.cluster.node(name).unschedulable, false);
   });
 
-  it("a master that left in the meantime is removed from its lists, and no later run restarts an API", async () => {
+  it("[slow] a master that left in the meantime is removed from its lists, and no later run restarts an API", async () => {
     const stack = await adopted(5);
     await quickUp(stack.deleteLine(m3));
     await quickUp(stack.deleteLine(m4));
@@ -138,7 +138,7 @@ describe("a retired master's line is put back", () => {
     assert.deepEqual((await quickUp(stack)).steps, []);
   });
 
-  it("a setting that was added in the meantime is kept, and a note says that the returning master lacks it", async () => {
+  it("[slow] a setting that was added in the meantime is kept, and a note says that the returning master lacks it", async () => {
     const stack = await declaredAgain();
     const { cluster } = stack;
     const audit = "auditConfig:\n  enabled: true\n";
@@ -149,7 +149,7 @@ describe("a retired master's line is put back", () => {
     assert.match(notes.join("\n"), /in master-config\.yaml differ between master-3\S+ and master-0\S+: auditConfig\./);
   });
 
-  it("the former first master does not become first again if the CA has signed a certificate in the meantime", async () => {
+  it("[slow] the former first master does not become first again if the CA has signed a certificate in the meantime", async () => {
     const stack = await declaredAgain(m0);
     const holder = stack.cluster.machine(m1);
     holder.pki = { ...holder.pki, authority: [authorityOf("openshift", "20"), authorityOf("etcd", "1F")] };
@@ -158,7 +158,7 @@ describe("a retired master's line is put back", () => {
     assert.match(stack.cluster.inventory.text, /\[etcd\]\nmaster-0\S+\nmaster-1/);
   });
 
-  it("destroyed credentials are restored first, and the plan edits a file that is restored with them", async () => {
+  it("[slow] destroyed credentials are restored first, and the plan edits a file that is restored with them", async () => {
     const stack = (await adopted()).configure({ credentials: "destroy" });
     await quickUp(stack.deleteLine(m3));
     assert.equal(configOf(stack.cluster, m3), "");
@@ -167,7 +167,7 @@ describe("a retired master's line is put back", () => {
     await assertAsBefore(stack, m3);
   });
 
-  it("an unreachable node gets the endpoint later, and a cordon set in the meantime is kept", async () => {
+  it("[slow] an unreachable node gets the endpoint later, and a cordon set in the meantime is kept", async () => {
     const stack = await declaredAgain();
     const node = stack.cluster.machine(nodeName(0));
     node.ssh = false;
@@ -182,7 +182,7 @@ describe("a retired master's line is put back", () => {
     );
   });
 
-  it("the next change can affect this master or another one", async () => {
+  it("[slow] the next change can affect this master or another one", async () => {
     const stack = await declaredAgain();
     await quickUp(stack);
     const other = stack.copy().deleteLine(m0);
@@ -192,7 +192,7 @@ describe("a retired master's line is put back", () => {
     assert.deepEqual(startedOn(stack.cluster.machine(m3)), ["apiserver.yaml", "controller.yaml"]);
   });
 
-  it("another master can be retired and return right afterwards, with no run in between", async () => {
+  it("[slow] another master can be retired and return right afterwards, with no run in between", async () => {
     const stack = await declaredAgain();
     await quickUp(stack);
     await quickUp(stack.deleteLine(m0));
@@ -203,7 +203,7 @@ describe("a retired master's line is put back", () => {
     assert.deepEqual((await assertNoAction(stack)).steps, []);
   });
 
-  it("with `etcd: false` it comes back without a member", async () => {
+  it("[slow] with `etcd: false` it comes back without a member", async () => {
     const stack = await declaredAgain();
     assert.ok((await stack.putLine(m3, { etcd: false }).up({ skipPreview: true })).succeeded);
     assert.deepEqual(startedOn(stack.cluster.machine(m3)), ["apiserver.yaml", "controller.yaml"]);
@@ -290,7 +290,7 @@ describe("a return is refused, and nothing is touched", async () => {
       assert.match(await refusalOfUp(stack), message);
     });
 
-  it("if two masters return at once, or one returns while another leaves", async () => {
+  it("[slow] if two masters return at once, or one returns while another leaves", async () => {
     const stack = await adopted(5);
     await quickUp(stack.deleteLine(m3).deleteLine(m4));
     assert.match(

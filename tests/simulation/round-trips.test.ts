@@ -10,6 +10,7 @@ import { textOf } from "../../simulator/model/machine.ts";
 import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
 import { asFormat2 } from "../../simulator/released-state.ts";
 import type { Stack } from "../../simulator/stack.ts";
+import { sampleOf } from "../support/samples.ts";
 import {
   afterEachKill,
   assertNoAction,
@@ -56,7 +57,7 @@ async function assertRestoredTo(original: Stack, stack: Stack): Promise<void> {
 }
 
 describe("an undo keeps", () => {
-  for (const [what, deviate] of Object.entries(masterDeviations))
+  for (const [what, deviate] of sampleOf(Object.entries(masterDeviations)))
     it(what, async () => {
       const stack = await aged([deviate]);
       assert.notDeepEqual(stateOf(stack), stateOf(await aged([])));
@@ -64,7 +65,7 @@ describe("an undo keeps", () => {
       await assertRestoredTo(await aged([deviate]), stack);
     });
 
-  it("all deviations, and its plan says so", async () => {
+  it("[slow] all deviations, and its plan says so", async () => {
     const run = await (await agedAndRetired()).putLine(m0).mustUp();
     const plan = oneLineOf([run.plan, ...run.notes].join(" "));
     for (const text of [
@@ -78,7 +79,7 @@ describe("an undo keeps", () => {
       assert.ok(plan.includes(text), `${text} is not in: ${plan}`);
   });
 
-  it("all deviations after a killed retirement, whether that is reversed or finished first", async () => {
+  it("[slow] all deviations after a killed retirement, whether that is reversed or finished first", async () => {
     await afterEachKill((await aged()).deleteLine(m0), async (stack) => {
       await assertRestoredTo(await aged(), stack.copy());
       await quickUp(stack);
@@ -86,7 +87,7 @@ describe("an undo keeps", () => {
     });
   });
 
-  it("all deviations after a killed restore, whether that is finished or cancelled first", async () => {
+  it("[slow] all deviations after a killed restore, whether that is finished or cancelled first", async () => {
     await afterEachKill((await agedAndRetired()).putLine(m0), async (stack) => {
       await assertRestoredTo(await aged(), stack.copy());
       await quickUp(stack.deleteLine(m0));
@@ -94,7 +95,7 @@ describe("an undo keeps", () => {
     });
   });
 
-  it("all deviations in a reversal beside a failed master", async () => {
+  it("[slow] all deviations in a reversal beside a failed master", async () => {
     const stack = await aged();
     await quickUp(stack.deleteLine(m0), killAt("disable-manifest", "after"));
     assert.match((await powerOff(stack, m2).putLine(m0).up()).error, /is reversed/);
@@ -102,7 +103,7 @@ describe("an undo keeps", () => {
     await assertRestoredTo(await aged(), stack);
   });
 
-  it("the gaps if another retirement finishes the restore", async () => {
+  it("[slow] the gaps if another retirement finishes the restore", async () => {
     const stack = await agedAndRetired();
     await quickUp(stack.putLine(m0), killAt("restore-node", "after"));
     await quickUp(stack.deleteLine(m2));
@@ -112,7 +113,7 @@ describe("an undo keeps", () => {
     assert.doesNotMatch(stack.cluster.balancers[1]?.haproxy?.loaded ?? "", /master0/);
   });
 
-  it("a gap in /etc/hosts, although an older copy has the entry", async () => {
+  it("[slow] a gap in /etc/hosts, although an older copy has the entry", async () => {
     const stack = await adoptedStack({ hostsFiles: true }, { etcHosts: "clean", acknowledge: ["even-members"] });
     await quickUp(stack.deleteLine(m0));
     const cleaned = textOf(stack.cluster.machine(m1), "/etc/hosts");
@@ -123,7 +124,7 @@ describe("an undo keeps", () => {
     await assertRestoredTo(original, stack);
   });
 
-  it("a node's cordon, by not advising to remove it", async () => {
+  it("[slow] a node's cordon, by not advising to remove it", async () => {
     const stack = await adoptedStack({ nodes: 2 }, { retireNodes: true });
     stack.cluster.node(nodeName(0)).unschedulable = true;
     await quickUp(stack.deleteLine(nodeName(0)), killAt("drain-node", "after"));
@@ -133,7 +134,7 @@ describe("an undo keeps", () => {
   });
 });
 
-it("a restore reports what it keeps of a retirement that an imported state does not know", async () => {
+it("[slow] a restore reports what it keeps of a retirement that an imported state does not know", async () => {
   const stack = await aged([]);
   const { state } = stack;
   await quickUp(stack.deleteLine(m0), killAt("cordon", "after"));
@@ -151,7 +152,7 @@ describe("an undo does not keep", () => {
     assert.ok(startedOn(cluster.machine(m0)).includes("controller.yaml"));
   });
 
-  it("the stopped services of a master that was out of service", async () => {
+  it("[slow] the stopped services of a master that was out of service", async () => {
     const stack = await aged([]);
     takeOutOfService(stack.cluster, stack.cluster.machine(m0));
     await quickUp(stack.deleteLine(m0));
@@ -159,7 +160,7 @@ describe("an undo does not keep", () => {
     assert.deepEqual(stateOf(stack).machines, stateOf(await aged([])).machines);
   });
 
-  it("a deviation that was removed after an earlier restore", async () => {
+  it("[slow] a deviation that was removed after an earlier restore", async () => {
     const stack = await agedAndRetired();
     await quickUp(stack.putLine(m0));
     stack.cluster.node(m0).unschedulable = false;
@@ -168,7 +169,7 @@ describe("an undo does not keep", () => {
     await assertRestoredTo(original, stack);
   });
 
-  it("anything if an earlier release began the retirement", async () => {
+  it("[slow] anything if an earlier release began the retirement", async () => {
     const stack = await aged([masterDeviations["a cordon"]]);
     await quickUp(stack.deleteLine(m0), killAt("disable-manifest", "after"));
     stack.state = asFormat2(stack.state);

@@ -64,13 +64,13 @@ const assertSuccess = ({ refusal, error }: Run): void => assert.equal(refusal + 
 const flannelOn = ({ cluster }: Stack, name: string): string => textOf(cluster.machine(name), masterPaths.flanneld);
 
 describe("a retirement stops at the drain, and its line is put back while another master's is deleted", () => {
-  it("the other master cannot be retired in the same run", async () => {
+  it("[slow] the other master cannot be retired in the same run", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), failAt("drain"));
     assert.match(await refusalOfUp(stack.putLine(m3).deleteLine(m2)), /restore-not-alone/);
   });
 
-  it("of two leaving masters, the one whose drain is blocked can be kept", async () => {
+  it("[slow] of two leaving masters, the one whose drain is blocked can be kept", async () => {
     const stack = await adoptedStack({ masters: 5 }, small);
     await quickUp(stack.deleteLine(m3).deleteLine(m4), failAt("drain"));
     assert.ok(hasRecovered(await stack.putLine(m3).up()));
@@ -78,7 +78,7 @@ describe("a retirement stops at the drain, and its line is put back while anothe
     assert.equal(stack.cluster.node(m3).unschedulable, false);
   });
 
-  it("each of three masters is tried in turn, and one still runs the controllers", async () => {
+  it("[slow] each of three masters is tried in turn, and one still runs the controllers", async () => {
     const stack = await adoptedStack({ masters: 3 }, small);
     for (const name of [m2, m1, m0])
       await stack
@@ -101,14 +101,14 @@ describe("a node's line remains after its machine is gone, and another Node gets
     assert.equal(stack.cluster.node(successor.name).unschedulable, false);
   }
 
-  it("the cloud has deleted the node", async () => {
+  it("[slow] the cloud has deleted the node", async () => {
     const stack = await adopted();
     terminate(stack.cluster, stack.cluster.machine(node1));
     addNode(stack.cluster, successor);
     await assertSuccessorUntouched(stack);
   });
 
-  it("the node was retired, and a merge brings its line back", async () => {
+  it("[slow] the node was retired, and a merge brings its line back", async () => {
     const stack = await adopted();
     await quickUp(stack.deleteLine(node1));
     addNode(stack.waitDays(30).cluster, successor);
@@ -118,7 +118,7 @@ describe("a node's line remains after its machine is gone, and another Node gets
 
 describe("three masters are replaced, one a week", () => {
   for (const acknowledgement of ["removed", "left in"] as const)
-    it(`the third is planned like the others, with each acknowledgement ${acknowledgement}`, async () => {
+    it(`[slow] the third is planned like the others, with each acknowledgement ${acknowledgement}`, async () => {
       const stack = await adoptedStack({ masters: 3 });
       for (const name of [m2, m1]) await replaceMachine(stack, name, acknowledgement);
       const run = await loseAndAcknowledge(stack, m0).up();
@@ -165,24 +165,24 @@ describe("months after a return or a rejoin, a manual change is not undone", () 
       change(stack.waitDays(90));
       assert.deepEqual((await stack.up({ skipPreview: true })).actions, []);
     };
-    it(`${what}, after an idle up`, () => assertLeftAlone(true));
-    it(`${what}, with no up since`, () => assertLeftAlone(false));
+    it(`[slow] ${what}, after an idle up`, () => assertLeftAlone(true));
+    it(`[slow] ${what}, with no up since`, () => assertLeftAlone(false));
   }
 });
 
 describe("following a refusal's advice resolves it", () => {
-  it("a restored master is later reinstalled by openshift-ansible", async () => {
+  it("[slow] a restored master is later reinstalled by openshift-ansible", async () => {
     const stack = await retireAndRestore(await adoptedStack(), m3);
     addMaster(stack.waitDays(90).cluster, site.master(3));
     assertSuccess(await stack.acknowledge(`machine-changed:${m3}`, `member-changed:${m3}`).up());
   });
 
-  it("a master whose member rejoined later loses its machine", async () => {
+  it("[slow] a master whose member rejoined later loses its machine", async () => {
     const stack = await removeAndRejoin(await adoptedStack({ masters: 3 }, small), m2);
     assertSuccess(await loseAndAcknowledge(stack.waitDays(90).nightlyBackup().acknowledge(), m2).up());
   });
 
-  it("a master has `etcd: false` and a new machine, and then an old state is restored", async () => {
+  it("[slow] a master has `etcd: false` and a new machine, and then an old state is restored", async () => {
     const stack = await adoptedStack();
     const { state } = stack;
     await quickUp(stack.putLine(m2, { etcd: false }));
@@ -190,7 +190,7 @@ describe("following a refusal's advice resolves it", () => {
     await assertNoAction(stack.restoreState(state));
   });
 
-  it("the state is lost together with a master's machine", async () => {
+  it("[slow] the state is lost together with a master's machine", async () => {
     const run = await loseAndAcknowledge(await adoptedStack(), m0)
       .restoreState()
       .up();
@@ -207,13 +207,13 @@ describe("the master that took over the CAs loses its machine before the next ba
   const hasEtcdCa = ({ cluster }: Stack): boolean =>
     cluster.voters.some(({ pki }) => pki.authority.some(({ path }) => path === serialPaths.etcd));
 
-  it("it is replaced, and etcd's CA is kept", async () => {
+  it("[slow] it is replaced, and etcd's CA is kept", async () => {
     const stack = await afterHandOver();
     await quickUp(loseAndAcknowledge(stack, m1));
     assert.ok(hasEtcdCa(stack));
   });
 
-  it("it is retired as dead, and etcd's CA is kept", async () => {
+  it("[slow] it is retired as dead, and etcd's CA is kept", async () => {
     const stack = await afterHandOver();
     setPower(stack.cluster, stack.cluster.machine(m1), false);
     await quickUp(stack.deleteLine(m1).acknowledge(...smallClusterRisks, `host-gone:${m1}`));
@@ -222,7 +222,7 @@ describe("the master that took over the CAs loses its machine before the next ba
 });
 
 describe("a replacement's acknowledgement that is left in the file has no effect", () => {
-  it("a master with an outdated CA is still refused", async () => {
+  it("[slow] a master with an outdated CA is still refused", async () => {
     const stack = await adoptedStack({ masters: 3 }, small);
     for (const name of [m0, m1]) await replaceMachine(stack, name, "left in");
     await quickUp(stack.deleteLine(m2));
@@ -237,7 +237,7 @@ describe("a replacement's acknowledgement that is left in the file has no effect
     assert.deepEqual((await stack.putLine(m2).up()).actions, []);
   });
 
-  it("a node that was skipped is still updated later", async () => {
+  it("[slow] a node that was skipped is still updated later", async () => {
     const stack = await adoptedStack();
     await replaceMachine(stack, m1, "left in");
     const node = stack.cluster.machine(node0);
@@ -249,7 +249,7 @@ describe("a replacement's acknowledgement that is left in the file has no effect
     assert.ok(!flannelOn(stack, node0).includes(m3));
   });
 
-  it("another master's return still finishes, so that a node can be retired", async () => {
+  it("[slow] another master's return still finishes, so that a node can be retired", async () => {
     const stack = await adoptedStack({ nodes: 2 }, { retireNodes: true });
     await replaceMachine(stack, m0, "left in");
     await quickUp(await retireAndRestore(stack, m3));
@@ -261,7 +261,7 @@ describe("a master that comes back with `etcd: false` gets no member", () => {
   const assertNoJoin = async (stack: Stack): Promise<void> =>
     assert.ok(!(await stack.putLine(m3, { etcd: false }).up()).actions.includes("join-member master-3"));
 
-  it("its member does not start, and the administrator follows the error's advice", async () => {
+  it("[slow] its member does not start, and the administrator follows the error's advice", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3));
     stack.cluster.machine(m3).etcdFault = "crashes";
@@ -274,7 +274,7 @@ describe("a master that comes back with `etcd: false` gets no member", () => {
 });
 
 describe("a dead node's address belongs to a router of another cluster", () => {
-  it("deleting the node's line leaves that router in haproxy and in the inventory", async () => {
+  it("[slow] deleting the node's line leaves that router in haproxy and in the inventory", async () => {
     const stack = await adoptedStack({ nodes: 3, flannel: false }, { retireNodes: true });
     const { cluster } = stack;
     terminate(cluster, cluster.machine(node1));
@@ -295,12 +295,15 @@ describe("a master loses its machine during another master's retirement", () => 
   it("the refusal advises retiring the lost master", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), failAt("restart-master"));
-    assert.match(await refusalOfUp(loseAndAcknowledge(stack, m2)), /host-gone:master-2|retire master-2|[Dd]elete (?:the entry of )?master-2/);
+    assert.match(
+      await refusalOfUp(loseAndAcknowledge(stack, m2)),
+      /host-gone:master-2|retire master-2|[Dd]elete (?:the entry of )?master-2/,
+    );
   });
 });
 
 describe("a return is abandoned, with `credentials: destroy` and `backup.keep: 1`", () => {
-  it("the only archive with the master's credentials is kept", async () => {
+  it("[slow] the only archive with the master's credentials is kept", async () => {
     const stack = await adoptedStack();
     stack.configure({ credentials: "destroy", backup: { ...stack.config.backup, keep: 1 } });
     await quickUp(stack.deleteLine(m3));
@@ -319,14 +322,14 @@ describe("one `up` is enough, and it does what its plan shows", () => {
     return { stack, run: await stack.deleteLine(m3).up() };
   }
 
-  it("after an abandoned replacement, the retirement's plan has no step of the return", async () => {
+  it("[slow] after an abandoned replacement, the retirement's plan has no step of the return", async () => {
     assert.doesNotMatch(
       oneLineOf((await abandonedReplacement()).run.plan),
       /\d continue .*(?:wait until the Node|master-3)/,
     );
   });
 
-  it("after an abandoned replacement, the master can be brought back in one run", async () => {
+  it("[slow] after an abandoned replacement, the master can be brought back in one run", async () => {
     assertSuccess(await (await abandonedReplacement()).stack.putLine(m3).up());
   });
 });
@@ -337,7 +340,7 @@ describe("the first new master that a stack adopts is added to flannel on every 
     return stack.putLine(addMaster(stack.cluster, site.master(3)).name);
   }
 
-  it("even if a node was unreachable", async () => {
+  it("[slow] even if a node was unreachable", async () => {
     const stack = await scaledUp();
     const node = stack.cluster.machine(node0);
     node.ssh = false;
@@ -347,7 +350,7 @@ describe("the first new master that a stack adopts is added to flannel on every 
     assert.ok(flannelOn(stack, node0).includes(m3));
   });
 
-  it("even if the run was killed before it reached the nodes", async () => {
+  it("[slow] even if the run was killed before it reached the nodes", async () => {
     const stack = await scaledUp();
     await quickUp(
       stack,
@@ -359,7 +362,7 @@ describe("the first new master that a stack adopts is added to flannel on every 
 });
 
 describe("the backups are lost after a retirement", () => {
-  it("one `up` takes new ones, and the next has nothing to do", async () => {
+  it("[slow] one `up` takes new ones, and the next has nothing to do", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3));
     stack.cluster.archives = [];

@@ -61,7 +61,7 @@ function assertOnlyBalancer(stack: Stack, name: string): void {
 }
 
 describe("haproxy on a master", () => {
-  it("is edited when another master is retired", async () => {
+  it("[slow] is edited when another master is retired", async () => {
     const stack = await adopted();
     await stack.deleteLine(other).mustUp();
     assert.deepEqual([poolsWith(stack, other), groupsOf(stack, other)], [[], []]);
@@ -70,7 +70,7 @@ describe("haproxy on a master", () => {
   });
 
   for (const name of [first, shared])
-    it(`keeps running when ${name} is retired, and the master can return`, async () => {
+    it(`[slow] keeps running when ${name} is retired, and the master can return`, async () => {
       const stack = await adopted();
       const before = textOf(stack.cluster.machine(name), haproxyPath);
       const { plan } = await stack.deleteLine(name, "masters").mustUp();
@@ -85,7 +85,7 @@ describe("haproxy on a master", () => {
       await assertNoAction(stack);
     });
 
-  it("a retirement that is killed is finished, or reversed", async () => {
+  it("[slow] a retirement that is killed is finished, or reversed", async () => {
     const start = await adopted();
     const pools = poolsWith(start, shared);
     await afterEachKill(start.deleteLine(shared, "masters"), async (stack) => {
@@ -98,7 +98,7 @@ describe("haproxy on a master", () => {
     });
   });
 
-  it("a return that is killed is finished", async () => {
+  it("[slow] a return that is killed is finished", async () => {
     const start = (await adopted()).deleteLine(shared, "masters");
     await quickUp(start);
     await afterEachKill(start.putLine(shared), async (stack) => {
@@ -110,7 +110,7 @@ describe("haproxy on a master", () => {
     });
   });
 
-  it("is still edited after its own master was retired", async () => {
+  it("[slow] is still edited after its own master was retired", async () => {
     const stack = (await adopted()).deleteLine(shared, "masters");
     await quickUp(stack);
     await stack.deleteLine(other).acknowledge("below-three-masters", "even-members").mustUp();
@@ -119,7 +119,7 @@ describe("haproxy on a master", () => {
   });
 
   for (const step of ["cordon", "remove-member"] as const)
-    it(`a retirement that is killed after ${step} is finished even if its state is lost`, async () => {
+    it(`[slow] a retirement that is killed after ${step} is finished even if its state is lost`, async () => {
       const stack = (await adopted()).deleteLine(shared, "masters");
       await quickUp(stack, killAt(step, "after"));
       await stack.restoreState().mustUp();
@@ -132,7 +132,7 @@ describe("haproxy on a master", () => {
       /The master master-3\S+ \S+ is not in the stack configuration/,
     ));
 
-  it("deleting both lines needs balancer-forgotten", async () => {
+  it("[slow] deleting both lines needs balancer-forgotten", async () => {
     const stack = (await adopted()).deleteLine(shared);
     assert.match(await refusalOfUp(stack), /balancer-forgotten:master-3\.example\.com/);
     await stack.acknowledge(`balancer-forgotten:${shared}`).mustUp();
@@ -140,7 +140,7 @@ describe("haproxy on a master", () => {
     await stack.deleteLine(other).acknowledge("below-three-masters", "even-members").mustUp();
   });
 
-  it("a master whose two lines were deleted returns with both", async () => {
+  it("[slow] a master whose two lines were deleted returns with both", async () => {
     const stack = await adopted();
     await stack.deleteLine(first).acknowledge(`balancer-forgotten:${first}`).mustUp();
     await stack.putLine(first).putLine(first, {}, "loadBalancers").acknowledge().mustUp();
@@ -149,7 +149,7 @@ describe("haproxy on a master", () => {
     await assertNoAction(stack);
   });
 
-  it("deleting only the load balancer's line changes nothing, and is remembered for the next retirement", async () => {
+  it("[slow] deleting only the load balancer's line changes nothing, and is remembered for the next retirement", async () => {
     const stack = (await adopted()).deleteLine(shared, "loadBalancers");
     await assertNoAction(stack);
     assert.match(await refusalOfUp(stack.deleteLine(other)), /balancer-forgotten:master-3\.example\.com/);
@@ -188,7 +188,7 @@ describe("haproxy on a master", () => {
     );
   });
 
-  it("keeps the line of a local service on loopback", async () => {
+  it("[slow] keeps the line of a local service on loopback", async () => {
     const stack = await adopted();
     editHaproxies(stack.cluster, (text) => `${text}\nbackend metrics\n    server local 127.0.0.1:9100\n`);
     await stack.deleteLine(shared, "masters").mustUp();
@@ -200,7 +200,7 @@ describe("haproxy on a node", () => {
   const retiring = async (): Promise<Stack> =>
     (await adopted()).deleteLine(infra, "nodes").acknowledge(`lost-replicas:${infra}`);
 
-  it("keeps running when the node is retired", async () => {
+  it("[slow] keeps running when the node is retired", async () => {
     const stack = await retiring();
     const { plan } = await stack.mustUp();
     assert.match(oneLineOf(plan), /dependents \S+ is still configured as a load balancer/);
@@ -210,13 +210,13 @@ describe("haproxy on a node", () => {
     assert.deepEqual(poolsWith(stack, other), []);
   });
 
-  it("a retirement that is killed is finished", async () =>
+  it("[slow] a retirement that is killed is finished", async () =>
     afterEachKill(await retiring(), async (stack) => {
       await quickUp(stack);
       assertOnlyBalancer(stack, infra);
     }));
 
-  it("a line that moves from nodes to loadBalancers retires nothing", async () => {
+  it("[slow] a line that moves from nodes to loadBalancers retires nothing", async () => {
     const stack = installed().deleteLine(infra, "loadBalancers");
     await quickUp(stack);
     const before = filesOfSite(stack.cluster);

@@ -36,7 +36,7 @@ async function leaveWithoutRepair(stack: Stack): Promise<void> {
 }
 
 for (const sickness of sicknesses.filter((each) => /^(?:kubelet|runtime|disk|mount|stray)/.test(each)))
-  it(`with ${sickness}, an up that has nothing to do works, and so does one that takes backups`, async () => {
+  it(`[slow] with ${sickness}, an up that has nothing to do works, and so does one that takes backups`, async () => {
     const stack = sick(await adoptedStack(), m0, sickness);
     await assertNoUpdate(stack);
     const { steps } = await quickUp(stack.configure({ backup: { ...stack.config.backup, stamp: "again" } }));
@@ -44,7 +44,7 @@ for (const sickness of sicknesses.filter((each) => /^(?:kubelet|runtime|disk|mou
   });
 
 for (const sickness of sicknesses.filter((each) => each !== "etcd-nospace"))
-  it(`with ${sickness}, a master of a cluster that is not adopted yet is retired as the manual says`, async () => {
+  it(`[slow] with ${sickness}, a master of a cluster that is not adopted yet is retired as the manual says`, async () => {
     const stack = sick(new Stack(installCluster({ masters: 4 })), m1, sickness);
     if ((await stack.preflight()).reasons.length === 0) await quickUp(stack);
     await quickUp(powerOff(stack.saveHost(m1), m1).deleteLine(m1).acknowledge(`host-gone:${m1}`));
@@ -60,7 +60,7 @@ describe("a leaving host that cannot do its steps", () => {
     );
   });
 
-  it("leaves, whenever during its retirement it gets sick", async () => {
+  it("[slow] leaves, whenever during its retirement it gets sick", async () => {
     await afterEachKill((await adoptedStack()).deleteLine(m0), async (stack) => {
       if (!(await sick(stack, m0, "disk-read-only").up({ skipPreview: true })).succeeded)
         await leaveWithoutRepair(stack);
@@ -68,7 +68,7 @@ describe("a leaving host that cannot do its steps", () => {
     });
   });
 
-  it("is refused for a hanging volume only if its pod is to be evicted", async () => {
+  it("[slow] is refused for a hanging volume only if its pod is to be evicted", async () => {
     const stack = sick(await adoptedStack(), m3, "mount-hung").deleteLine(m3);
     stack.cluster.pods.push(appPod("shop", m3));
     assert.match(oneLineOf((await stack.copy().mustUp()).plan), /A mount on master-3\S* does not respond/);
@@ -77,7 +77,7 @@ describe("a leaving host that cannot do its steps", () => {
     await leaveWithoutRepair(stack);
   });
 
-  it("is refused if only its Node shows the fault", async () => {
+  it("[slow] is refused if only its Node shows the fault", async () => {
     const stack = (await adoptedStack()).deleteLine(m3);
     stack.cluster.node(m3).ready = false;
     assert.match(await refusalOfUp(stack), /The Node of master-3\S+ is NotReady/);
@@ -98,7 +98,7 @@ describe("a leaving host that cannot do its steps", () => {
     [3, "runtime-hung"],
     [3, "commands-fail"],
   ] as const)
-    it(`leaves together with a host that has ${other}, without costing ${masters} members their quorum`, async () => {
+    it(`[slow] leaves together with a host that has ${other}, without costing ${masters} members their quorum`, async () => {
       const stack = await adoptedStack({ masters }, { acknowledge: [...smallClusterRisks] });
       sick(sick(stack, m2, other), m0, "disk-read-only")
         .deleteLine(m2)
@@ -117,7 +117,7 @@ describe("a leaving host that cannot do its steps", () => {
       assert.equal(stack.cluster.members.length, masters - 2);
     });
 
-  it("gets the same way out if only its backup meets the fault", async () => {
+  it("[slow] gets the same way out if only its backup meets the fault", async () => {
     const stack = (await adoptedStack()).deleteLine(m0);
     const errorAt = async (trial: Stack, name: string): Promise<string> =>
       oneLineOf((await trial.up({ stop: failAt((step) => step.do === "backup" && step.host === name) })).error);
@@ -133,7 +133,7 @@ describe("a leaving host that cannot do its steps", () => {
     assert.equal(stack.cluster.findNode(m0), undefined);
   });
 
-  it("loses its member first if etcd has only two", async () => {
+  it("[slow] loses its member first if etcd has only two", async () => {
     const stack = await adoptedStack({ masters: 3 }, { acknowledge: [...smallClusterRisks] });
     await quickUp(stack.deleteLine(m2));
     assert.match(
@@ -148,7 +148,7 @@ describe("a leaving host that cannot do its steps", () => {
   });
 });
 
-it("a full disk on the last load balancer refuses the change before the first is edited", async () => {
+it("[slow] a full disk on the last load balancer refuses the change before the first is edited", async () => {
   const stack = sick(await adoptedStack(), site.balancer(1).name, "disk-full").deleteLine(m3);
   assert.match(await refusalOfUp(stack), /A disk of lb-1\S+ has no free space.*haproxy\.cfg/);
   await leaveWithoutRepair(stack);
@@ -162,7 +162,7 @@ for (const [sickness, cause] of [
   it(`the refusal for an unhealthy member tells ${sickness} from other causes`, async () =>
     assert.match(await refusalOfUp(sick(await adoptedStack(), m1, sickness)), cause));
 
-it("a master with a damaged member is retired and restored, instead of having its retirement reversed", async () => {
+it("[slow] a master with a damaged member is retired and restored, instead of having its retirement reversed", async () => {
   const stack = sick(await adoptedStack(), m3, "etcd-damaged");
   await quickUp(stack.deleteLine(m3), killAt("cordon"));
   assert.match(await refusalOfUp(stack.putLine(m3)), /cannot be restored while its etcd member is not healthy/);
@@ -171,7 +171,7 @@ it("a master with a damaged member is retired and restored, instead of having it
   assert.equal(stack.cluster.voters.length, 4);
 });
 
-it("a restore does not end in success if its member has failed since the Node was restored", async () => {
+it("[slow] a restore does not end in success if its member has failed since the Node was restored", async () => {
   const stack = await adoptedStack();
   await quickUp(stack.deleteLine(m3));
   await quickUp(stack.putLine(m3), killAt("restore-node", "after"));
@@ -179,7 +179,7 @@ it("a restore does not end in success if its member has failed since the Node wa
   await leaveWithoutRepair(stack);
 });
 
-it("a reversal of two masters whose API servers crash finishes once each is repaired", async () => {
+it("[slow] a reversal of two masters whose API servers crash finishes once each is repaired", async () => {
   const stack = sick(sick(await adoptedStack({ masters: 5 }), m2, "api-down"), m3, "api-down");
   await quickUp(stack.deleteLine(m2).deleteLine(m3), killAt("cordon"));
   const failed = await stack.putLine(m2).putLine(m3).up();
@@ -189,7 +189,7 @@ it("a reversal of two masters whose API servers crash finishes once each is repa
   await quickUp(stack);
 });
 
-it("a master that is cut off is not restored, even without a member", async () => {
+it("[slow] a master that is cut off is not restored, even without a member", async () => {
   const stack = sick(await adoptedStack(), m3, "partitioned");
   await quickUp(stack.deleteLine(m3));
   assert.match(await refusalOfUp(stack.putLine(m3, { etcd: false })), /cannot reach any etcd member.*:2379/);
@@ -213,14 +213,14 @@ it("after a query of the cluster has failed, the other masters are asked at the 
   assert.deepEqual([refusal.includes("oc timed out"), mostOpen], [true, 3]);
 });
 
-it("a restart needs a writable haproxy.cfg only on a load balancer without an admin socket", async () => {
+it("[slow] a restart needs a writable haproxy.cfg only on a load balancer without an admin socket", async () => {
   const stack = await adoptedStack();
   await quickUp(stack.deleteLine(m3), killAt("restart-master"));
   assert.match(await refusalOfUp(sick(stack.copy(), site.balancer(0).name, "disk-read-only")), /lb-0\S+ are read-only/);
   await quickUp(sick(stack, site.balancer(1).name, "disk-read-only"));
 });
 
-it("a reversal is refused if the Node could not be restored, also as a recovery", async () => {
+it("[slow] a reversal is refused if the Node could not be restored, also as a recovery", async () => {
   const stack = await adoptedStack();
   await quickUp(stack.deleteLine(m3), killAt("cordon", "after"));
   assert.match(await refusalOfUp(sick(powerOff(stack.copy(), m2), m1, "etcd-nospace").putLine(m3)), /NOSPACE/);
@@ -239,7 +239,7 @@ it("a reversal beside a dead master does not wait for a third master whose API s
 });
 
 for (const way of ["repaired", "retired"])
-  it(`a reversal beside a master that is cut off leaves the pools until that master is ${way}`, async () => {
+  it(`[slow] a reversal beside a master that is cut off leaves the pools until that master is ${way}`, async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), killAt("cordon", "after"));
     const { error, steps } = await sick(stack, m1, "partitioned").putLine(m3).up();
@@ -269,19 +269,19 @@ describe("an edit that no API server has loaded", () => {
       `auditConfig:\n  enabled: ${String(enabled)}\n  policyFile: ${policyFile}\n`,
     ).deleteLine(m3);
 
-  it("is named in the plan", async () => {
+  it("[slow] is named in the plan", async () => {
     const { plan } = await (await withAudit("/etc/audit-rules/api.yaml", false)).mustUp();
     assert.deepEqual(oneLineOf(plan).match(/master-\d(?=\S* loads an earlier edit)/g), ["master-1"]);
   });
 
-  it("is refused if the pod does not mount its file, unless the restart is postponed", async () => {
+  it("[slow] is refused if the pod does not mount its file, unless the restart is postponed", async () => {
     const stack = await withAudit("/etc/audit-rules/api.yaml");
     assert.match(await refusalOfUp(stack), /api\.yaml \(outside the folders that the pod mounts\).*`later`/);
     await quickUp(stack.configure({ restart: "later" }));
     assert.match(await refusalOfUp(stack.configure({ restart: "now" })), /api\.yaml/);
   });
 
-  it("is refused if it is not valid YAML, even if the run only restarts the API servers", async () => {
+  it("[slow] is refused if it is not valid YAML, even if the run only restarts the API servers", async () => {
     const stack = (await adoptedStack()).configure({ restart: "later" });
     await quickUp(stack.deleteLine(m3));
     append(stack, m1, masterPaths.masterConfig, "auditConfig:\n\tenabled: [true\n");
@@ -292,7 +292,7 @@ describe("an edit that no API server has loaded", () => {
     await quickUp(stack);
   });
 
-  it("is refused while its file is missing", async () => {
+  it("[slow] is refused while its file is missing", async () => {
     const stack = await withAudit("audit.yaml");
     stack.cluster.machine(m1).missingFiles = ["/etc/origin/master/audit.yaml"];
     assert.match(await refusalOfUp(stack), /\/etc\/origin\/master\/audit\.yaml \(does not exist\)/);
@@ -305,14 +305,14 @@ describe("ETCD_FORCE_NEW_CLUSTER", () => {
   const force = (stack: Stack, name: string, value = "true"): Stack =>
     append(stack, name, masterPaths.etcdConf, `ETCD_FORCE_NEW_CLUSTER=${value}\n`);
 
-  it("is reported on a running member, by the plan and by doctor", async () => {
+  it("[slow] is reported on a running member, by the plan and by doctor", async () => {
     const stack = force(force(await adoptedStack(), m1, '"True"'), m2, "false");
     assert.match(JSON.stringify(await stack.doctor()), /ETCD_FORCE_NEW_CLUSTER is set on master-1/);
     const { plan } = await stack.deleteLine(m3).mustUp();
     assert.deepEqual(oneLineOf(plan).match(/(?<=ETCD_FORCE_NEW_CLUSTER is set on )master-\d/g), ["master-1"]);
   });
 
-  it("is turned off by a rejoin", async () => {
+  it("[slow] is turned off by a rejoin", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.putLine(m3, { etcd: false }));
     await quickUp(force(stack, m3).putLine(m3));
@@ -321,7 +321,7 @@ describe("ETCD_FORCE_NEW_CLUSTER", () => {
     ]);
   });
 
-  it("refuses to start a member that a retirement stopped", async () => {
+  it("[slow] refuses to start a member that a retirement stopped", async () => {
     const stack = force(await adoptedStack(), m0);
     await quickUp(stack.deleteLine(m0), killAt("remove-member"));
     assert.match(await refusalOfUp(powerOff(stack.copy(), m2)), /ETCD_FORCE_NEW_CLUSTER is set on master-0/);
@@ -331,7 +331,7 @@ describe("ETCD_FORCE_NEW_CLUSTER", () => {
   });
 });
 
-it("an API server whose configuration is not YAML is not restarted until the file is corrected", async () => {
+it("[slow] an API server whose configuration is not YAML is not restarted until the file is corrected", async () => {
   const stack = (await adoptedStack()).deleteLine(m3);
   const edit = (how: (text: string) => string) =>
     stack.cluster.edit(stack.cluster.machine(m1), masterPaths.masterConfig, how);

@@ -39,6 +39,8 @@ async function finish(stack: Stack, accepted: Stack["config"]): Promise<boolean>
 for (const [column, [operation, { before, request }]] of Object.entries(requestedOperations).entries())
   describe(operation, () => {
     const prepared: Promise<Stack>[] = [];
+    // A repair usually leads to the same healthy cluster, whatever the sickness was.
+    const finished = new Set<string>();
     const prepare = async (n: number): Promise<Stack> => {
       const stack = await adoptedStack(
         { masters: 5, nodes: 3 },
@@ -49,7 +51,10 @@ for (const [column, [operation, { before, request }]] of Object.entries(requeste
       return stack;
     };
     const cells = places.flatMap((place) => sicknesses.map((sickness) => ({ ...place, sickness })));
-    for (const { title, n, remaining, sickness } of sampleOf([...cells.slice(column), ...cells.slice(0, column)]))
+    // The sample has another sickness and place for each operation.
+    const start = (column * (sicknesses.length + 2)) % cells.length;
+    const sample = sampleOf([...cells.slice(start), ...cells.slice(0, start)], cells.length);
+    for (const { title, n, remaining, sickness } of sample)
       it(`${sickness} on ${title}`, async () => {
         const stack = (await (prepared[n] ??= prepare(n))).copy();
         const accepted = structuredClone(stack.config);
@@ -75,8 +80,13 @@ for (const [column, [operation, { before, request }]] of Object.entries(requeste
         for (const remedy of remedies) {
           const trial = stack.copy();
           applyRemedy(trial, remedy, accepted);
-          const isWholeWay = await finish(trial, accepted);
           const { cluster } = trial;
+          const situation = JSON.stringify([trial.config, cluster], (key, value: unknown) =>
+            key === "now" || key === "journal" ? undefined : value,
+          );
+          if (finished.has(situation)) continue;
+          finished.add(situation);
+          const isWholeWay = await finish(trial, accepted);
           leftWhileSick ||=
             isWholeWay && cluster.machine(machine.name).sickness === sickness && !cluster.findNode(machine.name);
         }

@@ -61,7 +61,7 @@ suite("on a terminal", () => {
     });
   });
 
-  test("steps that do not fit on one line are shown in rotation", async () => {
+  test("[slow] steps that do not fit on one line are shown in rotation", async () => {
     const out = screen({ isTTY: true, columns: 50 });
     const { step } = progressOn(out, 0.01);
     // Each step appears on its own, with its duration.

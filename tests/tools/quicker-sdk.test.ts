@@ -34,7 +34,7 @@ test("with the preload script, the SDK loads neither TypeScript nor npm, and has
   assert.deepEqual(withSdk(preloaded, expression), { heavy: [], names: plain.names });
 });
 
-test("functions can still be serialized", () =>
+test("[slow] functions can still be serialized", () =>
   assert.match(
     String(withSdk(preloaded, "pulumi.runtime.serializeFunction(() => 6 * 7).then(({ text }) => text)")),
     /exports\.handler = [^]*\(\) => 6 \* 7/,

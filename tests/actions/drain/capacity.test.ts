@@ -71,7 +71,7 @@ describe("the output of the capacity probe", () => {
     });
   });
 
-  it("is parsed for 25,000 pods within a heap of 128 MiB", () => {
+  it("[slow] is parsed for 25,000 pods within a heap of 128 MiB", () => {
     const row = (n: number): string =>
       `row&namespace=production&name=app-${n}&ending=${["app", "deployment", "deploymentconfig", "template"].map((key) => `&label=${key}+application-${n}`).join("")}` +
       `&owner=ReplicationController+app-${n}&mirror=&config=app&node=node-7&select=compute+true&tolerate=pressure+Exists++NoSchedule` +
@@ -150,7 +150,7 @@ describe("a pod that would stay Pending", () => {
     ]);
   });
 
-  it("is found quickly among 20,000 pods, of which 4,000 are evicted", () => {
+  it("[slow] is found quickly among 20,000 pods, of which 4,000 are evicted", () => {
     const nodes = Array.from({ length: 200 }, (_, n) => capacityNodeOf(`node-${n}`));
     const asks = { cpu: 0.035, memory: 2 ** 20 };
     const pods = nodes.flatMap(({ name }) =>

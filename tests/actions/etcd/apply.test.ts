@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { failureWithFakeClock, withFakeClock } from "../../support/fake-clock.ts";
+import { sampleOf } from "../../support/samples.ts";
 import { master, memberIdOf, removalPlanOf } from "../../support/world.ts";
 import { FakeEtcd } from "./fake-etcd.ts";
 
@@ -330,7 +331,7 @@ for (const version of versions)
           const change = purging(removalPlanOf(count, leaving).change);
           const undisturbed = new FakeEtcd(version, count, change, leader);
           await finishesInNoTime(() => undisturbed.up());
-          for (const at of undisturbed.told.keys())
+          for (const at of sampleOf([...undisturbed.told.keys()]))
             for (const when of ["before", "after"] as const) {
               const etcd = new FakeEtcd(version, count, change, leader);
               etcd[when] = () => {

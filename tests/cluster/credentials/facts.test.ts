@@ -77,7 +77,7 @@ describe("the credential table", () => {
   });
 
   for (const as of ["master", "node"] as const)
-    it(`includes Calico's files, and Ansible's files that have a password (${as})`, async () => {
+    it(`[slow] includes Calico's files, and Ansible's files that have a password (${as})`, async () => {
       const calico = {
         ...withValue(["/etc/cni/net.d/calico-tls/etcd-key", "/etc/calico/certs/client"], privateKeyText),
         "/etc/cni/net.d/calico-kubeconfig": kubeconfigText(["172.30.0.1"]),
@@ -136,15 +136,20 @@ describe("a user's kubeconfig", () => {
     ],
     ["that is damaged", "token: x", "its cluster entries could not be read"],
   ];
-  for (const [what, text, verdict] of cases)
-    it(what, async () => {
-      tree.put({
-        "/etc/origin/master/admin.kubeconfig": stockKubeconfig,
-        "/etc/origin/master/master-config.yaml": "masterPublicURL: https://console.example.com:8443\n",
-        "/root/.kube/config": text,
-      });
-      assert.equal(verdicts(await tree.list())["/root/.kube/config"], verdict);
+  it("is destroyed only if all its entries are for this cluster", async () => {
+    const pathOf = (n: number): string => `/home/user-${n}/.kube/config`;
+    tree.put({
+      "/etc/passwd": cases.map((_case, n) => `user-${n}:x:${1000 + n}:100::/home/user-${n}:/bin/bash\n`).join(""),
+      "/etc/origin/master/admin.kubeconfig": stockKubeconfig,
+      "/etc/origin/master/master-config.yaml": "masterPublicURL: https://console.example.com:8443\n",
+      ...Object.fromEntries(cases.map(([, text], n) => [pathOf(n), text])),
     });
+    const found = verdicts(await tree.list());
+    assert.deepEqual(
+      cases.map(([what], n) => [what, found[pathOf(n)]]),
+      cases.map(([what, , verdict]) => [what, verdict]),
+    );
+  });
 
   it("is not offered for shredding if it is a link, or is reached through one", async () => {
     tree.put({ "/opt/a/config": stockKubeconfig, "/opt/b": stockKubeconfig, [`${ops}.old`]: "", [`${dev}.x`]: "" });
@@ -160,7 +165,7 @@ describe("a user's kubeconfig", () => {
     assert.deepEqual(shredCommands(facts.found), []);
   });
 
-  it("is found through Atomic Host's /home link", async () => {
+  it("[slow] is found through Atomic Host's /home link", async () => {
     tree.put({ [`/var${ops}`]: stockKubeconfig });
     symlinkSync("var/home", tree.path("/home"));
     assert.deepEqual(verdicts(await tree.list()), { [`/var${ops}`]: "destroy" });
@@ -249,7 +254,7 @@ describe("the content search", () => {
     });
   });
 
-  it("stops after 100 results", async () => {
+  it("[slow] stops after 100 results", async () => {
     for (let n = 0; n < 101; n += 1) tree.put({ [`/tmp/${n}`]: privateKeyText });
     const { found, whole, error = "" } = await tree.list();
     assert.deepEqual([found.length, whole], [100, false]);
@@ -258,7 +263,7 @@ describe("the content search", () => {
     assert.equal((await tree.list()).whole, true);
   });
 
-  it("names the folder that has too many files, and finishes once they are gone", async () => {
+  it("[slow] names the folder that has too many files, and finishes once they are gone", async () => {
     tree.put({ "/home/ops/mail/0": "" });
     for (let n = 1; n <= 20_000; n += 1) linkSync(tree.path("/home/ops/mail/0"), tree.path(`/home/ops/mail/${n}`));
     assert.match((await tree.list()).error ?? "", /^\/home\/ops has more than 20000 files: delete[^;]*$/);
@@ -273,7 +278,7 @@ describe("the content search", () => {
   });
 
   for (const shell of shells)
-    it(`lists a name with control characters for review, escaped (${shell})`, async () => {
+    it(`[slow] lists a name with control characters for review, escaped (${shell})`, async () => {
       tree.put({ "/tmp/a\nfile 0 /etc/shadow": privateKeyText, [`${ops}\nend`]: stockKubeconfig });
       tree.put({ "/home/ops/\x1b[2J\r": "", "/etc/origin/logging/a\tb": privateKeyText });
       const facts = await tree.list({ shell });

@@ -276,7 +276,7 @@ describe("the configuration files", () => {
       `${host.at("haproxy.cfg")} is larger than 4 MiB, which is the most that openshift-masters can read`,
     );
   });
-  it("reads at most 64 files of a folder, and does not treat them as the complete list", async () => {
+  it("[slow] reads at most 64 files of a folder, and does not treat them as the complete list", async () => {
     for (let n = 0; n < 66; n += 1) host.file(`conf.d/${String(n).padStart(3, "0")}.cfg`, "#\n");
     startHaproxy(["-f", "conf.d"]);
     const { facts } = await probeBalancer({ config: host.at("conf.d") });
@@ -386,7 +386,7 @@ describe("names and the API", () => {
     assert.deepEqual(facts.aliases["m0.example.com"], []);
     assert.deepEqual(facts.aliases["c.example.com"], ["10.0.0.1", "10.0.0.2"]);
   });
-  it("does not hang on names that DNS does not answer", async () => {
+  it("[slow] does not hang on names that DNS does not answer", async () => {
     host.fake("getent", 'case $2 in dead-*) exec sleep 60 ;; *) echo "10.0.0.1 STREAM" ;; esac');
     const names = Array.from({ length: 8 }, (_, n) => `dead-${n}.example.com`);
     host.file("haproxy.cfg", `listen a\n${names.map((name) => `  server ${name} ${name}:80\n`).join("")}`);

@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { hostPatterns, findMatchingLines } from "../../../providers/cluster/host/patterns.ts";
 import { fc } from "../../support/fast-check.ts";
+import { samples } from "../../support/samples.ts";
 
 const words = hostPatterns("master-1.example.com", "192.168.55.21");
 
@@ -135,7 +136,7 @@ it("matches the name and address of any host in any context, but no longer or sh
         }
       },
     ),
-    { numRuns: 12 },
+    { numRuns: samples(12) },
   ));
 
 it("grep and JavaScript agree on random lines", () => {
@@ -168,6 +169,6 @@ it("grep and JavaScript agree on random lines", () => {
       for (const pattern of [words.whole, words.short])
         assert.deepEqual(findMatchingLines(text, pattern), grep(pattern, text));
     }),
-    { numRuns: 25 },
+    { numRuns: samples(25) },
   );
 });

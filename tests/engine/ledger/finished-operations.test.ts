@@ -29,26 +29,26 @@ async function assertNotRestored(stack: Stack): Promise<void> {
 }
 
 describe("the record of a finished operation", () => {
-  it("is not written by the first `up`, or by an `up` with nothing to do", async () => {
+  it("[slow] is not written by the first `up`, or by an `up` with nothing to do", async () => {
     const stack = await adoptedStack();
     await quickUp(stack);
     assert.ok(stack.cluster.machines.every(({ finished }) => finished === undefined));
   });
 
-  it("is written on the remaining masters, and on a restored master", async () => {
+  it("[slow] is written on the remaining masters, and on a restored master", async () => {
     const [retired, restored] = [await beforeArrival("return"), await afterArrival("return")];
     assert.deepEqual(mastersWithLine(retired, operationOf(retired, m3).id), [m0, m1, m2]);
     assert.deepEqual(mastersWithLine(restored, operationOf(restored, m3).id), [m0, m1, m2, m3]);
   });
 
-  it("counts even if only one master has it", async () => {
+  it("[slow] counts even if only one master has it", async () => {
     const stack = await afterArrival("return");
     withFinishedFiles(stack).cluster.machine(m1).finished = [operationOf(stack, m3).id];
     await assertNotRestored(stack);
   });
 
   for (const phase of ["before", "after"] as const)
-    it(`is written by a later run if the run is killed ${phase} that step`, async () => {
+    it(`[slow] is written by a later run if the run is killed ${phase} that step`, async () => {
       const stack = await beforeArrival("return");
       await quickUp(stack, killAt("record-end", phase));
       await assertNoAction(stack);
@@ -64,7 +64,7 @@ describe("a missing or outdated file causes no refusal", () => {
   });
 
   for (const kind of ["return", "rejoin"] as const) {
-    it(`after a ${kind}, the next run closes the operation`, async () => {
+    it(`[slow] after a ${kind}, the next run closes the operation`, async () => {
       const older = (await beforeArrival(kind)).cluster.machine(m0).finished;
       const stack = withFinishedFiles(await afterArrival(kind), older);
       await assertNoAction(stack);
@@ -72,7 +72,7 @@ describe("a missing or outdated file causes no refusal", () => {
       await assertNotRestored(stack);
     });
 
-    it(`after a ${kind}, another master can be retired at once`, async () => {
+    it(`[slow] after a ${kind}, another master can be retired at once`, async () => {
       const stack = withFinishedFiles(await afterArrival(kind));
       assert.ok((await quickUp(stack.deleteLine(m2))).actions.includes("remove-member master-2"));
     });
@@ -92,13 +92,13 @@ describe("a forged file", () => {
     await assertNotRestored(withFinishedFiles(stack, [`${operationOf(stack, m3).id}+follow-up`]));
   });
 
-  it("can close an interrupted retirement, which then causes a refusal instead of being hidden", async () => {
+  it("[slow] can close an interrupted retirement, which then causes a refusal instead of being hidden", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), killAt("remove-member"));
     assert.match(await refusalOfUp(withFinishedFiles(stack, [operationOf(stack, m3).id])), /master-3/);
   });
 
-  it("is not read on a master that is being retired", async () => {
+  it("[slow] is not read on a master that is being retired", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), killAt("remove-member"));
     stack.cluster.machine(m3).finished = [operationOf(stack, m3).id];
@@ -113,7 +113,7 @@ describe("an operation that skipped an unreachable node", () => {
     rejoin: () => beforeArrival("rejoin"),
   };
   for (const [kind, start] of Object.entries(starts))
-    it(`a ${kind} edits the node once it is reachable, and is then finished`, async () => {
+    it(`[slow] a ${kind} edits the node once it is reachable, and is then finished`, async () => {
       const stack = await start();
       const node = stack.cluster.machine(nodeName(0));
       node.ssh = false;
@@ -131,7 +131,7 @@ describe("an operation that skipped an unreachable node", () => {
       assert.match(states.join(" "), /^(?:done|ended)$/);
     });
 
-  it("starts nothing on a master that was taken out of service meanwhile", async () => {
+  it("[slow] starts nothing on a master that was taken out of service meanwhile", async () => {
     const stack = await beforeArrival("return");
     stack.cluster.machine(nodeName(0)).ssh = false;
     await quickUp(stack);

@@ -48,7 +48,7 @@ for (const kind of ["return", "rejoin"] as const)
       await refusalOfUp(stack.acknowledge(`resume:${masterName(2)}`));
     });
 
-    it("can be cancelled instead", async () => {
+    it("[slow] can be cancelled instead", async () => {
       const stack = asEarlierRelease(await afterArrival(kind));
       takeOut[kind](stack);
       const { actions } = await quickUp(kind === "return" ? stack.deleteLine(m3) : stack.putLine(m3, { etcd: false }));
@@ -56,10 +56,10 @@ for (const kind of ["return", "rejoin"] as const)
       await assertNoAction(stack);
     });
 
-    it("continues without an acknowledgement if the transcript shows the interruption", async () =>
+    it("[slow] continues without an acknowledgement if the transcript shows the interruption", async () =>
       assertFinishes(await killed()));
 
-    it("continues with `resume` if the transcript is lost, and `resume` has no effect afterwards", async () => {
+    it("[slow] continues with `resume` if the transcript is lost, and `resume` has no effect afterwards", async () => {
       const stack = await killed();
       stack.cluster.journal = {};
       assert.match(await refusalOfUp(stack), /`resume:master-3/);
@@ -68,7 +68,7 @@ for (const kind of ["return", "rejoin"] as const)
       assert.doesNotMatch(await refusalOfUp(stack), /did not record/);
     });
 
-    it("is finished after one run with the host in service, even if `resume` stays acknowledged", async () => {
+    it("[slow] is finished after one run with the host in service, even if `resume` stays acknowledged", async () => {
       const stack = asEarlierRelease(await afterArrival(kind));
       await assertNoAction(stack.acknowledge(resume));
       takeOut[kind](stack.waitDays(90));

@@ -20,7 +20,7 @@ import { beforeArrival } from "./scenario-helpers.ts";
 
 const [m2, m3, m4] = [masterName(2), masterName(3), masterName(4)];
 
-it("a rejoin that is killed after its last edit is still verified", async () => {
+it("[slow] a rejoin that is killed after its last edit is still verified", async () => {
   const stack = await beforeArrival("rejoin");
   await quickUp(stack, killAt("prove-cluster"));
   const steps = (await quickUp(stack)).steps.map((step) => step.do);
@@ -28,7 +28,7 @@ it("a rejoin that is killed after its last edit is still verified", async () => 
   await assertNoUpdate(stack);
 });
 
-it("a return that is killed late adds its master to [etcd] while another master is retired", async () => {
+it("[slow] a return that is killed late adds its master to [etcd] while another master is retired", async () => {
   const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.putLine(m2, { etcd: false }));
   await quickUp(stack.deleteLine(m2));
@@ -39,7 +39,7 @@ it("a return that is killed late adds its master to [etcd] while another master 
   await assertNoAction(stack);
 });
 
-it("a return reports that it leaves an API restart to the next run", async () => {
+it("[slow] a return reports that it leaves an API restart to the next run", async () => {
   const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.deleteLine(m4));
   await stack.deleteLine(m3).up({ skipPreview: true, stop: failAt("restart-master") });
@@ -50,7 +50,7 @@ it("a return reports that it leaves an API restart to the next run", async () =>
   await assertNoAction(stack);
 });
 
-it("a half-retired master cannot return with `etcd: false` while etcd has its member", async () => {
+it("[slow] a half-retired master cannot return with `etcd: false` while etcd has its member", async () => {
   const stack = await adoptedStack();
   await quickUp(stack.deleteLine(m3), killAt("drain"));
   assert.match(await refusalOfUp(stack.putLine(m3, { etcd: false })), /Restore the master without `etcd: false`/);
@@ -58,7 +58,7 @@ it("a half-retired master cannot return with `etcd: false` while etcd has its me
   assert.match((await quickUp(stack.putLine(m3, { etcd: false }))).actions.join(), /remove-member/);
 });
 
-it("a replacement that continues with `etcd: false` reports that the next run cleans the lists of members", async () => {
+it("[slow] a replacement that continues with `etcd: false` reports that the next run cleans the lists of members", async () => {
   const stack = await adoptedStack();
   stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
   await quickUp(stack, killAt("join-member"));
@@ -71,7 +71,7 @@ it("a replacement that continues with `etcd: false` reports that the next run cl
   await assertNoAction(stack);
 });
 
-it("the stack can recover from a lost state, a lost machine and a half-finished retirement together", async () => {
+it("[slow] the stack can recover from a lost state, a lost machine and a half-finished retirement together", async () => {
   const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.deleteLine(m3), killAt("remove-member"));
   const accepted = [...smallClusterRisks, newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m4)))];
@@ -84,7 +84,7 @@ it("the stack can recover from a lost state, a lost machine and a half-finished 
   await assertNoAction(stack);
 });
 
-it("a replacement counts the member of a half-retired master that returns in the same run", async () => {
+it("[slow] a replacement counts the member of a half-retired master that returns in the same run", async () => {
   const stack = await adoptedStack();
   await quickUp(stack.deleteLine(m2), killAt("drain"));
   stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
@@ -92,14 +92,14 @@ it("a replacement counts the member of a half-retired master that returns in the
   await assertNoAction(stack);
 });
 
-it("a master without a member is replaced without a state", async () => {
+it("[slow] a master without a member is replaced without a state", async () => {
   const stack = await adoptedStack({ members: [site.master(0), site.master(1), site.etcd(2)] });
   stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m2)))).restoreState();
   assert.ok((await quickUp(stack)).actions.includes("restore-node master-2"));
   await assertNoAction(stack);
 });
 
-it("a replacement that is cancelled and then requested again still removes the lost member", async () => {
+it("[slow] a replacement that is cancelled and then requested again still removes the lost member", async () => {
   const stack = await adoptedStack();
   stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
   await quickUp(stack, killAt("take-out"));
@@ -108,7 +108,7 @@ it("a replacement that is cancelled and then requested again still removes the l
   await assertNoAction(stack);
 });
 
-it("a master whose rejoin was interrupted gets the next joining member in its etcd.conf", async () => {
+it("[slow] a master whose rejoin was interrupted gets the next joining member in its etcd.conf", async () => {
   const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.putLine(m2, { etcd: false }).putLine(m3, { etcd: false }));
   await quickUp(stack.putLine(m3), killAt("restart-flannel"));
@@ -116,7 +116,7 @@ it("a master whose rejoin was interrupted gets the next joining member in its et
   await assertNoAction(stack);
 });
 
-it("a retired and a half-retired master return one after the other, and list each other", async () => {
+it("[slow] a retired and a half-retired master return one after the other, and list each other", async () => {
   const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.deleteLine(m2));
   await quickUp(stack.deleteLine(m3), killAt("cordon"));
@@ -127,7 +127,7 @@ it("a retired and a half-retired master return one after the other, and list eac
   await assertNoAction(stack);
 });
 
-it("a master whose return skipped a node is edited as a remaining master by the next return", async () => {
+it("[slow] a master whose return skipped a node is edited as a remaining master by the next return", async () => {
   const stack = await adoptedStack({ members: [site.master(0), site.master(1), site.etcd(2)] });
   await quickUp(
     stack
@@ -142,7 +142,7 @@ it("a master whose return skipped a node is edited as a remaining master by the 
   await assertNoAction(stack);
 });
 
-it("after a lost state, the plan reports the controllers that a killed retirement has disabled", async () => {
+it("[slow] after a lost state, the plan reports the controllers that a killed retirement has disabled", async () => {
   const stack = await adoptedStack();
   await quickUp(stack.deleteLine(m3), killAt("disable-manifest", "after"));
   const run = await stack.restoreState().putLine(m3).mustUp();
@@ -150,7 +150,7 @@ it("after a lost state, the plan reports the controllers that a killed retiremen
   assert.deepEqual(run.actions, []);
 });
 
-it("with an old state, the plan reports the cordon of a killed retirement, unless every master has one", async () => {
+it("[slow] with an old state, the plan reports the cordon of a killed retirement, unless every master has one", async () => {
   const stack = await adoptedStack();
   const { state } = stack;
   await quickUp(stack.deleteLine(m3), killAt("cordon", "after"));
@@ -162,7 +162,7 @@ it("with an old state, the plan reports the cordon of a killed retirement, unles
   assert.doesNotMatch((await stack.mustUp()).plan, /uncordon/);
 });
 
-it("a master that was retired while it was dead returns with `etcd: false` in one run", async () => {
+it("[slow] a master that was retired while it was dead returns with `etcd: false` in one run", async () => {
   const stack = (await adoptedStack()).acknowledge(`host-gone:${m3}`);
   setPower(stack.cluster, stack.cluster.machine(m3), false);
   await quickUp(stack.deleteLine(m3));
@@ -172,7 +172,7 @@ it("a master that was retired while it was dead returns with `etcd: false` in on
   await assertNoAction(stack);
 });
 
-it("a replacement shows that it takes the master out of a pool whose reload is pending", async () => {
+it("[slow] a replacement shows that it takes the master out of a pool whose reload is pending", async () => {
   const stack = await adoptedStack();
   const loseMachine = () => stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
   await quickUp(loseMachine(), { how: "lose-answer", at: "put-back", phase: "within" });
@@ -180,7 +180,7 @@ it("a replacement shows that it takes the master out of a pool whose reload is p
   assert.ok(actions.includes("take-out master-3"), actions.join("\n"));
 });
 
-it("a master without a member that died during its return is restored, not adopted, when it boots again", async () => {
+it("[slow] a master without a member that died during its return is restored, not adopted, when it boots again", async () => {
   const stack = (await adoptedStack({ members: [0, 1, 2].map(site.etcd) })).acknowledge(`host-gone:${m3}`);
   await quickUp(stack.deleteLine(m3));
   await quickUp(stack.putLine(m3), killAt("enable-manifest", "after"));
@@ -200,7 +200,7 @@ it("after a lost state, the plan reports a member that an interrupted rejoin has
   );
 });
 
-it("a new machine's flanneld is restarted if its file is edited after the first start", async () => {
+it("[slow] a new machine's flanneld is restarted if its file is edited after the first start", async () => {
   const stack = await beforeArrival("return");
   stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
   await quickUp(stack, killAt("join-member"));

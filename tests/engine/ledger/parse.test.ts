@@ -166,7 +166,7 @@ describe("a stack", () => {
     });
 
   for (const [format, asOlder] of Object.entries({ 1: asFirstRelease, 2: asFormat2 }))
-    it(`of format ${format} keeps its identities, and the upgrade changes nothing`, async () => {
+    it(`[slow] of format ${format} keeps its identities, and the upgrade changes nothing`, async () => {
       const stack = await adoptedStack();
       await quickUp(stack.deleteLine(masterName(3)));
       const idsOf = () =>

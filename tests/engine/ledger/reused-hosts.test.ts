@@ -12,7 +12,7 @@ import { beforeArrival } from "./scenario-helpers.ts";
 
 const [m2, m3] = [masterName(2), masterName(3)];
 
-it("a retired master's line does not adopt another master at its address", async () => {
+it("[slow] a retired master's line does not adopt another master at its address", async () => {
   const stack = await beforeArrival("return");
   const { name, address } = addMaster(stack.cluster, { ...site.master(5), address: site.master(3).address });
   assert.match(await refusalOfUp(stack), /now belongs to a different master\. .* is now Node master-5/);
@@ -20,7 +20,7 @@ it("a retired master's line does not adopt another master at its address", async
   await assertNoAction(stack);
 });
 
-it("a leftover `host-gone` does not start the retirement of a running master", async () => {
+it("[slow] a leftover `host-gone` does not start the retirement of a running master", async () => {
   const stack = (await adoptedStack()).acknowledge(`host-gone:${m3}`).deleteLine(m3);
   stack.cluster.machine(m3).ssh = false;
   assert.match(
@@ -32,7 +32,7 @@ it("a leftover `host-gone` does not start the retirement of a running master", a
 });
 
 for (const kind of ["another machine", "a clone"])
-  void it(`a retirement leaves the name of ${kind} at its address in the inventory`, async () => {
+  void it(`[slow] a retirement leaves the name of ${kind} at its address in the inventory`, async () => {
     const stack = await adoptedStack({ masters: 5 });
     const { cluster } = stack;
     setPower(cluster, cluster.machine(m2), false);
@@ -44,7 +44,7 @@ for (const kind of ["another machine", "a clone"])
     assert.ok(!cluster.inventoryGroup("masters").includes(m2));
   });
 
-it("an old state starts no retirement for a master whose address a declared load balancer has", async () => {
+it("[slow] an old state starts no retirement for a master whose address a declared load balancer has", async () => {
   const stack = await adoptedStack();
   const { cluster, state } = stack;
   await quickUp(stack.deleteLine(m3));
@@ -66,7 +66,7 @@ it("a new machine with another host name does not get a master's files", async (
   assert.equal(textOf(other, masterPaths.masterConfig), "");
 });
 
-it("an old state does not remove a former node that is a load balancer now from the inventory", async () => {
+it("[slow] an old state does not remove a former node that is a load balancer now from the inventory", async () => {
   const stack = await adoptedStack({ nodes: 3 }, { retireNodes: true });
   const { cluster, state } = stack;
   const { name, address, id } = cluster.machine(nodeName(1));
@@ -80,7 +80,7 @@ it("an old state does not remove a former node that is a load balancer now from 
   assert.ok(cluster.inventoryGroup("lb").includes(name));
 });
 
-it("a master that was removed manually and is declared as a node leaves the lists of members in one run", async () => {
+it("[slow] a master that was removed manually and is declared as a node leaves the lists of members in one run", async () => {
   const stack = await adoptedStack();
   const machine = stack.cluster.machine(m2);
   takeOutOfService(stack.cluster, machine);
@@ -89,7 +89,7 @@ it("a master that was removed manually and is declared as a node leaves the list
   await assertNoAction(stack);
 });
 
-it("a return reports that a load balancer without a server line does not get the master back", async () => {
+it("[slow] a return reports that a load balancer without a server line does not get the master back", async () => {
   const stack = await beforeArrival("return");
   const { plan } = await stack.deleteLine(site.balancer(1).name).mustUp();
   assert.match(

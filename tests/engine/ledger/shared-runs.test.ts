@@ -7,6 +7,7 @@ import { reinstall, setPower } from "../../../simulator/model/install.ts";
 import { adoptedStack, preparedOnce } from "../../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../../simulator/stack.ts";
 import { assertNoAction, masterName, nodeName, quickUp } from "../../simulation/support.ts";
+import { sampleOf } from "../../support/samples.ts";
 
 const [m2, m3, m4, node1] = [masterName(2), masterName(3), masterName(4), nodeName(1)];
 
@@ -145,7 +146,7 @@ async function upWithRisks(stack: Stack): Promise<void> {
   await quickUp(stack.acknowledge(...stack.config.acknowledge, ...risks));
 }
 
-for (const [what, { start, interrupted, edits, code, wayOut: remedy }] of Object.entries(conflicts))
+for (const [what, { start, interrupted, edits, code, wayOut: remedy }] of sampleOf(Object.entries(conflicts)))
   void it(`${what}: ${remedy}`, async () => {
     const stack = await startWith(start);
     if (interrupted) await quickUp(interrupted[0](stack), killAt(interrupted[1]));

@@ -4,6 +4,7 @@ import { type ScheduleStage, scheduleOf } from "../../../providers/engine/model/
 import type { Step } from "../../../providers/engine/model/step.ts";
 import { planFlannel } from "../../../providers/actions/plan-flannel.ts";
 import { fc } from "../../support/fast-check.ts";
+import { samples } from "../../support/samples.ts";
 import { removalPlanOf } from "../../support/world.ts";
 
 const backup = (host: string): Step => ({ do: "backup", host, what: "master", title: "backup" });
@@ -111,7 +112,7 @@ describe("scheduleOf", () => {
           assert.equal(bound, beside ? atOnce : chains.length);
         }
       }),
-      { numRuns: 1000 },
+      { numRuns: samples(1000) },
     );
   });
 });

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import * as etcdctl from "../../../providers/formats/etcd/etcdctl-output.ts";
 import { fc } from "../../support/fast-check.ts";
+import { samples } from "../../support/samples.ts";
 
 const fixture = (name: string): string =>
   readFileSync(new URL(`../../fixtures/etcdctl/${name}`, import.meta.url), "utf8");
@@ -162,7 +163,7 @@ test("preserves every 64-bit id and revision in endpoint status", () => {
       );
       assert.equal(etcdctl.formatMemberId(id), id.toString(16));
     }),
-    { numRuns: 2000 },
+    { numRuns: samples(2000) },
   );
 });
 

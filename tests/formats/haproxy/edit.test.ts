@@ -10,6 +10,7 @@ import {
   serverEntries,
 } from "../../../providers/formats/haproxy/edit.ts";
 import { fc } from "../../support/fast-check.ts";
+import { samples } from "../../support/samples.ts";
 import { dropServers, serversOf } from "./one-file.ts";
 
 const leaving: HostIdentity = { name: "master-1.example.com", addresses: ["192.168.55.12", "api-1.internal"] };
@@ -407,7 +408,7 @@ describe("property tests", () => {
         assert.deepEqual(disableHostServers(drained.config, leaving, true), { config: drained.config, changed: [] });
         assert.deepEqual(disableHostServers(drained.config, leaving, false).config, config);
       }),
-      { numRuns: 300 },
+      { numRuns: samples(300) },
     );
   });
 });

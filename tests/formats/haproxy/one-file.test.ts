@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
 import { parseServerStats } from "../../../providers/formats/haproxy/stats.ts";
 import { fc } from "../../support/fast-check.ts";
+import { samples } from "../../support/samples.ts";
 import {
   dropServers,
   expectedAfterRestore,
@@ -398,7 +399,7 @@ describe("property tests", () => {
             .map(({ server }) => server),
         );
       }),
-      { numRuns: 500 },
+      { numRuns: samples(500) },
     );
   });
 
@@ -415,7 +416,7 @@ describe("property tests", () => {
         assert.ok(serversOf(drained.text).every(({ line, disabled }) => disabled === changed.includes(line)));
         assert.equal(setDisabled(drained.text, who, false).text, text);
       }),
-      { numRuns: 500 },
+      { numRuns: samples(500) },
     );
   });
 });

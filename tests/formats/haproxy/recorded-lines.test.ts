@@ -11,6 +11,7 @@ import {
   restoreHostServers,
 } from "../../../providers/formats/haproxy/recorded-lines.ts";
 import { fc } from "../../support/fast-check.ts";
+import { samples } from "../../support/samples.ts";
 
 const path = "/etc/haproxy/haproxy.cfg";
 const rememberedHost: HostIdentity = { name: "master-1.example.com", addresses: ["192.168.55.12"] };
@@ -377,7 +378,7 @@ describe("property tests", () => {
           assert.deepEqual(restoreHostServers(lost, knownLines, host).config, config);
         }
       }),
-      { numRuns: 500 },
+      { numRuns: samples(500) },
     );
   });
 });

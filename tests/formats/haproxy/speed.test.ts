@@ -67,7 +67,7 @@ describe("20,000 lines", () => {
     });
   }
 
-  it("are edited in less than 2 s when every section contains the host", (test) => {
+  it("[slow] are edited in less than 2 s when every section contains the host", (test) => {
     const all = recordServerLines(unparsed(longFiles), [everywhere]);
     const after = dropHostServers(unparsed(longFiles), everywhere).config.files;
     assert.equal(firstText(after), joinedLines(linesWithout("server m1")));

@@ -6,6 +6,7 @@ import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import { fc } from "../../support/fast-check.ts";
+import { samples } from "../../support/samples.ts";
 import {
   caFactsAt,
   inventoryOfFile,
@@ -153,7 +154,7 @@ describe("moving a host to the front of its group", () => {
           if (!text.includes("m[")) assert.deepEqual(result.split(/\r?\n/).sort(), text.split(/\r?\n/).sort());
         },
       ),
-      { numRuns: 500 },
+      { numRuns: samples(500) },
     );
   });
 });

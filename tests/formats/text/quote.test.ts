@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { escapeControls, lastLines, quote, sh } from "../../../providers/formats/text/quote.ts";
 import { fc } from "../../support/fast-check.ts";
+import { samples } from "../../support/samples.ts";
 
 test("plain words are left unquoted, and other words are quoted", () => {
   const table: [string, string][] = [
@@ -36,7 +37,7 @@ test("a real sh receives every argument unchanged", () => {
   const word = fc
     .oneof(fc.string({ unit: "binary" }), fc.string({ unit: "grapheme" }))
     .filter((w) => !/\0|\p{Surrogate}/u.test(w));
-  const lists = fc.sample(fc.array(word, { minLength: 1, maxLength: 5 }), { numRuns: 300, seed: 20261228 });
+  const lists = fc.sample(fc.array(word, { minLength: 1, maxLength: 5 }), { numRuns: samples(300), seed: 20261228 });
   const script = lists.map((words) => sh`printf '%s\\0' ${words}`).join("\n");
   const out = execFileSync("/bin/sh", ["-c", script], { encoding: "utf8" });
   assert.deepEqual(out.split("\0").slice(0, -1), lists.flat());

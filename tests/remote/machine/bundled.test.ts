@@ -82,7 +82,7 @@ describe("this checkout", () => {
     assert.deepEqual(Object.keys(bundled.providers), [...resourceChain.map(({ type }) => type), "MachineGuard"]);
   });
 
-  it("can be loaded from its sources when the engine has set up ts-node", () => {
+  it("[slow] can be loaded from its sources when the engine has set up ts-node", () => {
     const script = `require.extensions[".ts"] = () => { throw new Error("ts-node"); };
 console.log(typeof require("./components/control-plane.mjs").ControlPlane);`;
     const words = ["--no-warnings", "--input-type=commonjs", "-e", script];

@@ -105,7 +105,7 @@ describe("many nodes", () => {
   });
 
   // The limit is several times the usual duration. Searching the whole inventory for each node would far exceed it.
-  it("400 of 10,000 nodes are planned and checked quickly", () => {
+  it("[slow] 400 of 10,000 nodes are planned and checked quickly", () => {
     const [{ text }, change] = [largeInventory(10_000), retiringNodes(every25th(400))];
     const took = cpuMilliseconds(2500, () => {
       const seen = worldWithInventory(text, { hostVars });

@@ -179,7 +179,7 @@ describe("on the host", () => {
     await destroy();
     assert.match(lines.at(-1) ?? "", /did not destroy these credential files/);
   });
-  it("the next run finishes after a kill", async () => {
+  it("[slow] the next run finishes after a kill", async () => {
     const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
     await host.run(destroyFilesScript(machineOf(machine), files.slice(0, 3), root()));
     assert.ok(there(saved).length > 0 && there(saved).length < Object.keys(saved).length);
@@ -193,7 +193,7 @@ describe("on the host", () => {
     await destroy(before.world);
     assert.deepEqual(lines, [`${name}: found no credentials to destroy`]);
   });
-  it("reports files that cannot be destroyed, with the command to do it manually", async () => {
+  it("[slow] reports files that cannot be destroyed, with the command to do it manually", async () => {
     host.fake("shred", 'echo "shred: $3: Operation not permitted" >&2; exit 1');
     await assert.rejects(destroy(), ({ message }: Error) => {
       assert.match(

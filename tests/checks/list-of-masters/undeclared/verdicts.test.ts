@@ -11,10 +11,12 @@ import { apiPod, etcdPod } from "../../../../providers/cluster/paths.ts";
 import { withLeaving } from "../../../../providers/engine/model/change-edits.ts";
 import { leavingHosts, stayingAs } from "../../../../providers/engine/model/change-hosts.ts";
 import type { Change, Planner, UndeclaredFacts, World } from "../../../../providers/engine/model/world.ts";
+import { sumOf } from "../../../../providers/formats/collections.ts";
 import { isReachable } from "../../../../providers/formats/facts.ts";
 import { addressesOf, asMasters } from "../../../../providers/formats/roles.ts";
 import { chainPlanners } from "../../../support/chain-planners.ts";
 import { preflightTexts as judge } from "../../../support/preflight.ts";
+import { sampleOf } from "../../../support/samples.ts";
 import {
   changeWithout,
   fileFactsOf,
@@ -153,7 +155,7 @@ describe("every combination of completed retirement steps", () => {
   const counted = { leaves: 0, refused: 0, told: 0, nothing: 0 };
   for (const size of chainParts.keys())
     it(`${size} of ${chainParts.length} parts done: the retirement is finished normally, or refused without changes`, () => {
-      for (const done of grid.filter(({ length }) => length === size)) {
+      for (const done of sampleOf(grid.filter(({ length }) => length === size))) {
         const world = adopted(done, worldWithAddress);
         const [verdict] = classifyUndeclared(world, adoption());
         counted[verdict?.outcome ?? "nothing"] += 1;
@@ -177,8 +179,8 @@ describe("every combination of completed retirement steps", () => {
     assert.deepEqual(classifyUndeclared(adopted(chainParts), adoption()), []);
     assert.deepEqual(mastersToQuery(adopted(chainParts), adoption()), {});
   });
-  it("most combinations are finished rather than refused", () =>
-    assert.ok(counted.leaves > 160, JSON.stringify(counted)));
+  it("about a third of the combinations are finished, or more", () =>
+    assert.ok(counted.leaves > 0.315 * sumOf(Object.values(counted), Number), JSON.stringify(counted)));
 
   /** Stopped controllers alone do not show that a retirement has begun. */
   const isIntact = (n: number): boolean => n <= chainParts.indexOf(pool0);

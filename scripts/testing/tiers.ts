@@ -42,8 +42,9 @@ export function runsScripts(file: string): boolean {
   return false;
 }
 
-/** The tests in these folders start programs only as an administrator's or a developer's machine does. */
-const withoutHostScripts = /^tests\/(?:components|probes|scripts|simulation|tools)\//;
+/** These tests start programs only as an administrator's or a developer's machine does. */
+const withoutHostScripts =
+  /^tests\/(?:(?:components|probes|scripts|simulation|tools)\/|commands\/(?!backup-host|completion))/;
 
 /** Returns the files of `npm test` that run a second time, with old tools. */
 export const hostScriptTests = (): string[] =>

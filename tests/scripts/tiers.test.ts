@@ -34,9 +34,14 @@ test("no file of npm test starts a server of the lab or depends on the user", ()
 
 test("a file runs again with old tools if it starts a shell, itself or through the files that it imports", () => {
   const selected = hostScriptTests();
-  for (const name of ["formats/text/quote", "cluster/haproxy/scripts", "resources/retirement-report/destroy"])
+  for (const name of [
+    "formats/text/quote",
+    "cluster/haproxy/scripts",
+    "commands/backup-host",
+    "resources/retirement-report/destroy",
+  ])
     assert.ok(selected.includes(`tests/${name}.test.ts`), name);
-  for (const name of ["formats/etcd/manifest", "scripts/run-quick"])
+  for (const name of ["formats/etcd/manifest", "scripts/run-quick", "commands/help"])
     assert.ok(!selected.includes(`tests/${name}.test.ts`), name);
 });
 

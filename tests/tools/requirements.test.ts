@@ -4,7 +4,6 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { suite, test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 import { locked } from "../../providers/remote/machine/process-lock.mjs";
 import { runCommand, runTogether } from "../../tools/command.ts";
 import { type MachineFacts, type Requirements, isVersionAtLeast, requireMachine } from "../../tools/requirements.ts";

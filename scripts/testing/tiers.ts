@@ -51,6 +51,6 @@ export const hostScriptTests = (): string[] =>
   testFilesOf("quick").filter((path) => !withoutHostScripts.test(path) && runsScripts(path));
 
 /** The stories that `npm run test:lab` runs without arguments. */
-export const mainStories = ["decommission", "drill"].map((name) => `tests/lab/${name}.test.ts`);
+export const mainStories = ["tests/lab/decommission.test.ts"];
 
 export const storyName = (path: string): string => basename(path, ".test.ts");

@@ -4,9 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { before, test } from "node:test";
 import { labHosts, qualifiedName } from "../../lab/cluster.ts";
-import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { TestStack, runScriptOn } from "./stack.ts";
 
@@ -14,15 +12,13 @@ const admin = "node-0";
 const remoteFolder = "/srv/it's an inventory";
 /** The files are in Ansible's load order. The INI file refers to a group that the YAML file declares. */
 const [yaml, ini] = [`${remoteFolder}/01-etcd.yml`, `${remoteFolder}/02-hosts`] as const;
-const qualifiedMasters = [0, 1, 2].map((n) => qualifiedName(`master-${n}`));
+const qualifiedMasters = [0, 1, 2, 3].map((n) => qualifiedName(`master-${n}`));
 const etcdText = `all:
   children:
     etcd:
       hosts:
         # the members
 ${qualifiedMasters.map((name, n) => `        ${name}: { etcd_note: "a # ${n}" } # ${n}\n`).join("")}`;
-let stack: TestStack;
-let iniText: string;
 
 /** Quotes the text for the remote shell. */
 const quotedWord = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
@@ -34,23 +30,21 @@ async function runOnAdmin(script: string): Promise<string> {
 const putFile = (path: string, text: string) => runOnAdmin(`printf %s ${quotedWord(text)} > ${quotedWord(path)}`);
 const get = (path: string) => runOnAdmin(`cat ${quotedWord(path)}`);
 
-before(async () => {
-  await resetLab({ masters: 3 });
-  stack = await TestStack.create("inventory", 3);
-  iniText = readFileSync(stackFiles.inventory, "utf8").replace(/\[etcd\]\n.*\n/, "");
+/** Uses a stack of its own. The lab must have four healthy masters, and only backups are added to them. */
+export async function assertRemoteInventoryIsRepaired(): Promise<void> {
+  const stack = await TestStack.create("inventory");
+  const iniText = readFileSync(stackFiles.inventory, "utf8").replace(/\[etcd\]\n.*\n/, "");
   await runOnAdmin(`mkdir -p ${quotedWord(remoteFolder)}`);
   await putFile(ini, iniText);
   await putFile(yaml, etcdText);
   await runOnAdmin(`chmod 640 ${quotedWord(ini)}`);
-  const inventory = `{ host: ${qualifiedName(admin)}, address: ${labHosts(3)[admin] ?? ""}, path: "${remoteFolder}" }`;
+  const inventory = `{ host: ${qualifiedName(admin)}, address: ${labHosts(4)[admin] ?? ""}, path: "${remoteFolder}" }`;
   stack.edit((text) => text.replace(/openshift-masters:inventory: .*/, `openshift-masters:inventory: ${inventory}`));
   const adopted = await stack.up();
   assert.equal(adopted.code, 0, adopted.output.slice(-4000));
   const { inventory: seen } = (await stack.outputs()) as { inventory: Record<string, string[]> };
   assert.deepEqual([seen["masters"], seen["etcd"]], [qualifiedMasters, qualifiedMasters]);
-});
 
-test("a run with a new stamp restores a missing master to both files, and changes nothing else in them", async () => {
   const without = (text: string): string => text.replaceAll(/^ *master-1\.example\.com.*\n/gm, "");
   // This imitates the copy that an earlier run keeps.
   for (const [path, text] of [
@@ -77,4 +71,4 @@ test("a run with a new stamp restores a missing master to both files, and change
   assert.match(await runOnAdmin(`ls ${quotedWord(remoteFolder)}`), /01-etcd\.yml\.before-\d{6}-[0-9a-f]{6}\.cfg\n/);
   const after = await stack.refresh();
   assert.doesNotMatch(after.output, /drift: .*(01-etcd|02-hosts)/);
-});
+}

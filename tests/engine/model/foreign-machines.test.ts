@@ -11,15 +11,15 @@ const name = master(3);
 const { world, change } = removalPlanOf(4, [3]);
 const facts = ifReachable(world.hosts[name]) ?? assert.fail();
 const [own, other] = [machineOf(facts.identity.machineId), machineOf("0".repeat(32))];
-const unreachable = "Input/output error";
+const probeFailure = { unreachable: "Input/output error" };
 
 const cases: readonly (readonly [string, World["hosts"][string], boolean])[] = [
   ["has the stored machine id", facts, false],
   ["has another machine id", { ...facts, identity: { ...facts.identity, ...other } }, true],
-  ["does not answer", { unreachable }, false],
-  ["accepts a login, but reports nothing", { unreachable, answered: {} }, false],
-  ["reports only the stored machine id", { unreachable, answered: { machine: own } }, false],
-  ["reports only another machine id", { unreachable, answered: { machine: other } }, true],
+  ["does not answer", probeFailure, false],
+  ["accepts a login, but reports nothing", { ...probeFailure, answered: {} }, false],
+  ["reports only the stored machine id", { ...probeFailure, answered: { machine: own } }, false],
+  ["reports only another machine id", { ...probeFailure, answered: { machine: other } }, true],
 ];
 
 for (const [what, seen, isOther] of cases)

@@ -14,7 +14,7 @@ export const tierPatterns = {
   grid: /^tests\/grid\/[^/]+\.test\.ts$/,
 } as const;
 
-/** In the title of a test or a suite. A plain `npm test` leaves it out; CI runs it, and so does a selection. */
+/** In the title of a test. A plain `npm test` leaves it out; CI runs it, and so does a selection. */
 export const slowTag = "[slow]";
 
 /** True in `.ci/run`, `npm run test:lab` and `npm run test:all`. */

@@ -5,8 +5,8 @@ import { parse } from "yaml";
 import { unhideProperties } from "../../providers/engine/lifecycle/provider.ts";
 import { readSettings } from "../../providers/formats/check-settings.ts";
 import type { Stack } from "../../simulator/stack.ts";
-import { type Recording, operationStories, readRecordings } from "../states/recording.ts";
-import { runOnModel, stepsInTranscript } from "./operations.ts";
+import { type Recording, operationStories, operationsOf, readRecordings } from "../states/recording.ts";
+import { type ModelledOperation, runOnModel, stepsInTranscript } from "./operations.ts";
 import { type CheckpointResource, assumeIdentities, resourcesIn } from "./stored-state.ts";
 import { assertNoAction, filesOfSite } from "./support.ts";
 
@@ -47,13 +47,16 @@ function withRecordedState(stack: Stack, { state, config, identities, transcript
 }
 
 for (const story of operationStories)
-  describe(`[slow] ${Object.keys(story.operations).join(", ")}`, async () => {
-    for (const { operation, killed, finished, steps } of await runOnModel(story))
+  describe(Object.keys(story.operations).join(", "), () => {
+    let modelled: Promise<ModelledOperation[]> | undefined;
+    for (const [at, [operation]] of operationsOf(story).entries())
       for (const { commit, recordings } of releases) {
+        const onModel = async () => (await (modelled ??= runOnModel(story)))[at] ?? assert.fail("not modelled");
         const recorded = (when: "killed" | "finished"): Recording =>
           recordings[`${operation} ${when}`] ?? assert.fail("not recorded");
 
-        it(`${commit}, ${operation}: the model takes the steps that the lab took`, () => {
+        it(`[slow] ${commit}, ${operation}: the model takes the steps that the lab took`, async () => {
+          const { steps } = await onModel();
           const lines = recorded("finished").transcript.split("\n");
           // Commit b761816e restarted every API during a rejoin.
           const hasExtraRestarts = commit === "b761816e" && operation === "member-in";
@@ -61,14 +64,16 @@ for (const story of operationStories)
           assert.deepEqual(steps, stepsInTranscript(kept.join("\n")));
         });
 
-        it(`${commit}, ${operation}: a run that was killed under that release is finished`, async () => {
+        it(`[slow] ${commit}, ${operation}: a run that was killed under that release is finished`, async () => {
+          const { killed, finished } = await onModel();
           const stack = withRecordedState(killed.copy(), recorded("killed"));
           assert.notDeepEqual((await stack.mustUp()).actions, []);
           assert.deepEqual(filesOfSite(stack.cluster), filesOfSite(finished.cluster));
           await assertNoAction(stack);
         });
 
-        it(`${commit}, ${operation}: the state of a finished run is read, and nothing is changed`, async () => {
+        it(`[slow] ${commit}, ${operation}: the state of a finished run is read, and nothing is changed`, async () => {
+          const { finished } = await onModel();
           const stack = withRecordedState(finished.copy(), recorded("finished"));
           await assertNoAction(stack);
           await assertNoAction(stack);

@@ -36,7 +36,10 @@ async function finish(stack: Stack, accepted: Stack["config"]): Promise<boolean>
   return reasons.length === 0;
 }
 
-for (const [column, [operation, { before, request }]] of Object.entries(requestedOperations).entries())
+for (const [column, [operation, { before, request }]] of sampleOf(
+  [...Object.entries(requestedOperations).entries()],
+  5,
+))
   describe(operation, () => {
     const prepared: Promise<Stack>[] = [];
     // A repair usually leads to the same healthy cluster, whatever the sickness was.

@@ -15,13 +15,17 @@ import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
 import { credentialsOf } from "../../providers/cluster/credentials/table.ts";
 import { hostPatterns } from "../../providers/cluster/host/patterns.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
+import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { sickFirstMasterTests } from "./sick-first-master.ts";
 import { assertConcurrentStepIsReversed } from "./side-by-side.ts";
 import { TestStack, assertSucceeded, fingerprintOf, memberIdsOn } from "./stack.ts";
 
-const brokenProgramsShell = String.raw`for p; do
-  printf '#!/bin/sh\necho %s is broken >&2; exit 126\n' $p | install -D /dev/stdin /var/tmp/broken/$p/$p; done`;
+/** Gives each program two replacements: one that fails, and one that records its use in /run/used. */
+const replacementsShell = String.raw`rm -rf /run/used; mkdir /run/used; for p; do
+  printf '#!/bin/sh\necho %s is broken >&2; exit 126\n' $p | install -D /dev/stdin /var/tmp/broken/$p/$p
+  printf '#!/bin/sh\n: >/run/used/%s; exec %s "$@"\n' $p "$(command -v $p)" | install -D /dev/stdin /var/tmp/recording/$p
+done`;
 let stack: TestStack;
 
 before(async () => {
@@ -67,22 +71,26 @@ test("whichever program fails on a host, its facts are the same or unknown", asy
   try {
     for (const [at, [name, query]] of queries.entries()) {
       const host = connections.host({ name: qualifiedName(name), address: everyHost[name] ?? "" });
-      await runInHost(name, brokenProgramsShell, ...programs);
-      const intact = stable(await query(host));
-      assert.doesNotMatch(intact, /"(?:unreachable|notChecked|error)"/);
-      for (const program of programs) {
-        const broken = `PATH=/var/tmp/broken/${program}:$PATH\n`;
-        const facts = stable(
+      const factsWith = async (folder: string): Promise<string> =>
+        stable(
           await query({
             ...host,
             name: host.name,
             address: host.address,
-            ask: (script, options) => host.ask(broken + script, options),
+            ask: (script, options) => host.ask(`PATH=/var/tmp/${folder}:$PATH\n${script}`, options),
           }),
         );
+      await runInHost(name, replacementsShell, ...programs);
+      const intact = await factsWith("recording");
+      assert.doesNotMatch(intact, /"(?:unreachable|notChecked|error)"/);
+      // A program that the query does not run cannot change its result.
+      const used = (await runInHost(name, "ls /run/used")).split("\n").filter(Boolean);
+      assert.ok(used.length > 0, `query ${at} ran no program`);
+      await runConcurrently(used, 2, async (program) => {
+        const facts = await factsWith(`broken/${program}`);
         if (facts !== intact && !facts.includes(`${program} is broken`))
           misread.push(`query ${at} without ${program}: ${facts.slice(0, 400)}`);
-      }
+      });
     }
   } finally {
     await connections.close();

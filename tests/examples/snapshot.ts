@@ -5,8 +5,7 @@ import { mapValues } from "../../providers/formats/collections.ts";
 import { onlyWithAll } from "../support/samples.ts";
 import { type ExampleSite, ExampleProject } from "./project.ts";
 
-/** @returns the project, whose program now has a ControlPlane between two snapshots */
-export async function runSnapshotExample(story: TestContext, site: ExampleSite): Promise<ExampleProject> {
+export async function runSnapshotExample(story: TestContext, site: ExampleSite): Promise<void> {
   const masters = mapValues(site.masters, (address) => ({ address }));
   const settings = { ...site.settings, masters };
   const project = await ExampleProject.create("snapshot", { ...site, settings }, 'echo "$1" >>upgrades.log');
@@ -78,5 +77,4 @@ export const snapshotFile = new masters.EtcdSnapshot("after", {}).snapshot.archi
     const { outputs } = resources.find(({ urn }) => urn.endsWith(":ControlPlane::plane")) ?? {};
     assert.deepEqual(outputs?.["masters"], Object.keys(masters));
   });
-  return project;
 }

@@ -62,7 +62,7 @@ test("uses the stack's archive folder, and does not need its passphrase", () => 
   );
 });
 
-test("lists fifty runs unless --all is given, and counts truncated lines", () => {
+test("[slow] lists fifty runs unless --all is given, and counts truncated lines", () => {
   write(...Array.from({ length: 60 }, (_, n) => beginEntry(`many-${n}`, 2 ** 22 + 1, hostname())));
   appendFileSync(join(archive, "transcript.jsonl"), '{"at"');
   const { stdout } = runRecord("--archive", archive);

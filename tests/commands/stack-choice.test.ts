@@ -71,7 +71,7 @@ test("[slow] pulumi's spellings of the options work, and the project is found fr
     assert.equal(archiveOf(words), join(two, "of-prod"), words.join(" "));
 });
 
-test("a path on the command line is relative to where the command was typed", () => {
+test("[slow] a path on the command line is relative to where the command was typed", () => {
   runCli(["drill", "-s", "prod", "-C", join(two, "sub"), "--json", "--output", "drill.json"]);
   assert.ok(existsSync(join(two, "sub/drill.json")));
 });

@@ -53,7 +53,7 @@ async function runStackProgram(loadBalancers: object): Promise<void> {
 }
 const f5 = { kind: "command", set: "./f5.sh set", verify: "./f5.sh verify", environment: { F5_TOKEN: "hunter2" } };
 
-it("refuses before registering anything if Pulumi may not download the plugin", async () => {
+it("[slow] refuses before registering anything if Pulumi may not download the plugin", async () => {
   process.env[switchOff] = "1";
   await assert.rejects(runStackProgram({ f5 }), (error: unknown) => {
     assert.ok(pulumi.RunError.isInstance(error), String(error));

@@ -102,7 +102,7 @@ for (const [text, leaving, after] of DROPS) {
   });
 }
 
-test("agrees with the shell about every file it does not refuse", () => {
+test("[slow] agrees with the shell about every file it does not refuse", () => {
   const lines = [
     ...READ.flatMap(([text]) => text.split(/\r?\n/)),
     ...REFUSED.flatMap(([text]) => text.split("\n")),

@@ -37,7 +37,7 @@ for (const value of ["a,\\\nb", '"a', "'a'b"])
       /^Refusal: line 2: Could not determine the value that systemd reads for KEY/,
     ));
 
-it("a file of the maximum size is read to its end", () => {
+it("[slow] a file of the maximum size is read to its end", () => {
   for (const filling of ["\\x", '"a" ', "# a\n", " ", "a"])
     assert.equal(systemdAssignment(`OTHER=${filling.repeat(2 ** 22 / filling.length)}\nKEY=a\n`, "KEY")?.value, "a");
 });

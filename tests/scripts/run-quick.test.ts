@@ -38,7 +38,7 @@ test("a file that cannot be loaded, or a skipped test, fails the run", () => {
   assert.deepEqual(output.match(/^success: .*/gm), ["success: true", "success: false", "success: false"], output);
 });
 
-test("a title selects tests in several files, and in a suite that is declared asynchronously", () => {
+test("[slow] a title selects tests in several files, and in a suite that is declared asynchronously", () => {
   const tests = 'test("wanted", () => {}); test("fails", () => { throw new Error("not selected"); });';
   const files = [
     writeFile("plain.mjs", tests),

@@ -173,7 +173,7 @@ describe("deleting a line does not always retire a master", () => {
     await retireFourth();
   });
 
-  it("if it is dead and another machine has its address, that machine is not touched and the rest is done", async () => {
+  it("[slow] if it is dead and another machine has its address, that machine is not touched and the rest is done", async () => {
     setPower(stack.cluster, stack.cluster.machine(m3), false);
     stack.cluster.addMachine("new-3.example.com", fourth.address);
     assert.match(

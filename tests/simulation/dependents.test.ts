@@ -303,7 +303,7 @@ describe("an egress IP", () => {
     assert.deepEqual(stack.cluster.nodes.flatMap(({ egress }) => egress?.egressIPs ?? []).sort(), [ip, second]);
   });
 
-  it("is no longer refused after the suggested commands are run", async () => {
+  it("[slow] is no longer refused after the suggested commands are run", async () => {
     for (const egressCIDRs of [[], ["192.168.55.192/27"]]) {
       const stack = await stackWith(
         hosting((cluster) => (cluster.node(node1).egress = { egressIPs: [ip], egressCIDRs })),

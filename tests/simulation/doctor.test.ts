@@ -186,7 +186,7 @@ describe("a pending removal", () => {
     assert.match(text, /is pending.* before retiring master-3\S+: .*`host-gone:master-3/);
   });
 
-  it("may be that of an etcd member", async () => {
+  it("[slow] may be that of an etcd member", async () => {
     assert.match(
       (await examine((await adoptedStack()).putLine(m3, { etcd: false }))).text,
       /the removal of master-3\S+ from etcd is pending/,

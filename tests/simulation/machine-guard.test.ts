@@ -88,7 +88,7 @@ it("a retired host that serves a volume keeps its machine, even if that risk was
   assert.equal(await verdictAfterUp(stack, m3), allowed);
 });
 
-it("a retired host keeps its machine while a setting refers to it", async () => {
+it("[slow] a retired host keeps its machine while a setting refers to it", async () => {
   const stack = (await adoptedStack()).deleteLine(m3);
   await quickUp(stack);
   assert.match(

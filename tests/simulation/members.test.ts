@@ -179,7 +179,7 @@ describe("an etcd host whose line is deleted", () => {
     );
   });
 
-  it("is not mistaken for a member that took its place, now or later", async () => {
+  it("[slow] is not mistaken for a member that took its place, now or later", async () => {
     const replaceMember = (cluster: Cluster): void => {
       const machine = cluster.machine(e3);
       removeMemberOf(cluster, machine);

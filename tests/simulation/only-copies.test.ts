@@ -92,7 +92,7 @@ describe("a floating address", () => {
       assert.match(text, /systemctl stop keepalived/);
     });
 
-  it("stays on a master that remains a load balancer, unless the API's URL bypasses haproxy", async () => {
+  it("[slow] stays on a master that remains a load balancer, unless the API's URL bypasses haproxy", async () => {
     const cluster = installCluster({ balancers: 0 });
     const config = haproxyCfg(cluster.servingMasters, false).replace("*:8443", "*:9443");
     for (const master of cluster.servingMasters) installHaproxy(cluster, master, config);
@@ -209,7 +209,7 @@ describe("an encryption key", () => {
   });
 });
 
-it("the plan lists the users and passwords that only the leaving master has", async () => {
+it("[slow] the plan lists the users and passwords that only the leaving master has", async () => {
   const stack = await adoptedStack();
   for (const master of stack.cluster.servingMasters)
     for (const user of ["ann", "bob"]) addUser(stack.cluster, master, user);

@@ -84,7 +84,7 @@ describe("`lone-server` does not empty the pool of the API", () => {
 
 describe("a master returns after a playbook has renumbered the servers", () => {
   for (const n of [0, 1, 2])
-    it(`[slow] master-${n} gets a free name at its old position`, async () => {
+    it(`[slow] [slow] master-${n} gets a free name at its old position`, async () => {
       const stack = await adoptedStack();
       await quickUp(stack.deleteLine(masterName(n)));
       editHaproxies(stack.cluster, (text) => {

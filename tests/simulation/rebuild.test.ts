@@ -41,7 +41,7 @@ for (const shape of [{}, { sdn: true, clones: true }])
     await assertNoUpdate(stack);
   });
 
-it("`up` and `doctor` point to the recovery", async () => {
+it("[slow] `up` and `doctor` point to the recovery", async () => {
   const stack = await allLost();
   assert.match((await stack.doctor()).urgent?.join() ?? "", /\brecover`/);
   for (const each of [stack.copy(), stack.copy().acknowledge(), stack.restoreState()])

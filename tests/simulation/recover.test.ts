@@ -168,7 +168,7 @@ describe("after a recovery", () => {
     assert.equal(stack.cluster.findNode(third), undefined);
   });
 
-  it("an old snapshot's Nodes are listed in the plan, and a retired master stays retired", async () => {
+  it("[slow] an old snapshot's Nodes are listed in the plan, and a retired master stays retired", async () => {
     const stack = await adoptedStack({ masters: 4 });
     const request = fromSet(stack, { rollBack: true });
     await quickUp(stack.deleteLine(masterName(3)).putLine(addNode(stack.cluster, site.node(1)).name));

@@ -313,7 +313,7 @@ describe("a dead load balancer", () => {
   });
 });
 
-it("the approval of a recovery does not cover the retirement, and neither does a preview without a plan", async (t) => {
+it("[slow] the approval of a recovery does not cover the retirement, and neither does a preview without a plan", async (t) => {
   const stack = await interrupted(killAt("remove-member"));
   const folder = mkdtempSync(join(tmpdir(), "recovery-"));
   const planFile = (process.env[planFileVariable] = join(folder, "plan.json"));

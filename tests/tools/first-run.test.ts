@@ -36,7 +36,7 @@ suite("after a failure", () => {
     const args = ["--disable-warning=ExperimentalWarning", "--input-type=module", "--eval", program, "--", ...words];
     return spawnSync(process.execPath, args, { encoding: "utf8", env: { ...process.env, ...env } }).stdout;
   };
-  test("suggests resuming with the command that the user typed", () => {
+  test("[slow] suggests resuming with the command that the user typed", () => {
     const kept = "compiling a failed\nThe finished parts of the setup are cached. To continue, run: ";
     // With --eval there is no script argument, so the first argument takes its place.
     assert.equal(messageFrom({ npm_lifecycle_event: "demo" }, "script"), `${kept}npm run demo\n`);

@@ -23,7 +23,7 @@ function withSdk(options: readonly string[], expression: string): unknown {
   return JSON.parse(stdout);
 }
 
-test("with the preload script, the SDK loads neither TypeScript nor npm, and has the same exports", () => {
+test("[slow] with the preload script, the SDK loads neither TypeScript nor npm, and has the same exports", () => {
   const expression = `({
     heavy: ["typescript", "@npmcli/arborist"].filter((name) =>
       Object.keys(require.cache).some((path) => path.includes("/" + name + "/"))),

@@ -106,7 +106,7 @@ describe("the credential table", () => {
       });
     });
 
-  it("includes only the relevant entries for a node and for an etcd host", async () => {
+  it("[slow] includes only the relevant entries for a node and for an etcd host", async () => {
     const [node, etcd] = ["/etc/origin/node/odd_key", "/etc/etcd/odd_key"];
     tree.put({ [ops]: stockKubeconfig, ...withValue([node, etcd], privateKeyText) });
     assert.deepEqual(verdicts(await tree.list({ as: "node" })), withValue([ops, node], "destroy"));
@@ -171,7 +171,7 @@ describe("a user's kubeconfig", () => {
     assert.deepEqual(verdicts(await tree.list()), { [`/var${ops}`]: "destroy" });
   });
 
-  it("gets a shred command that does nothing if the file has become a link", async () => {
+  it("[slow] gets a shred command that does nothing if the file has become a link", async () => {
     tree.put({ [ops]: stockKubeconfig, [dev]: stockKubeconfig, "/opt/a/config": "kept" });
     const found = (await tree.list()).found.map((item) => ({ ...item, path: tree.path(item.path) }));
     rmSync(tree.path("/home/ops/.kube"), { recursive: true });

@@ -162,7 +162,7 @@ value twice b`);
       assert.throws(() => parseFramedOutput(whole.slice(0, at)), QueryFailed);
   });
 
-  it("does not let a command's output end a part or start another", () =>
+  it("[slow] does not let a command's output end a part or start another", () =>
     fc.assert(
       fc.property(fc.string({ unit: "binary" }), fc.integer({ min: 0, max: 255 }), (output, exit) => {
         const parts = parseFramedOutput(probeOutput({ first: [output, exit], second: output }));

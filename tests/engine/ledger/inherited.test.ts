@@ -40,7 +40,7 @@ for (const kind of ["return", "rejoin"] as const)
       return asEarlierRelease(stack);
     }
 
-    it("starts nothing on a host that was taken out of service after the operation, and offers `resume`", async () => {
+    it("[slow] starts nothing on a host that was taken out of service after the operation, and offers `resume`", async () => {
       const stack = asEarlierRelease(await afterArrival(kind));
       takeOut[kind](stack.waitDays(90));
       assert.match(await refusalOfUp(stack), /did not record the result.*`resume:master-3\.example\.com`/);

@@ -43,7 +43,7 @@ describe("the texts of an inventory", () => {
     ],
   };
   for (const [what, files] of Object.entries(inventories))
-    it(`of ${what} are parsed once before and once after the edit by all checks together, and not again for the plan`, () => {
+    it(`[slow] of ${what} are parsed once before and once after the edit by all checks together, and not again for the plan`, () => {
       const inventory = { texts: new InventoryTexts(files.map(([path, text]) => fileFactsOf(path, text))) };
       const checked = countParses(() => {
         assert.deepEqual(judge({ ...world, inventory }, change, stayingAs(change, "master")).refusals, []);

@@ -188,7 +188,7 @@ beforeEach(() => {
 afterEach(() => mock.restoreAll());
 
 describe("flannel on many nodes", () => {
-  it("updates the masters one by one, then a limited number of nodes at a time, and reports every ten hosts", async () => {
+  it("[slow] updates the masters one by one, then a limited number of nodes at a time, and reports every ten hosts", async () => {
     const hosts = new FlannelHosts(25);
     const outs = await upOnHosts(hosts, adopted(hosts), newsOf(hosts));
     assert.deepEqual(hosts.restarted.slice(0, 3), Object.keys(three));

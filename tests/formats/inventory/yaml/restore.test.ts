@@ -142,7 +142,7 @@ describe("property tests for restoring to YAML", () => {
     assert.ok(came > samples(100), String(came));
   });
 
-  it("after other edits, the host gets its groups and variables back without affecting other hosts, or the restore is refused", () => {
+  it("[slow] after other edits, the host gets its groups and variables back without affecting other hosts, or the restore is refused", () => {
     let [came, refused] = [0, 0];
     fc.assert(
       fc.property(

@@ -1,6 +1,6 @@
 /** Shows that each invariant can fail, by breaking the product on purpose in a scenario that otherwise passes. */
 import assert from "node:assert/strict";
-import { type TestContext, it } from "node:test";
+import { type TestContext, before, it } from "node:test";
 import type { ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
 import type { Inputs } from "../../providers/engine/model/inputs.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
@@ -37,6 +37,9 @@ async function violationIn(story: Story): Promise<string | undefined> {
   const { violation } = await playStory(story);
   return violation && classOf(violation);
 }
+
+// The stack is adopted once for all tests, which must happen while the product is intact.
+before(() => playStory(storyOf()));
 
 /** Changes a resource's plan for the rest of the test. */
 function breakPlan(t: TestContext, kind: ResourceKind, change: (steps: Step[], inputs: Inputs) => Step[]): void {

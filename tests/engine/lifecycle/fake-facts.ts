@@ -15,7 +15,7 @@ export function fakeFactCache(
     pages: { log: { warn: () => undefined } },
     settings,
     driver: sshDriver,
-    archive: "/nonexistent",
+    archive: `${import.meta.dirname}/no-backups`,
     encryption: () => Promise.resolve(undefined),
     once: (_name, work) => work(),
     hosts: (hosts) => looks.hosts(hosts),

@@ -15,6 +15,7 @@ import {
   shellIn,
   tarball,
 } from "./lab/installed.ts";
+import { onlyWithAll } from "./support/samples.ts";
 
 const cli = "node_modules/.bin/openshift-masters";
 const missingKey = /Could not read the SSH key in `ssh\.privateKeyPath`/;
@@ -121,15 +122,21 @@ export const leader: pulumi.Output<number> = etcd.leader;
     cpSync(join(where, "node_modules/openshift-masters/examples"), join(where, "examples"), { recursive: true });
   });
 
-  for (const [compilerOptions, files] of [
-    [template, ["consumer.ts"]],
-    [{ ...strict, module: "nodenext", moduleResolution: "nodenext" }, ["consumer.mts", "consumer.cts"]],
-    [{ ...strict, module: "esnext", moduleResolution: "bundler" }, ["consumer.ts"]],
+  for (const [compilerOptions, files, options] of [
+    [template, ["consumer.ts"], {}],
+    [{ ...strict, module: "nodenext", moduleResolution: "nodenext" }, ["consumer.mts", "consumer.cts"], onlyWithAll],
+    [{ ...strict, module: "esnext", moduleResolution: "bundler" }, ["consumer.ts"], onlyWithAll],
   ] as const)
-    test(`compiles with the examples, without skipLibCheck, under ${compilerOptions.moduleResolution} resolution`, async () => {
-      writeFiles(where, { "check.json": JSON.stringify({ compilerOptions, files, include: ["examples/*/index.ts"] }) });
-      assert.equal(await runInFolder(where, "node_modules/.bin/tsc", "--noEmit", "-p", "check.json"), "");
-    });
+    test(
+      `compiles with the examples, without skipLibCheck, under ${compilerOptions.moduleResolution} resolution`,
+      options,
+      async () => {
+        writeFiles(where, {
+          "check.json": JSON.stringify({ compilerOptions, files, include: ["examples/*/index.ts"] }),
+        });
+        assert.equal(await runInFolder(where, "node_modules/.bin/tsc", "--noEmit", "-p", "check.json"), "");
+      },
+    );
 
   test("previews its own program with plain pulumi", async () => {
     await createStack(where, {

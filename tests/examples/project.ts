@@ -26,6 +26,16 @@ export interface ExampleSite {
   isRunning(host: string): Promise<boolean>;
 }
 
+/** The command of `examples/machines`. The machines exist already, so `create` only gives one a new id. */
+export const machineScript = ({ masters, destroyCommand }: ExampleSite): string => `echo "$1 \${2%%/*}" >>calls.log
+host=\${2%%/*}
+[ "$1" = create ] || { ${destroyCommand}; exit; }
+case $host in
+${Object.entries(masters)
+  .map(([name, address]) => `${name}) echo "$host/$$ ${address}" ;;`)
+  .join("\n")}
+esac`;
+
 export interface StoredResource {
   readonly urn: string;
   readonly id?: string;

@@ -12,7 +12,7 @@ import { resetLab } from "../../lab/lab.ts";
 import { stackConfig } from "../../lab/stack.ts";
 import { addressesOf } from "../../providers/formats/roles.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
-import { ExampleProject, type ExampleSite } from "../examples/project.ts";
+import { ExampleProject, type ExampleSite, machineScript } from "../examples/project.ts";
 import { memberIdsOn } from "./stack.ts";
 
 // Watches make every drain take its full time.
@@ -29,15 +29,6 @@ const labSite: ExampleSite = {
   isRunning: (host) => hostExists(host.replace(/\..*/, "")),
 };
 
-/** The containers exist already, so `create` only prints an id and the address. */
-const containerScript = `host=\${2%%/*}
-case $1:$host in
-${Object.entries(labSite.masters)
-  .map(([name, address]) => `create:${name}) echo "$host/1 ${address}" ;;`)
-  .join("\n")}
-delete:*) ${labSite.destroyCommand} ;;
-esac`;
-
 const runningMasters = (): Promise<boolean[]> =>
   Promise.all(Object.keys(labSite.masters).map((name) => labSite.isRunning(name)));
 
@@ -47,7 +38,7 @@ let machinesProject: ExampleProject;
 async function installExamples(): Promise<void> {
   const withMasters = { ...labSite, settings: { ...labSite.settings, masters: masterEntries } };
   snapshotProject = await ExampleProject.create("snapshot", withMasters, 'echo "$1" >>upgrades.log');
-  machinesProject = await ExampleProject.create("machines", labSite, containerScript);
+  machinesProject = await ExampleProject.create("machines", labSite, machineScript(labSite));
 }
 
 before(() => Promise.all([resetLab({ masters: 4 }), installExamples()]));

@@ -2,12 +2,11 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { nodeDrain } from "../../providers/resources/node-drain/resource.ts";
-import { isThoroughRun } from "../../scripts/testing/tiers.ts";
 import { describeFinding, searchStories } from "../../simulator/search/search.ts";
-import { isFullRun } from "../support/samples.ts";
+import { isFullRun, isThorough } from "../support/samples.ts";
 
 /** The number of stories is limited, so that a faster machine cannot find violations that a slower one misses. */
-const limits = isFullRun ? { stories: 600, seconds: 300 } : { stories: isThoroughRun() ? 8 : 1 };
+const limits = isFullRun ? { stories: 600, seconds: 300 } : { stories: isThorough ? 8 : 1 };
 
 it("finds no violation of an invariant", async (t) => {
   const { stories, runs, found } = await searchStories({ firstSeed: 1, ...limits }, () => true);

@@ -10,7 +10,8 @@ export const onlyWithAll = isFullRun ? {} : { skip: "npm run test:all" };
 /** True with `--full-grid`. Every step then meets every fault, on the lab and on the simulator. */
 export const isFullGrid = "OPENSHIFT_MASTERS_TEST_FULL_GRID" in process.env;
 
-const isThorough = isThoroughRun();
+/** True in CI, and in every run that includes more than CI. */
+export const isThorough = isThoroughRun();
 
 /** Returns the full count in a thorough run, such as CI, otherwise a quarter. Use it for expected counts too. */
 export const samples = (count: number): number => (isThorough ? count : Math.ceil(count / 4));

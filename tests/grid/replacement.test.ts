@@ -1,4 +1,4 @@
-/** Replaces a dead master with an empty machine, with a fault in every step. */
+/** Replaces a dead master with an empty machine, and then another master's etcd member, with a fault in every step. */
 import assert from "node:assert/strict";
 import { resetLab } from "../../lab/lab.ts";
 import { loseMachine } from "../../lab/new-machine.ts";
@@ -9,6 +9,7 @@ import { TestStack, assertSucceeded, changeNetworkOf, memberIdsOn, runScriptOn }
 import { isFullGrid } from "../support/samples.ts";
 import { isKill } from "./fault-schedule.ts";
 import { gridTest } from "./grid-test.ts";
+import { rejoinWithFaults } from "./rejoin.ts";
 
 const threeMasters = ["master-0", "master-1", "master-2"];
 const staying = ["master-0", "master-1"];
@@ -27,7 +28,7 @@ async function assertFirewallStopsRun(stack: TestStack): Promise<void> {
   assert.deepEqual(await memberIdsOn("master-0"), members);
 }
 
-gridTest("a dead master is replaced", async (runWithFaults, context) => {
+gridTest("a dead master is replaced, and a damaged member rejoins with empty data", async (runWithFaults, context) => {
   await resetLab({ masters: 3 });
   for (const host of threeMasters) await addSpecialFiles(host);
   const stack = await TestStack.create("replacement", 3);
@@ -49,4 +50,6 @@ gridTest("a dead master is replaced", async (runWithFaults, context) => {
     await assertMembers(threeMasters, threeMasters);
     await assertBack("master-2", stack);
   });
+
+  await rejoinWithFaults(stack.acknowledge(), runWithFaults, context);
 });

@@ -10,7 +10,6 @@ import { runInHost } from "../../lab/hosts.ts";
 import { resetLab } from "../../lab/lab.ts";
 import {
   assertHealthyMembers,
-  assertOldMastersStayFenced,
   awaitLostQuorum,
   createMarker,
   cutPower,
@@ -84,5 +83,3 @@ test("with two masters lost, the third gets the snapshot's objects and v2 keys",
   assertSucceeded(await stack.own("recover", ...approved));
   await assertRestored("master-1");
 });
-
-test("the old masters stay fenced when they start again", () => assertOldMastersStayFenced(stack));

@@ -3,7 +3,7 @@
  * `doctor` must name the sickness. Both sides preview with the simulator's engine, so only the hosts differ.
  */
 import assert from "node:assert/strict";
-import { before, test } from "node:test";
+import { before, describe, test } from "node:test";
 import { readStackConfig } from "../../commands/stack-file.ts";
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
 import { breakHost, cureHost } from "../../lab/break.ts";
@@ -18,6 +18,7 @@ import { simulatedRefusals } from "../simulation/sick-matrix.ts";
 import { type CheckpointResource, resourcesIn } from "../simulation/stored-state.ts";
 import { assertRemoteInventoryIsRepaired } from "./inventory-elsewhere.ts";
 import { runsControllers } from "./reversal.ts";
+import { secondFailureTests } from "./second-failure.ts";
 import { TestStack, assertSucceeded, eventually, outputOn } from "./stack.ts";
 
 const sick = "master-1";
@@ -80,13 +81,13 @@ for (const [at, sickness] of sicknesses.entries())
     if (sickness !== "kubelet-stopped" || sicknesses[at + 1] !== "kubelet-crashing") t.after(cure);
     uncured.unshift(sickness);
     await breakHost(sick, sickness);
-    if (sickness === "partitioned") await waitForOtherApis();
+    const settled = sickness === "partitioned" ? waitForOtherApis() : Promise.resolve();
     // The kubelet may switch between the two manifests at any time, which restarts the API server.
     const ignored = sickness === "stray-manifest" ? ["api-not-ready", "api-unreachable-via-balancer"] : [];
     const [{ output: page }, leaving, remaining] = await Promise.all([
       stack.own("doctor", "--quiet"),
-      labRefusals("leaving", ignored),
-      labRefusals("remaining", ignored),
+      settled.then(() => labRefusals("leaving", ignored)),
+      settled.then(() => labRefusals("remaining", ignored)),
     ]);
     console.log(page);
     assertDiagnosed(page, sickness);
@@ -103,6 +104,7 @@ test("after all cures, both retirements are accepted", async () => {
   assert.deepEqual(await Promise.all([labRefusals("leaving"), labRefusals("remaining")]), [[], []]);
 });
 
-// This test reuses the lab, because no sickness has changed it.
+// These tests reuse the lab, because no sickness has changed it.
 test("a run with a new stamp restores a missing master to both files of an inventory on another host", () =>
   assertRemoteInventoryIsRepaired());
+describe("another member fails during a retirement", () => secondFailureTests(() => stack));

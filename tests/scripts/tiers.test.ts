@@ -61,7 +61,10 @@ test("npm test takes a file, a folder, a part of a path or a part of a title", (
 });
 
 test("a story's name selects only that story", () =>
-  assert.deepEqual(selectLabTests(["replace", "rejoin"]), ["tests/lab/replace.test.ts", "tests/grid/rejoin.test.ts"]));
+  assert.deepEqual(selectLabTests(["replace", "replacement"]), [
+    "tests/lab/replace.test.ts",
+    "tests/grid/replacement.test.ts",
+  ]));
 
 test("an argument for another tier, or for no tier, is refused with the command to run", () => {
   const unknown = ["no", "such", "test"].join("_");

@@ -1,13 +1,13 @@
 /** Removes a master's damaged etcd member, and adds it again with a fault in every step. The master keeps serving. */
 import assert from "node:assert/strict";
-import { resetLab } from "../../lab/lab.ts";
+import type { TestContext } from "node:test";
 import { parseMasterFacts } from "../../providers/cluster/master/facts.ts";
 import { masterProbe } from "../../providers/cluster/master/probe.ts";
 import { assertCaHolders } from "../lab/authorities.ts";
 import { assertMembers, assertNoRiskRemains, refusedPreview, underClientLoad } from "../lab/members.ts";
 import { apiProcessesOn } from "../lab/returns.ts";
-import { TestStack, assertSucceeded, eventually, makeLeader, memberIdsByHost, runScriptOn } from "../lab/stack.ts";
-import { gridTest } from "./grid-test.ts";
+import { type TestStack, assertSucceeded, eventually, makeLeader, memberIdsByHost, runScriptOn } from "../lab/stack.ts";
+import type { RunWithFaults } from "./grid-test.ts";
 
 const threeMasters = ["master-0", "master-1", "master-2"];
 const staying = threeMasters.slice(1);
@@ -45,10 +45,12 @@ async function removeDamagedMember(stack: TestStack): Promise<void> {
   await assertNoRiskRemains(stack);
 }
 
-gridTest("a damaged member is removed, and rejoins with empty data", async (runWithFaults, context) => {
-  await resetLab({ masters: 3 });
-  const stack = await TestStack.create("rejoin", 3);
-  assertSucceeded(await stack.up());
+/** The stack must have adopted three healthy masters. */
+export async function rejoinWithFaults(
+  stack: TestStack,
+  runWithFaults: RunWithFaults,
+  context: TestContext,
+): Promise<void> {
   await makeLeader("master-1", "master-2");
   const oldMember = (await memberIdsByHost("master-1")).get("master-0");
   await removeDamagedMember(stack);
@@ -66,4 +68,4 @@ gridTest("a damaged member is removed, and rejoins with empty data", async (runW
     );
     assert.equal(facts.apiEtcdUrls?.length, 2, "the probe finds the members that the running API has read");
   });
-});
+}

@@ -9,7 +9,7 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import type { LockHoldingCommand, RemoteHost } from "../host/host.ts";
 import { type Moment, currentMoment, elapsedSince, waitAtMost, waitSeconds } from "../machine/clock.ts";
-import { isPortOpen } from "../machine/engine.ts";
+import { refusesConnections } from "../machine/engine.ts";
 import { createLockOwner, localMachineFacts } from "../machine/process.ts";
 import { type LockOwner, describeOwner, formatOwnerLine, lockTimeoutSeconds, parseLockLine } from "./owner.ts";
 import { lockPath, takeLockScript } from "./script.ts";
@@ -205,7 +205,7 @@ async function isKilledLocalRun(owner: LockOwner | undefined): Promise<boolean> 
   if (owner === undefined || origin?.boot !== boot || origin.pidns !== pidns) return false;
   if (startTimeOf(owner.pid) !== origin.start) return true;
   const port = /^127\.0\.0\.1:(\d{1,5})$/.exec(origin.engine ?? "")?.[1];
-  return port !== undefined && !(await isPortOpen("127.0.0.1", Number(port)));
+  return port !== undefined && refusesConnections("127.0.0.1", Number(port));
 }
 
 function explainHeldLock(host: string, line: string, owner: LockOwner | undefined): Explanation {

@@ -2,6 +2,7 @@
 import { connect } from "node:net";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
+import { errorCode } from "../host/errors.ts";
 
 /** The engine's address is the provider's first argument, `127.0.0.1:port`. In tests there is no such argument. */
 const addressMatch = /^([\d.]+):(\d+)$/.exec(process.argv[2] ?? "");
@@ -14,23 +15,23 @@ for (const stream of [process.stdout, process.stderr]) stream.on("error", () => 
 
 export const engineAddress = (): string | undefined => addressMatch?.[0];
 
-export const isEngineAlive = (): Promise<boolean> =>
-  addressMatch === null ? Promise.resolve(true) : isPortOpen(addressMatch[1] ?? "", Number(addressMatch[2]));
+export const isEngineAlive = async (): Promise<boolean> =>
+  addressMatch === null || !(await refusesConnections(addressMatch[1] ?? "", Number(addressMatch[2])));
 
-/** Checks whether the port accepts a connection within 3 s. */
-export function isPortOpen(host: string, port: number): Promise<boolean> {
-  return new Promise<boolean>((resolve) => {
-    const socket = connect({ host, port, timeout: 3000 });
-    const finish = (isOpen: boolean) => {
-      socket.destroy();
-      resolve(isOpen);
-    };
+/**
+ * Only a refusal proves that nothing listens. There is no timer, because it would fire first after this process has
+ * stalled. Any other error, such as a lack of file descriptors, says nothing about the port.
+ */
+export const refusesConnections = (host: string, port: number): Promise<boolean> =>
+  new Promise((resolve) => {
+    const socket = connect({ host, port });
     socket
-      .on("connect", () => finish(true))
-      .on("error", () => finish(false))
-      .on("timeout", () => finish(false));
+      .on("connect", () => {
+        socket.destroy();
+        resolve(false);
+      })
+      .on("error", (error) => resolve(errorCode(error) === "ECONNREFUSED"));
   });
-}
 
 export async function requireEngineAlive(): Promise<void> {
   if (await isEngineAlive()) return;

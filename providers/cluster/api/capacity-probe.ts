@@ -73,7 +73,7 @@ const serviceTemplate = within(".metadata", objectName) + within(".spec", labels
 const controllerRow =
   within(".metadata", objectName) + within(".spec .template .spec", field("node", word(".nodeName")));
 
-const listPodsShell = `pods() { oc_within ${podListTimeout} get pods "$@" --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o ${rowsFormat(podTemplate)}; }`;
+const listPodsShell = `pods() { oc_list ${podListTimeout} get pods "$@" --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o ${rowsFormat(podTemplate)}; }`;
 
 const objectKinds = [
   { kind: "Node", resource: "nodes", row: nodeTemplate },
@@ -98,7 +98,7 @@ export const capacityProbeTimeout = objectListTimeout + podListTimeout + 30;
 export const capacityProbe = (): string =>
   withFramedOutput(`${ocSetupShell}
 ${listPodsShell}
-checked objects oc_within ${objectListTimeout} get ${resourceList} --all-namespaces -o ${rowsByKindFormat(objectKinds)}
+checked objects oc_list ${objectListTimeout} get ${resourceList} --all-namespaces -o ${rowsByKindFormat(objectKinds)}
 checked pods pods --all-namespaces`);
 
 /** The most namespaces to query one by one. Above this number, one query lists the pods of all namespaces. */

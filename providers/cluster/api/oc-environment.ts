@@ -23,9 +23,10 @@ const whatHangsShell = String.raw`what_hangs() {
 const shortestOcTimeout = 10;
 
 /**
- * Defines `oc_within SECONDS ARG…`, and `o ARG…` for small queries. After one timeout, the script's other queries fail
- * at once with the same message, which is kept in a file because they run in subshells. Creates a temporary discovery
- * cache if the run has none.
+ * Defines `o ARG…` for small queries, and `oc_list SECONDS ARG…` for long lists. A list comes in pages of 500 objects,
+ * so a stalled API shows long before the list's own timeout. After one timeout, the script's other queries fail at once
+ * with the same message, which is kept in a file because they run in subshells. Creates a temporary discovery cache if
+ * the run has none.
  */
 export const ocSetupShell = String.raw`${ocExports}
 home=; [ "$HOME" != /proc/self ] || { home=$(mktemp -d /dev/shm/openshift-masters.XXXXXXXX 2>/dev/null) && HOME=$home; }
@@ -41,4 +42,5 @@ oc_within() { [ ! -s "$oc_timeout" ] || { cat "$oc_timeout" >&2; return 124; }
   else return $_exit; fi
   _why=$_why$(what_hangs 2>/dev/null)
   printf '%s\n' "$_why" 2>/dev/null >"$oc_timeout"; printf '\n%s\n' "$_why" >&2; return $_exit; }
-o() { oc_within 20 --request-timeout=15s "$@"; }`;
+o() { oc_within 20 --request-timeout=15s "$@"; }
+oc_list() { oc_within "$@" --request-timeout=30s; }`;

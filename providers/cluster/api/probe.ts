@@ -42,7 +42,7 @@ export function podsOfNodesShell(
     return queryEachHost(
       (node) => `o get pods --all-namespaces --field-selector ${quote(`spec.nodeName=${node}`)} -o ${rowsFormat(row)}`,
     );
-  return `all=$(oc_within 45 get pods --all-namespaces -o ${rowsFormat(within(".spec", field("node", word(".nodeName"))) + row)} 2>&1); code=$?
+  return `all=$(oc_list 45 get pods --all-namespaces -o ${rowsFormat(within(".spec", field("node", word(".nodeName"))) + row)} 2>&1); code=$?
 pods_of() { [ $code = 0 ] || { printf '%s\\n' "$all" | tail -n 2; return $code; }
   printf '%s\\n' "$all" | START="row&node=$1&" awk 'index($0, ENVIRON["START"]) == 1 || $0 == "end"'; }
 ${queryEachHost((node) => `pods_of ${quote(node)}`)}`;

@@ -47,7 +47,7 @@ resolve() { for name; do
     timeout 2 getent ahosts "$name" 2>/dev/null | while read -r ip _; do echo "row&name=$name&ip=$ip"; done
   done; echo end; }
 ${sh`checked names resolve ${names}`}
-${hasGluster ? `checked endpoints oc_within 120 get endpoints --all-namespaces -o ${rowsFormat(endpointsRow)}` : `value endpoints ${emptyRows}`}`);
+${hasGluster ? `checked endpoints oc_list 120 get endpoints --all-namespaces -o ${rowsFormat(endpointsRow)}` : `value endpoints ${emptyRows}`}`);
 }
 
 export function parseServerAddresses(stdout: string): ServerAddresses | Unknown {

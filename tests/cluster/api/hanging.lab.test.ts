@@ -1,6 +1,8 @@
 /** Runs the cluster's probe with the lab's kubectl against a fake API of which a part never answers. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { parseCapacityFacts } from "../../../providers/cluster/api/capacity-facts.ts";
+import { capacityProbe } from "../../../providers/cluster/api/capacity-probe.ts";
 import { parseClusterFacts } from "../../../providers/cluster/api/facts.ts";
 import { clusterProbe } from "../../../providers/cluster/api/probe.ts";
 import { type FakeApiOptions, kubectlScript, withFakeApi } from "../../checks/dependents/fake-api.ts";
@@ -37,4 +39,14 @@ describe("a hanging part costs one timeout, and is named", { concurrency: true }
         ["get configmaps,endpoints", "get nodes"],
       );
     });
+
+  it("one page of a long list", { timeout: 120_000 }, async (t) => {
+    const host = new FakeShellHost(["mktemp"]);
+    t.after(() => host.remove());
+    const { stdout } = await withFakeApi(clusterObjects, { hanging: "/api/v1/nodes" }, (url) => {
+      host.fake("oc", kubectlScript(url));
+      return host.run(capacityProbe());
+    });
+    assert.throws(() => parseCapacityFacts(stdout), /oc gave up after \d+ s/);
+  });
 });

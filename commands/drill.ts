@@ -2,9 +2,10 @@
 import { parseArgs } from "node:util";
 import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { type DrillOutcome, drillBackups } from "../providers/backup/drill/apply-drill.ts";
-import { drillSummaryOf, notTriedReport, type DrillReport } from "../providers/backup/drill/report.ts";
-import { markDrilled } from "../providers/backup/off-site/apply-upload.ts";
-import { tryOffSite, withNewestUsable } from "../providers/backup/off-site/collect.ts";
+import { notTriedReport, type DrillReport } from "../providers/backup/drill/report.ts";
+import { writeMissingMarkers } from "../providers/backup/off-site/apply-markers.ts";
+import { tryOffSite } from "../providers/backup/off-site/collect.ts";
+import { Catalogue, withNewestUsable } from "../providers/backup/store/catalogue.ts";
 import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { withRole } from "../providers/formats/roles.ts";
@@ -93,8 +94,10 @@ async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
   const warn = (text: string): void => session.pages.log.warn(text);
   try {
     const { store, failure } = await tryOffSite(session);
+    const catalogue = await Catalogue.open(session, { store });
+    for (const text of options.set === undefined ? catalogue.describeUnclear() : []) warn(text);
     const outcome = await drillBackups({
-      offSite: store,
+      catalogue,
       archive: session.archive,
       set: options.set,
       master: options.master,
@@ -104,12 +107,12 @@ async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
       log: options.quiet ? () => undefined : showProgress,
       warn,
     });
-    if (failure && outcome.code === "no-backup") throw await withNewestUsable(failure, session.archive);
+    if (failure && outcome.code === "no-backup") throw await withNewestUsable(failure, session);
     if (failure) warn(`Only the sets on this machine were considered. ${failure.message}`);
-    if (store && outcome.report.result === "passed")
+    if (store && outcome.report.result !== "not tried")
       await session
         .encryption()
-        .then((keys) => keys && markDrilled(store, drillSummaryOf(outcome.report), keys))
+        .then((keys) => keys && writeMissingMarkers(catalogue, keys))
         .catch((error: unknown) => warn(`The next backup records this drill off-site. ${messageOf(error)}`));
     return outcome;
   } finally {

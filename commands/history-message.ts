@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { z } from "zod";
 import { backupSetTime } from "../providers/backup/sets.ts";
-import { keptRecoveries } from "../providers/backup/store/kept-sets.ts";
+import { Catalogue } from "../providers/backup/store/catalogue.ts";
 import {
   type Ledger,
   type ListedOperation,
@@ -50,10 +50,11 @@ export async function historyMessage(query: PulumiQuery, config: readonly string
 
 const historySchema = z.array(z.object({ kind: z.string(), result: z.string(), startTime: z.string() }));
 
-/** Returns the id of the last `recover` that used this backup folder, unless an `up` is known to have succeeded since. */
+/** Returns the id of this cluster's last `recover` on this machine, unless an `up` is known to have succeeded since. */
 async function unrecordedRecovery(query: PulumiQuery, configured: unknown): Promise<string | undefined> {
-  const { archive } = parseHostSettings(configured, "backup").backup;
-  const id = (await keptRecoveries(resolve(projectFolder(), expandHome(archive)))).at(-1);
+  const settings = parseHostSettings(configured, "backup");
+  const archive = resolve(projectFolder(), expandHome(settings.backup.archive));
+  const id = [...(await (await Catalogue.open({ archive, settings })).recoveries()).keys()].at(-1);
   if (id === undefined) return undefined;
   const isRecorded = historySchema
     .parse(await query("stack", "history", "--json", "--page-size", "100").catch(() => []))

@@ -1,5 +1,6 @@
 /** The `recover` command rebuilds etcd from a surviving member or a backup. It needs neither pulumi nor its state. */
 import { parseArgs } from "node:util";
+import { markSetsOffSite } from "../providers/backup/off-site/apply-markers.ts";
 import { surveyCluster } from "../providers/actions/recovery/collect.ts";
 import { RefusedCheck } from "../providers/engine/lifecycle/check.ts";
 import type { Session } from "../providers/engine/lifecycle/session.ts";
@@ -14,6 +15,7 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { approvedPlanEnvVar } from "../providers/remote/record/origin.ts";
 import { showProgress } from "../tools/progress.ts";
+import { backupFolderOf } from "./backup/sets.ts";
 import { flagOption, pathOption, stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
 import { inSession } from "./own-session.ts";
 import { promptToConfirm } from "./prompts.ts";
@@ -79,6 +81,11 @@ export async function recoverCommand(args: readonly string[]): Promise<number> {
     messageOf,
   );
   process.stdout.write(`\n${done.summary}`);
+  await markSetsOffSite(backupFolderOf(stack)).catch((error: unknown) =>
+    console.error(
+      `Warning: This recovery's sets can still expire off-site. To protect them, run \`${cliCommand("backup")}\` on this machine. ${messageOf(error)}`,
+    ),
+  );
   if (backupError === undefined) return done.isComplete ? 0 : 1;
   throw new ExplainedError({
     summary: "The cluster is recovered, but its first backup failed.",

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import { parseArgs } from "node:util";
 import { fetchFiles } from "../providers/backup/off-site/apply-fetch.ts";
-import { tryOffSite, withNewestUsable } from "../providers/backup/off-site/collect.ts";
+import { tryOffSite } from "../providers/backup/off-site/collect.ts";
 import { type VerifiedBackup, probeFiles, readBackup, restoreFiles } from "../providers/backup/restore/apply.ts";
 import {
   type FileDifference,
@@ -14,11 +14,12 @@ import {
   restoreFileNames,
 } from "../providers/backup/restore/compare.ts";
 import type { ListedBackup } from "../providers/backup/sets.ts";
+import { Catalogue, withNewestUsable } from "../providers/backup/store/catalogue.ts";
 import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
-import { isIntactLocally, storedBackups } from "../providers/backup/store/stored-sets.ts";
+import { intactHostCopyOf, isIntactLocally } from "../providers/backup/store/stored-sets.ts";
 import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
 import { pluralize } from "../providers/engine/pages/layout.ts";
-import { backupLocation, isIncompleteArchive } from "../providers/formats/backup-names.ts";
+import { backupLocation, isIncompleteArchive, parseBackupSetId } from "../providers/formats/backup-names.ts";
 import {
   type MachineIdentity,
   describeMachineChange,
@@ -101,15 +102,15 @@ async function locateArchive(settings: Settings, { from, host }: RestoreOptions)
   const kinds = host in settings.masters ? ["master"] : ["master", "etcd-config"];
   const find = <T extends ListedBackup>(files: readonly T[]): T | undefined =>
     isSet
-      ? kinds.flatMap((kind) =>
-          files.filter((file) => file.set === from && file.host === host && file.kind === kind),
-        )[0]
+      ? kinds.flatMap((kind) => files.filter((file) => file.host === host && file.kind === kind))[0]
       : files.find(({ archive }) => basename(archive) === basename(from));
-  const local = find(await storedBackups(folder.archive));
+  const set = isSet ? from : parseBackupSetId(from);
+  const stored = find((await Catalogue.open(folder)).localFilesOf(set));
+  const local = stored && ((await intactHostCopyOf(stored)) ?? stored);
   if (local && (await isIntactLocally({ files: [local] }))) return local.archive;
   const { store, failure } = await tryOffSite(folder);
-  if (failure) throw await withNewestUsable(failure, folder.archive);
-  const file = find(store?.sets.flatMap(({ files }) => files) ?? []);
+  if (failure) throw await withNewestUsable(failure, folder);
+  const file = find(store?.setNamed(set)?.files ?? []);
   if (store === undefined || file === undefined)
     throw new Refusal("no-backup", {
       summary: isSet

@@ -7,18 +7,13 @@ import {
   listBackupSets,
   type SetStatus,
 } from "../../providers/backup/collect-status.ts";
-import { lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
 import { fetchFiles, snapshotLast } from "../../providers/backup/off-site/apply-fetch.ts";
-import {
-  describeNewestUsable,
-  isOffSiteDamage,
-  OffSiteStore,
-  withNewestUsable,
-  type BackupFolder,
-} from "../../providers/backup/off-site/collect.ts";
+import { isOffSiteDamage, OffSiteStore } from "../../providers/backup/off-site/collect.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
+import { describeNewestUsable, withNewestUsable } from "../../providers/backup/store/catalogue.ts";
 import { decryptionOptionsFor } from "../../providers/backup/store/open-archive.ts";
 import { formatMB } from "../../providers/backup/store/write-file.ts";
+import type { BackupFolder } from "../../providers/engine/lifecycle/probes.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
 import { messageOf } from "../../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
@@ -49,6 +44,7 @@ const openFolder = async (options: StackOptions): Promise<BackupFolder> =>
 export const printJson = (document: object): void => console.log(JSON.stringify({ format: 1, ...document }, null, 2));
 
 function setTable(sets: readonly SetStatus[]): string[] {
+  const showsOwner = sets.some(({ owner }) => owner !== "own");
   const rows = sets.map((set) => [
     set.name,
     isInFuture(0, set.ageSeconds * 1000) ? "future" : formatAge(set.ageSeconds),
@@ -58,19 +54,20 @@ function setTable(sets: readonly SetStatus[]): string[] {
     set.local,
     set.offSite ?? "-",
     set.drill ? `${set.drill.result} ${set.drill.at.slice(0, 10)}` : "-",
+    ...(showsOwner ? [set.owner] : []),
   ]);
-  return alignColumns([["SET", "AGE", "SIZE", "COMPLETE", "REVISION", "LOCAL", "OFF-SITE", "LAST DRILL"], ...rows]);
+  const titles = ["SET", "AGE", "SIZE", "COMPLETE", "REVISION", "LOCAL", "OFF-SITE", "LAST DRILL"];
+  return alignColumns([titles.concat(showsOwner ? "OWNER" : []), ...rows]);
 }
 
 export async function listSets(options: SetsOptions): Promise<number> {
   const folder = await openFolder(options);
-  const { sets, failure } = await listBackupSets(folder, Date.now());
-  const { damaged } = await lastDrillsIn(folder.archive);
-  if (damaged !== undefined) console.error(`Warning: ${escapeAsOneLine(damaged)}`);
+  const { sets, warnings, failure } = await listBackupSets(folder, Date.now());
+  for (const text of warnings) console.error(`Warning: ${escapeAsOneLine(text)}`);
   if (options.json) printJson({ sets, errors: failure ? [failure.message] : [] });
   else if (sets.length > 0) console.log(setTable(sets).join("\n"));
   else if (!failure) console.log(`There are no backup sets. Run \`${cliCommand("backup")}\` to create one.`);
-  if (failure) throw await withNewestUsable(failure, folder.archive);
+  if (failure) throw await withNewestUsable(failure, folder);
   return 0;
 }
 
@@ -98,9 +95,9 @@ export async function checkSets(options: SetsOptions): Promise<number> {
 export async function fetchSet(options: SetsOptions): Promise<number> {
   const folder = await openFolder(options);
   const store = await OffSiteStore.open(folder).catch(async (error: unknown) => {
-    throw await withNewestUsable(error, folder.archive);
+    throw await withNewestUsable(error, folder);
   });
-  const set = store?.sets.find(({ name }) => name === options.set);
+  const set = store?.setNamed(options.set ?? "");
   if (store === undefined || set === undefined)
     throw new Refusal("no-backup", {
       summary: `There is no off-site set named "${escapeControls(options.set ?? "")}".`,

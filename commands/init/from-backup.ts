@@ -7,7 +7,7 @@ import { identityToRecipient } from "age-encryption";
 import type { SavedProject } from "../../providers/backup/project/format.ts";
 import { manifestPath } from "../../providers/backup/store/local-archive.ts";
 import { readAgeKeys } from "../../providers/backup/store/open-archive.ts";
-import { compareWithManifest, storedBackups } from "../../providers/backup/store/stored-sets.ts";
+import { compareWithManifest } from "../../providers/backup/store/stored-sets.ts";
 import { truncateItems } from "../../providers/engine/pages/layout.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { sortedKeysJson } from "../../providers/formats/collections.ts";
@@ -75,7 +75,7 @@ export async function unpackProject(options: FromBackupOptions): Promise<{ text:
     files.set(ownKnownHosts, Buffer.from(await renewedKeys(targets, savedKeys, options.yes)));
     requireFreePaths(files);
     for (const [path, bytes] of files) await createWhole(path, (part) => writeFile(part, bytes, { mode: 0o600 }));
-    if (found.origin === undefined) await copyBackups(options.source);
+    if (found.origin === undefined) await copyBackups(found);
     return { text: configTextOf(settings), secrets: secretPathsOf(saved) };
   } finally {
     await rm(work, { recursive: true });
@@ -161,9 +161,9 @@ async function createWhole(path: string, write: (part: string) => Promise<void>)
 }
 
 /** The new project works on copies, because its retention must not delete from what may be the only backup. */
-async function copyBackups(source: string): Promise<void> {
+async function copyBackups({ localSets }: FoundProject): Promise<void> {
   console.log(`Copying the backups to ${restoredPaths.archive} …`);
-  for (const file of await storedBackups(source)) {
+  for (const file of localSets.flatMap(({ files }) => files)) {
     if (!(await compareWithManifest(file)).hasManifestSize)
       console.log(`Skipped ${file.archive}, which does not match its manifest.`);
     else

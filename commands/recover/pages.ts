@@ -2,7 +2,7 @@
 import type { BuildResult } from "../../providers/actions/recovery/apply.ts";
 import {
   emptyMasters,
-  isOwnSet,
+  hasClusterCa,
   missingHosts,
   newestSource,
   quorumStatus,
@@ -11,6 +11,7 @@ import {
   type RecoverySurvey,
 } from "../../providers/actions/recovery/survey.ts";
 import { formatAge } from "../../providers/backup/collect-status.ts";
+import { keptMarker } from "../../providers/backup/off-site/objects.ts";
 import { keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
 import { notesOnArchive } from "../../providers/checks/list-of-masters/new-machines.ts";
 import {
@@ -77,14 +78,20 @@ function describeHost(name: string, survey: RecoverySurvey): string {
   return `${name} has revision ${data.revision}, last written ${formatUtcMinute(new Date(data.written * 1000).toISOString())}.`;
 }
 
+const ownerTexts = {
+  own: "without the current etcd CA",
+  unclear: "not known to be from this cluster",
+  foreign: "from another cluster",
+};
+
 const describeSet = (set: SnapshotSet, { world }: RecoverySurvey, now: number): string =>
   [
     `${set.name}: ${formatAge((now - Date.parse(set.takenAt)) / 1000)} old`,
     `revision ${set.revision}`,
     ...(set.drill === undefined ? [] : [`${set.drill} its drill`]),
     ...(set.offSite === undefined ? [] : [set.offSite === "damaged" ? "only off-site, and damaged" : "only off-site"]),
-    ...(!isOwnSet(set, world)
-      ? ["not known to be from this cluster"]
+    ...(set.owner !== "own" || !hasClusterCa(set, world)
+      ? [ownerTexts[set.owner]]
       : set.recovery === lastRecovery(world)?.id
         ? []
         : ["from before the last recovery"]),
@@ -117,12 +124,13 @@ const quorumTexts = {
 /** @param stackArgs the options that selected the stack, for the recommended command */
 export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: readonly string[] = []): string {
   const { world, sets, unreadableSets } = survey;
-  const setLines = [
-    ...sets.map((set) => describeSet(set, survey, now)),
-    ...unreadableSets.map((name) => `${name}: not usable, because the manifest of its snapshot cannot be read`),
-  ]
-    .sort()
-    .reverse();
+  const linesOf = (isForeign: boolean): string[] =>
+    sets.flatMap((set) => ((set.owner === "foreign") === isForeign ? describeSet(set, survey, now) : []));
+  const unreadable = unreadableSets.map(
+    (name) => `${name}: not usable, because the manifest of its snapshot cannot be read`,
+  );
+  // The list is cut off, and another cluster's sets must not hide this one's.
+  const setLines = [...[...linesOf(false), ...unreadable].sort().reverse(), ...linesOf(true)];
   const [status, record, request] = [quorumStatus(world), unfinishedRecovery(world), recommendedRequest(survey)];
   const withoutRequest =
     status === "present"
@@ -237,7 +245,9 @@ export function recoverySummaryPage(
         ? `These masters were rebuilt from their archives: ${record.rebuilt.join(", ")}.`
         : "The old data is beside the new on each member, as member.before-recovery-*.",
       ...copies.map((path) => `A copy of it is in ${path}.`),
-      `Retention keeps this recovery's backup sets until you delete ${keptSetsPath(archive, record.id)}.`,
+      `Retention keeps this recovery's backup sets until you delete ${keptSetsPath(archive, record.id)}${
+        survey.change.settings.backup.remote === undefined ? "" : `, and then each off-site ${keptMarker(record.id)}`
+      }.`,
     ]),
     ...section(
       "Failed; do this manually",

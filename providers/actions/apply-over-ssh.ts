@@ -1,15 +1,19 @@
 /** The driver for a real cluster. It runs scripts over SSH, and uses the files on this machine. */
-import { intactOrLaterArchive } from "../backup/apply-archive.ts";
 import { probeProfile } from "../backup/collect-compared-files.ts";
 import { collectCredentials } from "../backup/collect-credentials.ts";
+import { listSnapshotSets, verifySnapshotSet } from "../backup/collect-snapshot-sets.ts";
 import { probeBackupStatus } from "../backup/collect-status.ts";
 import { findDrillProblem } from "../backup/drill/apply-drill.ts";
 import { collectNewMachine } from "../backup/new-machine/collect.ts";
 import { fetchLastArchives } from "../backup/off-site/apply-fetch.ts";
-import { fetchSnapshotSet, snapshotSetsAnywhere } from "../backup/off-site/collect-recovery-sets.ts";
 import { findCaArchives } from "../backup/store/archived-ca.ts";
 import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
-import { hasSnapshotBetween, intactOrNewerSnapshot, verifiedArchiveKinds } from "../backup/store/stored-sets.ts";
+import {
+  hasSnapshotBetween,
+  intactOrLaterArchive,
+  intactOrNewerSnapshot,
+  verifiedArchiveKinds,
+} from "../backup/store/own-backups.ts";
 import { probeApiRead, probeCapacity, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
 import { parseClusterFacts } from "../cluster/api/facts.ts";
 import { clusterProbe, clusterProbePurpose } from "../cluster/api/probe.ts";
@@ -110,8 +114,8 @@ const probes: Probes = {
   verifiedBackups: verifiedArchiveKinds,
   backupStatus: probeBackupStatus,
   fetchArchives: fetchLastArchives,
-  snapshotSets: snapshotSetsAnywhere,
-  verifySnapshotSet: fetchSnapshotSet,
+  snapshotSets: listSnapshotSets,
+  verifySnapshotSet,
   hasSnapshotBetween,
   wasLastRunInterrupted,
   archiveState,

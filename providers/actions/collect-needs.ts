@@ -63,7 +63,7 @@ async function checkGuarantees(context: StepContext, { host }: Need<"backup and 
   const { session, sharedFacts } = context;
   const { world, change } = await session.collectFacts(context.change, undefined, [], sharedFacts.identities);
   const machine = ifReachable(world.hosts[host])?.identity ?? sharedFacts.identities[host]?.machine;
-  const backups = await session.driver.probes.verifiedBackups(session.archive, host, machine);
+  const backups = await session.driver.probes.verifiedBackups(session, host, machine);
   return { reasons: guaranteeRefusals(host, backups, world, change) };
 }
 

@@ -6,7 +6,6 @@
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { createGunzip } from "node:zlib";
-import { z } from "zod";
 import {
   type ArchiveContent,
   type ArchiveCounts,
@@ -23,20 +22,24 @@ import { memoryDirectory, unsafeFolderStatus } from "../cluster/archive/shell.ts
 import { probeDestroyableFiles } from "../cluster/credentials/collect.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import { pathsOutside } from "../cluster/master/pod-mounts.ts";
+import { masterPaths } from "../cluster/paths.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
+import { stayingAs } from "../engine/model/change-hosts.ts";
 import type { Step } from "../engine/model/step.ts";
 import { type LocalBackup, caSerialFiles } from "../formats/archive-entries.ts";
 import { type BackupLocation, backupLocation, incompleteFileName } from "../formats/backup-names.ts";
+import { ifReachable } from "../formats/facts.ts";
+import { sh } from "../formats/text/quote.ts";
 import { RemoteError } from "../remote/host/errors.ts";
-import type { RemoteHost } from "../remote/host/host.ts";
+import { type RemoteHost, queryHost } from "../remote/host/host.ts";
 import type { EncryptionKeys } from "../remote/machine/encryption.ts";
 import { noteBackupAfterHandOver } from "./in-service.ts";
+import { type SetOwner, stackMarkOf } from "./owner.ts";
 import { singleCopyNote } from "./plan.ts";
 import { laterSetName } from "./sets.ts";
 import { RawJson } from "./store/local-archive.ts";
 import { type ReceivedFile, receiveFile } from "./store/receive.ts";
-import { findReplacement, storedFileSchema } from "./store/stored-sets.ts";
 import { readEntries } from "./store/tar-entries.ts";
 import {
   checkCounts,
@@ -73,6 +76,7 @@ export interface BackupOptions {
   date: string;
   /** If set, the local copies are encrypted. */
   encryption?: EncryptionKeys | undefined;
+  owner?: SetOwner | undefined;
   log: (text: string) => void;
 }
 
@@ -161,6 +165,7 @@ const fileTransferOf = (
   announced: prepared.announced,
   into: join(options.archive, host.name, place.file),
   encryption: options.encryption,
+  owner: options.owner,
   log: options.log,
   tap,
 });
@@ -270,14 +275,31 @@ function manualRestoreCommands(place: BackupLocation, received: HashedCopy): str
   ];
 }
 
-export const backupOptions = async ({ session, change, log }: StepContext): Promise<BackupOptions> => ({
-  directory: change.settings.backup.directory,
-  archive: session.archive,
-  run: session.run,
-  date: session.date,
-  encryption: await session.encryption(),
-  log,
-});
+/** Asks a remaining master for the cluster's ID. Without an answer, the set is judged by its contents. */
+async function collectOwner(context: StepContext, preferredHost: string): Promise<SetOwner> {
+  const masters = Object.keys(stayingAs(context.change, "master"));
+  const name = masters.includes(preferredHost) ? preferredHost : masters[0];
+  const stack = stackMarkOf(context.session.settings);
+  if (name === undefined) return { stack };
+  const options = { what: "reading the cluster's ID", deadline: 20 };
+  const parse = (stdout: string) => ({ id: /^([0-9a-f]{16})[0-9a-f]{48} /m.exec(stdout)?.[1] });
+  const answer = await queryHost(remoteHostOf(context, name), sh`sha256sum ${masterPaths.accountKey}`, options, parse);
+  return { id: ifReachable(answer)?.id, stack };
+}
+
+/** @param host the host that is being backed up. Without it, no owner is recorded. */
+export async function backupOptions(context: StepContext, host: string | undefined): Promise<BackupOptions> {
+  const { session, change, log } = context;
+  return {
+    directory: change.settings.backup.directory,
+    archive: session.archive,
+    run: session.run,
+    date: session.date,
+    encryption: await session.encryption(),
+    owner: host === undefined ? undefined : await session.once("owner", () => collectOwner(context, host)),
+    log,
+  };
+}
 
 /** Returns the backup set's name. A backup after a CA handover starts a new set, so it overwrites no earlier backup. */
 export const backupSetNameOf = ({ session }: StepContext, step: Step<"backup">): string =>
@@ -314,7 +336,8 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
   const { what: kind, leftOut = [], noHostCopy, skipsUnreadable } = step;
   const createArchive = async (name: Partial<Pick<BackupOptions, "date" | "run">> = {}): Promise<BackupRecord> =>
     takeArchive(remoteHostOf(context, step.host), {
-      ...(await backupOptions(context)),
+      // `backup --host` saves a host that may be neither declared nor healthy.
+      ...(await backupOptions(context, skipsUnreadable ? undefined : step.host)),
       ...name,
       kind,
       content: await contentOfBackup(context, step),
@@ -328,8 +351,3 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
   noteBackupAfterHandOver(session, step.host);
   return record;
 }
-
-const laterArchiveSchema = storedFileSchema.extend({ files: z.number(), noHostCopy: z.string().exactOptional() });
-
-export const intactOrLaterArchive = async (record: LocalBackup, kind: ArchiveOptions["kind"]): Promise<LocalBackup> =>
-  (await findReplacement(record, kind, laterArchiveSchema)) ?? record;

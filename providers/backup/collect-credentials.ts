@@ -33,6 +33,7 @@ import { fetchLastArchives } from "./off-site/apply-fetch.ts";
 import { type VerifiedBackup, probeFiles, readBackup } from "./restore/apply.ts";
 import { type FileDifference, compareFiles } from "./restore/compare.ts";
 import { isGeneratedFile } from "./restore/validate.ts";
+import { archivesOfHost } from "./store/catalogue.ts";
 import { type ArchivedFile, archivesOfMaster, readVerifiedFiles } from "./store/master-archives.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
 
@@ -64,7 +65,7 @@ export async function collectCredentials(
   const folder = join(session.archive, name);
   const notFetched = await fetchLastArchives(session, name);
   // The master's hardware may have changed since its retirement, so the newest archive shows which clone it was.
-  const archives = (await archivesOfMaster(folder))
+  const archives = (await archivesOfMaster(await archivesOfHost(session, name)))
     .filter((archive) => archive.machine.machineId === machine.machineId)
     .filter((archive, _index, [newest]) => !isCloneOf(archive.machine, newest?.machine));
   // A standard file is not required if the configuration uses another file instead.

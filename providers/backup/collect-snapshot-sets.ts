@@ -1,56 +1,45 @@
-/** Lists the backup sets that have an etcd snapshot, and verifies the one that a recovery will use. */
-import { z } from "zod";
-import { masterPaths } from "../cluster/paths.ts";
+/** Offers the sets that have an etcd snapshot to a recovery. Only the chosen set is downloaded and verified. */
+import { basename, dirname, posix } from "node:path";
 import type { ProbeContext } from "../engine/lifecycle/probes.ts";
 import type { BackupKind } from "../formats/backup-names.ts";
-import { setNamePattern } from "../formats/recovery-record.ts";
 import type { SnapshotSet, SnapshotSets, VerifiedSnapshotSet } from "../formats/snapshot-sets.ts";
+import { linesOfParagraphs } from "../formats/text/explained-error.ts";
 import { Refusal } from "../formats/text/refusal.ts";
-import { drillsBySet } from "./drill/collect-last-drills.ts";
 import { openDrillFile, verifyDrillFile, type CheckedDrillFile } from "./drill/collect-set.ts";
-import { backupSetsOf, type BackupSet, type ListedBackup } from "./sets.ts";
-import { readManifest } from "./store/local-archive.ts";
+import { fetchFiles, offSiteOf, snapshotLast } from "./off-site/apply-fetch.ts";
+import { isOffSiteDamage } from "./off-site/collect.ts";
+import { shortHash } from "./off-site/objects.ts";
+import { seriesOf } from "./retention.ts";
+import { backupSetTime, type ListedBackup } from "./sets.ts";
+import { Catalogue } from "./store/catalogue.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
-import { storedBackups } from "./store/stored-sets.ts";
+import { compareWithManifest, intactHostCopyOf } from "./store/stored-sets.ts";
 
-const snapshotManifestSchema = z.object({
-  takenAt: z.iso.datetime(),
-  revision: z.string().regex(/^\d{1,19}$/),
-  recovery: z.string().regex(setNamePattern).optional(),
-  v2: z.unknown().optional(),
-});
-const entriesSchema = z.object({ entries: z.array(z.object({ path: z.string(), sha256: z.string().optional() })) });
-
-/** Maps the absolute paths in an archive to their hashes. Reads only the manifest. */
-export async function fileHashesIn({ archive }: ListedBackup): Promise<Map<string, string | undefined>> {
-  const { entries = [] } = entriesSchema.safeParse(await readManifest(archive)).data ?? {};
-  return new Map(entries.map(({ path, sha256 }) => [`/${path}`, sha256]));
-}
-
-const caHashesIn = async (file: ListedBackup): Promise<string | []> =>
-  (await fileHashesIn(file)).get(masterPaths.etcdCa) ?? [];
-
-export async function snapshotManifestOf({
-  files,
-}: Pick<BackupSet, "files">): Promise<z.infer<typeof snapshotManifestSchema> | undefined> {
-  const snapshot = files.find(({ kind }) => kind === "etcd-snapshot");
-  return snapshotManifestSchema.safeParse(snapshot && (await readManifest(snapshot.archive))).data;
-}
-
-/** Reads only the manifests. */
-export async function listSnapshotSets(archive: string): Promise<SnapshotSets> {
-  const drills = await drillsBySet(archive);
+/** @param caHashes the hashes of the etcd CA that the cluster's hosts have */
+export async function listSnapshotSets(context: ProbeContext, caHashes: readonly string[]): Promise<SnapshotSets> {
+  const { store, failure } = await offSiteOf(context);
+  const catalogue = await Catalogue.open(context, { store, keys: caHashes.map(shortHash) });
   const sets: SnapshotSet[] = [];
   const unreadableSets: string[] = [];
-  for (const { name, files } of backupSetsOf(await storedBackups(archive), Date.now())) {
-    const data = await snapshotManifestOf({ files });
-    if (data === undefined && files.some(({ kind }) => kind === "etcd-snapshot")) unreadableSets.push(name);
-    if (data === undefined) continue;
-    const caHashes = (await Promise.all(files.filter(({ kind }) => kind === "etcd-config").map(caHashesIn))).flat();
-    const drill = drills[name]?.result;
-    sets.push({ name, takenAt: data.takenAt, revision: data.revision, recovery: data.recovery, caHashes, drill });
+  for (const { name, files } of catalogue.sets("all")) {
+    if (!files.some(({ kind }) => kind === "etcd-snapshot")) continue;
+    const [{ snapshot, caHashes: localCas = [] } = {}, offSite] = [catalogue.contentsOf(name), store?.setNamed(name)];
+    const common = {
+      name,
+      owner: catalogue.ownerOf(name),
+      drill: catalogue.drillOf(name)?.result,
+      caHashes: localCas.concat(offSite?.ca ?? []),
+    };
+    if (snapshot !== undefined)
+      sets.push({ ...common, takenAt: snapshot.takenAt, revision: snapshot.revision, recovery: snapshot.recovery });
+    else if (offSite?.revision === undefined) unreadableSets.push(name);
+    else {
+      const { revision, recovery, isDamaged } = offSite;
+      const takenAt = new Date(backupSetTime(name)).toISOString();
+      sets.push({ ...common, takenAt, revision, recovery, offSite: isDamaged ? "damaged" : "verified" });
+    }
   }
-  return { sets, unreadableSets };
+  return { sets, unreadableSets, offSiteUnknown: failure?.message };
 }
 
 /** Finds the keys of Nodes in the database's pages, so that a plan needs no etcd on this machine. */
@@ -67,26 +56,51 @@ async function nodeNamesIn(chunks: AsyncIterable<Buffer>): Promise<string[]> {
   return [...names].sort();
 }
 
+/** A damaged archive of one host does not stop a recovery, which restores only etcd's data. */
+async function fetchEtcdFiles(context: ProbeContext, name: string): Promise<void> {
+  const { store } = await offSiteOf(context);
+  for (const file of snapshotLast(store?.setNamed(name)?.files ?? []))
+    if (store !== undefined && file.kind.startsWith("etcd-") && (await intactHostCopyOf(file)) === undefined)
+      await fetchFiles(store, [file], decryptionOptionsFor(context.settings.backup.identity)).catch(
+        (error: unknown) => {
+          if (seriesOf(file) === "snapshot" || !(isOffSiteDamage(error) || isKeyProblem(error))) throw error;
+        },
+      );
+}
+
+const isKeyProblem = (error: unknown): boolean => error instanceof Refusal && error.code === "backup-identity";
+
+/** Adds the way out to a refusal about a damaged file or a lost key. The hosts' copies are never encrypted. */
+async function withHostCopies(error: unknown, files: readonly ListedBackup[]): Promise<unknown> {
+  if (!(error instanceof Refusal)) return error;
+  const copies: string[] = [];
+  for (const file of files.filter((each) => seriesOf(each) === "snapshot")) {
+    const { path = "" } = (await compareWithManifest(file)).data ?? {};
+    if (posix.basename(path) === basename(file.archive, ".age"))
+      copies.push(`- ${file.host}:${path} to ${dirname(file.archive)}/`);
+  }
+  const others = isKeyProblem(error) ? linesOfParagraphs(error.explanation.fix) : ["Choose another set."];
+  const fix = copies.length === 0 ? [] : ["Or copy the host's unencrypted files, and keep their names:", ...copies];
+  return new Refusal(error.code, { ...error.explanation, fix: [...others, ...fix] });
+}
+
 /** @throws Refusal if a file is missing, is damaged or cannot be decrypted */
-export async function verifySnapshotSet(
-  { archive, settings }: Pick<ProbeContext, "archive" | "settings">,
-  name: string,
-): Promise<VerifiedSnapshotSet> {
-  const files = (await storedBackups(archive)).filter(({ set }) => set === name);
-  const verify = async (kind: BackupKind): Promise<CheckedDrillFile> => {
-    const fix = `Copy the file from ${settings.backup.directory} on the host, or choose another set.`;
-    const file = files.find((each) => each.kind === kind);
-    if (file === undefined)
-      throw new Refusal("no-backup", { summary: `Backup set ${name} lacks its ${kind} file.`, fix });
-    return verifyDrillFile(file).catch((error: unknown) => {
-      throw error instanceof Refusal ? new Refusal(error.code, { ...error.explanation, fix }) : error;
-    });
-  };
-  const snapshot = await verify("etcd-snapshot");
-  const hasV2 = Boolean(snapshotManifestSchema.parse(await readManifest(snapshot.archive)).v2);
-  return {
-    snapshot,
-    v2: hasV2 ? await verify("etcd-v2") : undefined,
-    nodes: await nodeNamesIn(await openDrillFile(snapshot, decryptionOptionsFor(settings.backup.identity))),
-  };
+export async function verifySnapshotSet(context: ProbeContext, name: string): Promise<VerifiedSnapshotSet> {
+  try {
+    await fetchEtcdFiles(context, name);
+    const catalogue = await Catalogue.open(context);
+    const hasV2 = Boolean(catalogue.contentsOf(name)?.snapshot?.v2);
+    const verify = async (kind: BackupKind): Promise<CheckedDrillFile> => {
+      const file = catalogue.localFilesOf(name).find((each) => each.kind === kind);
+      if (file === undefined) throw new Refusal("no-backup", { summary: `Backup set ${name} lacks its ${kind} file.` });
+      return verifyDrillFile((await intactHostCopyOf(file)) ?? file);
+    };
+    const [snapshot, v2] = [await verify("etcd-snapshot"), hasV2 ? await verify("etcd-v2") : undefined];
+    const decryption = decryptionOptionsFor(context.settings.backup.identity);
+    // With the host's snapshot alone, a lost key would otherwise show only after etcd has been stopped.
+    if (v2 !== undefined) await (await openDrillFile(v2, decryption)).forEach(() => undefined);
+    return { snapshot, v2, nodes: await nodeNamesIn(await openDrillFile(snapshot, decryption)) };
+  } catch (error) {
+    throw await withHostCopies(error, (await Catalogue.open(context)).localFilesOf(name));
+  }
 }

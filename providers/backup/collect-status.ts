@@ -1,32 +1,22 @@
 /** What `backup list`, `backup check` and `doctor` know about the sets. No host of the cluster is contacted. */
-import type { BackupStatus } from "../engine/lifecycle/probes.ts";
+import type { BackupFolder, BackupStatus } from "../engine/lifecycle/probes.ts";
 import { sumOf } from "../formats/collections.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
-import { snapshotManifestOf } from "./collect-snapshot-sets.ts";
-import { drillsBySet, lastDrillsIn, type SetDrill } from "./drill/collect-last-drills.ts";
-import {
-  isOffSiteDamage,
-  isOffSiteFile,
-  OffSiteStore,
-  setsAnywhere,
-  tryOffSite,
-  type BackupFolder,
-} from "./off-site/collect.ts";
+import type { SetDrill } from "./drill/report.ts";
+import { isOffSiteDamage, isOffSiteFile, tryOffSite, type OffSiteStore } from "./off-site/collect.ts";
 import type { OffSiteSet } from "./off-site/objects.ts";
-import { backupSetsOf, backupSetTime, isCompleteSet, type BackupSet, type ListedBackup } from "./sets.ts";
-import {
-  compareWithManifest,
-  isIntactLocally,
-  lastCompleteBackups,
-  newestIntactSet,
-  storedBackups,
-} from "./store/stored-sets.ts";
+import type { Ownership } from "./owner.ts";
+import { backupSetTime, isCompleteSet, type BackupSet, type ListedBackup } from "./sets.ts";
+import { Catalogue } from "./store/catalogue.ts";
+import { lastCompleteBackups } from "./store/own-backups.ts";
+import { compareWithManifest, isIntactLocally, newestIntactSet } from "./store/stored-sets.ts";
 
 type CopyState = "whole" | "partial" | "damaged" | "none" | "unknown";
 
 export interface SetStatus {
   readonly name: string;
+  readonly owner: Ownership;
   readonly takenAt: string;
   readonly ageSeconds: number;
   readonly bytes: number;
@@ -39,6 +29,8 @@ export interface SetStatus {
   /** The hosts that got a copy when the set was taken. */
   readonly hostCopies: readonly string[];
   readonly drill: SetDrill | undefined;
+  /** The recoveries that keep the set, on this machine or off-site. */
+  readonly keptBy: readonly string[];
 }
 
 const ageSecondsOf = (set: string, now: number): number => Math.round((now - backupSetTime(set)) / 1000);
@@ -59,36 +51,37 @@ async function sizeUp(
 export async function listBackupSets(
   folder: BackupFolder,
   now: number,
-): Promise<{ sets: SetStatus[]; failure: Refusal | undefined }> {
+): Promise<{ sets: SetStatus[]; warnings: string[]; failure: Refusal | undefined }> {
   const { store, failure } = await tryOffSite(folder);
-  const drills = await drillsBySet(folder.archive);
-  const offSiteSets = new Map(store?.sets.map((set) => [set.name, set]));
+  const catalogue = await Catalogue.open(folder, { store, now });
+  const recoveries = [...(await catalogue.recoveries())];
   const sets: SetStatus[] = [];
-  for (const set of await setsAnywhere(folder.archive, store, now)) {
+  for (const set of catalogue.sets("all")) {
     const { name, files } = set;
-    const offSite = offSiteSets.get(name);
+    const offSite = store?.setNamed(name);
     const local = await Promise.all(files.filter((file) => !isOffSiteFile(file)).map(sizeUp));
     const stateOf = (copies: readonly { isDamaged: boolean }[]): CopyState => {
       if (copies.some(({ isDamaged }) => isDamaged)) return "damaged";
       return copies.length === 0 ? "none" : copies.length < files.length ? "partial" : "whole";
     };
-    const drilledAt = offSite?.drilledAt ?? 0;
-    const isRemoteDrillNewer = drilledAt > (Date.parse(drills[name]?.at ?? "") || 0);
+    const keptHere = recoveries.flatMap(([id, kept]) => (kept.includes(name) ? id : []));
     sets.push({
       name,
+      owner: catalogue.ownerOf(name),
       takenAt: new Date(backupSetTime(name)).toISOString(),
       ageSeconds: ageSecondsOf(name, now),
       bytes: sumOf([...local, ...files.filter(isOffSiteFile).map(({ data }) => data)], ({ bytes }) => bytes),
       complete: isCompleteSet(set),
       hosts: [...new Set(files.map(({ host }) => host))].sort(),
-      revision: offSite?.revision ?? (await snapshotManifestOf(set))?.revision,
+      revision: offSite?.revision ?? catalogue.contentsOf(name)?.snapshot?.revision,
       local: stateOf(local),
       offSite: failure ? "unknown" : store && stateOf(offSite?.files ?? []),
       hostCopies: [...new Set(local.flatMap(({ host, hasHostCopy }) => (hasHostCopy ? host : [])))],
-      drill: isRemoteDrillNewer ? { at: new Date(drilledAt).toISOString(), result: "passed" } : drills[name],
+      drill: catalogue.drillOf(name),
+      keptBy: [...new Set(keptHere.concat(offSite?.keptBy ?? []))],
     });
   }
-  return { sets, failure };
+  return { sets, warnings: catalogue.describeUnclear().concat(catalogue.drills.last.damaged ?? []), failure };
 }
 
 export interface BackupCheckOptions {
@@ -112,9 +105,19 @@ export interface CheckedPlace {
 export async function checkBackupSets(
   folder: BackupFolder,
   { maxAgeSeconds, now, quick }: BackupCheckOptions,
-): Promise<{ local: CheckedPlace; offSite: CheckedPlace | undefined }> {
-  const { archive, settings } = folder;
-  const drills = await drillsBySet(archive);
+): Promise<{ local: CheckedPlace; offSite: CheckedPlace | undefined; catalogue?: Catalogue }> {
+  const { settings } = folder;
+  const unknown = (error: unknown): CheckedPlace => {
+    if (error instanceof Refusal) return { problems: [escapeAsOneLine(error.message)] };
+    throw error;
+  };
+  const { store, failure } = await tryOffSite(folder);
+  let catalogue: Catalogue;
+  try {
+    catalogue = await Catalogue.open(folder, { store, now });
+  } catch (error) {
+    return { local: unknown(error), offSite: failure ? unknown(failure) : store && unknown(error) };
+  }
 
   async function check<T extends BackupSet>(
     place: string,
@@ -125,11 +128,12 @@ export async function checkBackupSets(
     const newest = await newestIntactSet(sets, async (set) => {
       const fault = !(await isIntact(set))
         ? `is damaged ${place}`
-        : drills[set.name]?.result === "failed" && "failed its drill";
+        : catalogue.drillOf(set.name)?.result === "failed" && "failed its drill";
       if (fault && problems.length === 0) problems.push(`Backup set ${set.name} ${fault}.`);
       return !fault;
     });
-    if (newest === undefined) return { problems: [...problems, `There is no usable backup set ${place}.`] };
+    if (newest === undefined)
+      return { problems: [...problems, `There is no usable backup set ${place}.`, ...catalogue.describeUnclear()] };
     const ageSeconds = ageSecondsOf(newest.name, now);
     const recent = sets.flatMap((set) =>
       set.isFutureDated || ageSecondsOf(set.name, now) > maxAgeSeconds ? [] : set.files,
@@ -147,24 +151,21 @@ export async function checkBackupSets(
   }
 
   const checkOffSite = async (): Promise<CheckedPlace | undefined> => {
-    const store = await OffSiteStore.open(folder);
-    if (store === undefined) return undefined;
+    if (store === undefined) return failure && unknown(failure);
     const result = await check(
       "off-site",
-      store.sets,
+      catalogue.offSiteSets(),
       async (set) => !set.isDamaged && (quick || isIntactOffSite(store, set)),
     );
     return { ...result, problems: result.problems.concat(store.unrecordedDamage ?? []) };
   };
-  const checkLocal = async (): Promise<CheckedPlace> =>
-    check("on this machine", backupSetsOf(await storedBackups(archive), now), isIntactLocally);
-  const unknown = (error: unknown): CheckedPlace => {
-    if (error instanceof Refusal) return { problems: [escapeAsOneLine(error.message)] };
-    throw error;
+  const checkLocal = check("on this machine", catalogue.localSets(), isIntactLocally);
+  const [local, offSite] = await Promise.all([checkLocal, checkOffSite().catch(unknown)]);
+  return {
+    local: { ...local, problems: local.problems.concat(catalogue.drills.last.damaged ?? []) },
+    offSite,
+    catalogue,
   };
-  const [local, offSite] = await Promise.all([checkLocal().catch(unknown), checkOffSite().catch(unknown)]);
-  const { damaged = [] } = await lastDrillsIn(archive);
-  return { local: { ...local, problems: local.problems.concat(damaged) }, offSite };
 }
 
 const isIntactOffSite = (store: OffSiteStore, { files }: OffSiteSet): Promise<boolean> =>
@@ -184,8 +185,8 @@ export async function probeBackupStatus(folder: BackupFolder, masters: readonly 
   const now = Date.now();
   const checked = await checkBackupSets(folder, { maxAgeSeconds: defaultMaxAgeHours * 3600, now, quick: true });
   return {
-    lastBackups: await lastCompleteBackups(folder.archive, masters, now),
+    lastBackups: await lastCompleteBackups(checked.catalogue?.localSets() ?? [], masters),
     problems: backupProblemsOf(checked),
-    drills: await lastDrillsIn(folder.archive),
+    drills: checked.catalogue?.drills.last ?? {},
   };
 }

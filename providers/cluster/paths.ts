@@ -8,6 +8,7 @@ export const masterPaths = {
   masterEnv: `${masterFolder}/master.env`,
   masterCa: `${masterFolder}/ca.crt`,
   caSerial: `${masterFolder}/ca.serial.txt`,
+  accountKey: `${masterFolder}/serviceaccounts.public.key`,
   adminKubeconfig: `${masterFolder}/admin.kubeconfig`,
   controllersKubeconfig: `${masterFolder}/openshift-master.kubeconfig`,
   nodeFolder,

@@ -3,11 +3,12 @@ import type { LocalBackup } from "../formats/archive-entries.ts";
 
 export interface SnapshotSet {
   readonly name: string;
+  readonly owner: "own" | "unclear" | "foreign";
   readonly takenAt: string;
   readonly revision: string;
   /** The id of the last recovery before the snapshot. Revisions are comparable only if this is the same. */
   readonly recovery?: string | undefined;
-  /** The hashes of etcd's ca.crt, or their prefixes. They identify the cluster, as a restore changes etcd's own id. */
+  /** The hashes of etcd's ca.crt, or their prefixes. The members must have one of these CAs. */
   readonly caHashes: readonly string[];
   readonly drill?: "passed" | "failed" | undefined;
   /** Set if the snapshot is only off-site. */

@@ -330,7 +330,7 @@ export function localProbes(cluster: Cluster): LocalProbes {
         problems: newestLast.length > 0 ? [] : ["There is no usable backup set on this machine."],
       });
     },
-    hasSnapshotBetween: (_folder, _hosts, from) =>
+    hasSnapshotBetween: (_folder, from) =>
       Promise.resolve(
         cluster.archives.some(({ kind, takenAt }) => kind === "etcd-snapshot" && Date.parse(takenAt) >= from),
       ),
@@ -339,7 +339,16 @@ export function localProbes(cluster: Cluster): LocalProbes {
       Promise.resolve({
         unreadableSets: [],
         sets: cluster.archives.flatMap(({ set: name, takenAt, content, etcd }) =>
-          etcd ? { name, takenAt, revision: "9000", recovery: etcd.recovery, caHashes: content.pki.trust.etcd } : [],
+          etcd
+            ? {
+                name,
+                owner: "own" as const,
+                takenAt,
+                revision: "9000",
+                recovery: etcd.recovery,
+                caHashes: content.pki.trust.etcd,
+              }
+            : [],
         ),
       }),
     verifySnapshotSet: (_context, name) => {
@@ -352,9 +361,9 @@ export function localProbes(cluster: Cluster): LocalProbes {
     },
     wasLastRunInterrupted: () => Promise.resolve(Object.values(cluster.journal).at(-1)?.hasFailed === true),
     archiveState: (file) => Promise.resolve(exists(file) ? "there" : "gone"),
-    intactOrLaterBackup: (record, kind) =>
+    intactOrLaterBackup: (_settings, record, kind) =>
       orLater(record, (other) => other.kind === kind && record.archive.includes(`/${other.host}/`)),
-    intactOrLaterSnapshot: (record) => orLater(record, ({ kind }) => kind === "etcd-snapshot"),
+    intactOrLaterSnapshot: (_settings, record) => orLater(record, ({ kind }) => kind === "etcd-snapshot"),
   };
 }
 

@@ -382,6 +382,16 @@ describe("unfinished files in the same folder", () => {
     for (const path of own) rmSync(path, { recursive: true });
   });
 
+  test("are kept if another cluster's run may be writing them", async () => {
+    const [id, otherId] = ["a".repeat(16), "b".repeat(16)];
+    const parts = [id, otherId].map((owner) => join(here, name, `${name}-20261124-earlier.tar.gz.${owner}.part`));
+    for (const path of parts) writeFileSync(path, "half");
+    const { archive } = await takeArchive(host, { ...order("owned"), owner: { id } });
+    assert.deepEqual(parts.map(existsSync), [false, true]);
+    assert.match(readFileSync(`${archive}.json`, "utf8"), new RegExp(`"owner": \\{"id":"${id}"`));
+    rmSync(parts[1] ?? "");
+  });
+
   test("do not block a retry of the same archive", async () => {
     const stem = `${name}-20261124-again`;
     mkdirSync(join(there, name, `${stem}.work`), { recursive: true, mode: 0o700 });

@@ -1,11 +1,10 @@
 /** Simulates nightly backups in real folders. The hosts' scripts run in the local shell. */
 import assert from "node:assert/strict";
-import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, globSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { after, test } from "node:test";
 import { pruneBackups } from "../../providers/backup/apply-prune.ts";
-import { saveDrillResult } from "../../providers/backup/drill/collect-last-drills.ts";
 import { backupSetTime } from "../../providers/backup/sets.ts";
 import { keepSets, keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
 import { scheduleOf } from "../../providers/engine/model/schedule.ts";
@@ -17,7 +16,7 @@ import { masterBackup } from "../../providers/resources/master-backup/resource.t
 import { fc } from "../support/fast-check.ts";
 import { samples } from "../support/samples.ts";
 import { removalPlanOf } from "../support/world.ts";
-import { damageFile, setOfDay, storeBackup } from "./stored-files.ts";
+import { damageFile, folderOfStack, saveDrillIn, setOfDay, storeBackup } from "./stored-files.ts";
 
 const top = mkdtempSync(join(tmpdir(), "retention-"));
 after(() => rmSync(top, { recursive: true }));
@@ -48,7 +47,9 @@ class BackupSite {
   readonly warnings: string[] = [];
   /** Hosts that become unreachable once their backups are taken. */
   readonly broken = new Set<string>();
+  readonly folder = folderOfStack(this.archive);
   clusterId = "c1";
+  keys: readonly [string, string] = ["accounts", "etcd"];
   keep: number;
   readonly drill: boolean;
 
@@ -66,7 +67,7 @@ class BackupSite {
         this.files.push({ kind, host, set, archive, path, damaged: false });
       }
     if (boots === undefined || missing !== undefined) return;
-    await saveDrillResult(this.archive, {
+    await saveDrillIn(this.folder, {
       at: new Date().toISOString(),
       set,
       result: boots ? "passed" : "failed",
@@ -75,12 +76,12 @@ class BackupSite {
   }
 
   prune(current: string): Promise<void> {
-    const { archive, directory, keep, drill } = this;
+    const { folder, directory, keep, drill } = this;
     const down = () => Promise.reject(new Error("no connection"));
     const host = (name: string) =>
       ({ ...localRunner, name, ...(this.broken.has(name) && { ask: down }) }) as RemoteHost;
     const [log, warn] = [() => undefined, (text: string) => void this.warnings.push(text)];
-    return pruneBackups({ archive, directory, keep, drill, current, now: backupSetTime(current), host, log, warn });
+    return pruneBackups({ ...folder, directory, keep, drill, current, now: backupSetTime(current), host, log, warn });
   }
 
   async nights(days: readonly number[], night: Night = {}): Promise<void> {
@@ -171,12 +172,12 @@ test("the last set that booted is kept in full, no matter how many later drills 
 test("while it is unknown which set booted last, nothing is removed", async () => {
   const site = new BackupSite(1);
   await site.nights([1], { boots: true });
-  writeFileSync(join(site.archive, "_drills.json"), "{");
+  for (const file of globSync(join(site.archive, "_drills-*.json"))) writeFileSync(file, "{");
   await site.nights([2], { boots: false });
   assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2));
   assert.match(
     site.warnings.join(),
-    /not deleted, to protect the last backup that passed a drill .* list of drill results, \S+_drills\.json, was damaged/,
+    /not deleted, to protect the last backup that passed a drill .* list of drill results, \S+_drills-\w+\.json, was damaged/,
   );
   await site.nights([3], { boots: true });
   assert.deepEqual(site.days("master", "m0"), onBothSides(3));
@@ -235,22 +236,38 @@ test("an unreachable host keeps its archives, and snapshots count per set regard
   assert.deepEqual(site.days("master", "m1"), onBothSides(3, 7));
 });
 
-test("another cluster's sets in the same folder are reported and left alone", async () => {
+test("another cluster's sets are left alone, also on hosts of the same name that share their folder", async () => {
   const site = new BackupSite(1);
   await site.nights([1]);
-  site.clusterId = "c2";
-  await site.nights([2, 3], { hosts: ["staging-0"] });
-  assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 3));
-  assert.match(site.warnings.join(), new RegExp(`also contains backup sets of another cluster: ${setOfDay(1)}\\.`));
+  site.keys = ["other accounts", "other etcd"];
+  await site.nights([2, 3]);
+  assert.deepEqual([site.days("etcd-snapshot"), site.warnings], [onBothSides(1, 3), []]);
 });
 
-test("old snapshots still expire after all hosts were replaced, and after a restore changed etcd's cluster id", async () => {
+test("a snapshot that shows neither a key nor a known etcd cluster is kept, and reported", async () => {
+  const site = new BackupSite(1);
+  const snapshots = ["c0", "c1"].map((clusterId) =>
+    storeBackup({ archive: site.archive, clusterId }, "etcd-snapshot", "m0", setOfDay(1, `0000${clusterId}`)),
+  );
+  await site.nights([2]);
+  assert.deepEqual(
+    snapshots.map(({ archive }) => existsSync(archive)),
+    [true, false],
+  );
+  assert.match(site.warnings.join(), new RegExp(`^It is unclear which cluster .*: ${setOfDay(1, "0000c0")}\\. Delete`));
+});
+
+test("old snapshots still expire after new hosts, a restore, a renewed CA and a new key", async () => {
   const site = new BackupSite(1);
   await site.nights([1]);
   await site.nights([2], { hosts: ["m2"] });
   site.clusterId = "c2";
   await site.nights([3], { hosts: ["m2"] });
-  assert.deepEqual([site.days("etcd-snapshot").here, site.days("master", "m0").here, site.warnings], [[3], [1], []]);
+  site.keys = ["accounts", "renewed"];
+  await site.nights([4], { hosts: ["m2"] });
+  site.keys = ["rotated", "renewed"];
+  await site.nights([5], { hosts: ["m2"] });
+  assert.deepEqual([site.days("etcd-snapshot").here, site.days("master", "m0").here, site.warnings], [[5], [1], []]);
 });
 
 test("a host that fails during pruning is reported, and the others are pruned", async () => {

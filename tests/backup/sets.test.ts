@@ -6,14 +6,15 @@ import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
 import { drillBackups } from "../../providers/backup/drill/apply-drill.ts";
-import { saveDrillResult, lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
 import { openDrillFile, verifyDrillFile } from "../../providers/backup/drill/collect-set.ts";
-import { backupSetsOf, chooseBackupSet, laterSetName, backupSetTime } from "../../providers/backup/sets.ts";
-import { lastCompleteBackups, storedBackups } from "../../providers/backup/store/stored-sets.ts";
+import { chooseBackupSet, laterSetName, backupSetTime } from "../../providers/backup/sets.ts";
+import { Catalogue } from "../../providers/backup/store/catalogue.ts";
+import { lastCompleteBackups } from "../../providers/backup/store/own-backups.ts";
+import { storedBackups } from "../../providers/backup/store/stored-sets.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
 import { etcdSnapshot } from "../../providers/resources/etcd-snapshot/resource.ts";
 import { masterBackup } from "../../providers/resources/master-backup/resource.ts";
-import { damageFile, setOfDay, storeBackup } from "./stored-files.ts";
+import { damageFile, folderOfStack, saveDrillIn, setOfDay, storeBackup } from "./stored-files.ts";
 
 let folder = "";
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "sets-"))));
@@ -24,8 +25,10 @@ const taken = (kind: BackupKind, host: string, day: number) =>
 const now = backupSetTime(setOfDay(10));
 const takeWhole = (day: number) =>
   (["master", "etcd-config", "etcd-snapshot"] as const).map((kind) => taken(kind, "m0", day));
+const catalogue = (archive = folder) => Catalogue.open(folderOfStack(archive), { now });
+const lastDrills = async () => (await catalogue()).drills.last;
 const chosen = async (named?: string) => {
-  const { set, passedOver } = chooseBackupSet(backupSetsOf(await storedBackups(folder), now), "here", named);
+  const { set, passedOver } = chooseBackupSet((await catalogue()).sets(), "here", named);
   return [set.name, ...passedOver];
 };
 
@@ -53,7 +56,8 @@ test("chooses a set dated in the future only if there is no other", async () => 
 
 async function drill(log: () => void = () => undefined) {
   const warn = (text: string) => assert.fail(text);
-  return (await drillBackups({ archive: folder, hosts: { master: [], etcd: [] }, decryption: {}, log, warn })).report;
+  const sources = { archive: folder, catalogue: await catalogue(), hosts: { master: [], etcd: [] } };
+  return (await drillBackups({ ...sources, decryption: {}, log, warn })).report;
 }
 
 test('reports "not tried" if the set is deleted during its drill', async () => {
@@ -61,13 +65,14 @@ test('reports "not tried" if the set is deleted during its drill', async () => {
   const { result, cause = "" } = await drill(() => files.forEach(({ archive }) => rmSync(archive)));
   assert.equal(result, "not tried");
   assert.match(cause, /was deleted during the drill/);
-  assert.deepEqual(Object.keys(await lastDrillsIn(folder)), ["notTried"]);
+  takeWhole(2);
+  assert.deepEqual(Object.keys(await lastDrills()), ["notTried"]);
 });
 
 test("reads the stored format of the last drills", async () => {
   const stored = `{"passed":{"at":"2026-01-01T00:00:00.000Z","set":"${setOfDay(1)}","result":"passed","says":"it boots"}}`;
   writeFileSync(join(folder, "_drills.json"), stored);
-  assert.deepEqual(await lastDrillsIn(folder), JSON.parse(stored));
+  assert.deepEqual(await lastDrills(), JSON.parse(stored));
 });
 
 test("treats a size that is one byte off as damage, both for the stored file and for its decrypted content", async () => {
@@ -93,13 +98,13 @@ test("keeps both results of two simultaneous drills, and reports a damaged resul
     { ...summary, result: "passed" },
     { ...summary, result: "failed" },
   ] as const;
-  await Promise.all([saveDrillResult(folder, passed), saveDrillResult(folder, failed)]);
-  assert.deepEqual(await lastDrillsIn(folder), { passed, failed });
+  await Promise.all([saveDrillIn({ archive: folder }, passed), saveDrillIn({ archive: folder }, failed)]);
+  assert.deepEqual(await lastDrills(), { passed, failed });
   writeFileSync(join(folder, "_drills.json"), '{"passed":');
-  await saveDrillResult(folder, failed);
-  assert.match((await lastDrillsIn(folder)).damaged ?? "", /_drills\.json, was damaged/);
-  await saveDrillResult(folder, passed);
-  assert.deepEqual(await lastDrillsIn(folder), { passed });
+  await saveDrillIn({ archive: folder }, failed);
+  assert.match((await lastDrills()).damaged ?? "", /_drills\.json, was damaged/);
+  await saveDrillIn({ archive: folder }, passed);
+  assert.deepEqual(await lastDrills(), { passed });
 });
 
 test("a missing manifest or an invalid archive fails the drill before any program is needed", async () => {
@@ -111,10 +116,10 @@ test("a missing manifest or an invalid archive fails the drill before any progra
   writeFileSync(`${master?.archive ?? ""}.json`, "{");
   const { result, cause = "", made } = await drill();
   assert.match(cause, /Could not verify the backup file \S+\. Its manifest, \S+, is missing or unreadable/);
-  assert.deepEqual(await lastDrillsIn(folder), { failed: { at: made, set: setOfDay(1), result, says: cause } });
+  assert.deepEqual(await lastDrills(), { failed: { at: made, set: setOfDay(1), result, says: cause } });
 });
 
-const { probes } = sshDriver;
+const [{ probes }, { settings }] = [sshDriver, folderOfStack("")];
 
 test("only a later, verified archive of the same host can replace a lost archive", async () => {
   taken("master", "m0", 1);
@@ -123,12 +128,12 @@ test("only a later, verified archive of the same host can replace a lost archive
   writeFileSync(altered.archive, "x".repeat(altered.bytes));
   taken("master", "m1", 5);
   taken("etcd-config", "m0", 5);
-  assert.deepEqual(await masterBackup.superseded(outputs, probes), outputs);
+  assert.deepEqual(await masterBackup.superseded(outputs, probes, settings), outputs);
   rmSync(outputs.backups.m0.archive);
-  assert.deepEqual(await masterBackup.superseded(outputs, probes), { backups: { m0: later } });
+  assert.deepEqual(await masterBackup.superseded(outputs, probes, settings), { backups: { m0: later } });
   rmSync(later.archive);
   assert.match(
-    (await masterBackup.lost(await masterBackup.superseded(outputs, probes), probes)).join(),
+    (await masterBackup.lost(await masterBackup.superseded(outputs, probes, settings), probes)).join(),
     /20260102-\S+\.tar\.gz is missing/,
   );
 });
@@ -136,12 +141,16 @@ test("only a later, verified archive of the same host can replace a lost archive
 test("a later snapshot from any member can replace a lost snapshot", async () => {
   const outputs = { snapshot: { ...taken("etcd-snapshot", "m0", 1), v2: null }, configs: {} };
   const later = taken("etcd-snapshot", "m1", 2);
+  taken("etcd-config", "m0", 2);
+  storeBackup({ archive: folder, keys: ["other", "cluster"] }, "etcd-config", "staging", setOfDay(3));
+  taken("etcd-snapshot", "staging", 3);
   rmSync(outputs.snapshot.archive);
-  assert.deepEqual(await etcdSnapshot.superseded(outputs, probes), { snapshot: later, configs: {} });
+  assert.deepEqual(await etcdSnapshot.superseded(outputs, probes, settings), { snapshot: later, configs: {} });
 });
 
 test("a master's last backup is the newest complete set that has a verified archive of that master", async () => {
-  const ages = () => lastCompleteBackups(folder, ["m0", "m1", "m2", "m3"], now);
+  const ages = async (archive = folder) =>
+    lastCompleteBackups((await catalogue(archive)).localSets(), ["m0", "m1", "m2", "m3"]);
   const rename = ({ archive }: { archive: string }, ending: string): void => {
     for (const tail of ["", ".json"]) renameSync(archive + tail, archive.replace(/\.tar\.gz$/, ending) + tail);
   };
@@ -155,7 +164,7 @@ test("a master's last backup is the newest complete set that has a verified arch
   damageFile(takeWhole(5)[2]?.archive ?? "");
   const timeOf = (day: number): number => Date.UTC(2026, 0, day, 2, 15);
   assert.deepEqual(await ages(), { m0: timeOf(3), m1: timeOf(1), m2: timeOf(2) });
-  assert.deepEqual(await lastCompleteBackups(join(folder, "not-there"), ["m0"], now), {});
+  assert.deepEqual(await ages(join(folder, "not-there")), {});
 });
 
 test("a run's later backup sorts after its set, even within the same second or after the clock went back", () => {

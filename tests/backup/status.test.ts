@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { globSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { backupProblemsOf, checkBackupSets, listBackupSets } from "../../providers/backup/collect-status.ts";
-import { saveDrillResult } from "../../providers/backup/drill/collect-last-drills.ts";
 import { backupSetTime } from "../../providers/backup/sets.ts";
 import { OffSiteProject } from "./off-site/project.ts";
-import { damageFile, setOfDay } from "./stored-files.ts";
+import { damageFile, saveDrillIn, setOfDay } from "./stored-files.ts";
 
 test("the check names a missing, old, damaged or unbootable backup, and a host without one", async () => {
   const project = new OffSiteProject({});
@@ -26,8 +25,8 @@ test("the check names a missing, old, damaged or unbootable backup, and a host w
   assert.equal(await problemsOn(3), "There is no archive of m0 from the last 26 h on this machine.");
   const set = project.store(setOfDay(4));
   const at = new Date().toISOString();
-  await saveDrillResult(project.archive, { at, set, result: "failed", says: "" });
-  await saveDrillResult(project.archive, { at, set: setOfDay(3), result: "passed", says: "" });
+  await saveDrillIn(project.context, { at, set, result: "failed", says: "" });
+  await saveDrillIn(project.context, { at, set: setOfDay(3), result: "passed", says: "" });
   assert.equal(await problemsOn(4), `Backup set ${set} failed its drill.`);
   damageFile(`${project.archive}/m0/m0-${set}.tar.gz`);
   assert.equal(await problemsOn(4), `Backup set ${set} is damaged on this machine.`);
@@ -36,6 +35,6 @@ test("the check names a missing, old, damaged or unbootable backup, and a host w
     sets.map(({ drill }) => drill?.result),
     ["failed", "passed", undefined, undefined],
   );
-  writeFileSync(`${project.archive}/_drills.json`, '{"sets":1}');
-  assert.match(await problemsOn(4), /_drills\.json, was damaged/);
+  for (const file of globSync(`${project.archive}/_drills-*.json`)) writeFileSync(file, '{"sets":1}');
+  assert.match(await problemsOn(4), /_drills-\w+\.json, was damaged/);
 });

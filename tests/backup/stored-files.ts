@@ -1,7 +1,15 @@
 /** Creates small fake backups, with the same names and manifests that a real run gives them. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { DrillSummary } from "../../providers/backup/drill/report.ts";
+import type { CatalogueFolder } from "../../providers/backup/off-site/collect.ts";
+import type { SetOwner } from "../../providers/backup/owner.ts";
+import { Catalogue } from "../../providers/backup/store/catalogue.ts";
+import { manifestPaths } from "../../providers/cluster/archive/master-files.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
+import type { BackupFolder } from "../../providers/engine/lifecycle/probes.ts";
 import { type BackupKind, backupLocation } from "../../providers/formats/backup-names.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 
 /** Returns the name of a set taken at 02:15 on that day of January 2026. Days beyond 31 fall in later months. */
@@ -14,11 +22,32 @@ export interface StoredWhere {
   readonly directory?: string;
   /** The etcd cluster id, for the manifest of a snapshot. */
   readonly clusterId?: string;
+  /** The contents of the service accounts' public key, and of etcd's CA. */
+  readonly keys?: readonly [accounts: string, etcd: string];
+  /** The address of etcd's member, for the manifest of a snapshot. */
+  readonly address?: string;
+  /** Earlier releases recorded none. */
+  readonly owner?: SetOwner | undefined;
+}
+
+/** The folder of a stack that declares only this master. */
+export const folderOfStack = (archive: string, master = "m0"): BackupFolder => ({
+  archive,
+  settings: checkSettings({ masters: { [master]: { address: "192.0.2.1" } }, inventory: {} }),
+});
+
+export const saveDrillIn = async (folder: CatalogueFolder, drill: DrillSummary): Promise<void> =>
+  (await Catalogue.open(folder)).saveDrill(drill);
+
+function entriesOf(kind: BackupKind, [accounts, etcd]: NonNullable<StoredWhere["keys"]>) {
+  const entry = (path: string, content = path) => ({ path: path.slice(1), sha256: sha256Hex(content) });
+  if (kind === "master") return [entry(masterPaths.accountKey, accounts), ...manifestPaths.map((path) => entry(path))];
+  return kind === "etcd-config" || kind === "etcd-data" ? [entry(masterPaths.etcdCa, etcd)] : undefined;
 }
 
 /** @returns the backup's record, as the stack's state stores it */
 export function storeBackup(
-  { archive: all, directory, clusterId }: StoredWhere,
+  { archive: all, directory, clusterId, keys = ["accounts", "etcd"], address, owner }: StoredWhere,
   kind: BackupKind,
   host: string,
   set: string,
@@ -34,7 +63,9 @@ export function storeBackup(
     mkdirSync(place, { recursive: true });
     writeFileSync(join(place, file), file);
   }
-  writeFileSync(`${archive}.json`, JSON.stringify({ format: 1, kind, host, clusterId, ...record }));
+  const members = address && [{ peerURLs: [`https://${address}:2380`] }];
+  const manifest = { format: 1, kind, host, clusterId, members, ...record, entries: entriesOf(kind, keys), owner };
+  writeFileSync(`${archive}.json`, JSON.stringify(manifest));
   return record;
 }
 

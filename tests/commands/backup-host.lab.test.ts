@@ -10,8 +10,9 @@ import { inSession } from "../../commands/own-session.ts";
 import { takeArchive } from "../../providers/backup/apply-archive.ts";
 import { readBackup } from "../../providers/backup/restore/apply.ts";
 import { findCaArchives } from "../../providers/backup/store/archived-ca.ts";
+import { archivesOfHost } from "../../providers/backup/store/catalogue.ts";
 import { archivesOfMaster } from "../../providers/backup/store/master-archives.ts";
-import { verifiedArchiveKinds } from "../../providers/backup/store/stored-sets.ts";
+import { verifiedArchiveKinds } from "../../providers/backup/store/own-backups.ts";
 import { masterArchiveContent } from "../../providers/cluster/archive/script.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
@@ -64,31 +65,32 @@ for folder in /tmp /var/tmp; do mount -o bind,ro $folder $folder; done; mount -o
     const host = parseHostToSave({ host: `${name}=${address}`, login }) ?? assert.fail();
     return inSession(settingsForHost(settings, host), "backup", (session) => saveHost(session, settings, host));
   };
-  const serials = async () => (await findCaArchives(archive, name))[0]?.places.map(({ serial }) => serial);
-  return { root, sshd, archive, save, serials };
+  const folder = { archive, settings };
+  const serials = async () => (await findCaArchives(folder, name))[0]?.places.map(({ serial }) => serial);
+  return { root, sshd, folder, save, serials };
 }
 
 test("saves a half-retired master with both CAs, using the SSH settings of its deleted entry", async (t) => {
-  const { archive, save, serials } = await sickHost(t, masterFiles);
+  const { folder, save, serials } = await sickHost(t, masterFiles);
   await assert.rejects(save("192.0.2.2"), /leads to master-1\.example\.com/);
   assert.match(await save(), /Saved CAs: \/etc\/etcd\/ca\/serial \(0A\), \S+ca\.serial\.txt \(1F\)/);
   assert.deepEqual(await serials(), ["1F", "0A"]);
-  assert.deepEqual((await verifiedArchiveKinds(archive, name)).sort(), ["etcd-config", "master"]);
-  assert.ok((await archivesOfMaster(join(archive, name)))[0]?.listed.includes("/etc/mounted/file"));
+  assert.deepEqual((await verifiedArchiveKinds(folder, name)).sort(), ["etcd-config", "master"]);
+  assert.ok((await archivesOfMaster(await archivesOfHost(folder, name)))[0]?.listed.includes("/etc/mounted/file"));
 });
 
 test("saves only /etc/etcd of a dedicated etcd host", async (t) => {
-  const { archive, save, serials } = await sickHost(t, etcdFiles);
+  const { folder, save, serials } = await sickHost(t, etcdFiles);
   await save();
-  assert.deepEqual([await serials(), await verifiedArchiveKinds(archive, name)], [["0A"], ["etcd-config"]]);
+  assert.deepEqual([await serials(), await verifiedArchiveKinds(folder, name)], [["0A"], ["etcd-config"]]);
 });
 
 test("a read error in the middle of a file fails an ordinary backup, but --host saves the rest", async (t) => {
-  const { root, sshd, archive, save, serials } = await sickHost(t, masterFiles, ["write large origin/large"]);
+  const { root, sshd, folder, save, serials } = await sickHost(t, masterFiles, ["write large origin/large"]);
   truncateSync(join(root, "disk"), 6e6);
   const connections = new ConnectionPool(sshd.settings());
   t.after(() => connections.close());
-  const options = { archive, directory: root, run: "a", date: "20261124", log: () => undefined };
+  const options = { archive: folder.archive, directory: root, run: "a", date: "20261124", log: () => undefined };
   await assert.rejects(
     takeArchive(connections.host({ name, address: "127.0.0.1" }), {
       ...options,
@@ -99,11 +101,11 @@ test("a read error in the middle of a file fails an ordinary backup, but --host 
   );
   await assert.rejects(save(), /is incomplete[^]*Could not read \/etc\/origin\/large\./);
   assert.deepEqual(await serials(), ["1F", "0A"]);
-  const [saved = assert.fail()] = await findCaArchives(archive, name);
+  const [saved = assert.fail()] = await findCaArchives(folder, name);
   assert.match(readFileSync(`${saved.archive}.json`, "utf8"), /"unreadable":\s*\[\s*"\/etc\/origin\/large"/);
   assert.ok((await readBackup(saved.archive, {})).entries.every(({ path }) => path !== "etc/origin/large"));
-  assert.deepEqual(await archivesOfMaster(join(archive, name)), []);
-  assert.deepEqual(await verifiedArchiveKinds(archive, name), ["etcd-config"]);
+  assert.deepEqual(await archivesOfMaster(await archivesOfHost(folder, name)), []);
+  assert.deepEqual(await verifiedArchiveKinds(folder, name), ["etcd-config"]);
 });
 
 test("damaged inodes are listed, and a CA without its key does not count as saved", async (t) => {

@@ -7,7 +7,7 @@ import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
 import { drillHtml, drillProblems, drillText } from "../../commands/documents/drill-page.ts";
 import { drillOptions } from "../../commands/drill.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
-import { lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
+import { Catalogue } from "../../providers/backup/store/catalogue.ts";
 import {
   type BootedBackupSet,
   type DrillReport,
@@ -81,7 +81,7 @@ test("[slow] a drill that cannot run replaces the previous page, and is reported
     assert.match(page, /<h1>The drill COULD NOT RUN<\/h1>/);
     for (const text of [stderr, page, report.cause ?? ""]) assert.match(text, cause);
   }
-  assert.equal((await lastDrillsIn(join(empty, "backups"))).notTried?.result, "not tried");
+  assert.equal((await Catalogue.open({ archive: join(empty, "backups") })).drills.last.notTried?.result, "not tried");
 });
 
 test("stderr gets failures and skipped newer sets, so that cron mails them", () => {

@@ -21,7 +21,7 @@ const run = { directory: "/backup", date: "20261123", run: "101500-abc123" };
 const archiveFiles = (["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const)
   .map((kind) => `retired/${backupLocation(kind, "retired", run).file}`)
   .flatMap((path) => [path, `${path}.json`, `${path}.age`, `${path}.part`])
-  .concat("transcript.jsonl", "_drills.json", `${programCacheFolder}/oc/abc`);
+  .concat("transcript.jsonl", "_drills.json", "_drills-0123456789abcdef.json", `${programCacheFolder}/oc/abc`);
 
 for (const archive of ["./backups", "."])
   test(`a command protects an existing project, but not the user's files (archive: ${archive})`, () => {

@@ -16,6 +16,7 @@ import { writeSavedProject } from "../../providers/backup/project/apply.ts";
 import { collectProject } from "../../providers/backup/project/collect.ts";
 import type { SavedProject } from "../../providers/backup/project/format.ts";
 import type { ProbeContext } from "../../providers/engine/lifecycle/probes.ts";
+import { parseBackupSetId } from "../../providers/formats/backup-names.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
@@ -26,7 +27,7 @@ import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { sshSettingsFor } from "../../providers/remote/ssh/settings.ts";
 import { pulumiProgram } from "../../tools/engine.ts";
 import { filesBelow } from "../backup/off-site/project.ts";
-import { damageFile, setOfDay } from "../backup/stored-files.ts";
+import { damageFile, setOfDay, storeBackup } from "../backup/stored-files.ts";
 import { putInHome, useEmptyHome } from "../remote/home.ts";
 import { startSshd, testUser } from "../remote/sshd.ts";
 import { cliArgs } from "./cli.ts";
@@ -206,6 +207,19 @@ it("an approval holds only for its set, and a damaged project or one with a dang
     await save(3 + at, { inventory: { base64: { [path]: "" } } });
   await unpack({ approved });
   assert.equal(printed().match(/Skipped the project/g)?.length, 6);
+});
+
+it("asks which cluster of a shared folder is meant, and copies only that one's sets", async () => {
+  for (const day of [1, 2]) {
+    await save(day);
+    storeBackup({ archive: inHome("sets"), keys: ["", `CA ${day}`] }, "etcd-config", "m0", setOfDay(day));
+  }
+  await assert.rejects(
+    unpack(),
+    new RegExp(`several clusters\\.\\s+- ${setOfDay(2)}, of m0\\s+- ${setOfDay(1)}[^]*--set`),
+  );
+  await approvedSettings({ set: setOfDay(1) });
+  assert.deepEqual([...new Set(filesBelow("backups").map(parseBackupSetId))], [setOfDay(1)]);
 });
 
 it("finds the project on a remote, and says what is wrong with a source or a key", async () => {

@@ -7,7 +7,7 @@ import { createServer } from "node:net";
 import { after, before, test } from "node:test";
 import { freePort } from "../../lab/ports.ts";
 import { startStore, type Store } from "../../lab/store.ts";
-import { snapshotSetsAnywhere } from "../../providers/backup/off-site/collect-recovery-sets.ts";
+import { listSnapshotSets } from "../../providers/backup/collect-snapshot-sets.ts";
 import { offSiteFolder } from "../../providers/backup/off-site/collect.ts";
 import { hashFile } from "../../providers/backup/store/local-archive.ts";
 import { sumOf } from "../../providers/formats/collections.ts";
@@ -70,8 +70,14 @@ test("projects with the same host names share a bucket for 30 nights, even with 
   }
   assert.deepEqual(await a.offSite(), [...setsOfDays([10, 28, 29, 30]), ...setsOfDays([30], "ffffff")]);
   assert.deepEqual([await b.offSite(), b.warnings], [setsOfDays(days), []]);
-  assert.match(copy.warnings.join(), /^Another cluster also uploads to /);
+  assert.match(copy.warnings.join(), /^\S+ has backup sets of another cluster: /);
 });
+
+test("a missing bucket fails the upload", () =>
+  assert.rejects(
+    new OffSiteProject({ remote: "store:typo/folder" }).night(1),
+    /The bucket of store:typo does not exist/,
+  ));
 
 test("a bucket that forbids deletion keeps every set, and `remoteKeep` only warns", async () => {
   const project = new OffSiteProject({ remote: "append:masters/locked", remoteKeep: 1 });
@@ -144,7 +150,7 @@ test("a server that never answers does not keep a recovery from the local sets",
   process.env["RCLONE_CONFIG_STORE_ENDPOINT"] = `http://127.0.0.1:${port}`;
   const project = new OffSiteProject({ remote: "store:masters" });
   const set = project.store(setOfDay(1));
-  const { sets, offSiteUnknown = "" } = await snapshotSetsAnywhere(project.context);
+  const { sets, offSiteUnknown = "" } = await listSnapshotSets(project.context, []);
   assert.equal(sets[0]?.name, set);
   assert.match(offSiteUnknown, /got no answer for 20 s/);
 });

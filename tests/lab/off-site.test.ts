@@ -1,6 +1,6 @@
 /** Uploads a cluster's backups to an S3 server, loses the local copies, and uses the sets in the bucket. */
 import assert from "node:assert/strict";
-import { rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
@@ -10,6 +10,7 @@ import { loseMachine } from "../../lab/new-machine.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { startStore, type Store } from "../../lab/store.ts";
 import type { UploadResult } from "../../providers/backup/off-site/apply-upload.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import { flipByteIn } from "../backup/drill/corrupt.ts";
 import { filesBelow } from "../backup/off-site/project.ts";
 import { assertCaHolders } from "./authorities.ts";
@@ -49,6 +50,13 @@ before(async () => {
 });
 after(() => store.stop());
 
+test("the set's owner is the hash of the service accounts' key, in its manifests and in the bucket", async () => {
+  const id = (await outputOn("master-2", `sha256sum ${masterPaths.accountKey}`)).slice(0, 16);
+  for (const path of filesBelow(stackFiles.archive).filter((each) => each.includes(set) && each.endsWith(".json")))
+    assert.match(readFileSync(path, "utf8"), new RegExp(`"owner": \\{"id":"${id}","stack":`), path);
+  assert.equal(filesBelow(store.bucketFolder).filter((path) => path.includes(`/owner-${id}-`)).length, 2);
+});
+
 test("a drill boots the set from the bucket", async () => {
   loseLocalFolder();
   await bootedBy(stack);
@@ -76,6 +84,7 @@ test("etcd is recovered from it", async () => {
   assert.match((await stack.own("recover")).output.replaceAll(/\s+/g, " "), /passed its drill, only off-site/);
   await mustRecover(stack, "--from", set, "--roll-back");
   assert.deepEqual(await markersOn("master-1"), ["saved"]);
+  assert.ok(filesBelow(store.bucketFolder).some((path) => new RegExp(`/${set}/.*/kept-`).test(path)));
 });
 
 test("a drill of a damaged set names the newest usable one", async () => {

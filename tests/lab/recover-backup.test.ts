@@ -6,7 +6,7 @@ import { before, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { workFolder } from "../../lab/cluster.ts";
 import { keepEtcdOnlyInPods } from "../../lab/etcd-in-pod.ts";
-import { runInHost } from "../../lab/hosts.ts";
+import { containerName, podman, runInHost } from "../../lab/hosts.ts";
 import { resetLab } from "../../lab/lab.ts";
 import {
   assertHealthyMembers,
@@ -70,11 +70,16 @@ test("with every member's data damaged, the recovery continues after a kill at e
     assert.equal(await outputOn(host, "stat -c %s /var/lib/etcd/*-*/snap/db"), `${2 ** 20}\n`);
 });
 
-test("with two masters lost, the third gets the snapshot's objects and v2 keys", async () => {
+test("with two masters and the key lost, the third gets the objects and v2 keys from the host's copies", async () => {
   await createMarker("master-1", "too-late");
   await cutPower("master-0", "master-2");
   await awaitLostQuorum("master-1");
-  const { plan, approved } = await plannedRecovery(stack, ...source, ...goneArgs("master-0", "master-2"));
+  const request = [...source.slice(0, 2), ...goneArgs("master-0", "master-2")];
+  const { output } = await stack.own("recover", ...request);
+  const copies = [...output.matchAll(/(master-\d)\.example\.com:(\/\S+)\s+to\s+(\S+)/g)];
+  assert.equal(copies.length, 2, output);
+  for (const [, host = "", from = "", to = ""] of copies) await podman("cp", `${containerName(host)}:${from}`, to);
+  const { plan, approved } = await plannedRecovery(stack, ...request);
   assert.match(
     plan,
     /Less would be lost with the data of master-1.* The snapshot has no Node for node-0\.example\.com\./,

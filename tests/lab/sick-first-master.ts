@@ -9,6 +9,7 @@ import { loseMachine } from "../../lab/new-machine.ts";
 import type { Sickness } from "../../lab/sicknesses.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { findCaArchives } from "../../providers/backup/store/archived-ca.ts";
+import { folderOfStack } from "../backup/stored-files.ts";
 import { assertCaHolders, caFilesOn } from "./authorities.ts";
 import { type TestStack, assertSucceeded, memberIdsByHost } from "./stack.ts";
 
@@ -69,7 +70,7 @@ export function sickFirstMasterTests(stackOf: () => TestStack): void {
       t.after(() => stack.edit(() => config));
       assert.equal(await saveAsAdvised(), `host-gone:${qualifiedName(first)}`);
       const [{ places, signers = [] } = assert.fail("no archive")] = await findCaArchives(
-        stackFiles.archive,
+        folderOfStack(stackFiles.archive),
         qualifiedName(first),
       );
       const saved = new Map(places.map(({ path, serial }) => [path, serial]));

@@ -14,7 +14,7 @@ import { removeLab, startLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { addSdn } from "../../lab/stand-ins.ts";
 import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
-import { manifestPath } from "../../providers/backup/store/local-archive.ts";
+import { manifestPath, tarArchivesIn } from "../../providers/backup/store/local-archive.ts";
 import { archivesOfMaster } from "../../providers/backup/store/master-archives.ts";
 import type { Driver } from "../../providers/engine/lifecycle/session.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
@@ -126,7 +126,9 @@ try {
   await runInHost("master-0", "docker pull localhost/lab/node:v1; docker pull localhost/lab/sandbox:v1");
   await record("the master is replaced", "preview", { ...all, acknowledge });
 
-  const [{ archive } = assert.fail("no archive")] = await archivesOfMaster(join(stackFiles.archive, first));
+  const [{ archive } = assert.fail("no archive")] = await archivesOfMaster(
+    await tarArchivesIn(join(stackFiles.archive, first)),
+  );
   const files = [archive, manifestPath(archive)].map(
     (path) => [relative(stackFiles.archive, path), readFileSync(path, "base64")] as const,
   );

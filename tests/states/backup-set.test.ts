@@ -11,8 +11,12 @@ import { verifyDrillFile } from "../../providers/backup/drill/collect-set.ts";
 import { readBackup } from "../../providers/backup/restore/apply.ts";
 import { backupSetsOf, isCompleteSet } from "../../providers/backup/sets.ts";
 import { findCaArchives } from "../../providers/backup/store/archived-ca.ts";
+import { archivesOfHost } from "../../providers/backup/store/catalogue.ts";
 import { archivesOfMaster, readArchivedFiles } from "../../providers/backup/store/master-archives.ts";
-import { checkBackups, storedBackups, verifiedArchiveKinds } from "../../providers/backup/store/stored-sets.ts";
+import { verifiedArchiveKinds } from "../../providers/backup/store/own-backups.ts";
+import { checkBackups, storedBackups } from "../../providers/backup/store/stored-sets.ts";
+import type { ProbeContext } from "../../providers/engine/lifecycle/probes.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { changeWithout } from "../support/world.ts";
 import { recordedBackupOf } from "./recording.ts";
 
@@ -20,6 +24,8 @@ const folder = mkdtempSync(join(tmpdir(), "recorded-backup-"));
 after(() => rmSync(folder, { recursive: true }));
 const unpacked = execFileSync("tar", ["-xvzf", recordedBackupOf("2e9f8527"), "-C", folder], { encoding: "utf8" });
 const backedUpHosts = [0, 1, 2].map((n) => `master-${n}.example.com`);
+const settings = checkSettings({ masters: { [backedUpHosts[0] ?? ""]: { address: "192.168.55.11" } }, inventory: {} });
+const context = { archive: folder, settings, once: (_name, work) => work() } as ProbeContext;
 
 test("all files are listed as one complete set", async () => {
   const files = await storedBackups(folder);
@@ -34,9 +40,9 @@ test("all files are listed as one complete set", async () => {
 });
 
 test("the set can be the source of a recovery", async () => {
-  const [set = assert.fail("no set")] = (await listSnapshotSets(folder)).sets;
-  assert.deepEqual([set.caHashes.length, set.recovery], [3, undefined]);
-  const { nodes, v2 } = await verifySnapshotSet({ archive: folder, settings: changeWithout(3, []).settings }, set.name);
+  const [set = assert.fail("no set")] = (await listSnapshotSets(context, [])).sets;
+  assert.deepEqual([set.owner, set.caHashes.length, set.recovery], ["own", 3, undefined]);
+  const { nodes, v2 } = await verifySnapshotSet(context, set.name);
   assert.deepEqual(nodes, backedUpHosts);
   assert.ok(v2?.archive.startsWith(folder));
 });
@@ -46,7 +52,7 @@ test("a set whose snapshot has a damaged manifest is listed as unreadable", asyn
   const manifest = readFileSync(`${archive}.json`);
   t.after(() => writeFileSync(`${archive}.json`, manifest));
   writeFileSync(`${archive}.json`, manifest.subarray(0, 50));
-  assert.deepEqual(await listSnapshotSets(folder), { sets: [], unreadableSets: [set] });
+  assert.deepEqual(await listSnapshotSets(context, []), { sets: [], unreadableSets: [set], offSiteUnknown: undefined });
 });
 
 test("each file matches its manifest", async () => {
@@ -58,13 +64,13 @@ test("each file matches its manifest", async () => {
 
 test("each master's archive is accepted for a restore, which compares every entry with the manifest", async () => {
   for (const host of backedUpHosts) {
-    const [found = assert.fail(host)] = await archivesOfMaster(join(folder, host));
+    const [found = assert.fail(host)] = await archivesOfMaster(await archivesOfHost(context, host));
     assert.equal((await readBackup(found.archive, {})).host, host);
   }
 });
 
 test("both CAs are found in the first master's archives, and their keys match their certificates", async () => {
-  const archives = await findCaArchives(folder, "master-0.example.com");
+  const archives = await findCaArchives(context, "master-0.example.com");
   for (const ca of ["/etc/origin/master", "/etc/etcd/ca"]) {
     const { archive } =
       archives.find(({ places }) => places.some(({ path }) => dirname(path) === ca)) ?? assert.fail(ca);
@@ -75,9 +81,9 @@ test("both CAs are found in the first master's archives, and their keys match th
 });
 
 test("an archive counts as a host's verified backup only if it is intact and from that machine", async () => {
-  const [host, copy] = ["master-1.example.com", join(folder, ".copy")];
-  cpSync(join(folder, host), join(copy, host), { recursive: true });
-  const [{ archive, machine } = assert.fail(host)] = await archivesOfMaster(join(copy, host));
+  const [host, copy] = ["master-1.example.com", { ...context, archive: join(folder, ".copy") }];
+  cpSync(join(folder, host), join(copy.archive, host), { recursive: true });
+  const [{ archive, machine } = assert.fail(host)] = await archivesOfMaster(await archivesOfHost(copy, host));
   assert.deepEqual((await verifiedArchiveKinds(copy, host, machine)).sort(), ["etcd-config", "master"]);
   assert.deepEqual(await verifiedArchiveKinds(copy, host, { machineId: "0123" }), []);
   assert.deepEqual(await verifiedArchiveKinds(copy, host, { machineId: "" }), []);
@@ -86,4 +92,4 @@ test("an archive counts as a host's verified backup only if it is intact and fro
 });
 
 test("a backup folder that cannot be listed is not taken for one without CAs", () =>
-  assert.rejects(findCaArchives(folder, "x".repeat(300)), /Could not read the backup folder/));
+  assert.rejects(findCaArchives(context, "x".repeat(300)), /Could not read the backup folder/));

@@ -33,6 +33,7 @@ export const diskAt = (revision: number) => ({ revision: String(revision), bytes
 export const snapshotSetOf = (day: 1 | 2 | 3, overrides: Partial<SnapshotSet> = {}): SnapshotSet => ({
   name: `2026010${day}-021500-abcdef`,
   takenAt: `2026-01-0${day}T02:15:00.000Z`,
+  owner: "own",
   revision: "100",
   caHashes: [ca.etcd],
   ...overrides,

@@ -9,7 +9,14 @@ import type { Observation } from "../../engine/model/world.ts";
 import { filterKeys, mapValues, mapValuesAsync } from "../../formats/collections.ts";
 import { ifReachable, isReachable, orUnreachable } from "../../formats/facts.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
-import { controlPlanePorts, mastersToRestore, missingHosts, survivingHosts, type RecoverySurvey } from "./survey.ts";
+import {
+  controlPlanePorts,
+  etcdCaHashes,
+  mastersToRestore,
+  missingHosts,
+  survivingHosts,
+  type RecoverySurvey,
+} from "./survey.ts";
 
 /** Describes each empty master as it will be once its archive is restored. */
 async function withRestoredMasters(session: Session, { world, change }: Observation): Promise<Observation> {
@@ -49,7 +56,7 @@ export async function surveyCluster(session: Session): Promise<RecoverySurvey> {
     mapValuesAsync(endpoints.length === 0 ? {} : observers, (_facts, name) =>
       session.facts.once(`ports ${name} ${endpoints.join()}`, () => probes.openPorts(hostOf(name), endpoints)),
     ),
-    probes.snapshotSets(session),
+    probes.snapshotSets(session, etcdCaHashes(world)),
   ]);
   return { ...observed, disks, ports, ...sets };
 }

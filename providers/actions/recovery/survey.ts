@@ -139,10 +139,12 @@ export function sourceDataOf(name: string, { world, change, disks }: RecoverySur
   return isRemoved ? { unknown: "its member was removed from etcd" } : disk;
 }
 
-export const isOwnSet = ({ caHashes }: SnapshotSet, world: World): boolean =>
-  Object.values(survivingMembers(world)).some(({ trust }) =>
-    trust.etcd.some((hash) => caHashes.includes(hash) || caHashes.includes(shortHash(hash))),
-  );
+export const etcdCaHashes = (world: World): string[] =>
+  Object.values(survivingMembers(world)).flatMap(({ trust }) => trust.etcd);
+
+/** Even the cluster's own set lacks it if the CA has been renewed since. */
+export const hasClusterCa = ({ caHashes }: SnapshotSet, world: World): boolean =>
+  etcdCaHashes(world).some((hash) => caHashes.includes(hash) || caHashes.includes(shortHash(hash)));
 
 /** Returns the source that has the newest data. A backup must be ahead of a member both in time and in revision. */
 export function newestSource(survey: RecoverySurvey): RecoveryRequest["source"] | undefined {
@@ -150,7 +152,10 @@ export function newestSource(survey: RecoverySurvey): RecoveryRequest["source"] 
   const [best] = Object.entries(mapValues(disks, (_disk, name) => ifKnown(sourceDataOf(name, survey)))).toSorted(
     ([, a], [, b]) => Number(b.revision) - Number(a.revision),
   );
-  const set = sets.find((each) => isOwnSet(each, world) && each.drill !== "failed" && each.offSite !== "damaged");
+  const set = sets.find(
+    (each) =>
+      each.owner === "own" && hasClusterCa(each, world) && each.drill !== "failed" && each.offSite !== "damaged",
+  );
   if (best === undefined) return set && { set: set.name };
   const [member, { revision, written }] = best;
   const isSetAhead =

@@ -18,13 +18,13 @@ import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import { fetchFiles } from "../off-site/apply-fetch.ts";
-import { isOffSiteFile, setsAnywhere, type OffSiteStore } from "../off-site/collect.ts";
+import { isOffSiteFile } from "../off-site/collect.ts";
 import { type BackupSet, chooseBackupSet } from "../sets.ts";
+import type { Catalogue } from "../store/catalogue.ts";
 import type { DecryptionOptions } from "../store/open-archive.ts";
 import { type BootInput, bootBackups } from "./apply-boot.ts";
 import { type ProgramSources, fetchPrograms, programsInFolder } from "./apply-programs.ts";
 import { inSandbox } from "./apply-sandbox.ts";
-import { saveDrillResult } from "./collect-last-drills.ts";
 import { type CheckedDrillFile, openForBoot, verifyDrillFile } from "./collect-set.ts";
 import {
   type BootedBackupSet,
@@ -35,15 +35,15 @@ import {
 } from "./report.ts";
 
 export interface DrillRequest extends ProgramSources {
-  /** The name of the backup set to boot. The default is the newest complete one. */
+  /** The name of the backup set to boot. The default is the cluster's newest complete one. */
   readonly set?: string | undefined;
   /** The master whose API is booted. The default is the snapshot's host, or else the backup set's first master. */
   readonly master?: string | undefined;
   /** A local folder with the `openshift` and etcd binaries to use, instead of copying them from the hosts. */
   readonly programs?: string | undefined;
   readonly decryption: DecryptionOptions;
-  /** The remote that has the files which this machine lacks. */
-  readonly offSite?: OffSiteStore | undefined;
+  /** Its remote has the files which this machine lacks. */
+  readonly catalogue: Catalogue;
   readonly warn: (text: string) => void;
 }
 
@@ -73,11 +73,13 @@ export async function drillBackups(drill: DrillRequest): Promise<DrillOutcome> {
   const isMistyped = outcome.code === "no-backup" && (drill.set ?? drill.master) !== undefined;
   // A failure to save the result is only a warning, so that backups on read-only media can still be tested.
   if (!isMistyped && existsSync(drill.archive))
-    await saveDrillResult(drill.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
-      drill.warn(
-        `Could not save the result of this drill (test boot). \`${cliCommand("doctor")}\` and the cleanup of old backups will not see the result. Cause: ${messageOf(error)}`,
-      ),
-    );
+    await drill.catalogue
+      .saveDrill(drillSummaryOf(outcome.report))
+      .catch((error: unknown) =>
+        drill.warn(
+          `Could not save the result of this drill (test boot). \`${cliCommand("doctor")}\` and the cleanup of old backups will not see the result. Cause: ${messageOf(error)}`,
+        ),
+      );
   return outcome;
 }
 
@@ -93,12 +95,14 @@ async function chooseAndBoot(drill: DrillRequest): Promise<DrillOutcome> {
     files: verifiedFiles.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes })),
   });
   try {
-    selection = chooseBackupSet(await setsAnywhere(drill.archive, drill.offSite, Date.now()), drill.archive, drill.set);
-    const { set } = selection;
+    const { catalogue } = drill;
+    const sets = catalogue.sets(drill.set === undefined ? "own" : "all");
+    selection = chooseBackupSet(sets, drill.archive, drill.set);
+    const [{ set }, { store }] = [selection, catalogue];
     const missing = set.files.filter(isOffSiteFile);
-    if (drill.offSite && missing.length > 0) {
-      drill.log(`fetching backup set ${set.name} from ${drill.offSite.location}`);
-      await fetchFiles(drill.offSite, missing, drill.decryption);
+    if (store && missing.length > 0) {
+      drill.log(`fetching backup set ${set.name} from ${store.location}`);
+      await fetchFiles(store, missing, drill.decryption);
     }
     drill.log(`verifying the ${set.files.length} files of backup set ${set.name}`);
     for (const file of set.files) verifiedFiles.push(await verifyDrillFile(file));
@@ -141,7 +145,7 @@ async function bootBackupSet(
     throw new Refusal("backup-other-cluster", {
       summary: "The etcd snapshot works, but belongs to another cluster.",
       details: `The UID of the kube-system namespace identifies a cluster. It is ${objects.cluster} in ${snapshot.archive}, but ${liveObjects.cluster} in the live cluster.`,
-      fix: "Give each cluster its own `backup.archive` folder, then take a new backup.",
+      fix: `Choose one of this cluster's sets from \`${cliCommand("backup", "list")}\`, or take a new backup.`,
     });
   const serialPaths = verifiedFiles.flatMap((file) => Object.keys(file.serials));
   const masterNames = drill.hosts.master.map(({ name }) => name);

@@ -1,11 +1,13 @@
-/** Stores the results of the latest backup drills in the backup folder. `doctor` and backup pruning read them. */
+/** Stores the results of each cluster's latest backup drills in the backup folder. */
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { rm } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { z } from "zod";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { locked } from "../../remote/machine/process-lock.mjs";
+import type { Judgement } from "../owner.ts";
 import { manifestPath, readManifest, writeManifest } from "../store/local-archive.ts";
-import { type DrillSummary, drillSummarySchema } from "./report.ts";
+import { type DrillSummary, type SetDrill, drillSummarySchema, setDrillSchema } from "./report.ts";
 
 export const lastDrillsSchema = z.object({
   passed: drillSummarySchema.optional().describe("The last drill that passed"),
@@ -15,44 +17,54 @@ export const lastDrillsSchema = z.object({
 });
 export type LastDrills = z.infer<typeof lastDrillsSchema>;
 
-const setDrillSchema = z.object({ at: z.iso.datetime(), result: z.enum(["passed", "failed"]) });
-export type SetDrill = z.infer<typeof setDrillSchema>;
 const maxRememberedSets = 1000;
 
 const drillsFileSchema = lastDrillsSchema.extend({ sets: z.record(z.string(), setDrillSchema).optional() });
 
-/** The path of `_drills.json` without the extension, which `readManifest` and `writeManifest` add. */
-const drillsPath = (archive: string): string => join(archive, "_drills");
-
-export async function lastDrillsIn(archive: string): Promise<LastDrills> {
-  const path = manifestPath(drillsPath(archive));
-  if (!existsSync(path)) return {};
-  const { data } = drillsFileSchema.pipe(lastDrillsSchema).safeParse(await readManifest(drillsPath(archive)));
-  return (
-    data ?? {
-      damaged: `The list of drill results, ${path}, was damaged or unreadable. Run \`${cliCommand("drill")}\` to test-boot a backup. A drill that passes writes a new list. If you cannot run a drill, delete _drills.json to let old backups be deleted again. This includes the last tested backup.`,
-    }
-  );
+export interface DrillRecords {
+  readonly last: LastDrills;
+  readonly bySet: Readonly<Record<string, SetDrill>>;
 }
 
-/** Returns each set's last drill. Files from earlier releases have only the last pass and the last failure. */
-export async function drillsBySet(archive: string): Promise<Record<string, SetDrill>> {
-  const { sets, passed, failed } = drillsFileSchema.safeParse(await readManifest(drillsPath(archive))).data ?? {};
-  return sets ?? { ...resultOf(passed), ...resultOf(failed) };
-}
+/** The path lacks the extension, which `readManifest` and `writeManifest` add. Earlier releases had no owners. */
+const drillsPath = (archive: string, owner?: string): string => join(archive, owner ? `_drills-${owner}` : "_drills");
 
 const resultOf = (drill: DrillSummary | undefined): Record<string, SetDrill> =>
   drill === undefined || drill.result === "not tried" ? {} : { [drill.set]: { at: drill.at, result: drill.result } };
 
+async function readDrillsFile(path: string): Promise<DrillRecords> {
+  if (!existsSync(manifestPath(path))) return { last: {}, bySet: {} };
+  const { data } = drillsFileSchema.safeParse(await readManifest(path));
+  const { sets, ...last } = data ?? {
+    damaged: `The list of drill results, ${manifestPath(path)}, was damaged or unreadable. Run \`${cliCommand("drill")}\` to test-boot a backup. A drill that passes writes a new list. If you cannot run a drill, delete ${basename(manifestPath(path))} to let old backups be deleted again. This includes the last tested backup.`,
+  };
+  // The oldest files have only the last pass and the last failure.
+  return { last, bySet: sets ?? { ...resultOf(data?.passed), ...resultOf(data?.failed) } };
+}
+
+/** Reads the owner's file. Until there is one, its results are picked from the file that all clusters once shared. */
+export async function readDrillRecords(archive: string, { ownKeys, ownership }: Judgement): Promise<DrillRecords> {
+  const owner = ownKeys.find((key) => existsSync(manifestPath(drillsPath(archive, key))));
+  const { last, bySet } = await readDrillsFile(drillsPath(archive, owner));
+  if (owner !== undefined || ![...ownership.values()].includes("foreign")) return { last, bySet };
+  const isOwn = ({ set }: Pick<DrillSummary, "set">): boolean => ownership.get(set) === "own";
+  const results = Object.entries(bySet).map(([set, drill]) => ({ ...drill, set, says: `it ${drill.result}` }));
+  const drills = [...results, last.passed ?? [], last.failed ?? [], last.notTried ?? []].flat().filter(isOwn);
+  const known = drills.sort((a, b) => a.at.localeCompare(b.at)).reduce(addDrillResult, {});
+  return { last: { ...known, ...(last.damaged !== undefined && { damaged: last.damaged }) }, bySet };
+}
+
 /** Milliseconds to wait for another backup drill that is saving its result. */
 const lockTimeoutMs = 30_000;
 
-export async function saveDrillResult(archive: string, drill: DrillSummary): Promise<void> {
+export async function saveDrillRecord(archive: string, judgement: Judgement, drill: DrillSummary): Promise<void> {
+  const path = drillsPath(archive, judgement.ownKeys[0]);
   const update = async (): Promise<void> => {
-    const drills = addDrillResult(await lastDrillsIn(archive), drill);
-    const results = Object.entries({ ...(await drillsBySet(archive)), ...resultOf(drill) });
-    const sets = Object.fromEntries(results.slice(-maxRememberedSets));
-    await writeManifest(drillsPath(archive), { format: 1, ...drills, sets }, () => Promise.resolve());
+    const { last, bySet } = await readDrillRecords(archive, judgement);
+    const sets = Object.fromEntries(Object.entries({ ...bySet, ...resultOf(drill) }).slice(-maxRememberedSets));
+    await writeManifest(path, { format: 1, ...addDrillResult(last, drill), sets }, () => Promise.resolve());
+    // The owner's ID changes with its key.
+    for (const key of judgement.ownKeys.slice(1)) await rm(manifestPath(drillsPath(archive, key)), { force: true });
   };
   await locked(`${drillsPath(archive)}.lock`, update, undefined, AbortSignal.timeout(lockTimeoutMs));
 }

@@ -76,6 +76,10 @@ export const drillSummarySchema = z.object({
 });
 export type DrillSummary = z.infer<typeof drillSummarySchema>;
 
+/** A set's last drill. */
+export const setDrillSchema = z.object({ at: z.iso.datetime(), result: z.enum(["passed", "failed"]) });
+export type SetDrill = z.infer<typeof setDrillSchema>;
+
 export function drillSummaryOf({ made, set, result, cause = "", booted }: DrillReport): DrillSummary {
   const counts = booted?.objects.slice(0, 3).map(({ kind, backup }) => `${backup} ${kind}`) ?? [];
   const message =

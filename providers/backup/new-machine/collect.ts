@@ -1,5 +1,5 @@
 /** Finds the archive to restore on a freshly installed machine, and checks that the required software is there. */
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import {
   findArchiveProblem,
   hasApiManifest,
@@ -22,7 +22,7 @@ import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { fileFromBytes } from "../../formats/facts.ts";
 import type { MachineIdentity } from "../../formats/machines.ts";
-import { explanationText, messageOf } from "../../formats/text/explained-error.ts";
+import { explanationText, linesOfParagraphs, messageOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
@@ -31,6 +31,7 @@ import { newestSavedProject } from "../project/apply.ts";
 import type { SavedImages } from "../project/format.ts";
 import { probeFiles, type VerifiedBackup } from "../restore/apply.ts";
 import { type EntriesToRestore, type FileDifference, compareFiles, entriesToRestore } from "../restore/compare.ts";
+import { Catalogue } from "../store/catalogue.ts";
 import { archivesOfMaster, readArchivedFiles, readVerifiedFiles, skippedArchives } from "../store/master-archives.ts";
 import { decryptionOptionsFor } from "../store/open-archive.ts";
 import { collectPrerequisites } from "./collect-prerequisites.ts";
@@ -98,10 +99,9 @@ const savedImagesOf = (context: ProbeContext): Promise<{ images: SavedImages | u
   context.once("saved images", async () => {
     const { store, failure } = await offSiteOf(context);
     const decryption = decryptionOptionsFor(context.settings.backup.identity);
-    const { found, skipped } = await newestSavedProject(
-      { archive: context.archive, store, decryption },
-      { needsImages: true },
-    ).catch((error: unknown) => ({ found: undefined, skipped: [messageOf(error)] }));
+    const { found, skipped } = await Catalogue.open(context, { store })
+      .then((catalogue) => newestSavedProject({ catalogue, decryption }, { needsImages: true }))
+      .catch((error: unknown) => ({ found: undefined, skipped: [messageOf(error)] }));
     return { images: found?.project.images, unread: skipped.concat(failure?.message ?? []) };
   });
 
@@ -123,14 +123,21 @@ async function newestIntactArchive(context: ProbeContext, name: string) {
   const { archive: all, settings } = context;
   const folder = join(all, name);
   const skipReasons = [...(await fetchLastArchives(context, name))];
-  for (const { archive, listed } of await archivesOfMaster(folder)) {
+  const catalogue = await Catalogue.open(context, { host: name });
+  for (const { archive, listed } of await archivesOfMaster(await catalogue.archivesOf(name))) {
     if (!hasApiManifest(manifestPaths.filter((path) => listed.includes(path)))) continue;
     try {
       const paths = pathsToInspect.filter((path) => listed.includes(path));
       const contents = await readArchivedFiles(archive, paths, settings);
-      return { ...contents, passedOver: [...(await skippedArchives(archive)), ...skipReasons] };
+      return { ...contents, passedOver: [...(await skippedArchives(catalogue, name, archive)), ...skipReasons] };
     } catch (error) {
-      if (error instanceof Refusal && error.code === "backup-identity") throw error;
+      if (error instanceof Refusal && error.code === "backup-identity") {
+        const copy = `Or copy the unencrypted ${basename(archive, ".age")} from ${settings.backup.directory}/${name} on the old machine to ${folder}.`;
+        throw new Refusal(error.code, {
+          ...error.explanation,
+          fix: [...linesOfParagraphs(error.explanation.fix), copy],
+        });
+      }
       // A refusal's fix is left out, because it says to use another archive, which this loop already does.
       skipReasons.push(
         error instanceof Refusal
@@ -142,7 +149,11 @@ async function newestIntactArchive(context: ProbeContext, name: string) {
   const [firstReason] = skipReasons;
   throw new Refusal("restore-no-archive", {
     summary: `There is no intact backup archive of ${name} in ${folder}.`,
-    details: firstReason,
+    details:
+      firstReason ??
+      (catalogue.localSets("all").length > catalogue.localSets("possible").length
+        ? "The sets of other clusters were not considered."
+        : undefined),
     fix: `If you have an intact archive elsewhere, copy it and its .json manifest to ${folder}.`,
   });
 }

@@ -4,12 +4,13 @@ import { chmod, open, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
+import { Catalogue, withNewestUsable } from "../store/catalogue.ts";
 import { hashFile, makePrivateFolder, manifestPath, syncFolderOf } from "../store/local-archive.ts";
 import { decryptionOptionsFor, openArchive, type DecryptionOptions } from "../store/open-archive.ts";
 import { isIntactLocally } from "../store/stored-sets.ts";
 import { requireLocalSpace, writeChunks } from "../store/write-file.ts";
 import { inWorkFolder } from "./apply-work-folder.ts";
-import { isOffSiteDamage, tryOffSite, withNewestUsable, type OffSiteStore } from "./collect.ts";
+import { isOffSiteDamage, tryOffSite, type OffSiteStore } from "./collect.ts";
 import type { OffSiteFile, RemoteObject } from "./objects.ts";
 
 /** In this order, a half-fetched set is not complete. */
@@ -28,9 +29,9 @@ export async function fetchFiles(
   try {
     for (const file of snapshotLast(files))
       if (!(await isIntactLocally({ files: [file] })))
-        await inWorkFolder(store.archive, "download", (work) => downloadFile(store, file, decryption, work));
+        await inWorkFolder(store.folder.archive, "download", (work) => downloadFile(store, file, decryption, work));
   } catch (error) {
-    throw await withNewestUsable(error, store.archive, store);
+    throw await withNewestUsable(error, store.folder, store);
   }
 }
 
@@ -80,10 +81,9 @@ export async function fetchLastArchives(context: ProbeContext, host: string): Pr
     const { store, failure } = await offSiteOf(context);
     if (store === undefined) return failure ? [failure.message] : [];
     const problems: string[] = [];
+    const sets = (await Catalogue.open(context, { store, host })).offSiteSets("possible");
     for (const kind of ["master", "etcd-config"])
-      for (const file of store.sets.flatMap(({ files }) =>
-        files.filter((each) => each.host === host && each.kind === kind),
-      ))
+      for (const file of sets.flatMap(({ files }) => files.filter((each) => each.host === host && each.kind === kind)))
         try {
           await fetchFiles(store, [file], decryptionOptionsFor(context.settings.backup.identity));
           if (!file.isInactive) break;

@@ -1,33 +1,29 @@
-/** Uploads every local backup that the remote lacks, newest first, and then applies `backup.remoteKeep`. */
+/** Uploads each of the cluster's local backups that the remote lacks, newest first, and then applies `backup.remoteKeep`. */
 import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { rename, rm, stat, symlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { Readable } from "node:stream";
-import { buffer } from "node:stream/consumers";
 import { hasApiManifest, manifestPaths } from "../../cluster/archive/master-files.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import type { BackupFolder } from "../../engine/lifecycle/probes.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import { explanationText } from "../../formats/text/explained-error.ts";
+import { manualPathInProject } from "../../formats/text/own-command.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { encryptBytes, loadEncryptionKeys, type EncryptionKeys } from "../../remote/machine/encryption.ts";
-import { fileHashesIn, snapshotManifestOf } from "../collect-snapshot-sets.ts";
-import { lastDrillsIn } from "../drill/collect-last-drills.ts";
-import type { DrillSummary } from "../drill/report.ts";
-import { backupSetsOf, type BackupSet } from "../sets.ts";
-import { keptSetsIn } from "../store/kept-sets.ts";
+import type { BackupSet } from "../sets.ts";
+import { Catalogue, withNewestUsable } from "../store/catalogue.ts";
 import { hashFile, makePrivateFolder, manifestPath, readManifest } from "../store/local-archive.ts";
-import { checkBackups, storedBackups, storedFileSchema } from "../store/stored-sets.ts";
+import { fileHashesIn } from "../store/set-contents.ts";
+import { checkBackups, storedFileSchema } from "../store/stored-sets.ts";
 import { requireLocalSpace, writeChunks } from "../store/write-file.ts";
+import { writeMarker, writeMissingMarkers } from "./apply-markers.ts";
 import { inWorkFolder } from "./apply-work-folder.ts";
-import { OffSiteStore, withNewestUsable, type BackupFolder } from "./collect.ts";
+import { OffSiteStore } from "./collect.ts";
 import {
-  drilledMarker,
   isUsableOffSite,
   offSiteName,
   pathPartsOf,
-  shortHash,
-  uploadOf,
   verifiedMarker,
   type LabelledBackup,
   type OffSiteSet,
@@ -38,6 +34,8 @@ import { offSiteExpiry, type OffSitePolicy } from "./retention.ts";
 export interface UploadRequest extends BackupFolder {
   /** The set that this run has taken. */
   readonly current: string;
+  /** True if that set has only one host that the user named, which says nothing about the stack's cluster. */
+  readonly isOneHost?: boolean;
   readonly log: (text: string) => void;
   readonly warn: (text: string) => void;
 }
@@ -46,9 +44,12 @@ export interface UploadResult {
   readonly location: string;
   readonly uploaded: string[];
   readonly deleted: string[];
+  /** The sets of other clusters in `location`. */
+  readonly foreign: string[];
 }
 
 interface UploadContext extends UploadRequest {
+  readonly catalogue: Catalogue;
   readonly store: OffSiteStore;
   readonly keys: EncryptionKeys;
   readonly work: string;
@@ -62,30 +63,29 @@ export async function uploadBackups(request: UploadRequest): Promise<UploadResul
   let store: OffSiteStore | undefined;
   const upload = async (work: string): Promise<UploadResult | undefined> => {
     store = await OffSiteStore.open(request);
-    return store && synchronize({ ...request, store, keys, work });
+    const catalogue = await Catalogue.open(request, { store, set: request.isOneHost ? undefined : request.current });
+    return store && synchronize({ ...request, catalogue, store, keys, work });
   };
   return inWorkFolder(archive, "upload", upload, () => log("waiting for another upload")).catch(
     async (error: unknown) => {
-      throw await withNewestUsable(error, archive, store);
+      throw await withNewestUsable(error, request, store);
     },
   );
 }
 
 async function synchronize(context: UploadContext): Promise<UploadResult> {
-  const { archive, settings, store, current, log, warn } = context;
-  const { passed, damaged } = await lastDrillsIn(archive);
-  const keptSets = [...(passed ? [passed.set] : []), ...(await keptSetsIn(archive))];
-  const policy = { keep: settings.backup.remoteKeep ?? Infinity, current, keptSets };
+  const { settings, catalogue, store, current, log, warn } = context;
+  const policy = { keep: settings.backup.remoteKeep ?? Infinity, current, keptSets: await catalogue.keptSets() };
   const present = new Set(
     store.sets.flatMap(({ files }) => files.flatMap((file) => (file.isDamaged ? [] : file.archive))),
   );
   const uploaded: string[] = [];
-  for (const local of backupSetsOf(await storedBackups(archive), Date.now())) {
+  for (const local of catalogue.localSets()) {
     if (local.files.every((file) => present.has(file.archive))) continue;
-    const set = await withLabels(local);
+    const [set, offSite] = [await withLabels(local, catalogue), ownSetsOf(context)];
     // With `keep` above `remoteKeep`, the same sets would otherwise be uploaded and deleted every night.
-    const newest = store.ownSets.find((each) => each.ca === set.ca && isUsableOffSite(each))?.name ?? current;
-    if (offSiteExpiry([...store.ownSets, set], { ...policy, current: newest })(set.name, set.ca)) continue;
+    const newest = offSite.find(isUsableOffSite)?.name ?? current;
+    if (offSiteExpiry([...offSite, set], { ...policy, current: newest })(set.name)) continue;
     const files = await intactFiles(
       context,
       set.files.filter((file) => !present.has(file.archive)),
@@ -95,32 +95,33 @@ async function synchronize(context: UploadContext): Promise<UploadResult> {
     await uploadSet(context, { ...set, files });
     uploaded.push(set.name);
   }
-  if (passed) await markDrilled(store, passed, context.keys);
-  if (sharesIdWithOtherCluster(store.ownSets, current))
-    warn(
-      `Another cluster also uploads to ${store.location}. Delete \`backup.remoteId\` from the stack configuration that was copied, so that it gets its own ID.`,
-    );
+  await writeMissingMarkers(catalogue, context.keys);
+  const foreign = store.projectSets.flatMap(({ name }) => (catalogue.ownerOf(name) === "foreign" ? name : []));
+  if (foreign.length > 0) warn(describeForeignSets(store.location, foreign));
+  const { passed, damaged } = catalogue.drills.last;
   const mayDelete = damaged === undefined && (!settings.backup.drill || passed?.set === current);
-  return { location: store.location, uploaded, deleted: mayDelete ? await deleteExpired(context, policy) : [] };
+  const deleted = mayDelete ? await deleteExpired(context, policy) : [];
+  return { location: store.location, uploaded, deleted, foreign };
 }
 
-/** The set before this one has another CA, and an older one has ours again. A renewed CA changes only once. */
-function sharesIdWithOtherCluster(sets: readonly OffSiteSet[], current: string): boolean {
-  const [own, previous, ...older] = sets.filter(({ name, ca }) => name <= current && ca !== "none").map(({ ca }) => ca);
-  return previous !== own && older.some((ca) => ca === own);
-}
+const ownSetsOf = ({ store, catalogue }: UploadContext): OffSiteSet[] =>
+  store.projectSets.filter(({ name }) => catalogue.ownerOf(name) === "own");
 
-async function withLabels(set: BackupSet): Promise<OffSiteSet<LabelledBackup>> {
+const describeForeignSets = (location: string, sets: readonly string[]): string =>
+  explanationText({
+    summary: `${location} has backup sets of another cluster: ${truncatedList(sets, 3)}.`,
+    details: "They contain that cluster's keys, and never expire here.",
+    fix: `If a copy of this stack uploads them, delete \`backup.remoteId\` from the copy. Otherwise see "Another cluster's sets in the bucket" in ${manualPathInProject("docs/how-to/keep-backups-off-site.md")}.`,
+  });
+
+async function withLabels(set: BackupSet, catalogue: Catalogue): Promise<OffSiteSet<LabelledBackup>> {
   const files: LabelledBackup[] = [];
-  let ca: string | undefined;
   for (const file of set.files) {
-    const hashes = await fileHashesIn(file);
-    ca ??= hashes.get(masterPaths.etcdCa);
-    const isInactive = file.kind === "master" && !hasApiManifest(manifestPaths.filter((path) => hashes.has(path)));
-    files.push({ ...file, isInactive });
+    const hashes = file.kind === "master" ? await fileHashesIn(file) : undefined;
+    files.push({ ...file, isInactive: !!hashes && !hasApiManifest(manifestPaths.filter((path) => hashes.has(path))) });
   }
-  const { revision, recovery } = (await snapshotManifestOf(set)) ?? {};
-  return { ...set, files, ca: shortHash(ca ?? "none"), revision, recovery, isDamaged: false };
+  const { ca = "none", snapshot: { revision, recovery } = {} } = catalogue.contentsOf(set.name) ?? {};
+  return { ...set, files, ca, revision, recovery, isDamaged: false, keptBy: [] };
 }
 
 /** An old damaged file must not fail every later backup. */
@@ -156,39 +157,27 @@ async function uploadSet({ store, keys, work }: UploadContext, set: OffSiteSet<L
       await rename(staged, join(work, path));
     }
   }
-  await store.rclone(["copy", "--copy-links", join(work, upload), `${store.location}/${upload}`], {
+  // With KMS encryption, S3 reports checksums that rclone takes for damage. `verify` reads everything back instead.
+  await store.rclone(["copy", "--copy-links", "--ignore-checksum", join(work, upload), `${store.location}/${upload}`], {
     what: `upload backup set ${set.name} to ${store.location}`,
     bytes: sumOf(objects, ({ bytes }) => bytes),
+    needsHashes: true,
   });
   await rm(join(work, upload), { recursive: true });
   await store.verify(objects);
   await writeMarker(store, `${upload}/${verifiedMarker(objects, set)}`, keys);
-}
-
-async function writeMarker(store: OffSiteStore, path: string, keys: EncryptionKeys): Promise<void> {
-  const stdin = await buffer(encryptBytes(Readable.from([Buffer.from(path)]), keys));
-  const target = `${store.location}/${path}`;
-  await store.rclone(["rcat", target], { what: `write ${target}`, stdin, bytes: stdin.length });
   await store.list();
 }
 
-/** Records a passed drill on the remote, where it protects the set even after the loss of this machine. */
-export async function markDrilled(
-  store: OffSiteStore,
-  { set, at }: Pick<DrillSummary, "set" | "at">,
-  keys: EncryptionKeys,
-): Promise<void> {
-  const { files: [file] = [], drilledAt = 0 } = store.ownSets.find(({ name }) => name === set) ?? {};
-  if (file !== undefined && drilledAt < Date.parse(at))
-    await writeMarker(store, `${uploadOf(file.data)}/${drilledMarker(Date.parse(at))}`, keys);
-}
-
 /** A failure is only a warning, because the new set is safe, and a bucket may forbid deletion. */
-async function deleteExpired({ store, warn }: UploadContext, policy: OffSitePolicy): Promise<string[]> {
-  const isExpired = offSiteExpiry(store.ownSets, policy);
-  const expired = store.objects.filter((object) =>
-    isExpired(pathPartsOf(object).set ?? "", pathPartsOf(object).ca ?? ""),
-  );
+async function deleteExpired(context: UploadContext, policy: OffSitePolicy): Promise<string[]> {
+  const { catalogue, store, warn } = context;
+  const isExpired = offSiteExpiry(ownSetsOf(context), policy);
+  const expired = store.objects.filter((object) => {
+    // An unfinished upload is no set, and has only its CA to show whose it is.
+    const { set = "", ca = "" } = pathPartsOf(object);
+    return catalogue.ownerOf(store.setNamed(set) ? set : ca) === "own" && isExpired(set);
+  });
   const deleted: string[] = [];
   const call = { what: `delete the old sets in ${store.location}`, bytes: 0 };
   try {
@@ -204,7 +193,8 @@ async function deleteExpired({ store, warn }: UploadContext, policy: OffSitePoli
         if (paths.length > 0)
           await store.rclone(["delete", "--files-from-raw", "-", store.location], { ...call, stdin });
       }
-      await store.rclone(["rmdirs", `${store.location}/${set}`], { ...call, mayBeMissing: true });
+      const folder = `${store.location}/${set}`;
+      await store.rclone(["rmdirs", folder], { ...call, mayBeMissing: folder });
       deleted.push(set);
     }
   } catch (error) {

@@ -5,6 +5,8 @@
 import { groupBy } from "../../formats/collections.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
+import type { SetDrill } from "../drill/report.ts";
+import type { SetOwner, StackMark } from "../owner.ts";
 import { type BackupSet, type ListedBackup, backupFilesIn, backupSetsOf, isCompleteSet } from "../sets.ts";
 
 export interface RemoteObject {
@@ -16,7 +18,7 @@ export interface RemoteObject {
 }
 
 export interface SetLabels {
-  /** The short hash of etcd's CA certificate, which tells clusters apart, or `none`. */
+  /** The short hash of etcd's CA certificate, or `none`. */
   readonly ca: string;
   readonly revision?: string | undefined;
   readonly recovery?: string | undefined;
@@ -39,6 +41,11 @@ export interface OffSiteSet<T extends LabelledBackup = OffSiteFile> extends Back
   readonly isDamaged: boolean;
   /** When the set last passed a drill, in milliseconds since the epoch. */
   readonly drilledAt?: number | undefined;
+  /** Its last drill, whether that passed or failed. */
+  readonly drill?: SetDrill | undefined;
+  readonly owner?: SetOwner | undefined;
+  /** The recoveries that keep the set. */
+  readonly keptBy: readonly string[];
 }
 
 export const isUsableOffSite = (set: OffSiteSet<LabelledBackup>): boolean =>
@@ -66,22 +73,28 @@ const digestOf = (objects: readonly RemoteObject[]): string =>
 export const verifiedMarker = (objects: readonly RemoteObject[], { revision, recovery }: SetLabels): string =>
   `verified-${digestOf(objects)}${revision ? `-r${revision}` : ""}${recovery ? `-after-${recovery}` : ""}.age`;
 
-export const drilledMarker = (time: number): string => `drilled-${time}.age`;
+export const drillMarker = ({ at, result }: SetDrill): string =>
+  `${result === "passed" ? "drilled" : "failed"}-${Date.parse(at)}.age`;
+
+export const keptMarker = (recovery: string): string => `kept-${recovery}.age`;
+
+export const ownerMarker = (id: string, stack: StackMark | undefined): string =>
+  `${["owner", id, ...(stack ? [stack.route, ...stack.masters] : [])].join("-")}.age`;
 
 const setPattern = String.raw`\d{8}-\d{6}-[0-9a-f]{6}`;
 const pathPattern = new RegExp(
   String.raw`^(?<upload>(?<set>${setPattern})/[0-9a-f]{8}-(?<ca>[0-9a-f]{16}|none))/(?:` +
     String.raw`(?<host>[\w.-]+)/(?<hash>[0-9a-f]{16})(?<inactive>-inactive)?_(?<name>[\w.-]+)|` +
     String.raw`verified-(?<digest>[0-9a-f]{16})(?:-r(?<revision>\d{1,19}))?(?:-after-(?<recovery>${setPattern}))?|` +
-    String.raw`drilled-(?<drilled>\d{1,13}))\.age$`,
+    String.raw`drilled-(?<drilled>\d{1,13})|failed-(?<failed>\d{1,13})|kept-(?<kept>${setPattern})|` +
+    String.raw`owner-(?<owner>[0-9a-f]{16}(?:-[0-9a-f]{8})*))\.age$`,
 );
 
-type PathPart =
-  "upload" | "set" | "ca" | "host" | "hash" | "inactive" | "name" | "digest" | "revision" | "recovery" | "drilled";
+type MarkerPart = "digest" | "revision" | "recovery" | "drilled" | "failed" | "kept" | "owner";
+type PathParts = Partial<Record<"upload" | "set" | "ca" | "host" | "hash" | "inactive" | "name" | MarkerPart, string>>;
 
 /** The result is empty for an object that this program did not write. */
-export const pathPartsOf = ({ path }: RemoteObject): Partial<Record<PathPart, string>> =>
-  pathPattern.exec(path)?.groups ?? {};
+export const pathPartsOf = ({ path }: RemoteObject): PathParts => pathPattern.exec(path)?.groups ?? {};
 
 export const uploadOf = (object: RemoteObject): string => pathPartsOf(object).upload ?? "";
 
@@ -112,6 +125,19 @@ function filesOfUpload(objects: readonly RemoteObject[], archive: string, isKnow
   });
 }
 
+function recordsIn(objects: readonly PathParts[]): Pick<OffSiteSet, "drilledAt" | "drill" | "owner" | "keptBy"> {
+  const all = (part: MarkerPart): string[] => objects.flatMap((parts) => parts[part] ?? []);
+  const [passed, failed] = [Math.max(0, ...all("drilled").map(Number)), Math.max(0, ...all("failed").map(Number))];
+  const at = new Date(Math.max(passed, failed)).toISOString();
+  const [id, route, ...masters] = all("owner")[0]?.split("-") ?? [];
+  return {
+    drilledAt: passed || undefined,
+    drill: passed + failed === 0 ? undefined : { at, result: passed > failed ? "passed" : "failed" },
+    owner: id === undefined ? undefined : { id, stack: route === undefined ? undefined : { route, masters } },
+    keptBy: all("kept"),
+  };
+}
+
 /**
  * Returns the sets, newest first. A set consists of its finished uploads, and a good upload replaces a damaged one.
  * @param damagedUploads the uploads in which an object was found to have the wrong hash
@@ -128,17 +154,14 @@ export function offSiteSetsIn(
   const files = [...groupBy(copies, (file) => file.archive).values()].map(
     (same) => same.find(({ isDamaged }) => !isDamaged) ?? same[0],
   );
-  const drills = groupBy(
-    objects.map(pathPartsOf).filter(({ drilled }) => drilled !== undefined),
-    ({ set }) => set,
-  );
+  const parts = groupBy(objects.map(pathPartsOf), ({ set }) => set);
   return backupSetsOf(files, now).map((set) => {
     const {
       ca = "none",
       revision,
       recovery,
     } = set.files.find(({ kind }) => kind === "etcd-snapshot") ?? set.files[0] ?? {};
-    const drilledAt = drills.get(set.name)?.reduce((last, { drilled }) => Math.max(last, Number(drilled)), 0);
-    return { ...set, ca, revision, recovery, drilledAt, isDamaged: set.files.some(({ isDamaged }) => isDamaged) };
+    const isDamaged = set.files.some((file) => file.isDamaged);
+    return { ...set, ca, revision, recovery, isDamaged, ...recordsIn(parts.get(set.name) ?? []) };
   });
 }

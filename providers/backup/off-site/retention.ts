@@ -5,23 +5,23 @@ import { type LabelledBackup, type OffSiteSet, isUsableOffSite } from "./objects
 
 export interface OffSitePolicy {
   readonly keep: number;
-  /** The set whose cluster the policy applies to. Nothing expires unless this set is usable off-site. */
+  /** Nothing expires unless this set is usable off-site. */
   readonly current: string;
   readonly keptSets: readonly string[];
 }
 
-/** Returns a test for expiry, which also applies to the leftovers of unfinished uploads. */
+/**
+ * Returns a test for expiry, which also applies to the leftovers of unfinished uploads.
+ * @param ownSets the sets of one cluster
+ */
 export function offSiteExpiry(
-  all: readonly OffSiteSet<LabelledBackup>[],
+  ownSets: readonly OffSiteSet<LabelledBackup>[],
   { keep, current, keptSets }: OffSitePolicy,
-): (set: string, ca: string) => boolean {
-  const { ca: ownCa = "none" } = all.find((set) => set.name === current && isUsableOffSite(set)) ?? {};
-  // A copied stack file gives two clusters the same ID.
-  const sets = all
-    .filter(({ ca, isFutureDated }) => ca === ownCa && !isFutureDated)
-    .sort((a, b) => (a.name < b.name ? 1 : -1));
-  const oldestKept = sets.filter(isUsableOffSite)[keep - 1];
-  if (ownCa === "none" || oldestKept === undefined) return () => false;
+): (set: string) => boolean {
+  const sets = ownSets.filter(({ isFutureDated }) => !isFutureDated).sort((a, b) => (a.name < b.name ? 1 : -1));
+  const usable = sets.filter(isUsableOffSite);
+  const oldestKept = usable[keep - 1];
+  if (oldestKept === undefined || !usable.some(({ name }) => name === current)) return () => false;
   const files = sets.flatMap((set) =>
     set.files.map((file) => ({ ...file, isGood: !set.isDamaged && !file.isInactive })),
   );
@@ -32,6 +32,7 @@ export function offSiteExpiry(
   const [lastDrilled] = sets
     .filter(({ drilledAt, isDamaged }) => drilledAt !== undefined && !isDamaged)
     .sort((a, b) => (b.drilledAt ?? 0) - (a.drilledAt ?? 0));
-  const kept = new Set([current, ...keptSets, ...lastArchives, lastDrilled?.name]);
-  return (set, ca) => ca === ownCa && set < oldestKept.name && !kept.has(set);
+  const ofRecoveries = sets.flatMap(({ name, keptBy }) => (keptBy.length > 0 ? name : []));
+  const kept = new Set([current, ...keptSets, ...ofRecoveries, ...lastArchives, lastDrilled?.name]);
+  return (set) => set < oldestKept.name && !kept.has(set);
 }

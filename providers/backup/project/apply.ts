@@ -20,10 +20,11 @@ import { encryptBytes } from "../../remote/machine/encryption.ts";
 import { backupOptions, type BackupOptions } from "../apply-archive.ts";
 import { collectImagesToSave } from "../new-machine/collect-prerequisites.ts";
 import { fetchFiles } from "../off-site/apply-fetch.ts";
-import { isOffSiteDamage, isOffSiteFile, setsAnywhere, type OffSiteStore } from "../off-site/collect.ts";
+import { isOffSiteDamage, isOffSiteFile } from "../off-site/collect.ts";
 import type { ListedBackup } from "../sets.ts";
 import type { SnapshotRecord } from "../snapshot-record.ts";
-import { makePrivateFolder, syncFolderOf, writeManifest } from "../store/local-archive.ts";
+import type { Catalogue } from "../store/catalogue.ts";
+import { makePrivateFolder, partPath, syncFolderOf, writeManifest } from "../store/local-archive.ts";
 import { openArchive, type DecryptionOptions } from "../store/open-archive.ts";
 import { compareWithManifest, isIntactLocally } from "../store/stored-sets.ts";
 import { formatMB, writeChunks } from "../store/write-file.ts";
@@ -36,7 +37,7 @@ export async function writeSavedProject(
   host: string,
   options: Omit<BackupOptions, "log">,
 ): Promise<void> {
-  const { encryption } = options;
+  const { encryption, owner } = options;
   const json = Buffer.from(JSON.stringify({ ...project, recipient: encryption?.recipient }));
   if (json.length > maxProjectBytes) throw new Error(`It is larger than ${formatMB(maxProjectBytes)}.`);
   const plain = gzipSync(json);
@@ -46,7 +47,7 @@ export async function writeSavedProject(
     host,
     `${backupLocation("project", host, options).file}${stored ? ".age" : ""}`,
   );
-  const part = `${archive}.part`;
+  const part = partPath(archive, owner);
   const measure = (bytes: Buffer) => ({ sha256: sha256Hex(bytes), bytes: bytes.length });
   const manifest = {
     format: 1,
@@ -59,7 +60,7 @@ export async function writeSavedProject(
   await makePrivateFolder(dirname(archive));
   try {
     await writeChunks(part, Readable.from([stored ?? plain]));
-    await writeManifest(archive, manifest, () => rename(part, archive));
+    await writeManifest(archive, manifest, () => rename(part, archive), owner);
     await syncFolderOf(archive);
   } finally {
     await rm(part, { force: true });
@@ -84,7 +85,7 @@ export async function withSavedProject(
   const warn = (text: string): void =>
     session.pages.log.warn(`The copy of the project in backup set ${session.set} ${escapeAsOneLine(text)}`);
   try {
-    await writeSavedProject(project, record.member, await backupOptions(context));
+    await writeSavedProject(project, record.member, await backupOptions(context, record.member));
     // A single file may be left out on purpose, which must not cause a mail from cron every night.
     if (project.inventory === undefined || project.knownHosts === undefined)
       warn(`is incomplete. ${project.gaps.slice(0, 5).join(" ")}`);
@@ -95,12 +96,14 @@ export async function withSavedProject(
 }
 
 export interface ProjectSource {
-  readonly archive: string;
-  readonly store: OffSiteStore | undefined;
+  readonly catalogue: Catalogue;
   readonly decryption: DecryptionOptions;
 }
 
-async function readSavedProject(file: ListedBackup, { store, decryption }: ProjectSource): Promise<SavedProject> {
+async function readSavedProject(
+  file: ListedBackup,
+  { catalogue: { store }, decryption }: ProjectSource,
+): Promise<SavedProject> {
   const bytes = isOffSiteFile(file) ? file.data.bytes + file.manifest.bytes : (await compareWithManifest(file)).bytes;
   if ((bytes ?? 0) > maxProjectBytes) throw new Error(`It is larger than ${formatMB(maxProjectBytes)}.`);
   if (store && isOffSiteFile(file)) await fetchFiles(store, [file], decryption);
@@ -113,7 +116,7 @@ async function readSavedProject(file: ListedBackup, { store, decryption }: Proje
 }
 
 /**
- * Returns the newest project that can be read, and why each newer one was skipped.
+ * Returns the cluster's newest project that can be read, and why each newer one was skipped.
  * @throws Refusal if the key or the remote fails, because an older project would then be a wrong answer
  */
 export async function newestSavedProject(
@@ -121,7 +124,7 @@ export async function newestSavedProject(
   { set: wantedSet, needsImages = false }: { readonly set?: string | undefined; readonly needsImages?: boolean },
 ): Promise<{ found?: { readonly set: string; readonly project: SavedProject }; skipped: string[] }> {
   const skipped: string[] = [];
-  for (const file of (await setsAnywhere(source.archive, source.store, Date.now())).flatMap(({ files }) => files)) {
+  for (const file of source.catalogue.sets("possible").flatMap(({ files }) => files)) {
     if (file.kind !== "project" || file.set !== (wantedSet ?? file.set)) continue;
     try {
       const project = await readSavedProject(file, source);

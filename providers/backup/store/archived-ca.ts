@@ -1,12 +1,14 @@
 /** Finds a host's local archives that contain a CA, verified and sorted newest first. */
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
 import { z } from "zod";
 import { type ArchivedCa, findArchivedCas } from "../../cluster/archive/archived-ca.ts";
 import { extraCaFolders } from "../../cluster/paths.ts";
+import type { BackupFolder } from "../../engine/lifecycle/probes.ts";
 import { isIncompleteArchive } from "../../formats/backup-names.ts";
 import { manifestEntrySchema } from "../restore/apply.ts";
 import { newestFirst } from "../sets.ts";
-import { isUnaltered, readManifest, tarArchivesIn } from "./local-archive.ts";
+import { archivesOfHost } from "./catalogue.ts";
+import { isUnaltered, readManifest } from "./local-archive.ts";
 
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const manifestSchema = z.object({
@@ -22,8 +24,8 @@ const manifestSchema = z.object({
 });
 
 /** Returns the host's intact archives that contain a CA, newest first. Stops as soon as each CA has been found. */
-export async function findCaArchives(folder: string, host: string): Promise<ArchivedCa[]> {
-  const archives = await tarArchivesIn(join(folder, host));
+export async function findCaArchives(folder: BackupFolder, host: string): Promise<ArchivedCa[]> {
+  const archives = await archivesOfHost(folder, host);
   const results = await Promise.all(archives.map((archive) => readCaArchive(archive, host)));
   const candidates = newestFirst(
     results.filter((candidate) => candidate !== undefined),

@@ -38,6 +38,7 @@ export async function fetchBackup(
     announced: bytes,
     into: join(options.archive, host.name, location.file),
     encryption: options.encryption,
+    owner: options.owner,
     log: options.log,
   };
   let sha256 = "";

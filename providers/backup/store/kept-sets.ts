@@ -11,11 +11,10 @@ export async function keepSets(archive: string, recovery: string, sets: readonly
   await appendFile(keptSetsPath(archive, recovery), sets.map((set) => `${set}\n`).join(""), { mode: 0o600 });
 }
 
-/** Returns the ids of the recoveries whose sets are kept, oldest first. */
-export const keptRecoveries = async (archive: string): Promise<string[]> =>
-  (await listFolder(keptSetsPath(archive))).filter((name) => setNamePattern.test(name));
-
-export async function keptSetsIn(archive: string): Promise<string[]> {
-  const texts = (await keptRecoveries(archive)).map((id) => readFile(keptSetsPath(archive, id), "utf8"));
-  return (await Promise.all(texts)).flatMap((text) => text.split(/\s+/).filter(Boolean));
+/** Returns the kept sets by the id of their recovery, oldest first. */
+export async function keptSetsIn(archive: string): Promise<Map<string, string[]>> {
+  const kept = new Map<string, string[]>();
+  for (const id of (await listFolder(keptSetsPath(archive))).filter((name) => setNamePattern.test(name)))
+    kept.set(id, (await readFile(keptSetsPath(archive, id), "utf8")).split(/\s+/).filter(Boolean));
+  return kept;
 }

@@ -3,9 +3,11 @@ import { createHash } from "node:crypto";
 import { chmod, lstat, mkdir, open, readFile, readdir, rename, rm, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { ArchiveState, LocalBackup } from "../../formats/archive-entries.ts";
+import { filterKeys } from "../../formats/collections.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { errorCode } from "../../remote/host/errors.ts";
+import type { SetOwner } from "../owner.ts";
 
 /** Archives up to this size in bytes are hashed to detect changes. Larger ones are compared only by size. */
 const maxHashedBytes = 256 * 1024 * 1024;
@@ -94,14 +96,22 @@ export function manifestPath(archive: string): string {
   return `${archive}.json`;
 }
 
+/** A temporary name has its cluster's ID, so that a run deletes no file that another cluster's run is writing. */
+export const partPath = (path: string, owner?: SetOwner): string => `${path}${owner?.id ? `.${owner.id}` : ""}.part`;
+
 /** Writes a manifest atomically. `onWritten` runs before the rename, as the manifest marks its archive as complete. */
-export async function writeManifest(archive: string, content: object, onWritten: () => Promise<void>): Promise<void> {
+export async function writeManifest(
+  archive: string,
+  content: object,
+  onWritten: () => Promise<void>,
+  owner?: SetOwner,
+): Promise<void> {
   const path = manifestPath(archive);
-  const tempPath = `${path}.part`;
+  const tempPath = partPath(path, owner);
   await rm(tempPath, { force: true });
   const file = await open(tempPath, "wx", 0o600);
   try {
-    await file.writeFile(formatJsonLines(content));
+    await file.writeFile(formatJsonLines({ ...content, owner }));
     await file.sync();
   } finally {
     await file.close();
@@ -140,14 +150,28 @@ function* formatJsonLines(content: object): Iterable<string> {
 /** The limit is high because a master's manifest lists roughly ten thousand files. */
 const maxManifestBytes = 256 * 1024 * 1024;
 
-/** Returns the parsed manifest, or undefined if it is missing, is not JSON, or is too large. */
-export async function readManifest(archive: string): Promise<unknown> {
+async function readJson(path: string): Promise<unknown> {
   try {
-    if ((await lstat(manifestPath(archive))).size > maxManifestBytes) return undefined;
-    return JSON.parse(await readFile(manifestPath(archive), "utf8"));
+    if ((await lstat(path)).size > maxManifestBytes) return undefined;
+    return JSON.parse(await readFile(path, "utf8"));
   } catch {
     return undefined;
   }
+}
+
+/** Where the host's unencrypted copy of a backup is looked for: beside the local file, under its name on the host. */
+export const hostCopyPath = (archive: string): string => archive.replace(/\.age$/, "");
+
+/**
+ * Returns the parsed manifest, or undefined if it is missing, is not JSON, or is too large. A host's copy has that of
+ * the encrypted file, without the fields about the encryption.
+ */
+export async function readManifest(archive: string): Promise<unknown> {
+  const own = await readJson(manifestPath(archive));
+  if (own !== undefined) return own;
+  const other = await readJson(manifestPath(`${archive}.age`));
+  if (typeof other !== "object" || other === null) return undefined;
+  return filterKeys({ ...other }, (key) => key !== "stored" && key !== "encrypted");
 }
 
 /** Makes a rename survive a power failure. Errors are ignored, because not every file system supports this. */
@@ -171,10 +195,13 @@ export const listFolder = (folder: string): Promise<string[]> =>
     },
   );
 
-/** Lists the full paths of the tar archives that have a manifest. @throws Refusal as `listFolder` does */
+/**
+ * Lists the full paths of the tar archives that have a manifest. A host's copy comes before its encrypted file.
+ * @throws Refusal as `listFolder` does
+ */
 export async function tarArchivesIn(folder: string): Promise<string[]> {
-  const files = await listFolder(folder);
-  return files
-    .filter((file) => /\.tar(\.gz)?(\.age)?\.json$/.test(file))
-    .map((file) => join(folder, file.replace(/\.json$/, "")));
+  const all = new Set(await listFolder(folder));
+  const names = [...all].flatMap((file) => /^(.+\.tar(?:\.gz)?(?:\.age)?)\.json$/.exec(file)?.[1] ?? []);
+  const withCopies = names.flatMap((name) => (all.has(hostCopyPath(name)) ? [hostCopyPath(name), name] : name));
+  return [...new Set(withCopies)].map((name) => join(folder, name));
 }

@@ -3,6 +3,7 @@ import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
 import type { StepRecord } from "../../engine/model/step.ts";
 import type { LocalBackup } from "../../formats/archive-entries.ts";
 import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";
+import type { Settings } from "../../formats/settings.ts";
 import { describeLostBackups } from "./local-archive.ts";
 
 /** Each host's backup archive as listed in the stack's state, by host name. */
@@ -51,4 +52,5 @@ export const replaceLostArchives = (
   records: ArchiveRecords,
   kind: "master" | "etcd-config",
   probes: LocalProbes,
-): Promise<ArchiveRecords> => mapValuesAsync(records, (record) => probes.intactOrLaterBackup(record, kind));
+  settings: Settings,
+): Promise<ArchiveRecords> => mapValuesAsync(records, (record) => probes.intactOrLaterBackup(settings, record, kind));

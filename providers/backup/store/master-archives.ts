@@ -1,6 +1,4 @@
 /** Lists a master's local archives, and reads files from an archive into memory. */
-import { readdir } from "node:fs/promises";
-import { basename, dirname } from "node:path";
 import { buffer } from "node:stream/consumers";
 import tar from "tar-stream";
 import { z } from "zod";
@@ -13,8 +11,9 @@ import type { Settings } from "../../formats/settings.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { type VerifiedBackup, readBackup } from "../restore/apply.ts";
-import { backupFilesIn, isInFuture, newestFirst, backupSetTime } from "../sets.ts";
-import { readManifest, tarArchivesIn } from "./local-archive.ts";
+import { isInFuture, newestFirst, backupSetTime } from "../sets.ts";
+import type { Catalogue } from "./catalogue.ts";
+import { readManifest } from "./local-archive.ts";
 import { decryptionOptionsFor, openTar } from "./open-archive.ts";
 import { readEntries } from "./tar-entries.ts";
 
@@ -32,10 +31,10 @@ export interface ListedArchive {
   readonly listed: readonly string[];
 }
 
-/** Lists the complete archives that contain master-config.yaml in one host's local backup folder, newest first. */
-export async function archivesOfMaster(folder: string): Promise<ListedArchive[]> {
+/** Picks the complete archives that contain master-config.yaml, newest first. */
+export async function archivesOfMaster(archives: readonly string[]): Promise<ListedArchive[]> {
   const listings = await Promise.all(
-    (await tarArchivesIn(folder)).map(async (archive) => {
+    archives.map(async (archive) => {
       const { data } = manifestSchema.safeParse(await readManifest(archive));
       if (data === undefined || isIncompleteArchive(archive)) return [];
       const files = data.entries.filter(({ type }) => type === "file" || type === "link");
@@ -52,11 +51,11 @@ export async function archivesOfMaster(folder: string): Promise<ListedArchive[]>
 }
 
 /** Explains why archives newer than the chosen archive were skipped: an unusable manifest, or a date in the future. */
-export async function skippedArchives(chosenArchive: string): Promise<string[]> {
-  const folder = dirname(chosenArchive);
-  const newerArchives = backupFilesIn(await readdir(folder), folder, basename(folder)).filter(
-    ({ kind, set }) => kind === "master" && set > parseBackupSetId(chosenArchive),
-  );
+export async function skippedArchives(catalogue: Catalogue, host: string, chosenArchive: string): Promise<string[]> {
+  const newerArchives = catalogue
+    .localSets("possible")
+    .flatMap(({ files }) => files)
+    .filter((file) => file.host === host && file.kind === "master" && file.set > parseBackupSetId(chosenArchive));
   const messages = newerArchives.map(async ({ archive, set }) => {
     if (!manifestSchema.safeParse(await readManifest(archive)).success)
       return `The manifest of ${archive} is missing or damaged.`;

@@ -9,7 +9,16 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { type EncryptionKeys, encryptBytes } from "../../remote/machine/encryption.ts";
-import { freeBytes, hashFile, makePrivateFolder, manifestPath, syncFolderOf, writeManifest } from "./local-archive.ts";
+import type { SetOwner } from "../owner.ts";
+import {
+  freeBytes,
+  hashFile,
+  makePrivateFolder,
+  manifestPath,
+  partPath,
+  syncFolderOf,
+  writeManifest,
+} from "./local-archive.ts";
 import { openArchive } from "./open-archive.ts";
 import { formatMB, freeSpaceAdvice, localReserveBytes, requireLocalSpace, writeChunks } from "./write-file.ts";
 
@@ -23,6 +32,8 @@ export interface FileTransfer {
   /** The final local path, without `.age`. Its folder gets mode 0700, and an existing file is replaced. */
   readonly into: string;
   readonly encryption?: EncryptionKeys | undefined;
+  /** It is recorded in the manifest. */
+  readonly owner?: SetOwner | undefined;
   readonly log: (text: string) => void;
   /** An extra stream that receives a copy of all unencrypted bytes, and is ended after the last byte. */
   readonly tap?: Writable;
@@ -60,35 +71,39 @@ export async function receiveFile(
   verify: (download: ReceivedFile) => Promise<object>,
 ): Promise<ReceivedFile> {
   const archive = `${transfer.into}${transfer.encryption === undefined ? "" : ".age"}`;
-  const part = `${archive}.part`;
+  const part = partPath(archive, transfer.owner);
   await makePrivateFolder(dirname(archive));
-  await removePartialFiles(archive);
+  await removePartialFiles(archive, transfer.owner);
   await requireLocalSpace(dirname(archive), transfer.into, transfer.announced);
   try {
     const download = await downloadToFile(host, transfer, archive, part);
     const manifest = await verify(download);
-    await writeManifest(archive, manifest, () => rename(part, archive));
+    await writeManifest(archive, manifest, () => rename(part, archive), transfer.owner);
     await syncFolderOf(archive);
     return download;
   } finally {
     await rm(part, { force: true });
-    await rm(`${manifestPath(archive)}.part`, { force: true });
+    await rm(partPath(manifestPath(archive), transfer.owner), { force: true });
   }
 }
 
 /** Extracts `<date>-<run>` from the name of a finished or partial backup file. Undefined for any other name. */
 const backupSetIdOf = (name: string): string | undefined =>
-  /^.*-(\d{8}-[a-z0-9-]+)\.(?:tar|tar\.gz|db|json\.gz)(?:\.age)?(?:\.json)?(?:\.part)?$/.exec(name)?.[1];
+  /^.*-(\d{8}-[a-z0-9-]+)\.(?:tar|tar\.gz|db|json\.gz)(?:\.age)?(?:\.json)?(?:\.[0-9a-f]{16})?(?:\.part)?$/.exec(
+    name,
+  )?.[1];
 
 /**
- * Deletes the partial files that a killed run left in this folder. We hold the cluster's lock, so no other run is
- * writing them. This run's other partial files are kept, because they may still be in use.
+ * Deletes the partial files that a killed run left in this folder. We hold the cluster's lock, so no other run of
+ * this cluster is writing them. This run's other partial files are kept, because they may still be in use.
  */
-async function removePartialFiles(archive: string): Promise<void> {
+async function removePartialFiles(archive: string, owner: SetOwner | undefined): Promise<void> {
   const [folder, ownName] = [dirname(archive), basename(archive)];
   const isLeftover = (name: string): boolean =>
     name.startsWith(ownName) || ![undefined, backupSetIdOf(ownName)].includes(backupSetIdOf(name));
-  const leftoverFiles = (await readdir(folder)).filter((name) => name.endsWith(".part") && isLeftover(name));
+  const isOwnPart = (name: string): boolean =>
+    name.endsWith(".part") && [undefined, owner?.id].includes(/\.([0-9a-f]{16})\.part$/.exec(name)?.[1]);
+  const leftoverFiles = (await readdir(folder)).filter((name) => isOwnPart(name) && isLeftover(name));
   await Promise.all(leftoverFiles.map((name) => rm(join(folder, name), { force: true })));
 }
 

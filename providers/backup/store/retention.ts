@@ -1,7 +1,6 @@
 /** Deletes expired backups, locally and on the hosts. Files that are not named like backups are never touched. */
 import { rm } from "node:fs/promises";
 import { posix } from "node:path";
-import { z } from "zod";
 import { listBackupsScript, removeBackupsScript } from "../../cluster/archive/shell.ts";
 import { splitIntoChunks } from "../../formats/collections.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
@@ -9,12 +8,12 @@ import { truncatedList } from "../../formats/text/quote.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import { type BackupCopy, type RetentionPolicy, backupSetsToKeep, expiredBackups, seriesOf } from "../retention.ts";
 import { type ListedBackup, backupFilesIn, backupSetsOf, isCompleteSet } from "../sets.ts";
-import { manifestPath, readManifest } from "./local-archive.ts";
-import { type CheckedBackup, checkBackups, storedBackups } from "./stored-sets.ts";
+import type { Catalogue } from "./catalogue.ts";
+import { hostCopyPath, manifestPath } from "./local-archive.ts";
+import { type CheckedBackup, checkBackups } from "./stored-sets.ts";
 
 export interface PruneOptions extends RetentionPolicy {
-  /** The local backup folder. */
-  readonly archive: string;
+  readonly catalogue: Catalogue;
   /** The backup folder on the hosts. */
   readonly directory: string;
   /** Returns the connection to a host. It is called only for hosts that this run has backed up. */
@@ -25,7 +24,7 @@ export interface PruneOptions extends RetentionPolicy {
 
 /** Deletes expired backups if this run's backup set is complete. If one host fails, the others are still pruned. */
 export async function removeExpiredBackups(options: PruneOptions): Promise<void> {
-  const allFiles = await storedBackups(options.archive);
+  const allFiles = options.catalogue.localSets().flatMap(({ files }) => files);
   const current = (await checkBackups(allFiles.filter(({ set }) => set === options.current))).filter(
     ({ verified }) => verified,
   );
@@ -33,52 +32,18 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
     options.log("keeping all old backups, because this run's backup set is not complete yet");
     return;
   }
-  const copies = await checkBackups(filesForRetention(await ownClusterBackups(allFiles, current, options), current));
+  const copies = await checkBackups(filesForRetention(allFiles, current));
   warnAboutIgnored(copies, options);
   for (const { archive, hasManifestSize } of expiredBackups(copies, options)) {
     if (!hasManifestSize) continue;
     // Delete the archive before its manifest, because an archive without a manifest would never be deleted.
-    await rm(archive, { force: true });
-    await rm(manifestPath(archive), { force: true });
+    for (const path of [hostCopyPath(archive), archive, manifestPath(archive)]) await rm(path, { force: true });
     options.log(`deleted the old backup ${archive}`);
   }
   const hosts = [...new Set(current.map(({ host }) => host))].map(options.host);
   const hostCopies = (await Promise.all(hosts.map((host) => listHostCopies(host, copies, options)))).flat();
   const expiredCopies = expiredBackups(hostCopies, { ...options, keptSets: backupSetsToKeep(copies, options) });
   await Promise.all(hosts.map((host) => removeHostCopies(host, expiredCopies, options)));
-}
-
-const clusterIdSchema = z.object({ clusterId: z.string() });
-
-async function clusterIdOf(files: readonly ListedBackup[]): Promise<string | undefined> {
-  const snapshot = files.find(({ kind }) => kind === "etcd-snapshot");
-  return snapshot && clusterIdSchema.safeParse(await readManifest(snapshot.archive)).data?.clusterId;
-}
-
-/**
- * Selects this cluster's backups, because two stacks may share `./backups`. A backup set matches if it has a host or
- * the etcd cluster id in common with this run. Either is enough, as hosts get replaced and a restore changes the id.
- */
-async function ownClusterBackups(
-  allFiles: readonly ListedBackup[],
-  current: readonly ListedBackup[],
-  { archive, now, warn }: PruneOptions,
-): Promise<ListedBackup[]> {
-  const [hosts, ownClusterId] = [new Set(current.map(({ host }) => host)), await clusterIdOf(current)];
-  const ownFiles: ListedBackup[] = [];
-  const foreignSets: string[] = [];
-  for (const { name, files } of backupSetsOf(allFiles, now)) {
-    const sharesHost = files.some(({ host }) => hosts.has(host));
-    const id = sharesHost ? undefined : await clusterIdOf(files);
-    if (sharesHost || (id !== undefined && id === ownClusterId)) ownFiles.push(...files);
-    else if (id !== undefined) foreignSets.push(name);
-  }
-  if (foreignSets.length > 0)
-    warn(
-      `${archive} also contains backup sets of another cluster: ${truncatedList(foreignSets, 3)}. They are not deleted, but a drill (test boot) may ` +
-        "test one of them by mistake. Give each stack its own `backup.archive` folder.",
-    );
-  return ownFiles;
 }
 
 /** Excludes the old archives of retired hosts. Retention ignores them, so they do not need to be hashed. */
@@ -88,11 +53,12 @@ function filesForRetention(allFiles: readonly ListedBackup[], current: readonly 
   return allFiles.filter((file) => series.has(seriesOf(file)) || snapshotSets.has(file.set));
 }
 
-function warnAboutIgnored(copies: readonly CheckedBackup[], { current, now, archive, warn }: PruneOptions): void {
+function warnAboutIgnored(copies: readonly CheckedBackup[], { current, now, catalogue, warn }: PruneOptions): void {
+  for (const text of catalogue.describeUnclear()) warn(text);
   const futureSets = backupSetsOf(copies, now).flatMap(({ name, isFutureDated }) => (isFutureDated ? name : []));
   if (futureSets.length > 0)
     warn(
-      `${archive} contains backup sets that are dated in the future: ${truncatedList(futureSets, 3)}. They do not count toward \`backup.keep\`, and are not deleted automatically. ` +
+      `${catalogue.archive} contains backup sets that are dated in the future: ${truncatedList(futureSets, 3)}. They do not count toward \`backup.keep\`, and are not deleted automatically. ` +
         "Check this machine's clock. If the clock is correct, delete these backup sets manually, on this machine and on the hosts.",
     );
   const damagedFiles = copies.flatMap((file) => (file.verified || file.set === current ? [] : file.archive));
@@ -110,7 +76,7 @@ function warnAboutIgnored(copies: readonly CheckedBackup[], { current, now, arch
 async function listHostCopies(
   host: RemoteHost,
   copies: readonly CheckedBackup[],
-  { directory, warn }: PruneOptions,
+  { catalogue, directory, warn }: PruneOptions,
 ): Promise<BackupCopy[]> {
   const folder = posix.join(directory, host.name);
   const options = { what: `listing ${folder}`, deadline: 60 };
@@ -121,7 +87,11 @@ async function listHostCopies(
   }
   const localCopies = new Map(copies.map((file) => [posix.basename(file.archive, ".age"), file]));
   const names = [...sizes.keys()].filter((name) => !name.endsWith(".age"));
-  return backupFilesIn(names, folder, host.name).map((file) => {
+  // Hosts of two clusters can share this folder too, over NFS.
+  const files = backupFilesIn(names, folder, host.name).filter(
+    ({ set }) => catalogue.contentsOf(set) === undefined || catalogue.ownerOf(set) === "own",
+  );
+  return files.map((file) => {
     const name = posix.basename(file.archive);
     const [bytes, copy] = [sizes.get(name), localCopies.get(name)];
     return { ...file, verified: copy === undefined ? bytes !== 0 : copy.verified && copy.plainBytes === bytes };

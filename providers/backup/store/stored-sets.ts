@@ -1,30 +1,24 @@
 /** Lists and verifies the local backups, regardless of which run created them. */
 import { lstat } from "node:fs/promises";
-import { basename, dirname, join } from "node:path";
+import { join } from "node:path";
 import { z } from "zod";
-import type { StoredSnapshot } from "../../engine/lifecycle/probes.ts";
-import type { LocalBackup } from "../../formats/archive-entries.ts";
-import { type BackupKind, parseBackupSetId } from "../../formats/backup-names.ts";
-import { type MachineIdentity, isCloneOf, machineSchema } from "../../formats/machines.ts";
 import { isHostName } from "../../formats/settings.ts";
-import {
-  backupFilesIn,
-  backupSetsOf,
-  backupSetTime,
-  isCompleteSet,
-  newestFirst,
-  type BackupSet,
-  type ListedBackup,
-} from "../sets.ts";
-import type { SnapshotRecord, TestRestore } from "../snapshot-record.ts";
-import { archiveState, isUnaltered, listFolder, readManifest } from "./local-archive.ts";
+import { backupFilesIn, isCompleteSet, type BackupSet, type ListedBackup } from "../sets.ts";
+import { hostCopyPath, isUnaltered, listFolder, manifestPath, readManifest } from "./local-archive.ts";
 
-/** Lists the backup files in the local backup folder. @throws Refusal if the folder exists but cannot be read */
+export const hostFoldersIn = async (archive: string): Promise<string[]> =>
+  (await listFolder(archive)).filter(isHostName);
+
+/**
+ * Lists the backup files of all clusters, for the catalogue. A host's copy is listed as the encrypted file that it
+ * stands in for. @throws Refusal if the folder exists but cannot be read
+ */
 export async function storedBackups(archive: string): Promise<ListedBackup[]> {
-  const hosts = (await listFolder(archive)).filter(isHostName);
-  const listings = hosts.map(async (host) =>
-    backupFilesIn(await listFolder(join(archive, host)), join(archive, host), host),
-  );
+  const listings = (await hostFoldersIn(archive)).map(async (host) => {
+    const all = new Set(await listFolder(join(archive, host)));
+    const names = Array.from(all, (name) => (all.has(manifestPath(`${name}.age`)) ? `${name}.age` : name));
+    return backupFilesIn([...new Set(names)], join(archive, host), host);
+  });
   return (await Promise.all(listings)).flat();
 }
 
@@ -72,6 +66,12 @@ export async function checkBackups(files: readonly ListedBackup[]): Promise<Chec
 export const isIntactLocally = async ({ files }: Pick<BackupSet, "files">): Promise<boolean> =>
   (await checkBackups(files)).every(({ verified }) => verified);
 
+/** Returns the unencrypted copy that the user has brought from the host, if it matches the encrypted file's manifest. */
+export async function intactHostCopyOf(file: ListedBackup): Promise<ListedBackup | undefined> {
+  const copy = { ...file, archive: hostCopyPath(file.archive) };
+  return copy.archive !== file.archive && (await isIntactLocally({ files: [copy] })) ? copy : undefined;
+}
+
 /** Returns the first set that is complete, is not dated in the future, and passes the test. */
 export async function newestIntactSet<T extends BackupSet>(
   sets: readonly T[],
@@ -79,95 +79,4 @@ export async function newestIntactSet<T extends BackupSet>(
 ): Promise<T | undefined> {
   for (const set of sets) if (isCompleteSet(set) && !set.isFutureDated && (await isIntact(set))) return set;
   return undefined;
-}
-
-export async function hasSnapshotBetween(
-  archive: string,
-  hosts: readonly string[],
-  from: number,
-  to: number,
-): Promise<boolean> {
-  const snapshots = (await storedBackups(archive)).filter(
-    ({ kind, host, set }) =>
-      kind === "etcd-snapshot" && hosts.includes(host) && backupSetTime(set) >= from && backupSetTime(set) <= to,
-  );
-  for (const snapshot of snapshots) if ((await checkBackups([snapshot]))[0]?.verified) return true;
-  return false;
-}
-
-const archiveSchema = storedFileSchema.extend(machineSchema.shape);
-
-/** Returns the kinds of archive of which this host has one that matches its manifest, and that came from this machine. */
-export async function verifiedArchiveKinds(
-  archive: string,
-  host: string,
-  machine?: MachineIdentity,
-): Promise<BackupKind[]> {
-  const folder = join(archive, host);
-  const kinds = new Set<BackupKind>();
-  for (const file of backupFilesIn(await listFolder(folder), folder, host).toReversed()) {
-    if (kinds.has(file.kind)) continue;
-    const { data } = archiveSchema.safeParse(await readManifest(file.archive));
-    if (data === undefined || data.machineId !== (machine ?? data).machineId || isCloneOf(data, machine)) continue;
-    if (await isUnaltered({ ...data, archive: file.archive })) kinds.add(file.kind);
-  }
-  return [...kinds];
-}
-
-/** Returns, for each master, the time (epoch milliseconds) of its newest complete and verified backup set. */
-export async function lastCompleteBackups(
-  archive: string,
-  masters: readonly string[],
-  now: number,
-): Promise<Record<string, number>> {
-  const times = new Map<string, number>();
-  const isWanted = ({ kind, host }: ListedBackup): boolean =>
-    kind === "master" && masters.includes(host) && !times.has(host);
-  for (const set of backupSetsOf(await storedBackups(archive), now)) {
-    if (!isCompleteSet(set) || !set.files.some(isWanted)) continue;
-    const files = (await checkBackups(set.files)).filter(({ verified }) => verified);
-    if (isCompleteSet({ files }))
-      for (const { host } of files.filter(isWanted)) times.set(host, backupSetTime(set.name));
-  }
-  return Object.fromEntries(times);
-}
-
-/**
- * If a backup is missing or altered, finds the newest intact backup that was taken later. It must come from the same
- * host, unless it is an etcd snapshot. `schema` selects the fields to read from that backup's manifest.
- * @param extraFiles other files of the recorded backup, which must be intact too
- */
-export async function findReplacement<T extends z.infer<typeof storedFileSchema>>(
-  original: LocalBackup,
-  kind: BackupKind,
-  schema: z.ZodType<T>,
-  extraFiles: readonly LocalBackup[] = [],
-): Promise<(T & { archive: string }) | undefined> {
-  if ((await Promise.all([original, ...extraFiles].map(archiveState))).every((state) => state === "there"))
-    return undefined;
-  const folder = dirname(original.archive);
-  const later = (await storedBackups(dirname(folder))).filter(
-    (file) =>
-      file.kind === kind &&
-      file.set > parseBackupSetId(original.archive) &&
-      (kind === "etcd-snapshot" || file.host === basename(folder)),
-  );
-  for (const { archive } of newestFirst(later, ({ set }) => backupSetTime(set), Date.now())) {
-    const { data } = schema.safeParse(await readManifest(archive));
-    if (data !== undefined && (await archiveState({ ...data, archive })) === "there") return { ...data, archive };
-  }
-  return undefined;
-}
-
-const snapshotSchema = storedFileSchema.extend({
-  revision: z.string(),
-  keys: z.number(),
-  liveKeys: z.number(),
-  rehearsal: z.custom<TestRestore>((value) => typeof value === "object" && value !== null),
-  v2: storedFileSchema.omit({ takenAt: true }).extend({ archive: z.string() }).nullable(),
-});
-
-export async function intactOrNewerSnapshot(record: StoredSnapshot): Promise<StoredSnapshot | SnapshotRecord> {
-  const later = await findReplacement(record, "etcd-snapshot", snapshotSchema, record.v2 ? [record.v2] : []);
-  return later === undefined ? record : { ...later, member: basename(dirname(later.archive)) };
 }

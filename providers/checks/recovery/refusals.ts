@@ -6,7 +6,7 @@ import { hostsWithPod, type RecoveryScope } from "../../actions/recovery/scope.t
 import {
   controlPlanePorts,
   emptyMasters,
-  isOwnSet,
+  hasClusterCa,
   missingHosts,
   quorumStatus,
   sourceDataOf,
@@ -195,7 +195,7 @@ function* refuseSource(survey: RecoverySurvey, { buildFrom, record }: RecoverySc
       details: survey.offSiteUnknown,
       fix,
     });
-  else if (record.members.length > 0 && !isOwnSet(set, survey.world))
+  else if (record.members.length > 0 && !hasClusterCa(set, survey.world))
     yield new Refusal("recovery-other-cluster", {
       summary: `Backup set ${set.name} does not have the etcd CA of this cluster.`,
       details: `It is from another cluster, is older than the CA, or lacks its archives of ${masterPaths.etcdFolder}.`,

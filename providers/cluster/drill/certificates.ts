@@ -118,9 +118,9 @@ export function requireSameCluster(master: ApiSettings, caConfigMap: string, sna
   throw new Refusal("backup-other-cluster", {
     summary: `The etcd snapshot is from a different cluster than the archive of ${master.files.host}.`,
     details: [
-      `The snapshot's cluster trusts the CA "${commonName(snapshotCas[0]?.subject)}". The archive does not contain that CA. Two clusters may be saving their backups in the same folder.`,
+      `The snapshot's cluster trusts the CA "${commonName(snapshotCas[0]?.subject)}". The archive does not contain that CA.`,
       `The snapshot is ${snapshot}.`,
     ],
-    fix: "Set `backup.archive` to a different folder in the stack configuration of each cluster. Then take a new backup.",
+    fix: "In the stack configuration, list only the masters and etcd hosts of one cluster. Then take a new backup.",
   });
 }

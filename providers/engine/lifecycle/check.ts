@@ -54,7 +54,7 @@ async function repeatsBackup(call: ResourceCall, { world, change }: Observation)
   const { probes, clock } = session.driver;
   // Both backup resources need the same answer, although one may take its snapshot before the other is checked.
   return !(await session.once("recent snapshot", () =>
-    probes.hasSnapshotBetween(session.archive, Object.keys(change.hosts), clock.now() - maxSnapshotAgeMs, clock.now()),
+    probes.hasSnapshotBetween(session, clock.now() - maxSnapshotAgeMs, clock.now()),
   ));
 }
 

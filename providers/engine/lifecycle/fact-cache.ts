@@ -164,7 +164,7 @@ export class FactCache {
             this.#session.pages.log.warn(
               `The newest archive of ${name} may be off-site, but could not be fetched. ${problem}`,
             );
-        return this.#probes.archivedCas(this.#session.archive, name);
+        return this.#probes.archivedCas(this.#session, name);
       }),
     );
     const baseWorld = { ...answered, hosts, archives };

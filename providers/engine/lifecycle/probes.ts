@@ -36,10 +36,13 @@ import type { RemoteHost, ScriptRunner } from "../../remote/host/host.ts";
 import type { KnownHosts, ReturningMaster } from "../model/change-hosts.ts";
 import type { LocalFacts } from "../model/world.ts";
 
-export interface ProbeContext {
+export interface BackupFolder {
   readonly settings: Settings;
-  /** The local backup folder. */
+  /** The local backup folder. It may also have the sets of other clusters. */
   readonly archive: string;
+}
+
+export interface ProbeContext extends BackupFolder {
   host(name: string, address: string): RemoteHost;
   encryption(): Promise<unknown>;
   once<T>(name: string, work: () => Promise<T>): Promise<T>;
@@ -131,23 +134,23 @@ export interface LocalProbes {
   /** Downloads a host's last archives, if they are only off-site. Returns what went wrong. */
   fetchArchives(context: ProbeContext, host: string): Promise<string[]>;
   /** Finds the host's intact backup archives that contain a CA, newest first. */
-  archivedCas(folder: string, host: string): Promise<ArchivedCa[]>;
+  archivedCas(folder: BackupFolder, host: string): Promise<ArchivedCa[]>;
   /** Returns the kinds of which the host has an intact backup. With `machine`, another machine's do not count. */
-  verifiedBackups(folder: string, host: string, machine: MachineIdentity | undefined): Promise<BackupKind[]>;
-  /** Checks for an intact etcd snapshot from one of these hosts. The times are in milliseconds since the epoch. */
-  hasSnapshotBetween(folder: string, hosts: readonly string[], from: number, to: number): Promise<boolean>;
+  verifiedBackups(folder: BackupFolder, host: string, machine: MachineIdentity | undefined): Promise<BackupKind[]>;
+  /** Checks for an intact etcd snapshot of this cluster. The times are in milliseconds since the epoch. */
+  hasSnapshotBetween(folder: BackupFolder, from: number, to: number): Promise<boolean>;
   /** Reads the log of earlier runs in `folder`, to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
   /** Checks the newest backups, as `backup check --quick` does. */
   backupStatus(context: ProbeContext, masters: readonly string[]): Promise<BackupStatus>;
-  /** Lists the sets that have an etcd snapshot, newest first. */
-  snapshotSets(context: ProbeContext): Promise<SnapshotSets>;
+  /** Lists the sets that have an etcd snapshot, newest first. @param caHashes those of the hosts' etcd CA */
+  snapshotSets(context: ProbeContext, caHashes: readonly string[]): Promise<SnapshotSets>;
   /** @throws Refusal if the set cannot be restored */
   verifySnapshotSet(context: ProbeContext, name: string): Promise<VerifiedSnapshotSet>;
   archiveState(file: LocalBackup): Promise<ArchiveState>;
   /** Returns this backup if its file is intact, and otherwise a later backup of the same host if there is one. */
-  intactOrLaterBackup(record: LocalBackup, kind: "master" | "etcd-config"): Promise<LocalBackup>;
-  intactOrLaterSnapshot(record: StoredSnapshot): Promise<StoredSnapshot>;
+  intactOrLaterBackup(settings: Settings, record: LocalBackup, kind: "master" | "etcd-config"): Promise<LocalBackup>;
+  intactOrLaterSnapshot(settings: Settings, record: StoredSnapshot): Promise<StoredSnapshot>;
 }
 
 export interface StoredSnapshot extends LocalBackup {

@@ -52,6 +52,6 @@ export async function checkBackupFiles(call: ResourceCall): Promise<{ newerBacku
   const { probes } = call.session.driver;
   const lostFiles = (await kind.lost?.(olds, probes)) ?? [];
   if (lostFiles.length === 0 || kind.superseded === undefined) return { lostFiles };
-  const newerBackups = await kind.superseded(olds, probes);
+  const newerBackups = await kind.superseded(olds, probes, call.session.settings);
   return { newerBackups, lostFiles: (await kind.lost?.({ ...olds, ...newerBackups }, probes)) ?? [] };
 }

@@ -1,4 +1,5 @@
 /** The interfaces that a resource implements so that the engine can run it. */
+import type { Settings } from "../../formats/settings.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
 import type { Decision, Recovery } from "../ledger/decision.ts";
@@ -64,7 +65,7 @@ export interface BackupFileOwner<O = object> {
   /** Returns one message for each backup file that is missing or altered. */
   lost(outputs: Partial<O>, probes: LocalProbes): Promise<string[]>;
   /** Returns the outputs with each lost backup file replaced by a newer backup, if there is one. */
-  superseded(outputs: Partial<O>, probes: LocalProbes): Promise<Partial<O>>;
+  superseded(outputs: Partial<O>, probes: LocalProbes, settings: Settings): Promise<Partial<O>>;
 }
 
 /** Implemented by LoadBalancerPool, which stores the positions of haproxy's server lines, to restore them later. */

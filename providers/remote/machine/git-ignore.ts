@@ -38,6 +38,7 @@ export const ignoreArchive = (folder: string): void =>
     backupFilePattern,
     "/transcript.jsonl",
     "/_drills.json",
+    "/_drills-*.json",
     "/_programs/",
     "/_keep/",
     "/_off-site/",

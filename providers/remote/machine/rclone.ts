@@ -14,8 +14,10 @@ export interface RcloneCall {
   /** How much data the call transfers. Without this, it is a query, which gives up early. */
   readonly bytes?: number;
   readonly stdin?: string | Buffer;
-  /** If true, a folder that does not exist counts as empty. */
-  readonly mayBeMissing?: boolean;
+  /** A folder that counts as empty if it does not exist. Its bucket must exist. */
+  readonly mayBeMissing?: string;
+  /** True for an upload or its verification, which need SHA-256. */
+  readonly needsHashes?: boolean;
 }
 
 /** Returns rclone's stdout. @throws Refusal */
@@ -29,6 +31,8 @@ const defaults = {
   RCLONE_AZUREBLOB_UPLOAD_CONCURRENCY: "4",
   RCLONE_S3_NO_CHECK_BUCKET: "true",
   RCLONE_GCS_NO_CHECK_BUCKET: "true",
+  // Without this, rclone sends an ACL with each object, which a bucket with uniform access rejects.
+  RCLONE_GCS_BUCKET_POLICY_ONLY: "true",
   RCLONE_CONTIMEOUT: "10s",
 };
 const queryDefaults = { RCLONE_RETRIES: "1", RCLONE_LOW_LEVEL_RETRIES: "2" };
@@ -45,8 +49,10 @@ const folderNotFound = 3;
 const withoutCredentials = (text: string): string =>
   text.replaceAll(/\bhttps?:\/\/[^\s"]+/g, (url) => url.replace(/\?.*/, "").replace(/\/\/[^/]*@/, "//"));
 
+const installRclone = "Install rclone 1.60 or later.";
+
 const fixesByCause: readonly (readonly [RegExp, string])[] = [
-  [/not on the PATH/, "Install rclone 1.60 or later."],
+  [/not on the PATH/, installRclone],
   [
     /known_?hosts/,
     "Add all of the SFTP server's verified host keys to the remote's `known_hosts_file`, or else to `ssh.knownHosts`.",
@@ -68,8 +74,13 @@ function explainFailure(error: ExecFileException, stderr: string, whyKilled: str
   return { details, fix: fixesByCause.find(([cause]) => cause.test(details))?.[1] };
 }
 
-function run(args: readonly string[], call: RcloneCall, environment: NodeJS.ProcessEnv = {}): Promise<string> {
-  const { what, bytes, stdin = "", mayBeMissing = false } = call;
+/** Returns undefined if the folder in `mayBeMissing` is missing. */
+function run(
+  args: readonly string[],
+  call: RcloneCall,
+  environment: NodeJS.ProcessEnv = {},
+): Promise<string | undefined> {
+  const { what, bytes, stdin = "", mayBeMissing } = call;
   const seconds = bytes === undefined ? 120 : Math.min(86_400, 600 + Math.round(bytes / minBytesPerSecond));
   const env = {
     ...defaults,
@@ -88,7 +99,8 @@ function run(args: readonly string[], call: RcloneCall, environment: NodeJS.Proc
     const idleTimer = bytes === undefined ? setTimeout(giveUp, queryIdleSeconds * 1000) : undefined;
     const child = execFile("rclone", words, options, (error, stdout, stderr) => {
       clearTimeout(idleTimer);
-      if (error === null || (mayBeMissing && error.code === folderNotFound && stdout === "")) resolve(stdout);
+      if (error === null) resolve(stdout);
+      else if (mayBeMissing !== undefined && error.code === folderNotFound && stdout === "") resolve(undefined);
       else
         reject(
           new Refusal("off-site-failed", {
@@ -104,9 +116,52 @@ function run(args: readonly string[], call: RcloneCall, environment: NodeJS.Proc
 
 const configSchema = z.record(z.string(), z.object({ known_hosts_file: z.string().optional() }));
 
-/** rclone accepts any SFTP host key by default, so a remote without a known_hosts file of its own gets `knownHosts`. */
-export async function rcloneFor(remote: string, knownHosts = "~/.ssh/known_hosts"): Promise<Rclone> {
-  const dump = await run(["config", "dump"], { what: "read rclone's configuration" });
-  const own = configSchema.safeParse(parseConfigValue(dump)).data?.[remote.replace(/:.*/, "")]?.known_hosts_file;
-  return (args, call) => run(args, call, own ? {} : { RCLONE_SFTP_KNOWN_HOSTS_FILE: resolve(expandHome(knownHosts)) });
+/**
+ * rclone accepts any SFTP host key by default, so `knownHosts` becomes the default. That variable overrides rclone's
+ * configuration, so each remote that has a file of its own gets it back, also if another remote only wraps it.
+ */
+function knownHostsVariables(configDump: string, knownHosts: string): NodeJS.ProcessEnv {
+  const remotes = Object.entries(configSchema.safeParse(parseConfigValue(configDump)).data ?? {});
+  const own = remotes.flatMap(([name, { known_hosts_file: file }]) =>
+    file ? [[`RCLONE_CONFIG_${name.toUpperCase()}_KNOWN_HOSTS_FILE`, file] as const] : [],
+  );
+  return { ...Object.fromEntries(own), RCLONE_SFTP_KNOWN_HOSTS_FILE: resolve(expandHome(knownHosts)) };
+}
+
+/** SHA-256 came with 1.57, and the verification of SFTP host keys with 1.54. */
+function requireVersion(versionText: string, { what, needsHashes }: RcloneCall): void {
+  const minor = Number(/^rclone v1\.(\d+)/.exec(versionText)?.[1] ?? Infinity);
+  if (minor >= (needsHashes ? 57 : 54)) return;
+  throw new Refusal("off-site-failed", {
+    summary: `Could not ${what}.`,
+    details: `rclone 1.${minor} cannot verify ${needsHashes ? "an upload" : "a server's host key"}.`,
+    fix: installRclone,
+  });
+}
+
+const featuresSchema = z.object({ Features: z.object({ BucketBased: z.boolean() }) });
+
+/** rclone reports a missing bucket like a missing folder. */
+async function requireBucket(folder: string, what: string, environment: NodeJS.ProcessEnv): Promise<void> {
+  const [bucket = folder] = /^[^:]*:\/*[^/]*/.exec(folder) ?? [];
+  const features = await run(["backend", "features", bucket], { what }, environment);
+  if (featuresSchema.safeParse(parseConfigValue(features ?? "")).data?.Features.BucketBased === false) return;
+  if ((await run(["lsf", bucket], { what, mayBeMissing: bucket }, environment)) === undefined)
+    throw new Refusal("off-site-failed", {
+      summary: `Could not ${what}.`,
+      details: `The bucket of ${bucket} does not exist.`,
+      fix: "Correct `backup.remote` or rclone's configuration, or create the bucket.",
+    });
+}
+
+export async function rcloneFor(knownHosts = "~/.ssh/known_hosts"): Promise<Rclone> {
+  const query = (...args: string[]) => run(args, { what: "read rclone's configuration" });
+  const [dump = "", version = ""] = await Promise.all([query("config", "dump"), query("version")]);
+  const environment = knownHostsVariables(dump, knownHosts);
+  return async (args, call) => {
+    requireVersion(version, call);
+    const output = await run(args, call, environment);
+    if (output === undefined) await requireBucket(call.mayBeMissing ?? "", call.what, environment);
+    return output ?? "";
+  };
 }

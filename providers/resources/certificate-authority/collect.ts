@@ -14,7 +14,7 @@ export const collectCaHolderArchives: FactCollector = async (session, world, cha
   const caHolders = newCaHoldersOf(world, change).filter((host) => !isBackedUpAfterHandOver(session, host));
   const archives = await mapValuesAsync(
     filterKeys(stayingHosts(change), (name) => caHolders.includes(name)),
-    (_host, name) => session.driver.probes.archivedCas(session.archive, name),
+    (_host, name) => session.driver.probes.archivedCas(session, name),
   );
   return { archives: { ...world.archives, ...archives } };
 };

@@ -2,6 +2,7 @@
 import { backUp } from "../../backup/apply-archive.ts";
 import { drillBackups } from "../../backup/drill/apply-drill.ts";
 import { type DrillSummary, drillSummaryOf } from "../../backup/drill/report.ts";
+import { Catalogue } from "../../backup/store/catalogue.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
@@ -18,6 +19,7 @@ export async function applyBackupDrill(context: StepContext, step: Step<"drill">
     Object.keys(stayingAs(change, role)).map((name) => remoteHostOf(context, name));
   const { report, code = "drill-failed" } = await drillBackups({
     archive: session.archive,
+    catalogue: await Catalogue.open(session, { set: session.set }),
     set: session.set,
     master: step.master,
     programs: change.settings.backup.programs,

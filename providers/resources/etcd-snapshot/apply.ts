@@ -233,7 +233,7 @@ export async function applySnapshot(context: StepContext, step: Step<"snapshot">
     );
   try {
     return await takeSnapshot(remoteHostOf(context, step.host), {
-      ...(await backupOptions(context)),
+      ...(await backupOptions(context, step.host)),
       endpoint,
       via,
       folders,

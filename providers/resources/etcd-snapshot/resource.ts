@@ -78,11 +78,11 @@ export const etcdSnapshot = {
     snapshot: findSnapshotRecord(records) ?? snapshot,
     configs: { ...omitLostArchives(configs, pending), ...archiveRecordsOf(records) },
   }),
-  superseded: async (outputs, probes) => {
+  superseded: async (outputs, probes, settings) => {
     const { snapshot } = outputs;
-    const configs = await replaceLostArchives(outputs.configs ?? {}, "etcd-config", probes);
+    const configs = await replaceLostArchives(outputs.configs ?? {}, "etcd-config", probes, settings);
     return {
-      ...(snapshot !== undefined && { snapshot: await probes.intactOrLaterSnapshot(snapshot) }),
+      ...(snapshot !== undefined && { snapshot: await probes.intactOrLaterSnapshot(settings, snapshot) }),
       configs,
       ...lostArchiveNotes(await findLostConfigBackups({ ...outputs, configs }, probes)),
     };

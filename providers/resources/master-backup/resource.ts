@@ -75,8 +75,8 @@ export const masterBackup = {
   outputsFromSteps: (records, { backups = {}, pending }) => ({
     backups: { ...omitLostArchives(backups, pending), ...archiveRecordsOf(records) },
   }),
-  superseded: async (outputs, probes) => {
-    const backups = await replaceLostArchives(outputs.backups ?? {}, "master", probes);
+  superseded: async (outputs, probes, settings) => {
+    const backups = await replaceLostArchives(outputs.backups ?? {}, "master", probes, settings);
     return { backups, ...lostArchiveNotes(await findLostMasterBackups({ ...outputs, backups }, probes)) };
   },
   lost: async (outputs, probes) => {

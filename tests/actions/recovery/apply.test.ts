@@ -24,5 +24,5 @@ for (const [what, source, kept] of [
     const record = { ...finishedRecovery, phase: "begun", request: recoveryRequestFrom(source) } as const;
     const step = { do: "record-recovery", title: "", host, hosts: [host], record } as const;
     await assert.rejects(recoveryActions["record-recovery"].apply(context, step), /no connection/);
-    assert.deepEqual((await keptSetsIn(archive)).sort(), kept);
+    assert.deepEqual((await keptSetsIn(archive)).get(record.id)?.sort(), kept);
   });

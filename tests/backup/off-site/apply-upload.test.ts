@@ -5,24 +5,25 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { saveDrillResult } from "../../../providers/backup/drill/collect-last-drills.ts";
 import { uploadBackups } from "../../../providers/backup/off-site/apply-upload.ts";
 import { OffSiteStore } from "../../../providers/backup/off-site/collect.ts";
 import { keepSets } from "../../../providers/backup/store/kept-sets.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
-import { setOfDay } from "../stored-files.ts";
+import { saveDrillIn, setOfDay } from "../stored-files.ts";
 import { setsIn, uploadOn } from "./listing.ts";
 
 const recipient = await identityToRecipient(await generateIdentity());
 const objects = [1, 2, 3].flatMap((day) => uploadOn(day));
-const store = { location: "a:b/id", objects, sets: setsIn(objects), ownSets: setsIn(objects) };
+const sets = setsIn(objects);
+const setNamed = (name: string) => sets.find((set) => set.name === name);
+const store = { location: "a:b/id", objects, sets, projectSets: sets, setNamed };
 
 type Prepare = (archive: string) => Promise<void> | void;
 const nothing: Prepare = () => undefined;
 const passedDrillOn =
   (day: number): Prepare =>
   (archive) =>
-    saveDrillResult(archive, { at: "2026-01-03T03:00:00.000Z", set: setOfDay(day), result: "passed", says: "" });
+    saveDrillIn({ archive }, { at: "2026-01-03T03:00:00.000Z", set: setOfDay(day), result: "passed", says: "" });
 const damagedDrillList: Prepare = (archive) => writeFileSync(join(archive, "_drills.json"), "{");
 const recoveryFromFirstDay: Prepare = (archive) => keepSets(archive, setOfDay(2), [setOfDay(1)]);
 

@@ -8,11 +8,8 @@ import { settingsFromConfig } from "../../../commands/stack-settings.ts";
 import { uploadBackups, type UploadResult } from "../../../providers/backup/off-site/apply-upload.ts";
 import { OffSiteStore } from "../../../providers/backup/off-site/collect.ts";
 import { isUsableOffSite } from "../../../providers/backup/off-site/objects.ts";
-import { manifestPaths } from "../../../providers/cluster/archive/master-files.ts";
-import { masterPaths } from "../../../providers/cluster/paths.ts";
 import type { ProbeContext } from "../../../providers/engine/lifecycle/probes.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
-import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
 import { runCli, stackText, writeProject, type CliResult } from "../../commands/cli.ts";
 import { setOfDay, storeBackup } from "../stored-files.ts";
 
@@ -33,6 +30,8 @@ export class OffSiteProject {
   readonly key = join(this.folder, "key");
   readonly stackFile = join(this.folder, "Pulumi.prod.yaml");
   readonly warnings: string[] = [];
+  /** Each project has its own cluster. */
+  keys: readonly [string, string] = [this.folder, this.key];
   #backup: object = { archive: this.archive, encrypt: `${this.key}.pub`, remoteId: "own" };
 
   constructor(backup: Partial<Settings["backup"]>) {
@@ -51,18 +50,10 @@ export class OffSiteProject {
     return { settings, archive: this.archive, host: unused, encryption: unused, once: (_name, work) => work() };
   }
 
-  /** Stores a complete set. Each project has its own CA. */
+  /** Stores a complete set. */
   store(set: string, masters = ["m0"]): string {
-    const entries = [masterPaths.etcdCa, ...manifestPaths].map((path) => ({
-      path: path.slice(1),
-      sha256: sha256Hex(this.folder),
-    }));
-    const archives = [
-      ...masters.map((host) => storeBackup(this, "master", host, set)),
-      storeBackup(this, "etcd-config", "m0", set),
-    ];
-    for (const record of archives) writeFileSync(`${record.archive}.json`, JSON.stringify({ ...record, entries }));
-    storeBackup(this, "etcd-snapshot", "m0", set);
+    for (const host of masters) storeBackup(this, "master", host, set);
+    for (const kind of ["etcd-config", "etcd-snapshot"] as const) storeBackup(this, kind, "m0", set);
     return set;
   }
 

@@ -1,19 +1,21 @@
 /** Uses the real rclone, with a folder as the remote. The story `off-site` uses an S3 server. */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
-import { existsSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { freePort } from "../../../lab/ports.ts";
 import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
-import { saveDrillResult } from "../../../providers/backup/drill/collect-last-drills.ts";
+import { listSnapshotSets, verifySnapshotSet } from "../../../providers/backup/collect-snapshot-sets.ts";
+import { listBackupSets } from "../../../providers/backup/collect-status.ts";
 import { fetchLastArchives } from "../../../providers/backup/off-site/apply-fetch.ts";
+import { markSetsOffSite } from "../../../providers/backup/off-site/apply-markers.ts";
 import type { UploadResult } from "../../../providers/backup/off-site/apply-upload.ts";
-import { fetchSnapshotSet, snapshotSetsAnywhere } from "../../../providers/backup/off-site/collect-recovery-sets.ts";
+import { keepSets } from "../../../providers/backup/store/kept-sets.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
 import { runCli, writeProject } from "../../commands/cli.ts";
-import { damageFile, setOfDay } from "../stored-files.ts";
+import { damageFile, saveDrillIn, setOfDay } from "../stored-files.ts";
 import { filesBelow, OffSiteProject } from "./project.ts";
 
 const rcloneConfig = join(writeProject({ "rclone.conf": "[disk]\ntype = local\n" }), "rclone.conf");
@@ -90,10 +92,10 @@ test("a recovery and a replacement get what is intact in a damaged set", async (
     [true, false],
   );
   assert.deepEqual(
-    (await snapshotSetsAnywhere(project.context)).sets.map(({ offSite }) => offSite),
+    (await listSnapshotSets(project.context, [])).sets.map(({ offSite }) => offSite),
     ["damaged", "verified"],
   );
-  assert.ok(existsSync((await fetchSnapshotSet(project.context, second)).snapshot.archive));
+  assert.ok(existsSync((await verifySnapshotSet(project.context, second)).snapshot.archive));
 });
 
 test("a dead master's newest archive is fetched even if this machine has an older one", async () => {
@@ -108,7 +110,7 @@ test("a dead master's newest archive is fetched even if this machine has an olde
 test("retention survives the loss of this machine, and uploads nothing that it has deleted", async () => {
   const { project, bucket } = newProject({ remoteKeep: 1 });
   project.store(first);
-  await saveDrillResult(project.archive, { at: new Date().toISOString(), set: first, result: "passed", says: "" });
+  await saveDrillIn(project.context, { at: new Date().toISOString(), set: first, result: "passed", says: "" });
   await project.upload(first);
   project.loseLocalFolder();
   await project.night(2);
@@ -117,6 +119,66 @@ test("retention survives the loss of this machine, and uploads nothing that it h
   assert.deepEqual((await project.upload(setOfDay(4))).uploaded, []);
   assert.deepEqual([await project.offSite(), project.warnings], [[first, setOfDay(3)], []]);
   assert.deepEqual(filesBelow(join(bucket, "own", second)), [join(bucket, "own", second, "notes.txt")]);
+});
+
+test("a recovery's sets stay off-site without its local record, until their markers are deleted", async () => {
+  const { project, bucket } = newProject({ remoteKeep: 1 });
+  await project.night(1);
+  await keepSets(project.archive, second, [second, first]);
+  await markSetsOffSite(project.context);
+  project.loseLocalFolder();
+  await project.night(3);
+  const { sets } = await listBackupSets(project.context, Date.now());
+  assert.deepEqual(
+    sets.map(({ name, keptBy }) => [name, keptBy]),
+    [
+      [setOfDay(3), []],
+      [first, [second]],
+    ],
+  );
+  const [command = ""] = /^rclone delete .*/m.exec(readFileSync("docs/how-to/keep-backups-off-site.md", "utf8")) ?? [];
+  execFileSync("sh", ["-c", command.replace("<recovery>", second).replace(/offsite:.*/, `disk:${bucket}/own`)]);
+  assert.deepEqual((await project.night(4)).deleted, [first, setOfDay(3)]);
+});
+
+test("a failed drill and a set's owner are known after the loss of this machine", async () => {
+  const { project } = newProject();
+  await project.night(1);
+  project.keys = [project.keys[0], "a renewed CA"];
+  await saveDrillIn(project.context, {
+    at: new Date().toISOString(),
+    set: project.store(second),
+    result: "failed",
+    says: "",
+  });
+  await project.upload(second);
+  project.loseLocalFolder();
+  const { sets } = await listSnapshotSets(project.context, []);
+  assert.deepEqual(
+    sets.map(({ owner, drill }) => [owner, drill]),
+    [
+      ["own", "failed"],
+      ["own", undefined],
+    ],
+  );
+  assert.match(
+    project.cli("backup", "check").stdout,
+    new RegExp(`${second} failed its drill.* usable set is ${first} off-site`),
+  );
+});
+
+test("an rclone without SHA-256 lists the sets, but uploads none", async (t) => {
+  const { project, bucket } = newProject();
+  await project.night(1);
+  const [before, path] = [filesBelow(bucket), process.env["PATH"] ?? ""];
+  const old = writeProject({
+    rclone: `#!/bin/sh\n[ "$1" != version ] || exec echo rclone v1.55.1-DEV\nPATH=${path} exec rclone "$@"`,
+  });
+  chmodSync(join(old, "rclone"), 0o755);
+  process.env["PATH"] = `${old}:${path}`;
+  t.after(() => (process.env["PATH"] = path));
+  await assert.rejects(project.night(2), /rclone 1\.55 cannot verify an upload\..* Install rclone 1\.60/);
+  assert.deepEqual([await project.offSite(), filesBelow(bucket)], [[first], before]);
 });
 
 test("rclone is needed only with a remote", () => {
@@ -128,7 +190,7 @@ test("rclone is needed only with a remote", () => {
   assert.match(check(), /^OK: /);
 });
 
-test("an SFTP server's host key is verified", async (context) => {
+test("an SFTP server's host key is verified, with the remote's own file even if another remote wraps it", async (context) => {
   const project = new OffSiteProject({ remote: "server:" });
   const [key, knownHosts, port] = [join(project.folder, "host"), join(project.folder, "no-hosts"), await freePort()];
   execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", key]);
@@ -155,6 +217,14 @@ test("an SFTP server's host key is verified", async (context) => {
   assert.match(project.cli("backup").stderr, /key is unknown[^]*`ssh\.knownHosts`/);
   writeFileSync(knownHosts, `[127.0.0.1]:${port} ${readFileSync(`${key}.pub`, "utf8")}`);
   assert.match(project.cli("backup").stdout, /^Uploaded 1 set to server:own,/);
+
+  renameSync(knownHosts, `${key}.known`);
+  const own = `type = sftp\nhost = 127.0.0.1\nport = ${port}\nuser = test\nkey_file = ${key}\nknown_hosts_file = ${key}.known`;
+  const wrappers = "[good]\ntype = alias\nremote = my-nas:\n[bad]\ntype = alias\nremote = server:";
+  writeFileSync(rcloneConfig, `[my-nas]\n${own}\n${wrappers}\n`, { flag: "a" });
+  writeFileSync(knownHosts, "");
+  assert.match(project.configure({ remote: "good:" }).cli("backup", "list").stdout, / whole +whole /);
+  assert.match(project.configure({ remote: "bad:" }).cli("backup", "list").stderr, /key is unknown/);
 });
 
 test("an earlier project's sets are fetched, but not uploaded again, counted or deleted", async () => {
@@ -167,7 +237,7 @@ test("an earlier project's sets are fetched, but not uploaded again, counted or 
     .loseLocalFolder();
   assert.equal(project.cli("backup", "fetch", first).status, 0);
   const drill = (set: string) =>
-    saveDrillResult(project.archive, { at: new Date().toISOString(), set, result: "passed", says: "" });
+    saveDrillIn(project.context, { at: new Date().toISOString(), set, result: "passed", says: "" });
   await drill(first);
   assert.deepEqual((await project.night(2)).uploaded, [second]);
   assert.deepEqual((await project.night(3)).deleted, []);

@@ -2,13 +2,11 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { backupCommandOptions } from "../../../commands/backup.ts";
 import { withRemoteId } from "../../../commands/backup/remote-id.ts";
-import { drilledMarker, isUsableOffSite, type RemoteObject } from "../../../providers/backup/off-site/objects.ts";
+import { isUsableOffSite, type RemoteObject } from "../../../providers/backup/off-site/objects.ts";
 import { offSiteExpiry } from "../../../providers/backup/off-site/retention.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { setOfDay } from "../stored-files.ts";
 import { ownCa, setsIn, uploadOn } from "./listing.ts";
-
-const otherCa = "b".repeat(16);
 
 describe("a listing", () => {
   test("has a set only after its marker, and shows any missing or resized object", () => {
@@ -35,9 +33,9 @@ describe("a listing", () => {
 });
 
 describe("with remoteKeep: 2 on day 9", () => {
-  const drilled = (day: number, time: number) => [
+  const marked = (day: number, marker: string) => [
     ...uploadOn(day),
-    { path: `${setOfDay(day)}/00000000-${ownCa}/${drilledMarker(time)}`, bytes: 1 },
+    { path: `${setOfDay(day)}/00000000-${ownCa}/${marker}.age`, bytes: 1 },
   ];
   const both = { masters: ["m0", "m1"] };
   const cases: Record<string, [uploads: Record<number, RemoteObject[]>, kept: number[]]> = {
@@ -52,12 +50,12 @@ describe("with remoteKeep: 2 on day 9", () => {
       { 1: uploadOn(1, both), 2: uploadOn(2, both), 3: uploadOn(3, { ...both, inactive: "m1" }) },
       [2, 3, 8, 9],
     ],
-    "the last drilled set stays": [{ 2: drilled(2, 20), 4: drilled(4, 10) }, [2, 8, 9]],
-    "another cluster's sets neither count nor expire": [
-      { 1: uploadOn(1, { ca: otherCa }), 8: uploadOn(8, { ca: otherCa }) },
-      [1, 7, 8, 9],
+    "the last drilled set stays": [
+      { 2: marked(2, "drilled-20"), 4: marked(4, "drilled-10"), 5: marked(5, "failed-30") },
+      [2, 8, 9],
     ],
-    "nor do sets from the future": [{ 900: uploadOn(900) }, [8, 9, 900]],
+    "a recovery's set stays": [{ 3: marked(3, `kept-${setOfDay(4)}`) }, [3, 8, 9]],
+    "sets from the future neither count nor expire": [{ 900: uploadOn(900) }, [8, 9, 900]],
   };
   for (const [title, [uploads, kept]] of Object.entries(cases))
     test(title, () => {
@@ -65,7 +63,7 @@ describe("with remoteKeep: 2 on day 9", () => {
       const sets = setsIn(...Object.values<RemoteObject[]>({ ...nights, ...uploads }));
       const isExpired = offSiteExpiry(sets, { keep: 2, current: setOfDay(9), keptSets: [] });
       assert.deepEqual(
-        sets.flatMap(({ name, ca }) => (isExpired(name, ca) ? [] : name)).sort(),
+        sets.flatMap(({ name }) => (isExpired(name) ? [] : name)).sort(),
         kept.map((day) => setOfDay(day)),
       );
     });

@@ -38,6 +38,7 @@ import {
   fileDigest,
   treeDigest,
 } from "../../resources/certificate-authority/fixtures.ts";
+import { folderOfStack } from "../stored-files.ts";
 
 const name = "master-0.example.com";
 let sshd: Sshd;
@@ -114,13 +115,14 @@ async function archived(
   writeFileSync(`${path}.json`, JSON.stringify(manifest));
   return path;
 }
-const found = async (): Promise<string[]> => (await findCaArchives(archives, name)).map(({ archive }) => archive);
+const found = async (): Promise<string[]> =>
+  (await findCaArchives(folderOfStack(archives), name)).map(({ archive }) => archive);
 
 describe("which archive is offered", () => {
   test("offers the newest archive, with the CAs that it contains", async () => {
     await archived("20261120");
     const newest = await archived("20261121");
-    const [authority, ...more] = await findCaArchives(archives, name);
+    const [authority, ...more] = await findCaArchives(folderOfStack(archives), name);
     assert.deepEqual([authority?.archive, more], [newest, []]);
     assert.deepEqual([authority?.takenAt, authority?.sha256], ["2026-11-21T10:00:00.000Z", sha256(plain)]);
     assert.deepEqual(
@@ -166,7 +168,7 @@ describe("which archive is offered", () => {
     await archived("20261122", { manifest: { host: "master-1.example.com" } });
     await archived("20261123", { manifest: { sha256: "x" } });
     assert.deepEqual(await found(), []);
-    assert.deepEqual(await findCaArchives(join(archives, "gone"), name), []);
+    assert.deepEqual(await findCaArchives(folderOfStack(join(archives, "gone")), name), []);
   });
 });
 
@@ -186,7 +188,7 @@ describe("an encrypted archive", () => {
   });
   test("is used for a CA handover if its identity is given", async () => {
     await archived("20261120", { encrypted });
-    const [authority] = await findCaArchives(archives, name);
+    const [authority] = await findCaArchives(folderOfStack(archives), name);
     assert.deepEqual(authority?.stored, { sha256: sha256(encrypted), bytes: encrypted.length });
     await handOverCa(context(file(`# public key: age1…\n${identity}\n`)), await step("etcd"), to);
     assert.equal(treeDigest(to.etcd), treeDigest(join(root, "etc/etcd")));
@@ -254,7 +256,7 @@ async function step(
   from?: { host: string; place: string },
 ): Promise<Step<"hand-over">> {
   const ending = authority === "etcd" ? "/etcd/ca/serial" : "/ca.serial.txt";
-  const [archive] = await findCaArchives(archives, name);
+  const [archive] = await findCaArchives(folderOfStack(archives), name);
   const place = archive?.places.find(({ path }) => path.endsWith(ending));
   return {
     do: "hand-over",

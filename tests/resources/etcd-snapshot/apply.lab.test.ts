@@ -16,12 +16,13 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { after, before, describe, test } from "node:test";
 import { manifestPath } from "../../../providers/backup/store/local-archive.ts";
-import { hasSnapshotBetween } from "../../../providers/backup/store/stored-sets.ts";
+import { hasSnapshotBetween } from "../../../providers/backup/store/own-backups.ts";
 import { findEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { type SnapshotOptions, applySnapshot, takeSnapshot } from "../../../providers/resources/etcd-snapshot/apply.ts";
+import { folderOfStack } from "../../backup/stored-files.ts";
 import { type Etcd, hasEtcdPrograms, startEtcd } from "./etcd.ts";
 
 const skip = hasEtcdPrograms ? false : "there is no etcd here (apt-get install etcd-server etcd-client)";
@@ -157,7 +158,8 @@ describe("a snapshot", { skip }, () => {
     assert.match(warnings.join(), /master-0\S+ cannot store the etcd snapshot.*not enough disk space/);
 
     const noon = Date.UTC(2026, 10, 23, 12);
-    const isFound = (from: number, name = host.name) => hasSnapshotBetween(archive, [name], from, from + 10);
+    const isFound = (from: number, master = host.name) =>
+      hasSnapshotBetween(folderOfStack(archive, master), from, from + 10);
     assert.deepEqual(await Promise.all([isFound(noon), isFound(noon + 1), isFound(noon - 11), isFound(noon, full)]), [
       true,
       false,

@@ -38,8 +38,7 @@ export async function unpackMaster(
   { archive, paths, privateFolders }: Pick<Step<"restore-master">, "archive" | "paths" | "privateFolders">,
   { settings, machine, run, root = "" }: UnpackOptions,
 ): Promise<void> {
-  const { listed: listedPaths = [] } =
-    (await archivesOfMaster(posix.dirname(archive))).find((each) => each.archive === archive) ?? {};
+  const listedPaths = (await archivesOfMaster([archive])).flatMap(({ listed }) => listed);
   const { backup, files } = await readArchivedFiles(
     archive,
     manifestPaths.filter((path) => listedPaths.includes(path)),

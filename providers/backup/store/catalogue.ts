@@ -1,0 +1,208 @@
+/** Lists the backup sets on this machine and off-site, with their owners. Every command finds its sets here. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { parseBackupSetId } from "../../formats/backup-names.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { readDrillRecords, saveDrillRecord, type DrillRecords } from "../drill/collect-last-drills.ts";
+import type { DrillSummary, SetDrill } from "../drill/report.ts";
+import type { CatalogueFolder, OffSiteStore } from "../off-site/collect.ts";
+import { isUsableOffSite, type OffSiteSet } from "../off-site/objects.ts";
+import { judgeSets, type Judgement, type OwnerClues, type Ownership, type SetEvidence } from "../owner.ts";
+import { backupSetsOf, backupSetTime, isInFuture, type BackupSet, type ListedBackup } from "../sets.ts";
+import { keptSetsIn } from "./kept-sets.ts";
+import { manifestPath, tarArchivesIn } from "./local-archive.ts";
+import { readSetContents, type SetContents } from "./set-contents.ts";
+import { hostFoldersIn, isIntactLocally, newestIntactSet, storedBackups } from "./stored-sets.ts";
+
+/** Only `own` sets are uploaded, deleted, counted or recommended. `possible` adds those whose owner is unclear. */
+type Scope = "own" | "possible" | "all";
+
+export interface CatalogueOptions extends Omit<OwnerClues, "settings"> {
+  /** Without it, only the sets on this machine are listed. */
+  readonly store?: OffSiteStore | undefined;
+  readonly now?: number;
+}
+
+/** An archive that belongs to no set, such as a member's data, is judged with the files of its run, or else alone. */
+const groupOf = (archive: string): string => parseBackupSetId(archive) || archive;
+
+async function readLocalContents(folder: string, files: readonly ListedBackup[]): Promise<Map<string, SetContents>> {
+  const all = new Map<string, ListedBackup>();
+  for (const host of await hostFoldersIn(folder))
+    for (const archive of await tarArchivesIn(join(folder, host)))
+      all.set(archive, { kind: "etcd-data", host, set: groupOf(archive), archive });
+  for (const file of files) all.set(file.archive, file);
+  const contents = new Map<string, SetContents>();
+  for (const [name, own] of groupBy(all.values(), ({ set }) => set))
+    contents.set(name, await readSetContents(name, own));
+  return contents;
+}
+
+/** Returns the evidence of both places, the newest first. */
+function mergedEvidence(local: Iterable<SetEvidence>, offSite: readonly OffSiteSet[], now: number): SetEvidence[] {
+  const all = new Map(Array.from(local, (evidence) => [evidence.name, evidence]));
+  for (const { name, ca, owner, files } of offSite) {
+    const here = all.get(name);
+    all.set(name, {
+      ...here,
+      name,
+      keys: [...new Set([here?.keys ?? [], owner?.id ?? [], ca === "none" ? [] : ca].flat())],
+      stack: here?.stack ?? owner?.stack,
+      hosts: [...(here?.hosts ?? []), ...files.map(({ host }) => host)],
+    });
+  }
+  const rank = ({ name }: SetEvidence): string => (isInFuture(backupSetTime(name), now) ? "" : name);
+  return [...all.values()].sort((a, b) => (rank(a) < rank(b) ? 1 : -1));
+}
+
+interface Listing extends Judgement {
+  readonly now: number;
+  readonly files: readonly ListedBackup[];
+  readonly contents: ReadonlyMap<string, SetContents>;
+}
+
+export class Catalogue {
+  readonly archive: string;
+  readonly store: OffSiteStore | undefined;
+  /** This cluster's records on this machine. */
+  drills: DrillRecords;
+  readonly #listing: Listing;
+
+  private constructor(archive: string, store: OffSiteStore | undefined, drills: DrillRecords, listing: Listing) {
+    this.archive = archive;
+    this.store = store;
+    this.drills = drills;
+    this.#listing = listing;
+  }
+
+  /** @throws Refusal if the folder exists but cannot be read */
+  static async open(
+    { archive, settings }: CatalogueFolder,
+    { store, now = Date.now(), ...clues }: CatalogueOptions = {},
+  ): Promise<Catalogue> {
+    const files = await storedBackups(archive);
+    const contents = await readLocalContents(archive, files);
+    const judgement = judgeSets(mergedEvidence(contents.values(), store?.sets ?? [], now), { ...clues, settings });
+    const drills = await readDrillRecords(archive, judgement);
+    return new Catalogue(archive, store, drills, { ...judgement, now, files, contents });
+  }
+
+  /** The ID of this stack's cluster. Undefined if no set is known to be its own. */
+  get ownerId(): string | undefined {
+    return this.#listing.ownKeys[0];
+  }
+
+  /** @param name a set's name, or the short hash of a CA */
+  ownerOf(name: string): Ownership {
+    return this.#listing.ownership.get(name) ?? "unclear";
+  }
+
+  contentsOf(set: string): SetContents | undefined {
+    return this.#listing.contents.get(set);
+  }
+
+  #select<T extends BackupSet>(sets: readonly T[], scope: Scope): T[] {
+    const owners = { own: ["own"], possible: ["own", "unclear"], all: ["own", "unclear", "foreign"] }[scope];
+    return sets.filter(({ name }) => owners.includes(this.ownerOf(name)));
+  }
+
+  /** Each of these lists begins with the newest set, and ends with those that are dated in the future. */
+  localSets(scope: Scope = "own"): BackupSet[] {
+    return this.#select(backupSetsOf(this.#listing.files, this.#listing.now), scope);
+  }
+
+  offSiteSets(scope: Scope = "own"): OffSiteSet[] {
+    return this.#select(this.store?.sets ?? [], scope);
+  }
+
+  /** Returns the local sets, together with the files and sets that are only off-site. */
+  sets(scope: Scope = "own"): BackupSet[] {
+    const offSite = this.store?.sets.flatMap(({ files }) => files) ?? [];
+    const files = new Map<string, ListedBackup>(offSite.map((file) => [file.archive, file]));
+    for (const file of this.#listing.files)
+      if (!files.has(file.archive) || existsSync(manifestPath(file.archive))) files.set(file.archive, file);
+    return this.#select(backupSetsOf([...files.values()], this.#listing.now), scope);
+  }
+
+  /** Finds a set by its name, whoever owns it. */
+  localFilesOf(set: string): ListedBackup[] {
+    return this.#listing.files.filter((file) => file.set === set);
+  }
+
+  /** Returns the set's last drill, whether this machine or the remote has recorded it. */
+  drillOf(set: string): SetDrill | undefined {
+    const [here, offSite] = [this.drills.bySet[set], this.store?.setNamed(set)?.drill];
+    return offSite !== undefined && offSite.at > (here?.at ?? "") ? offSite : here;
+  }
+
+  /** A foreign set's drill says nothing about this cluster's backups, so it is not saved. */
+  async saveDrill(drill: DrillSummary): Promise<void> {
+    if (this.ownerOf(drill.set) === "foreign") return;
+    await saveDrillRecord(this.archive, this.#listing, drill);
+    this.drills = await readDrillRecords(this.archive, this.#listing);
+  }
+
+  /** Returns the sets that each of this cluster's recoveries keeps, according to this machine. The oldest comes first. */
+  async recoveries(): Promise<Map<string, string[]>> {
+    const all = [...(await keptSetsIn(this.archive))];
+    return new Map(all.filter(([id, sets]) => [id, ...sets].every((set) => this.ownerOf(set) !== "foreign")));
+  }
+
+  /** Returns the sets that retention keeps at any age. */
+  async keptSets(): Promise<string[]> {
+    return [this.drills.last.passed?.set ?? [], ...(await keptSetsIn(this.archive)).values()].flat();
+  }
+
+  /** Lists a host's tar archives that have a manifest, except those of other clusters. */
+  async archivesOf(host: string): Promise<string[]> {
+    const archives = await tarArchivesIn(join(this.archive, host));
+    return archives.filter((archive) => this.ownerOf(groupOf(archive)) !== "foreign");
+  }
+
+  /** Returns a sentence about the sets whose owner is unclear, if there are any. */
+  describeUnclear(): string[] {
+    const names = this.sets("possible").flatMap(({ name }) => (this.ownerOf(name) === "unclear" ? name : []));
+    const fix =
+      this.ownerId === undefined
+        ? `Run \`${cliCommand("backup")}\`, whose set shows which cluster is this stack's.`
+        : "Delete them manually when you no longer need them.";
+    return names.length === 0
+      ? []
+      : [
+          `It is unclear which cluster these backup sets belong to, so they are kept, but not counted or uploaded: ${truncatedList(names, 3)}. ${fix}`,
+        ];
+  }
+}
+
+/** Lists the archives from which a host may be restored. Each use still checks that the archive fits. */
+export const archivesOfHost = async (folder: CatalogueFolder, host: string): Promise<string[]> =>
+  (await Catalogue.open(folder, { host })).archivesOf(host);
+
+export function describeNewestUsable(local: string | undefined, offSite: string | undefined): string {
+  const places =
+    local !== undefined && local === offSite
+      ? [`${local}, on this machine and off-site`]
+      : [local && `${local} on this machine`, offSite && `${offSite} off-site`].filter(Boolean);
+  return places.length === 0 ? "No usable set was found." : `The newest usable set is ${places.join(", and ")}.`;
+}
+
+/** Adds the newest usable set to an error of the remote. Other errors are returned as they are. */
+export async function withNewestUsable(
+  error: unknown,
+  folder: CatalogueFolder,
+  store?: OffSiteStore,
+): Promise<unknown> {
+  if (!(error instanceof Refusal) || !error.code.startsWith("off-site-")) return error;
+  const catalogue = await Catalogue.open(folder, { store });
+  const mayBoot = ({ name }: BackupSet): boolean => catalogue.drillOf(name)?.result !== "failed";
+  const local = await newestIntactSet(catalogue.localSets().filter(mayBoot), isIntactLocally);
+  const usable = describeNewestUsable(local?.name, catalogue.offSiteSets().filter(mayBoot).find(isUsableOffSite)?.name);
+  return new Refusal(error.code, {
+    ...error.explanation,
+    details: [...linesOfParagraphs(error.explanation.details), usable],
+  });
+}

@@ -5,7 +5,7 @@
  */
 import { z } from "zod";
 import { isIpLiteral } from "../formats/addresses.ts";
-import { sortedKeysJson } from "../formats/collections.ts";
+import { groupBy, sortedKeysJson } from "../formats/collections.ts";
 import type { Settings } from "../formats/settings.ts";
 import { sha256Hex } from "../formats/text/sha256.ts";
 
@@ -62,27 +62,47 @@ export interface OwnerClues {
 
 export type Ownership = "own" | "unclear" | "foreign";
 
-/** The sets of one cluster. */
-interface LinkedSets {
-  readonly sets: SetEvidence[];
-  readonly keys: Set<string>;
-}
+/** Sets that are linked by their traits, directly or through other sets. */
+type LinkedSets = readonly SetEvidence[];
 
-function clustersOf(sets: readonly SetEvidence[]): LinkedSets[] {
-  let clusters: LinkedSets[] = [];
-  for (const set of sets.filter(({ keys }) => keys.length > 0)) {
-    const linked = clusters.filter(({ keys }) => set.keys.some((key) => keys.has(key)));
-    const [cluster = { sets: [], keys: new Set<string>() }, ...merged] = linked;
+/** Leaves out the sets that have no traits. */
+function linkSets(sets: readonly SetEvidence[], traitsOf: (set: SetEvidence) => readonly string[]): LinkedSets[] {
+  let groups: { sets: SetEvidence[]; traits: Set<string> }[] = [];
+  for (const set of sets.filter((each) => traitsOf(each).length > 0)) {
+    const linked = groups.filter(({ traits }) => traitsOf(set).some((trait) => traits.has(trait)));
+    const [group = { sets: [], traits: new Set<string>() }, ...merged] = linked;
     for (const each of [...merged.flatMap(({ sets: others }) => others), set]) {
-      cluster.sets.push(each);
-      for (const key of each.keys) cluster.keys.add(key);
+      group.sets.push(each);
+      for (const trait of traitsOf(each)) group.traits.add(trait);
     }
-    clusters = [...clusters.filter((other) => !linked.includes(other)), cluster];
+    groups = [...groups.filter((other) => !linked.includes(other)), group];
   }
-  return clusters;
+  return groups.map((group) => group.sets);
 }
 
 const overlaps = (a: readonly string[] = [], b: readonly string[] = []): boolean => a.some((item) => b.includes(item));
+
+const placesOf = ({ stack, addresses = [], clusterId }: SetEvidence): string[] =>
+  [stack?.masters ?? [], addresses, clusterId ?? []].flat();
+
+/** A cluster that was cloned onto other machines has the keys of its original, but none of its places. */
+function splitClones(sets: LinkedSets): LinkedSets[] {
+  const groups = linkSets(sets, placesOf);
+  // Two groups are known to differ only if both have the same kind of evidence.
+  const clones = (["stack", "addresses"] as const)
+    .map((kind) => groups.filter((group) => group.some((set) => set[kind] !== undefined)))
+    .find(({ length }) => length > 1);
+  if (clones === undefined) return [sets];
+  const placed = new Set(clones.flat());
+  const hostsOfClones = clones.map((clone) => [...new Set(clone.flatMap(({ hosts }) => hosts))]);
+  const cloneOf = ({ hosts }: SetEvidence): string =>
+    hostsOfClones.flatMap((names, index) => (overlaps(hosts, names) ? index : [])).join();
+  const unplaced = groupBy(
+    sets.filter((set) => !placed.has(set)),
+    cloneOf,
+  );
+  return clones.map((clone, index) => [...clone, ...(unplaced.get(String(index)) ?? [])]);
+}
 
 const hostNamesOf = ({ settings, host }: OwnerClues): string[] =>
   Object.keys({ ...settings?.masters, ...settings?.etcd.hosts }).concat(host ?? []);
@@ -91,31 +111,28 @@ const hostNamesOf = ({ settings, host }: OwnerClues): string[] =>
 function candidatesFor(
   clues: OwnerClues,
   sets: readonly SetEvidence[],
-  clusters: readonly LinkedSets[],
+  all: readonly LinkedSets[],
 ): { candidates: readonly LinkedSets[]; isEnough: boolean } {
-  const { settings } = clues;
-  const mark = settings && stackMarkOf(settings);
-  const hasOurMaster = ({ stack }: SetEvidence): boolean => overlaps(stack?.masters, mark?.masters);
-  const proofs: ((set: SetEvidence) => boolean)[] = [
-    ({ name }) => name === clues.set,
-    ({ keys }) => overlaps(keys, clues.keys),
-    (set) => hasOurMaster(set) && set.stack?.route === mark?.route,
-  ];
-  for (const isProof of proofs) {
-    const [key = ""] = sets.find((set) => set.keys.length > 0 && isProof(set))?.keys ?? [];
-    if (key !== "") return { candidates: clusters.filter(({ keys }) => keys.has(key)), isEnough: true };
-  }
-  if (settings === undefined) return { candidates: clusters, isEnough: true };
+  const having = (among: readonly LinkedSets[], test: (set: SetEvidence) => boolean) =>
+    among.filter((cluster) => cluster.some(test));
+  const known = [having(all, ({ name }) => name === clues.set), having(all, ({ keys }) => overlaps(keys, clues.keys))];
+  const proven = known.find(({ length }) => length > 0);
+  const [{ settings }, clusters] = [clues, proven ?? all];
+  if (settings === undefined || proven?.length === 1) return { candidates: clusters, isEnough: true };
 
-  const having = (test: (set: SetEvidence) => boolean, among = clusters) =>
-    among.filter((cluster) => cluster.sets.some(test));
+  const mark = stackMarkOf(settings);
+  const hasOurMaster = ({ stack }: SetEvidence): boolean => overlaps(stack?.masters, mark.masters);
+  for (const set of sets.filter((each) => hasOurMaster(each) && each.stack?.route === mark.route)) {
+    const candidates = clusters.filter((cluster) => cluster.includes(set));
+    if (candidates.length > 0) return { candidates, isEnough: true };
+  }
   const ours = Object.values({ ...settings.masters, ...settings.etcd.hosts }).map(({ address }) => address);
-  const byAddress = having((set) => (set.stack ? hasOurMaster(set) : overlaps(set.addresses, ours)));
+  const byAddress = having(clusters, (set) => (set.stack ? hasOurMaster(set) : overlaps(set.addresses, ours)));
   if (byAddress.length > 0) return { candidates: byAddress, isEnough: true };
-  const byName = having(({ hosts }) => overlaps(hosts, hostNamesOf(clues)));
+  const byName = having(clusters, ({ hosts }) => overlaps(hosts, hostNamesOf(clues)));
   const elsewhere = having(
-    ({ stack, addresses = [] }) => stack !== undefined || (addresses.some(isIpLiteral) && ours.some(isIpLiteral)),
     byName,
+    ({ stack, addresses = [] }) => stack !== undefined || (addresses.some(isIpLiteral) && ours.some(isIpLiteral)),
   );
   const uncontradicted = byName.filter((cluster) => !elsewhere.includes(cluster));
   return uncontradicted.length > 0
@@ -124,7 +141,7 @@ function candidatesFor(
 }
 
 export interface Judgement {
-  /** Has an entry for each set's name, and for each key. */
+  /** By the name of the set. */
   readonly ownership: ReadonlyMap<string, Ownership>;
   /** The keys of the stack's cluster, the newest ID first. Empty if that cluster is unknown. */
   readonly ownKeys: readonly string[];
@@ -132,18 +149,23 @@ export interface Judgement {
 
 /** @param sets the newest first */
 export function judgeSets(sets: readonly SetEvidence[], clues: OwnerClues): Judgement {
-  const clusters = clustersOf(sets);
-  const { candidates, isEnough } = candidatesFor(clues, sets, clusters);
-  const ofCandidates = isEnough && candidates.length === 1 ? "own" : "unclear";
+  const families = linkSets(sets, ({ keys }) => keys).map((family) => ({ family, clusters: splitClones(family) }));
+  const { candidates, isEnough } = candidatesFor(
+    clues,
+    sets,
+    families.flatMap(({ clusters }) => clusters),
+  );
+  const own = new Set(isEnough && candidates.length === 1 ? candidates.flat() : []);
   const ownership = new Map<string, Ownership>();
   // A set without keys can only be compared by these, which two clusters may have in common.
   const byTrait = new Map(hostNamesOf(clues).map((name) => [name, new Set<Ownership>(["own"])]));
-  for (const cluster of clusters) {
-    const verdict = candidates.includes(cluster) ? ofCandidates : "foreign";
-    for (const key of cluster.keys) ownership.set(key, verdict);
-    for (const { name, hosts, clusterId } of cluster.sets) {
-      ownership.set(name, verdict);
-      for (const trait of hosts.concat(clusterId ?? []))
+  for (const { family, clusters } of families) {
+    // What looks like a clone may be this cluster before all of its masters were replaced.
+    const otherwise = clusters.some((cluster) => candidates.includes(cluster)) ? "unclear" : "foreign";
+    for (const set of family) {
+      const verdict = own.has(set) ? "own" : otherwise;
+      ownership.set(set.name, verdict);
+      for (const trait of set.hosts.concat(set.clusterId ?? []))
         byTrait.set(trait, (byTrait.get(trait) ?? new Set<Ownership>()).add(verdict));
     }
   }
@@ -152,6 +174,6 @@ export function judgeSets(sets: readonly SetEvidence[], clues: OwnerClues): Judg
     const [verdict = "unclear", other] = new Set(traits.flatMap((trait) => [...(byTrait.get(trait) ?? [])]));
     ownership.set(name, name === clues.set ? "own" : other === undefined ? verdict : "unclear");
   }
-  const ownKeys = new Set(sets.flatMap(({ keys }) => keys).filter((key) => ownership.get(key) === "own"));
+  const ownKeys = new Set(sets.flatMap((set) => (own.has(set) ? set.keys : [])));
   return { ownership, ownKeys: [...ownKeys] };
 }

@@ -31,6 +31,27 @@ const cases: Record<string, [sets: Evidence[], expected: string, clues?: OwnerCl
     "foreign own",
   ],
   "a renewed CA and a new key keep the owner": [[set("b2", { stack: ours }), set("a2"), set("a1")], "own own own"],
+  "a clone on other machines is not ours, although it has our keys": [
+    [set("a1", { stack: copiedStack }), set("a1", { stack: ours, ...here }), set("a1", elsewhere), set("a1", here)],
+    "unclear own unclear own",
+    { keys: ["1"] },
+  ],
+  "a lone archive goes with the clone that has its host": [
+    [
+      set("a1", { stack: copiedStack, hosts: ["c0", "m0"] }),
+      set("a1", { stack: ours, hosts: ["m0", "m1"] }),
+      ...["c0", "m0", "m1"].map((host) => set("a", { hosts: [host] })),
+    ],
+    "unclear own unclear unclear own",
+  ],
+  "a backup without a quorum, right after the upgrade, does not disown the older sets": [
+    [set("a1", { stack: ours }), set("a1", { ...elsewhere, clusterId: "x" })],
+    "own own",
+  ],
+  "replacing every master keeps the owner": [
+    [set("a1", { stack: ours, clusterId: "x" }), set("a1", { stack: copiedStack, clusterId: "x" })],
+    "own own",
+  ],
   "a later set joins two groups": [[set("b1", { stack: ours }), set("a2"), set("a1")], "own own own"],
   "a cluster that was installed again at the same addresses is another": [
     [set("b2", { stack: ours }), set("a1", { stack: ours })],

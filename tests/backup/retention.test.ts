@@ -16,7 +16,7 @@ import { masterBackup } from "../../providers/resources/master-backup/resource.t
 import { fc } from "../support/fast-check.ts";
 import { samples } from "../support/samples.ts";
 import { removalPlanOf } from "../support/world.ts";
-import { damageFile, folderOfStack, saveDrillIn, setOfDay, storeBackup } from "./stored-files.ts";
+import { damageFile, folderOfStack, saveDrillIn, setOfDay, storeBackup, type StoredWhere } from "./stored-files.ts";
 
 const top = mkdtempSync(join(tmpdir(), "retention-"));
 after(() => rmSync(top, { recursive: true }));
@@ -58,12 +58,17 @@ class BackupSite {
     this.drill = drill;
   }
 
+  get where(): StoredWhere {
+    const { archive, directory, clusterId, keys } = this;
+    return { archive, directory, clusterId, keys };
+  }
+
   async take(set: string, { hosts = ["m0", "m1"], member = hosts[0] ?? "", missing, boots }: Night): Promise<void> {
     const kinds = (host: string): BackupKind[] =>
       host === member ? ["master", "etcd-config", "etcd-v2", "etcd-snapshot"] : ["master", "etcd-config"];
     for (const host of hosts)
       for (const kind of kinds(host).filter((each) => each !== missing)) {
-        const { archive, path } = storeBackup(this, kind, host, set);
+        const { archive, path } = storeBackup({ ...this.where, address: host }, kind, host, set);
         this.files.push({ kind, host, set, archive, path, damaged: false });
       }
     if (boots === undefined || missing !== undefined) return;

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { archivesOfHost, Catalogue } from "../../providers/backup/store/catalogue.ts";
@@ -51,4 +51,18 @@ test("our last passed drill is found in a shared _drills.json, although the othe
   writeFileSync(join(folder.archive, "_drills.json"), JSON.stringify({ format: 1, passed, sets }));
   await saveDrillIn(folder, { at: new Date().toISOString(), set: "", result: "not tried", says: "" });
   assert.deepEqual(await (await Catalogue.open(folder)).keptSets(), [setOfDay(1)]);
+});
+
+test("a stack without a set of its own does not write to the shared _drills.json", async () => {
+  const { archive } = sharedFolder().folder;
+  await saveDrillIn({ archive }, { at: new Date().toISOString(), set: "", result: "not tried", says: "" });
+  assert.doesNotMatch(readdirSync(archive).join(), /_drills/);
+});
+
+test("an unreadable folder hides only its own host's archives", async () => {
+  const { folder } = sharedFolder();
+  symlinkSync("loop", join(folder.archive, "loop"));
+  assert.equal((await archivesOfHost(folder, "m0")).length, 2);
+  for (const work of [() => archivesOfHost(folder, "loop"), () => Catalogue.open(folder)])
+    await assert.rejects(work, /Could not read the backup folder/);
 });

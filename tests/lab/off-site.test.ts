@@ -54,7 +54,9 @@ test("the set's owner is the hash of the service accounts' key, in its manifests
   const id = (await outputOn("master-2", `sha256sum ${masterPaths.accountKey}`)).slice(0, 16);
   for (const path of filesBelow(stackFiles.archive).filter((each) => each.includes(set) && each.endsWith(".json")))
     assert.match(readFileSync(path, "utf8"), new RegExp(`"owner": \\{"id":"${id}","stack":`), path);
-  assert.equal(filesBelow(store.bucketFolder).filter((path) => path.includes(`/owner-${id}-`)).length, 2);
+  // One set is from `up`, and the other from `backup`.
+  const markers = filesBelow(store.bucketFolder).flatMap((path) => new RegExp(`owner-${id}-.*`).exec(path)?.[0] ?? []);
+  assert.deepEqual(markers, [markers[0], markers[0]]);
 });
 
 test("a drill boots the set from the bucket", async () => {

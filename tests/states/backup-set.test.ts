@@ -24,7 +24,7 @@ const folder = mkdtempSync(join(tmpdir(), "recorded-backup-"));
 after(() => rmSync(folder, { recursive: true }));
 const unpacked = execFileSync("tar", ["-xvzf", recordedBackupOf("2e9f8527"), "-C", folder], { encoding: "utf8" });
 const backedUpHosts = [0, 1, 2].map((n) => `master-${n}.example.com`);
-const settings = checkSettings({ masters: { [backedUpHosts[0] ?? ""]: { address: "192.168.55.11" } }, inventory: {} });
+const settings = checkSettings({ masters: { [backedUpHosts[0] ?? ""]: { address: "192.168.55.8" } }, inventory: {} });
 const context = { archive: folder, settings, once: (_name, work) => work() } as ProbeContext;
 
 test("all files are listed as one complete set", async () => {

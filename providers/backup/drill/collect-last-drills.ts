@@ -42,14 +42,20 @@ async function readDrillsFile(path: string): Promise<DrillRecords> {
   return { last, bySet: sets ?? { ...resultOf(data?.passed), ...resultOf(data?.failed) } };
 }
 
-/** Reads the owner's file. Until there is one, its results are picked from the file that all clusters once shared. */
+/**
+ * Reads the owner's file, or else the one that all clusters once shared. A clone shares even the owner's, so the last
+ * results are picked by their sets.
+ */
 export async function readDrillRecords(archive: string, { ownKeys, ownership }: Judgement): Promise<DrillRecords> {
   const owner = ownKeys.find((key) => existsSync(manifestPath(drillsPath(archive, key))));
   const { last, bySet } = await readDrillsFile(drillsPath(archive, owner));
-  if (owner !== undefined || ![...ownership.values()].includes("foreign")) return { last, bySet };
-  const isOwn = ({ set }: Pick<DrillSummary, "set">): boolean => ownership.get(set) === "own";
-  const results = Object.entries(bySet).map(([set, drill]) => ({ ...drill, set, says: `it ${drill.result}` }));
-  const drills = [...results, last.passed ?? [], last.failed ?? [], last.notTried ?? []].flat().filter(isOwn);
+  if ([...ownership.values()].every((verdict) => verdict === "own")) return { last, bySet };
+  const results = Object.entries(bySet).flatMap(([set, drill]) =>
+    ownership.has(set) ? { ...drill, set, says: `it ${drill.result}` } : [],
+  );
+  const drills = [...results, last.passed ?? [], last.failed ?? [], last.notTried ?? []]
+    .flat()
+    .filter(({ set }) => (ownership.get(set) ?? (owner && "own")) === "own");
   const known = drills.sort((a, b) => a.at.localeCompare(b.at)).reduce(addDrillResult, {});
   return { last: { ...known, ...(last.damaged !== undefined && { damaged: last.damaged }) }, bySet };
 }

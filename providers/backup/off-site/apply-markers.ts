@@ -15,13 +15,13 @@ export async function writeMarker(store: OffSiteStore, path: string, keys: Encry
 
 /** Marks each of the cluster's off-site sets with its owner, its last drill, and the recoveries that keep it. */
 export async function writeMissingMarkers(catalogue: Catalogue, keys: EncryptionKeys): Promise<void> {
-  const { store, ownerId } = catalogue;
+  const { store, ownKeys } = catalogue;
   if (store === undefined) return;
   const recoveries = [...(await catalogue.recoveries())];
   const paths = store.projectSets.flatMap(({ name, files: [file], ca, owner, drill, keptBy }) => {
     if (file === undefined || catalogue.ownerOf(name) !== "own") return [];
     // A marker is permanent, so it needs more evidence than a host's name.
-    const { id = ca === "none" ? undefined : ownerId, stack } = catalogue.contentsOf(name) ?? {};
+    const { id = ca === "none" ? undefined : ownKeys[0], stack } = catalogue.contentsOf(name) ?? {};
     const last = catalogue.drillOf(name);
     const markers = [
       ...(owner === undefined && id !== undefined ? [ownerMarker(id, stack)] : []),

@@ -98,6 +98,7 @@ async function synchronize(context: UploadContext): Promise<UploadResult> {
   await writeMissingMarkers(catalogue, context.keys);
   const foreign = store.projectSets.flatMap(({ name }) => (catalogue.ownerOf(name) === "foreign" ? name : []));
   if (foreign.length > 0) warn(describeForeignSets(store.location, foreign));
+  for (const text of catalogue.describeUnclear(store.projectSets)) warn(`${store.location}: ${text}`);
   const { passed, damaged } = catalogue.drills.last;
   const mayDelete = damaged === undefined && (!settings.backup.drill || passed?.set === current);
   const deleted = mayDelete ? await deleteExpired(context, policy) : [];
@@ -176,7 +177,7 @@ async function deleteExpired(context: UploadContext, policy: OffSitePolicy): Pro
   const expired = store.objects.filter((object) => {
     // An unfinished upload is no set, and has only its CA to show whose it is.
     const { set = "", ca = "" } = pathPartsOf(object);
-    return catalogue.ownerOf(store.setNamed(set) ? set : ca) === "own" && isExpired(set);
+    return (store.setNamed(set) ? catalogue.ownerOf(set) === "own" : catalogue.ownKeys.includes(ca)) && isExpired(set);
   });
   const deleted: string[] = [];
   const call = { what: `delete the old sets in ${store.location}`, bytes: 0 };

@@ -14,7 +14,7 @@ import { isUsableOffSite, type OffSiteSet } from "../off-site/objects.ts";
 import { judgeSets, type Judgement, type OwnerClues, type Ownership, type SetEvidence } from "../owner.ts";
 import { backupSetsOf, backupSetTime, isInFuture, type BackupSet, type ListedBackup } from "../sets.ts";
 import { keptSetsIn } from "./kept-sets.ts";
-import { manifestPath, tarArchivesIn } from "./local-archive.ts";
+import { listFolder, manifestPath, tarArchivesIn } from "./local-archive.ts";
 import { readSetContents, type SetContents } from "./set-contents.ts";
 import { hostFoldersIn, isIntactLocally, newestIntactSet, storedBackups } from "./stored-sets.ts";
 
@@ -30,9 +30,20 @@ export interface CatalogueOptions extends Omit<OwnerClues, "settings"> {
 /** An archive that belongs to no set, such as a member's data, is judged with the files of its run, or else alone. */
 const groupOf = (archive: string): string => parseBackupSetId(archive) || archive;
 
-async function readLocalContents(folder: string, files: readonly ListedBackup[]): Promise<Map<string, SetContents>> {
+/** A question about one host does not fail on the folder of another. */
+async function readableHostFolders(archive: string, wanted: string | undefined): Promise<string[]> {
+  const hosts = await hostFoldersIn(archive);
+  const listings = await Promise.allSettled(hosts.map((host) => listFolder(join(archive, host))));
+  return hosts.filter((host, index) => listings[index]?.status === "fulfilled" || host === (wanted ?? host));
+}
+
+async function readLocalContents(
+  folder: string,
+  hosts: readonly string[],
+  files: readonly ListedBackup[],
+): Promise<Map<string, SetContents>> {
   const all = new Map<string, ListedBackup>();
-  for (const host of await hostFoldersIn(folder))
+  for (const host of hosts)
     for (const archive of await tarArchivesIn(join(folder, host)))
       all.set(archive, { kind: "etcd-data", host, set: groupOf(archive), archive });
   for (const file of files) all.set(file.archive, file);
@@ -84,19 +95,19 @@ export class Catalogue {
     { archive, settings }: CatalogueFolder,
     { store, now = Date.now(), ...clues }: CatalogueOptions = {},
   ): Promise<Catalogue> {
-    const files = await storedBackups(archive);
-    const contents = await readLocalContents(archive, files);
+    const hosts = await readableHostFolders(archive, clues.host);
+    const files = await storedBackups(archive, hosts);
+    const contents = await readLocalContents(archive, hosts, files);
     const judgement = judgeSets(mergedEvidence(contents.values(), store?.sets ?? [], now), { ...clues, settings });
     const drills = await readDrillRecords(archive, judgement);
     return new Catalogue(archive, store, drills, { ...judgement, now, files, contents });
   }
 
-  /** The ID of this stack's cluster. Undefined if no set is known to be its own. */
-  get ownerId(): string | undefined {
-    return this.#listing.ownKeys[0];
+  /** The keys of this stack's cluster, beginning with its ID. Empty if no set is known to be its own. */
+  get ownKeys(): readonly string[] {
+    return this.#listing.ownKeys;
   }
 
-  /** @param name a set's name, or the short hash of a CA */
   ownerOf(name: string): Ownership {
     return this.#listing.ownership.get(name) ?? "unclear";
   }
@@ -139,9 +150,11 @@ export class Catalogue {
     return offSite !== undefined && offSite.at > (here?.at ?? "") ? offSite : here;
   }
 
-  /** A foreign set's drill says nothing about this cluster's backups, so it is not saved. */
+  /** Saves nothing about another cluster's set, and nothing into a file that may be another cluster's. */
   async saveDrill(drill: DrillSummary): Promise<void> {
-    if (this.ownerOf(drill.set) === "foreign") return;
+    const { ownership, ownKeys } = this.#listing;
+    const judged = ownKeys.length > 0 ? [ownership.get(drill.set) ?? "own"] : [...ownership.values()];
+    if (judged.some((owner) => owner !== "own")) return;
     await saveDrillRecord(this.archive, this.#listing, drill);
     this.drills = await readDrillRecords(this.archive, this.#listing);
   }
@@ -157,17 +170,20 @@ export class Catalogue {
     return [this.drills.last.passed?.set ?? [], ...(await keptSetsIn(this.archive)).values()].flat();
   }
 
-  /** Lists a host's tar archives that have a manifest, except those of other clusters. */
+  /** Lists a host's tar archives that have a manifest. Unclear ones are listed only if the host has no others. */
   async archivesOf(host: string): Promise<string[]> {
     const archives = await tarArchivesIn(join(this.archive, host));
-    return archives.filter((archive) => this.ownerOf(groupOf(archive)) !== "foreign");
+    const byOwner = groupBy(archives, (archive) => this.ownerOf(groupOf(archive)));
+    return byOwner.get("own") ?? byOwner.get("unclear") ?? [];
   }
 
-  /** Returns a sentence about the sets whose owner is unclear, if there are any. */
-  describeUnclear(): string[] {
-    const names = this.sets("possible").flatMap(({ name }) => (this.ownerOf(name) === "unclear" ? name : []));
+  /** Returns a sentence about the unclear sets that have a snapshot. A retired host's archives are kept anyway. */
+  describeUnclear(sets: readonly BackupSet[] = this.sets("possible")): string[] {
+    const names = sets.flatMap(({ name, files }) =>
+      this.ownerOf(name) === "unclear" && files.some(({ kind }) => kind === "etcd-snapshot") ? name : [],
+    );
     const fix =
-      this.ownerId === undefined
+      this.ownKeys.length === 0
         ? `Run \`${cliCommand("backup")}\`, whose set shows which cluster is this stack's.`
         : "Delete them manually when you no longer need them.";
     return names.length === 0

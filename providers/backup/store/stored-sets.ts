@@ -13,8 +13,8 @@ export const hostFoldersIn = async (archive: string): Promise<string[]> =>
  * Lists the backup files of all clusters, for the catalogue. A host's copy is listed as the encrypted file that it
  * stands in for. @throws Refusal if the folder exists but cannot be read
  */
-export async function storedBackups(archive: string): Promise<ListedBackup[]> {
-  const listings = (await hostFoldersIn(archive)).map(async (host) => {
+export async function storedBackups(archive: string, hosts?: readonly string[]): Promise<ListedBackup[]> {
+  const listings = (hosts ?? (await hostFoldersIn(archive))).map(async (host) => {
     const all = new Set(await listFolder(join(archive, host)));
     const names = Array.from(all, (name) => (all.has(manifestPath(`${name}.age`)) ? `${name}.age` : name));
     return backupFilesIn([...new Set(names)], join(archive, host), host);

@@ -1,7 +1,7 @@
 /** Tests nightly backups and drills. Broken backups are reported with their cause, and stop a retirement. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { cpSync, existsSync, readFileSync, readdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
@@ -207,6 +207,15 @@ test(
     const booted = await bootedBy(stack, "--programs", scratch("mixed"));
     assert.match(booted.todayUnknown ?? "", /on master-0\.example\.com failed: no SSH connection/);
     assert.deepEqual(booted.objects[0], { kind: "Nodes", backup: 3 });
+
+    // The downloaded `openshift` prints its version, but lacks the files that it needs to start.
+    rmSync(join(scratch("mixed"), "openshift"));
+    symlinkSync(kept("openshift"), join(scratch("mixed"), "openshift"));
+    assert.match(
+      oneLine((await stack.own("drill", "--programs", scratch("mixed"))).output),
+      /no backup was tested\. The drill cannot run the API server on this machine\. .*\/opt\/lab\/\S+: not found/,
+    );
+    assertSucceeded(await stack.own("backup", "check"));
   },
 );
 

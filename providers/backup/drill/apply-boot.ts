@@ -3,12 +3,13 @@ import { freemem } from "node:os";
 import {
   apiStartScript,
   etcdStartScript,
+  isFaultOfMachine,
+  lateExitCode,
   linkMountedFilesScript,
   memoryUsedScript,
   programVersionScript,
   publishedCasScript,
   snapshotRestoreScript,
-  startExitCodes,
   unpackScript,
   withProgramsInPath,
   writeHostsFileScript,
@@ -105,7 +106,7 @@ const timeoutFor = (base: number, { bytes }: CheckedDrillFile): number => base +
 async function runOrFail(sandbox: Sandbox, script: string, command: SandboxCommand): Promise<string> {
   const { code, output } = await sandbox(script, command);
   if (code === 0) return output;
-  throw new Refusal("drill-failed", {
+  throw new Refusal(isFaultOfMachine(code, output) ? "drill-impossible" : "drill-failed", {
     summary: `The drill failed while ${command.what}.`,
     details: describeFailure({ code, output }),
     fix: "Check that this machine has free memory and disk space, then run the drill again. If it fails again, take a new backup and test that backup.",
@@ -119,6 +120,8 @@ const describeFailure = ({ code, output }: SandboxResult): string => {
     : `The last error message was: ${lastError}`;
 };
 
+const otherProgramsFix = "Or set `--programs` or `backup.programs` to a folder with binaries that run on this machine.";
+
 async function checkPrograms(sandbox: Sandbox, { origin }: FoundPrograms): Promise<string[]> {
   const versions: string[] = [];
   for (const name of drillProgramNames) {
@@ -130,10 +133,7 @@ async function checkPrograms(sandbox: Sandbox, { origin }: FoundPrograms): Promi
       throw new Refusal("drill-impossible", {
         summary: `The drill cannot run the ${name} binary on this machine.`,
         details: [describeFailure({ code, output }), `The binaries are from ${origin}.`],
-        fix: [
-          "Check that this machine has the shared libraries that the binary needs.",
-          "Or set `--programs` or `backup.programs` to a folder with binaries that run on this machine.",
-        ],
+        fix: ["Check that this machine has the shared libraries that the binary needs.", otherProgramsFix],
       });
     if (name === "openshift" || name === "etcd")
       versions.push(`${name} ${escapeControls(/v?\d+\.\d+\S{0,40}/.exec(output)?.[0] ?? "of unknown version")}`);
@@ -206,7 +206,13 @@ async function startProgram(
   const what = `starting ${program} from the backup of ${host}`;
   const { code, output } = await sandbox(script(seconds), { what, deadline: seconds + 120 });
   if (code === 0) return output;
-  const failure = code === startExitCodes.late ? `was not ready after ${seconds} s` : "did not start";
+  if (isFaultOfMachine(code, output))
+    throw new Refusal("drill-impossible", {
+      summary: `The drill cannot run ${program} on this machine.`,
+      details: describeFailure({ code, output }),
+      fix: ["Check that this machine has free memory, and the files that the binary needs.", otherProgramsFix],
+    });
+  const failure = code === lateExitCode ? `was not ready after ${seconds} s` : "did not start";
   const lastError = lastErrorIn(output);
   throw new Refusal("drill-failed", {
     summary: `In the drill (test boot), ${program} from the backup of ${host} ${failure}.`,

@@ -123,7 +123,8 @@ class SandboxProcess {
     const reason = hasTimedOut
       ? `That step timed out after ${deadline} s. Check whether this machine is overloaded, then run the drill again.`
       : "The drill's processes were killed. Check whether this machine ran out of memory, then run the drill again.";
-    throw new Refusal("drill-failed", {
+    // Only data that cannot be read is a fault of the backup.
+    throw new Refusal(readError === undefined ? "drill-impossible" : "drill-failed", {
       summary: `The drill failed while ${what}.`,
       details: readError === undefined ? reason : messageOf(readError),
     });

@@ -74,19 +74,27 @@ ETCDCTL_API=3 etcdctl snapshot restore /drill/snapshot.db --data-dir ${etcdDataF
 rm /drill/snapshot.db`);
 }
 
-/** The exit codes of `startAndWait`: the program exited (`ended`), or did not respond in time (`late`). */
-export const startExitCodes = { ended: 3, late: 4 } as const;
+/** The exit code of `startAndWait` if the program did not respond in time. If it has exited, its own code is used. */
+export const lateExitCode = 124;
+
+/**
+ * Checks whether a command failed because of this machine, which says nothing about the backup. These exit codes mean
+ * that a program could not be run, needs another processor, or was killed.
+ */
+export const isFaultOfMachine = (code: number, output: string): boolean =>
+  [126, 127, 128 + 4, 128 + 9].includes(code) ||
+  /cannot allocate memory|out of memory|no space left on device|too many open files/i.test(output);
 
 /**
  * Starts a program, repeats `readyCheck` until it succeeds, and prints the check's output. On failure, prints the end
  * of the program's log instead. After a timeout, it also prints the check's last error.
  */
 const startAndWait = (name: string, start: string, readyCheck: string, seconds: number, pauseSeconds: number): string =>
-  withProgramsInPath(`{ ( ${start} ); echo $? >/drill/${name}.ended; } >/drill/${name}.log 2>&1 4<&- &
+  withProgramsInPath(`{ ( ${start} ); echo $? >/drill/${name}.code; : >/drill/${name}.ended; } >/drill/${name}.log 2>&1 4<&- &
 end=$(($(date +%s) + ${seconds}))
 until ${readyCheck} >/drill/answer 2>/drill/asked; do
-  [ ! -e /drill/${name}.ended ] || { tail -n 20 /drill/${name}.log; exit ${startExitCodes.ended}; }
-  [ "$(date +%s)" -lt "$end" ] || { tail -n 18 /drill/${name}.log; tail -n 2 /drill/asked; exit ${startExitCodes.late}; }
+  [ ! -e /drill/${name}.ended ] || { tail -n 20 /drill/${name}.log; read -r code </drill/${name}.code; exit $((code ? code : 1)); }
+  [ "$(date +%s)" -lt "$end" ] || { tail -n 18 /drill/${name}.log; tail -n 2 /drill/asked; exit ${lateExitCode}; }
   sleep ${pauseSeconds}
 done
 cat /drill/answer`);

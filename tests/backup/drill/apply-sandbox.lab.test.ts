@@ -102,13 +102,17 @@ ln -s ${folder} etc/outside; chmod 0 etc/origin/shut/key etc/origin/shut; tar -c
 test("a hanging command or truncated input gives a clear error, and endless output is limited", async () => {
   await assert.rejects(
     inSandbox(layout, (sandbox) => sandbox("sleep 600", { what: "waiting", deadline: 0.2 })),
-    /^Refusal: The drill failed while waiting\. That step timed out after 0\.2 s\. Check whether this machine is overloaded, then run the drill again\.$/,
+    {
+      code: "drill-impossible",
+      message:
+        /^The drill failed while waiting\. That step timed out after 0\.2 s\. Check whether this machine is overloaded, then run the drill again\.$/,
+    },
   );
   assert.ok((await inSandbox(layout, (sandbox) => printed(sandbox, "yes"))).length <= 65_536);
   const data: Readable = new Readable({ read: () => data.destroy(new Error("invalid tag")) });
   await assert.rejects(
     inSandbox(layout, (sandbox) => sandbox("head -c 9 <&4", { ...quickly, data })),
-    /failed while trying\. invalid tag\.$/,
+    { code: "drill-failed", message: /failed while trying\. invalid tag\.$/ },
   );
 });
 

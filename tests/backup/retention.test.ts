@@ -47,7 +47,7 @@ class BackupSite {
   readonly warnings: string[] = [];
   /** Hosts that become unreachable once their backups are taken. */
   readonly broken = new Set<string>();
-  readonly folder = folderOfStack(this.archive);
+  readonly folder = folderOfStack(this.archive, "m0", "m1");
   clusterId = "c1";
   keys: readonly [string, string] = ["accounts", "etcd"];
   keep: number;

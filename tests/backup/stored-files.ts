@@ -30,11 +30,11 @@ export interface StoredWhere {
   readonly owner?: SetOwner | undefined;
 }
 
-/** The folder of a stack that declares only this master. */
-export const folderOfStack = (archive: string, master = "m0"): BackupFolder => ({
-  archive,
-  settings: checkSettings({ masters: { [master]: { address: "192.0.2.1" } }, inventory: {} }),
-});
+/** The folder of a stack that declares only these masters. */
+export function folderOfStack(archive: string, first = "m0", ...others: readonly string[]): BackupFolder {
+  const masters = [first, ...others].map((name, at) => [name, { address: `192.0.2.${at + 1}` }] as const);
+  return { archive, settings: checkSettings({ masters: Object.fromEntries(masters), inventory: {} }) };
+}
 
 export const saveDrillIn = async (folder: CatalogueFolder, drill: DrillSummary): Promise<void> =>
   (await Catalogue.open(folder)).saveDrill(drill);

@@ -47,6 +47,6 @@ describe("a hanging part costs one timeout, and is named", { concurrency: true }
       host.fake("oc", kubectlScript(url));
       return host.run(capacityProbe());
     });
-    assert.throws(() => parseCapacityFacts(stdout), /oc gave up after \d+ s/);
+    assert.match(JSON.stringify(parseCapacityFacts(stdout)), /^\{"unknown":.*oc gave up after \d+ s/);
   });
 });

@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { after, before, describe, test } from "node:test";
+import { type SetOwner, stackMarkOf } from "../../../providers/backup/owner.ts";
 import { manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { hasSnapshotBetween } from "../../../providers/backup/store/own-backups.ts";
 import { findEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
@@ -128,6 +129,7 @@ describe("a snapshot", { skip }, () => {
     const session = {
       ...order("120000-abcdef"),
       encryption: () => undefined,
+      once: (): SetOwner => ({ id: "a".repeat(16), stack: stackMarkOf(folderOfStack(archive, host.name).settings) }),
       host: (name: string): RemoteHost => ({
         ...host,
         name,

@@ -25,6 +25,10 @@ const gone = ["master-0", "master-2"];
 const request = ["--from-member", qualifiedName("master-1"), ...goneArgs(...gone)];
 let stack: TestStack;
 
+/** Lists the UIDs of the static pods that the survivor's kubelet has. Other pods have hyphens in theirs. */
+const staticPodUids = async (): Promise<string[]> =>
+  (await outputOn("master-1", "ls /var/lib/origin/openshift.local.volumes/pods")).match(/^[0-9a-f]{32}$/gm) ?? [];
+
 before(async () => {
   await resetLab({ masters: 3 });
   stack = await TestStack.create("recover", 3);
@@ -38,6 +42,7 @@ test("the survivor's data brings the API back, with every write from more than a
     await createMarker("master-0", "after-backup");
     await labEtcdctlV2("master-0", "set /lab/late yes");
     assert.match((await stack.own("recover", ...request.slice(0, 2))).output, /quorum-present/);
+    const oldPods = await staticPodUids();
     const lossTime = Date.now();
     await cutPower(...gone);
 
@@ -51,6 +56,9 @@ test("the survivor's data brings the API back, with every write from more than a
     assert.match(backup.output, /no etcd snapshot\. This machine also has the data and \/etc\/etcd of 1 member/);
     assert.ok(survey.output.includes(request.join(" ")), survey.output);
     await mustRecover(stack, ...request);
+    // The kubelet keeps its back-off for each pod's UID.
+    const newPods = await staticPodUids();
+    assert.deepEqual([newPods.length, newPods.filter((uid) => oldPods.includes(uid))], [3, []]);
 
     const written = await stopWriter();
     console.log(describeWrites(written));

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { everyHost, qualifiedName } from "../../lab/cluster.ts";
 import { newMachineFor } from "../../lab/new-machine.ts";
+import { restartAnnotation } from "../../providers/cluster/master/restart-annotation.ts";
 import { type TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
 /**
@@ -30,11 +31,12 @@ export async function assertSavedWithoutVolume(host: string, stack: TestStack): 
   assert.doesNotMatch(names, /openshift\.local\.volumes/);
 }
 
-/** Lists a master's files with metadata and content, except those that a return edits, keeps or omits. */
+/** Lists a master's files with metadata and content, except what a return edits, keeps or omits. */
 export async function masterFilesOn(host: string): Promise<string> {
   const script = `find /etc/origin /etc/etcd /usr/local/bin/master-exec /etc/systemd/system/origin-node.service \\
-  ! -name etcd.conf ! -name '*.before-*' ! -name disabled ! -name conf.db \\( -type f -printf '%p %m %U:%G %n ' -execdir sha256sum {} \\; \\
-  -o -printf '%p %y %m %U:%G %l\\n' \\) | sort`;
+  ! -path '*/pods/*.yaml' ! -name etcd.conf ! -name '*.before-*' ! -name disabled ! -name conf.db \\( -type f -printf '%p %m %U:%G %n ' -execdir sha256sum {} \\; \\
+  -o -printf '%p %y %m %U:%G %l\\n' \\) | sort
+cd /etc/origin/node/pods; stat -c '%n %a %U:%G' *.yaml; grep -vE '${restartAnnotation}:|^ *annotations:$' *.yaml`;
   const { output } = await runScriptOn(host, script);
   assert.match(output, /kubelet-client-current\.pem l /);
   return output;

@@ -1,5 +1,6 @@
 /** Plans how a master rejoins etcd: prepare its files, add its member, and wait for the member to catch up. */
 import { enableManifestCommand } from "../../cluster/commands.ts";
+import { newPodComment } from "../../cluster/master/restart-annotation.ts";
 import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { rejoiningMasters } from "../../engine/model/change-hosts.ts";
@@ -60,12 +61,12 @@ function joinStep(
   folders: EtcdFolders,
 ): Step {
   const peerUrls = joining.peerURLs.join();
-  const startCommand = enableManifestCommand(etcdPod.manifest);
+  const startCommands = [newPodComment(etcdPod.manifest), enableManifestCommand(etcdPod.manifest)];
   const addCommands = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peerUrls}`}`] : [];
   const description =
     member === undefined
       ? `repeat the safety checks, start the etcd pod, add the etcd member ${joining.name} (${peerUrls}) with etcdctl on ${through},`
       : `start etcd member ${member.id}`;
   const title = `${description} and wait until it is in sync with the other members`;
-  return { do: "join-member", host, joining, through, folders, title, commands: [startCommand, ...addCommands] };
+  return { do: "join-member", host, joining, through, folders, title, commands: [...startCommands, ...addCommands] };
 }

@@ -1,5 +1,6 @@
 /** A leaving leader is stopped before its member is removed. If another member fails then, etcd can lose its quorum. */
 import { enableManifestCommand, unitCommand } from "../../cluster/commands.ts";
+import { newPodComment } from "../../cluster/master/restart-annotation.ts";
 import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
 import { type MasterFacts, hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
@@ -34,7 +35,7 @@ export const startMemberStep = (host: string, facts: MasterFacts): Step => ({
   isService: !hasEtcdManifest(facts),
   folders: etcdFoldersOf(facts),
   title: "start the etcd member that an earlier run stopped, and wait until it is healthy",
-  commands: [startEtcdCommand(facts)],
+  commands: [...(hasEtcdManifest(facts) ? [newPodComment(etcdPod.manifest)] : []), startEtcdCommand(facts)],
 });
 
 /** A member without a quorum still returns its list, but only until its liveness probe restarts it. */

@@ -1,6 +1,7 @@
 /** Plans the remaining steps of a recovery. Each step's `line` is its row in the printed plan. */
 import { memberDataBackupStep } from "../../backup/plan.ts";
 import { enableManifestCommand } from "../../cluster/commands.ts";
+import { newPodComment } from "../../cluster/master/restart-annotation.ts";
 import { etcdFoldersOf, memberFolders } from "../../cluster/etcd/folders.ts";
 import { hasEtcdManifest, hasEtcdService, type MasterFacts } from "../../cluster/master/facts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
@@ -195,15 +196,18 @@ function replaceSteps({ record, world }: RecoveryInput): Step[] {
 }
 
 function addStep(host: string, { record, world, change }: RecoveryInput): Step {
-  const joining = joiningMember(host, world, change);
+  const [joining, isService] = [joiningMember(host, world, change), runsAsService(requireMasterFacts(world, host))];
   return {
     do: "add-member",
     host,
     joining,
     through: record.members[0] ?? "",
-    isService: runsAsService(requireMasterFacts(world, host)),
+    isService,
     title: "add an etcd member, start it, and wait until it is healthy",
-    commands: [sh`etcdctl member add ${joining.name} ${`--peer-urls=${joining.peerURLs.join()}`}`],
+    commands: [
+      sh`etcdctl member add ${joining.name} ${`--peer-urls=${joining.peerURLs.join()}`}`,
+      ...(isService ? [] : [newPodComment(etcdPod.manifest)]),
+    ],
   };
 }
 
@@ -216,7 +220,7 @@ function startSteps({ record, world }: RecoveryInput): Step[] {
         manifest,
         port: portOfPod(manifest, requireMasterFacts(world, host)),
         title: `start ${what}`,
-        commands: [enableManifestCommand(manifest)],
+        commands: [newPodComment(manifest), enableManifestCommand(manifest)],
       })),
     );
   const [host = ""] = hostsWithPod(record, apiPod.manifest);

@@ -12,6 +12,7 @@ import type { Step } from "../../engine/model/step.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { withdrawEndpoint } from "../apply-withdraw-endpoint.ts";
+import { endBackOff } from "./apply-new-pod.ts";
 import { findLeavingLeader } from "./plan.ts";
 
 /** If `disabled/` already has a manifest of the same name, that file is kept as a numbered backup. */
@@ -35,7 +36,9 @@ export async function disableManifest(
   await waitForPort(context, name, port, "closed");
 }
 
+/** Starts a static pod at once, even if it has been crashing. */
 export async function moveManifestBack(context: StepContext, name: string, manifest: string): Promise<void> {
+  await endBackOff(remoteHostOf(context, name), context.session.run, manifest);
   const [sourcePath, targetPath] = [`${masterPaths.disabled}/${manifest}`, `${masterPaths.pods}/${manifest}`];
   const script = sh`[ -e ${targetPath} ] || mv -T ${sourcePath} ${targetPath}`;
   await remoteHostOf(context, name).run(script, {

@@ -11,6 +11,10 @@ export const apiManifestPath = `${masterPaths.pods}/apiserver.yaml`;
 
 export const restartAnnotation = "openshift-masters/restarted";
 
+/** The plan's comment on a pod that is started. It lacks the annotation's value, which is chosen when the step runs. */
+export const newPodComment = (manifest: string): string =>
+  `# set the annotation ${restartAnnotation} in ${masterPaths.pods}/${manifest}, so that the kubelet starts the pod at once`;
+
 /** Combines the host's time in seconds since the epoch with the run id, so that each restart has a unique value. */
 export const restartAnnotationValue = (time: number, run: string): string => `${time}-${run}`;
 

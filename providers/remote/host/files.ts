@@ -115,6 +115,8 @@ export interface ReplaceFileOptions {
   readonly remove?: readonly string[];
   /** Whether the new file keeps the modification time of the old file. */
   readonly keepsTime?: boolean;
+  /** A shell condition that must hold immediately before the rename. */
+  readonly onlyIf?: string | undefined;
   /** Timeout in seconds, including validation. */
   readonly deadline: number;
 }
@@ -143,6 +145,7 @@ export async function replaceFile(host: ScriptRunner, options: ReplaceFileOption
     validation: options.validate?.(tempPath),
     remove: options.remove ?? [],
     keepsTime: options.keepsTime === true,
+    onlyIf: options.onlyIf,
   });
   const expectedCodes = [0, ...Object.values(replaceFailures).map((each) => each.exit)];
   const { code, stderr, took } = await host.run(script, {

@@ -45,6 +45,7 @@ export interface ReplaceScriptOptions {
   /** Full paths of other files to delete after the file has been replaced. */
   readonly remove: readonly string[];
   readonly keepsTime?: boolean;
+  readonly onlyIf?: string | undefined;
 }
 
 /**
@@ -72,8 +73,9 @@ cat > ${temporary} || exit ${replaceFailures.arrival.exit}`,
     flushShell,
     sh`flush ${temporary} ${backupPath} ${parentFolder(backupPath)}
 [ "$(hash ${temporary})" = ${options.newSha256} ] || exit ${replaceFailures.arrival.exit}
-as_read || exit ${replaceFailures.changed.exit}
-mv -fT -- ${temporary} ${path} || exit 1
+as_read || exit ${replaceFailures.changed.exit}`,
+    options.onlyIf === undefined ? "" : `{ ${options.onlyIf}; } || exit ${replaceFailures.validation.exit}`,
+    sh`mv -fT -- ${temporary} ${path} || exit 1
 flush ${parentFolder(path)} || :`,
     options.remove.length === 0 ? "" : removeFilesScript(path, options),
   ].join("\n");

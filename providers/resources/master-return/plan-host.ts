@@ -9,6 +9,7 @@ import { type HostEgress, patchSubnetArgs } from "../../cluster/api/egress.ts";
 import { returnedAnnotation } from "../../cluster/api/node-labels.ts";
 import { usesOpenShiftSdn } from "../../cluster/api/sdn.ts";
 import { enableManifestCommand, ocCommand } from "../../cluster/commands.ts";
+import { newPodComment } from "../../cluster/master/restart-annotation.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
 import { clusterDnsName, optionalPorts } from "../../cluster/master/first-start.ts";
 import type { ArchivedCredentials } from "../../cluster/master/return-facts.ts";
@@ -166,7 +167,7 @@ const manifestStep = (host: string, manifest: string, port: number): Step<"enabl
     manifest === apiPod.manifest
       ? `start the API server (move ${manifest} back from disabled/) and wait until it is ready`
       : `start the controllers (move ${manifest} back from disabled/) and wait until port ${port} is open`,
-  commands: [enableManifestCommand(manifest)],
+  commands: [newPodComment(manifest), enableManifestCommand(manifest)],
 });
 
 const withNetworkWait = (step: Step<"enable-manifest">, sdn: SdnHost | undefined): Step =>

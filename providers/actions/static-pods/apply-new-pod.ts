@@ -1,0 +1,85 @@
+/** Makes a static pod a new pod by annotating its manifest. The kubelet starts a new pod without any back-off. */
+import { posix } from "node:path";
+import {
+  restartAnnotationValue,
+  restartRequestedAt,
+  withRestartAnnotation,
+} from "../../cluster/master/restart-annotation.ts";
+import { etcdPod, masterPaths } from "../../cluster/paths.ts";
+import { messageOf, withoutQuotedOutput } from "../../formats/text/explained-error.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { RemoteError } from "../../remote/host/errors.ts";
+import { type RemoteFile, encodeLikeOriginal, readFile, replaceFile } from "../../remote/host/files.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+
+/** Returns the host's clock, in seconds since the epoch. */
+export async function readHostTime(host: RemoteHost): Promise<number> {
+  const { stdout } = await host.ask("date +%s", { what: "reading the clock", deadline: 20 });
+  return Number(/^\d{1,12}$/m.exec(stdout)?.[0] ?? 0);
+}
+
+interface NewPodRequest {
+  readonly run: string;
+  readonly hostTime: number;
+  readonly onlyIf?: string;
+  /** A prefix for every path on the host, used by tests. */
+  readonly root?: string;
+}
+
+/**
+ * The temporary file and the old copy are written outside the manifest folder, because the kubelet starts a pod for
+ * every file in that folder.
+ * @returns sentences that explain why the manifest is unchanged, or undefined if it was replaced
+ * @throws RemoteError if it is unknown whether the manifest was replaced
+ */
+export async function annotateManifest(
+  host: RemoteHost,
+  manifest: RemoteFile,
+  { run, hostTime, onlyIf, root = "" }: NewPodRequest,
+): Promise<string | undefined> {
+  const text = withRestartAnnotation(manifest.text, restartAnnotationValue(hostTime, run));
+  if (text === undefined) return "The file's YAML layout cannot be edited safely. No action is needed.";
+  try {
+    await replaceFile(host, {
+      path: manifest.path,
+      expected: manifest.sha256,
+      content: encodeLikeOriginal(manifest.bytes, text, `${manifest.path} on ${host.name}`),
+      temporaryFolder: root + posix.dirname(masterPaths.pods),
+      validate: (tempFile) => sh`[ "$(stat -c %d -- ${tempFile})" = "$(stat -c %d -- ${manifest.path})" ]`,
+      onlyIf,
+      backupPath: `${root}${posix.dirname(masterPaths.finished)}/${posix.basename(manifest.path)}.before-${run}`,
+      deadline: 60,
+    });
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof RemoteError) || error.outcome === "unknown") throw error;
+    // If someone else has changed the manifest, the kubelet is already replacing the pod.
+    if ((await readFile(host, manifest.path))?.sha256 !== manifest.sha256) throw error;
+    return `The edit failed, and the file is unchanged. No action is needed for this restart. Cause: ${withoutQuotedOutput(messageOf(error)).replace(/\n[^]*/, "")}`;
+  }
+}
+
+/** A pod of this age may be starting, and has a short back-off at most. */
+const newPodSeconds = 30;
+const noEtcdRuns = "pgrep -x etcd >/dev/null; [ $? = 1 ]";
+
+/**
+ * Ends the back-off of a pod that is about to be started. It belongs to the manifest's text, so it would outlast a move
+ * to `disabled/` and back. A running pod is never replaced, and a manifest that cannot be edited stays as it is.
+ */
+export async function endBackOff(host: RemoteHost, run: string, name: string, root = ""): Promise<void> {
+  const enabledPath = `${root}${masterPaths.pods}/${name}`;
+  const read = (path: string) => readFile(host, path).catch(() => undefined);
+  const [hostTime, enabled, disabled] = await Promise.all([
+    readHostTime(host),
+    read(enabledPath),
+    read(`${root}${masterPaths.disabled}/${name}`),
+  ]);
+  if (enabled === undefined) {
+    if (disabled) await annotateManifest(host, disabled, { run, hostTime, root, onlyIf: sh`[ ! -e ${enabledPath} ]` });
+    return;
+  }
+  // A joining member is enabled before it is added, and fails until then.
+  if (name === etcdPod.manifest && Math.abs(hostTime - restartRequestedAt(enabled.text)) > newPodSeconds)
+    await annotateManifest(host, enabled, { run, hostTime, root, onlyIf: noEtcdRuns });
+}

@@ -30,7 +30,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 2
-      containers: [{ name: web, image: "localhost/lab/pod:v1", imagePullPolicy: Never }]
+      containers: [{ name: web, image: "localhost:5000/lab/pod:v1", imagePullPolicy: Never }]
       topologySpreadConstraints:
       - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: { matchLabels: { app: web } } }
 ---
@@ -44,7 +44,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 2
-      containers: [{ name: agent, image: "localhost/lab/pod:v1", imagePullPolicy: Never }]
+      containers: [{ name: agent, image: "localhost:5000/lab/pod:v1", imagePullPolicy: Never }]
 `;
 
 /** Defines two finished pods on a master: a deployer, and a Job with local data whose PDB can never be satisfied. */
@@ -60,7 +60,7 @@ spec:
       nodeName: ${node}
       automountServiceAccountToken: false
       restartPolicy: Never
-      containers: [{ name: report, image: "localhost/lab/pod:v1", imagePullPolicy: Never, command: [sh, -c, "date >/data/report"], volumeMounts: [{ name: data, mountPath: /data }] }]
+      containers: [{ name: report, image: "localhost:5000/lab/pod:v1", imagePullPolicy: Never, command: [sh, -c, "date >/data/report"], volumeMounts: [{ name: data, mountPath: /data }] }]
       volumes: [{ name: data, emptyDir: {} }]
 ---
 apiVersion: v1
@@ -74,7 +74,7 @@ spec:
   nodeName: ${node}
   automountServiceAccountToken: false
   restartPolicy: Never
-  containers: [{ name: deployment, image: "localhost/lab/pod:v1", imagePullPolicy: Never, command: [sh, -c, "true"] }]
+  containers: [{ name: deployment, image: "localhost:5000/lab/pod:v1", imagePullPolicy: Never, command: [sh, -c, "true"] }]
 `;
 const pdbManifest = `
 ---

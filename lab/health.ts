@@ -79,10 +79,8 @@ export async function checkLabHealth(hosts: LabHosts, shape: readonly Shape[]): 
 export const isHealthy = (h: LabHealth): boolean =>
   [h.apis, h.endpoints].every((n) => n === h.masters) && h.etcds === h.members && h.balancers === h.frontends;
 
-/** Runs on one master. The kubelet names a container's log file after its restart count. */
-const apiReportScript = `cd /var/log/pods/*master-api*/api
-  last=$(ls | grep -E '^[0-9]+[.]log$' | sort -n | tail -n 1)
-  echo "API's restarts: \${last%.log}; its last line: $(tail -n 1 "$last" | cut -d' ' -f4- | cut -c1-200)"`;
+const apiReportScript = `restarts=$(timeout 10 docker ps -l -f name=k8s_api_ --format '{{.Label "annotation.io.kubernetes.container.restartCount"}}')
+  echo "API's restarts: $restarts; its last line: $(timeout 10 master-logs api api --tail 1 2>&1 | cut -c1-200)"`;
 
 /** Reports each API server's restarts and last log line, which help to tell a busy machine from a broken lab. */
 async function apiReports(hosts: LabHosts): Promise<string[]> {
@@ -93,7 +91,7 @@ async function apiReports(hosts: LabHosts): Promise<string[]> {
 
 /**
  * Polls until all etcd members, API servers, endpoints and load balancers are healthy.
- * @param deadline in seconds; at most the startup time that the liveness probes in `hosts.sh` allow
+ * @param deadline in seconds
  * @throws Failed with what was still missing at the deadline
  */
 export async function waitHealthy(hosts: LabHosts, shape: readonly Shape[] = [], deadline = 600): Promise<void> {

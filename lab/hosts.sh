@@ -94,19 +94,41 @@ X
   enable "$d" /etc/systemd/system/flanneld.service
   mkdir -p "$d/etc/systemd/system/docker.service.requires"
   ln -s /etc/systemd/system/flanneld.service "$d/etc/systemd/system/docker.service.requires/"
-  install -m 755 "$here/files/lab-docker-stop" "$d/usr/local/bin/lab-docker-stop"
-  # containerd is what runs the lab's containers; that they end with docker is what matters here
-  cat >"$d/etc/systemd/system/docker.service" <<'X'
-[Unit]
-Description=Docker Application Container Engine (lab)
-After=network.target containerd.service
-[Service]
-ExecStart=/bin/sleep infinity
-ExecStop=/usr/local/bin/lab-docker-stop
-[Install]
-WantedBy=multi-user.target
+}
+docker_unit() { # HOST, with the lines of [Service] on standard input
+  { printf '[Unit]\nDescription=Docker Application Container Engine\nAfter=network.target containerd.service\n[Service]\n'
+    cat
+    printf '[Install]\nWantedBy=multi-user.target\n'
+  } >"$target/$1/etc/systemd/system/docker.service"
+  enable "$target/$1" /etc/systemd/system/docker.service
+}
+runtime() {
+  local d=$target/$1
+  mkdir -p "$d"/etc/{containerd,systemd/system/containerd.service.d}
+  printf 'version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri"]\n' >"$d/etc/containerd/config.toml"
+  # RHEL 7's docker keeps the files of an exec in /run. Without this variable, Debian's needs a writable /tmp.
+  printf '[Service]\nEnvironment=XDG_RUNTIME_DIR=/run GOMAXPROCS=1\n' >"$d/etc/systemd/system/containerd.service.d/lab.conf"
+  enable "$d" /lib/systemd/system/containerd.service
+  install -m 755 "$here/files/lab-runc" "$d/usr/local/sbin/"
+  docker_unit "$1" <<'X'
+Type=notify
+Environment=GOMAXPROCS=1 GOGC=400
+ExecStart=/usr/sbin/dockerd --containerd=/run/containerd/containerd.sock --add-runtime lab=/usr/local/sbin/lab-runc --default-runtime lab \
+  --iptables=false --ip-forward=false --bridge=none --exec-opt native.cgroupdriver=cgroupfs --oom-score-adjust=0 --log-opt max-size=50m
+Delegate=yes
+KillMode=process
+Restart=on-abnormal
+TimeoutStartSec=0
 X
-  enable "$d" /etc/systemd/system/docker.service
+  cat >"$d/etc/systemd/system/lab-registry.service" <<'X'
+[Unit]
+Description=The registry of the lab's images
+Before=docker.service
+[Service]
+ExecStart=/usr/bin/docker-registry serve /opt/img/registry.yml
+ExecStartPost=/bin/sh -c 'until curl -s --noproxy localhost localhost:5000; do sleep 0.2; done'
+X
+  enable "$d" /etc/systemd/system/lab-registry.service
 }
 balancer() {
   local h=$1 d=$target/$1 m n=0 socket=""
@@ -216,7 +238,7 @@ X
 volumes() { local v; echo "  volumes:"; for v in "$@"; do printf '  - name: %s\n    hostPath:\n      path: %s\n' "${v%%=*}" "${v#*=}"; done; }
 component() { # the command of a 3.11 API or controllers pod
   cat <<X
-    image: localhost/lab/pod:v1
+    image: localhost:5000/lab/pod:v1
     imagePullPolicy: Never
     command: ["/bin/bash", "-c"]
     args:
@@ -307,6 +329,14 @@ $(case $etcd in 3.[23].*) echo ETCD_DEBUG=False ;; *) echo ETCD_LOG_LEVEL=warn ;
 X
 }
 
+etcd_probe() { # URL
+  local crt=/etc/etcd/peer.crt key=/etc/etcd/peer.key ca=/etc/etcd/ca.crt
+  case $etcd in
+    3.2.*) printf '%s\n' etcdctl --cert-file $crt --key-file $key --ca-file $ca --endpoints "$1" cluster-health ;;
+    # From 3.3 on, cluster-health fails if any member is down, so one failure would restart every member.
+    *) printf '%s\n' env ETCDCTL_API=3 etcdctl --cert $crt --key $key --cacert $ca --endpoints "$1" endpoint health ;;
+  esac
+}
 etcd_pod() {
   local d=$target/$1 i=${ip[$1]}
   {
@@ -314,7 +344,7 @@ etcd_pod() {
     cat <<X
   containers:
   - name: etcd
-    image: localhost/lab/pod:v1
+    image: localhost:5000/lab/pod:v1
     imagePullPolicy: Never
     workingDir: /var/lib/etcd
     command: ["/bin/sh", "-c"]
@@ -329,20 +359,8 @@ etcd_pod() {
     livenessProbe:
       exec:
         command:
-$(case $etcd in 3.[23].*) ;; *) printf '        - env\n        - ETCDCTL_API=2\n' ;; esac)
-        - etcdctl
-        - --cert-file
-        - /etc/etcd/peer.crt
-        - --key-file
-        - /etc/etcd/peer.key
-        - --ca-file
-        - /etc/etcd/ca.crt
-        - --endpoints
-        - https://$i:2379
-        - cluster-health
+$(etcd_probe "https://$i:2379" | sed 's/^/        - /')
       initialDelaySeconds: 45
-      periodSeconds: 60
-      timeoutSeconds: 15
     volumeMounts:
     - mountPath: /etc/etcd/
       name: master-config
@@ -392,7 +410,7 @@ X
 master() {
   local m=$1 d=$target/$1 i=${ip[$1]} f=$1.$domain o=$target/$1/etc/origin/master file t
   mkdir -p "$o/named_certificates" "$d"/etc/origin/{node/pods,cloudprovider,generated-configs} "$d"/etc/containers/registries.d \
-    "$d"/usr/libexec/kubernetes/kubelet-plugins "$d"/var/lib/origin "$d"/etc/containerd "$d"/etc/systemd/system \
+    "$d"/usr/libexec/kubernetes/kubelet-plugins "$d"/var/lib/origin "$d"/etc/systemd/system \
     "$d"/root/.kube "$d"/etc/dnsmasq.d "$d"/etc/cni/net.d "$d"/usr/local/{bin,lib,sbin} "$d"/etc/profile.d
   chmod 700 "$o"
   case " ${members[*]} " in *" $m "*) etcd "$m"; etcd_pod "$m" ;; esac
@@ -419,7 +437,7 @@ kind: Pod
 metadata: {name: recyler-pod, namespace: openshift-infra}
 spec:
   restartPolicy: Never
-  containers: [{name: recycler, image: "localhost/lab/pod:v1", volumeMounts: [{name: vol, mountPath: /scrub}]}]
+  containers: [{name: recycler, image: "localhost:5000/lab/pod:v1", volumeMounts: [{name: vol, mountPath: /scrub}]}]
   volumes: [{name: vol}]
 X
   # the signers of logging and of the service catalog are the first master's alone
@@ -449,7 +467,6 @@ X
         path: healthz
       initialDelaySeconds: 45
       timeoutSeconds: 10
-      failureThreshold: 60 # 3.11 has the default of 3; on a busy machine, one that is killed while it starts only starts again
     readinessProbe:
       httpGet:
         scheme: HTTPS
@@ -470,22 +487,21 @@ X
         scheme: HTTPS
         port: 8444
         path: healthz
-      failureThreshold: 60 # as above
 X
     mounts master-config=/etc/origin/master/ master-cloud-provider=/etc/origin/cloudprovider/ signature-import=/etc/containers/registries.d/ \
       kubelet-plugins=/usr/libexec/kubernetes/kubelet-plugins master-pki=/etc/pki host-localtime=/etc/localtime
   } >"$d/etc/origin/node/pods/controller.yaml"
   node "$m" master
   flannel "$m"
-  for file in oc master-exec master-restart; do install -m 755 "$here/files/$file" "$d/usr/local/bin/$file"; done
+  for file in oc master-exec master-logs master-restart; do install -m 755 "$here/files/$file" "$d/usr/local/bin/$file"; done
   install -m 644 "$here/files/lab-container" "$d/usr/local/lib/lab-container"
 }
 
 worker() {
   local d=$target/$1
   flannel "$1"
-  case " ${LAB_KUBELETS-} " in *" $1 "*) ;; *) return ;; esac
-  mkdir -p "$d"/etc/{origin/node/pods,containerd,dnsmasq.d,cni/net.d} "$d"/var/lib/origin "$d"/usr/local/sbin
+  case " ${LAB_KUBELETS-} " in *" $1 "*) ;; *) docker_unit "$1" <<<"ExecStart=/bin/sleep infinity"; return ;; esac
+  mkdir -p "$d"/etc/{origin/node/pods,dnsmasq.d,cni/net.d} "$d"/var/lib/origin "$d"/usr/local/sbin
   node "$1" node
 }
 
@@ -524,40 +540,26 @@ clusterDNS: [127.0.0.1]
 evictionHard: {nodefs.available: "1%", imagefs.available: "1%", memory.available: 50Mi}
 imageGCHighThresholdPercent: 100
 registerWithTaints: []
-fileCheckFrequency: 5s
+fileCheckFrequency: 20s
+nodeStatusUpdateFrequency: 10s
 # the hosts see each other's groups: every kubelet would try to clear up after all others
 cgroupsPerQOS: false
 enforceNodeAllocatable: []
 X
-  cat >"$d/etc/containerd/config.toml" <<'X'
-version = 2
-[plugins."io.containerd.grpc.v1.cri".cni]
-  bin_dir = "/usr/lib/cni"
-  conf_dir = "/etc/cni/net.d"
-[plugins."io.containerd.grpc.v1.cri"]
-  sandbox_image = "localhost/lab/pod:v1"
-  restrict_oom_score_adj = true
-  [plugins."io.containerd.grpc.v1.cri".containerd]
-    snapshotter = "overlayfs"
-    [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
-      runtime_type = "io.containerd.runc.v2"
-      [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc.options]
-        SystemdCgroup = false
-X
   cat >"$d/etc/cni/net.d/10-lab.conflist" <<X
-{"cniVersion":"0.4.0","name":"lab","plugins":[{"type":"bridge","bridge":"cni0","isGateway":true,"ipMasq":false,
+{"cniVersion":"0.3.1","name":"lab","plugins":[{"type":"bridge","bridge":"cni0","isGateway":true,"ipMasq":false,
  "ipam":{"type":"host-local","ranges":[[{"subnet":"10.128.${i##*.}.0/24"}]],"routes":[{"dst":"0.0.0.0/0"}]}}]}
 X
-  install -m 755 "$here/files/docker" "$d/usr/local/bin/docker"
+  runtime "$1"
   install -m 755 "$here/files/lab-node-pre" "$here/files/lab-kubelet" "$d/usr/local/sbin/"
   cat >"$d/etc/systemd/system/origin-node.service" <<X
 [Unit]
 Description=OpenShift Node
-After=docker.service containerd.service network.target
-Wants=docker.service containerd.service
+After=docker.service network.target
+Wants=docker.service
 [Service]
 ExecStartPre=/usr/local/sbin/lab-node-pre
-ExecStart=/usr/local/sbin/lab-kubelet --config=/etc/origin/node/node-config.yaml --kubeconfig=/etc/origin/node/node.kubeconfig --hostname-override=$f --node-ip=$i --root-dir=/var/lib/origin/openshift.local.volumes --container-runtime=remote --container-runtime-endpoint=unix:///run/containerd/containerd.sock --node-labels=openshift.io/role=$2 --v=1
+ExecStart=/usr/local/sbin/lab-kubelet --config=/etc/origin/node/node-config.yaml --kubeconfig=/etc/origin/node/node.kubeconfig --hostname-override=$f --node-ip=$i --root-dir=/var/lib/origin/openshift.local.volumes --container-runtime=docker --pod-infra-container-image=localhost:5000/lab/pod:v1 --network-plugin=cni --cni-bin-dir=/usr/lib/cni --node-labels=openshift.io/role=$2 --v=1
 KillMode=process
 Restart=always
 RestartSec=5s
@@ -565,7 +567,6 @@ RestartSec=5s
 WantedBy=multi-user.target
 X
   enable "$d" /etc/systemd/system/origin-node.service
-  enable "$d" /lib/systemd/system/containerd.service
 }
 
 source "$here/aged.sh"

@@ -1,5 +1,5 @@
 /** Starts, stops and queries the lab's hosts, which are system containers with their own systemd, sshd and address. */
-import { cpSync, existsSync, globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Failed, runCommand } from "../tools/command.ts";
@@ -68,19 +68,12 @@ export async function removeOneHost(host: string): Promise<void> {
   rmSync(join(stateFolder, host), { recursive: true, force: true });
 }
 
-interface HostContents {
-  /** A folder that may contain the initial etcd data of a host, from `saveEtcd`. */
-  readonly data?: string;
-  /** Whether a master starts with the pod image already imported. The default is true. */
-  readonly hasPodImage?: boolean;
-}
-
-/** Starts the hosts from their file trees in the folder `trees`. */
+/** Starts the hosts from their file trees in the folder `trees`. `data` may have their etcd data, from `saveEtcd`. */
 export async function startHosts(
   hosts: LabHosts,
   programs: Programs,
   trees: string,
-  { shape = [], ...contents }: HostContents & { shape?: readonly Shape[] } = {},
+  { shape = [], data }: { shape?: readonly Shape[]; data?: string } = {},
 ): Promise<void> {
   const called = (host: string) => (shape.includes("short-names") && isMasterName(host) ? host : qualifiedName(host));
   const networks = shape.includes("two-networks") ? [labNetwork, sshNetwork] : [labNetwork];
@@ -92,7 +85,7 @@ export async function startHosts(
     ]);
   await Promise.all(
     Object.entries(hosts).map(([host, address]) =>
-      startHost({ host, address, ssh: sshAddress(address, shape), called: called(host) }, programs, trees, contents),
+      startHost({ host, address, ssh: sshAddress(address, shape), called: called(host) }, programs, trees, data),
     ),
   );
   // A bridge otherwise takes the lowest MAC of its ports, which may change whenever a host is added or removed.
@@ -125,20 +118,15 @@ async function startHost(
   { host, address, ssh, called }: Readonly<Record<"host" | "address" | "ssh" | "called", string>>,
   programs: Programs,
   trees: string,
-  { data, hasPodImage = true }: HostContents,
+  data: string | undefined,
 ): Promise<void> {
   const volumes = await programVolumes(host, programs);
   if (runsKubelet(host)) {
-    const containerd = join(stateFolder, host, "containerd");
-    mkdirSync(containerd, { recursive: true });
-    if (hasPodImage)
-      cpSync(join(buildOutputs.podImage, "containerd"), containerd, {
-        recursive: true,
-        preserveTimestamps: true,
-        verbatimSymlinks: true,
-      });
+    // docker's overlay file systems cannot lie on the container's own overlay.
+    const docker = join(stateFolder, host, "docker");
+    mkdirSync(docker, { recursive: true });
     volumes.push("--privileged", "--cgroupns=private", "--pids-limit=-1");
-    volumes.push("-v", `${containerd}:/var/lib/containerd`, "-v", `${buildOutputs.podImage}:/opt/img:ro`);
+    volumes.push("-v", `${docker}:/var/lib/docker`, "-v", `${buildOutputs.podImage}:/opt/img:ro`);
   } else {
     // This is the only extra capability that sshd needs. haproxy is already allowed to bind its ports.
     volumes.push("--cap-add=AUDIT_WRITE");

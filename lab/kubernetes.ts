@@ -11,7 +11,8 @@ import { withProgress } from "../tools/progress.ts";
 import { cacheFolder } from "../tools/requirements.ts";
 
 const kubernetesPrograms = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet"];
-const version = "1.24.17";
+/** 1.23 is the last Kubernetes whose kubelet runs docker. This is its newest release on conda-forge. */
+const version = "1.23.6";
 
 interface KubernetesSource {
   /** The origin, as `lab status` shows it. */
@@ -25,10 +26,8 @@ interface KubernetesSource {
 /** The sources, in the order in which they are tried. */
 const sources = (): readonly KubernetesSource[] => {
   const tool = condaTool();
-  const [official, ready] = [`kubernetes-${version}-official`, "kubernetes-1.24.3-conda-forge"];
+  const [official, ready] = [`kubernetes-${version}-official`, `kubernetes-${version}-conda-forge`];
   return [
-    // Releases up to 0.4 cached their downloads and builds in this folder.
-    { from: "kept by an earlier release", folder: `kubernetes-${version}`, get: undefined },
     {
       from: "downloaded",
       folder: official,
@@ -74,39 +73,38 @@ export async function makeKubernetes(): Promise<void> {
   );
 }
 
-/** The official release. The hash is from CHANGELOG-1.24.md in kubernetes/kubernetes. */
+/** The official release. The hash is from CHANGELOG-1.23.md in kubernetes/kubernetes. */
 const officialRelease = {
   url: `https://dl.k8s.io/v${version}/kubernetes-server-linux-amd64.tar.gz`,
   checksum: {
     sha512:
-      "617aae6612a3eccf39dec4132cfb84cedbb0a39120551b34ff4680b33ad08912ac5d952442d19c1e8679d8a9ab0e77f3e286543f119710f88fab5839cc476e8b",
+      "a33fd6a01b9a10e00fd6cea33c0e621fc96c83ed434564ec3c36d1c2589d5466413b3c2993dacf5d4d40560ea3f99afff03e126b4707f1aa0816324d3595af24",
   },
   files: kubernetesPrograms.map((name) => `kubernetes/server/bin/${name}`),
 };
 
-/** The newest Kubernetes 1.24 on conda-forge. */
 const condaPackages: readonly CondaPackage[] = [
   {
     name: "kubernetes-server",
-    sha256: "f4cdd0e63210d630d5d5e1591039154c4f178c6543edb4d14e904298e3a6294d",
+    sha256: "deaecd2b04e94991ce6a327d77f3de584e75df4266534a2714321ca26c3575aa",
     programs: ["kube-apiserver", "kube-controller-manager", "kube-scheduler"],
   },
   {
     name: "kubernetes-node",
-    sha256: "0e76f5b6d9ee2176fea188412091b6366cb4240c6754979cb65271b12fc0cace",
+    sha256: "1ff0f058dc3cb67b0db55fdd16e6ce885d744507fbb88f73f5fb67dcff734a39",
     programs: ["kubelet"],
   },
   {
     name: "kubernetes-client",
-    sha256: "6614135bec4d21c1c8749774345b15cda1c3ec8bb0e54eed15880d674e21d067",
+    sha256: "2c9616bc094e528802c4dd0fd4cd3516a8695c5c2335ed26d1fc6da671fd12c2",
     programs: ["kubectl"],
   },
-].map((pinned) => ({ ...pinned, version: "1.24.3", build: "h889fc20_0" }));
+].map((pinned) => ({ ...pinned, version, build: "h77c71de_0" }));
 
 /** Builds upstream Kubernetes with the module versions pinned in `modules/`, which are known to compile. */
 function buildFromSource(): Promise<string> {
   const stamp = ["k8s.io/component-base/version", "k8s.io/client-go/pkg/version"].flatMap((path) =>
-    [`gitVersion=v${version}`, "gitMajor=1", "gitMinor=24"].map((value) => `-X ${path}.${value}`),
+    [`gitVersion=v${version}`, "gitMajor=1", "gitMinor=23"].map((value) => `-X ${path}.${value}`),
   );
   return goBuild({
     modules: join(import.meta.dirname, "modules", "kubernetes"),

@@ -27,6 +27,7 @@ const absentPaths = [
   "etc/profile.d/etcdctl.sh",
   "usr/local/bin/master-restart",
   "usr/local/bin/master-exec",
+  "usr/local/bin/master-logs",
   "etc/systemd/system/origin-node.service",
   "etc/systemd/system/multi-user.target.wants/origin-node.service",
   "etc/systemd/system/multi-user.target.wants/flanneld.service",
@@ -98,14 +99,14 @@ function keepOnlyPackages(tree: string): void {
   for (const path of [...absentPaths, ...emptyFolders]) rmSync(join(tree, path), { recursive: true, force: true });
   for (const path of emptyFolders) mkdirSync(join(tree, path));
   writeFileSync(join(tree, "etc/sysconfig/flanneld"), packagedFlanneld);
-  // The node service would import the image itself, which would hide a missing image pull.
+  // The node service would pull the image itself, which would hide a missing image pull.
   const beforeNode = join(tree, "usr/local/sbin/lab-node-pre");
-  writeFileSync(beforeNode, readFileSync(beforeNode, "utf8").replace(/^.* images import .*\n/m, ""));
+  writeFileSync(beforeNode, readFileSync(beforeNode, "utf8").replace(/^.* docker pull .*\n/m, ""));
 }
 
 /**
  * Replaces the master's machine, whether or not it was lost, with one that has the packages but nothing that
- * openshift-ansible writes. Returns when SSH and containerd respond.
+ * openshift-ansible writes. Returns when SSH and docker respond.
  */
 export async function newMachineFor(host: string): Promise<FreshLabMachine> {
   const address = addressOfMaster(host);
@@ -124,13 +125,13 @@ export async function newMachineFor(host: string): Promise<FreshLabMachine> {
   await runCommand("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-C", `root@${host}`, "-f", key]);
   const line = knownHostLine(host, address, `${key}.pub`);
 
-  await startHosts({ [host]: address }, kind.programs, trees, { shape: kind.shape, hasPodImage: false });
+  await startHosts({ [host]: address }, kind.programs, trees, { shape: kind.shape });
   const ownKnownHosts = join(stateFolder, host, "known_hosts");
   writeFileSync(ownKnownHosts, line);
   const settings = [`UserKnownHostsFile=${ownKnownHosts}`, `HostKeyAlias=${host}`, "BatchMode=yes", "ConnectTimeout=3"];
   const logIn = ["-i", stackFiles.key, ...settings.flatMap((setting) => ["-o", setting])];
-  await waitForLab(`SSH and containerd answer on ${host}`, async () => {
-    await runInHost(host, "ctr version");
+  await waitForLab(`SSH and docker answer on ${host}`, async () => {
+    await runInHost(host, "docker version");
     await runCommand("ssh", [...logIn, `root@${sshAddress(address, kind.shape)}`, "true"]);
     return true;
   });

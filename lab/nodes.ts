@@ -66,8 +66,8 @@ async function announceNodes(running: readonly string[]): Promise<void> {
 /** Gives a real node the image, its labels, and routes to the other nodes' pods (like flannel's host-gw backend). */
 async function prepareRealNode(host: string, imageArchive: string): Promise<void> {
   await podman("cp", imageArchive, `${containerName(host)}:/var/tmp/web.tar`);
-  await waitForLab(`containerd answers on ${host}`, () => runInHost(host, "ctr version").then(() => true));
-  const script = `ctr -n k8s.io images import /var/tmp/web.tar
+  await waitForLab(`docker answers on ${host}`, () => runInHost(host, "docker version").then(() => true));
+  const script = `docker load -i /var/tmp/web.tar
     for address in "$@"; do ip route replace "10.128.\${address##*.}.0/24" via "$address"; done`;
   const others = Object.values(realNodeHosts).filter((address) => address !== realNodeHosts[host]);
   await runInHost(host, script, ...others);

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Build the file system that every host of the lab starts from: Debian bookworm with systemd, sshd, haproxy, keepalived, etcd and containerd.
+# Build the file system that every host of the lab starts from: Debian bookworm with systemd, sshd, haproxy, keepalived, etcd and docker.
 # usage: rootfs.sh FOLDER   (FOLDER must not exist; it appears whole or not at all)
 set -euo pipefail
 target=$1 part=$1.part
@@ -7,14 +7,15 @@ packages=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,haproxy,etcd-ser
 rm -rf --one-file-system "$part"
 mkdir -p "$(dirname "$target")"
 nice debootstrap --variant=minbase --include=$packages bookworm "$part"
-# containerd, CNI and keepalived come without their recommended packages, and no service may start while they are unpacked
+# docker, CNI and keepalived come without their recommended packages, and no service may start while they are unpacked
 printf '#!/bin/sh\nexit 101\n' >"$part/usr/sbin/policy-rc.d"
 chmod +x "$part/usr/sbin/policy-rc.d"
 chroot "$part" sh -ec 'export DEBIAN_FRONTEND=noninteractive
   apt-get update -qq
-  apt-get install -y -qq --no-install-recommends containerd busybox-static containernetworking-plugins keepalived
+  apt-get install -y -qq --no-install-recommends docker.io docker-registry busybox-static containernetworking-plugins keepalived
   useradd --create-home --shell /bin/bash ops
-  for unit in haproxy keepalived etcd containerd; do systemctl disable "$unit"; done
+  for unit in haproxy keepalived etcd containerd docker docker.socket docker-registry; do systemctl disable "$unit"; done
+  rm /lib/systemd/system/docker.service /lib/systemd/system/docker.socket /lib/systemd/system/docker-registry.service /etc/init.d/docker*
   systemctl mask e2scrub_reap.timer apt-daily.timer apt-daily-upgrade.timer getty.target console-getty fstrim.timer dpkg-db-backup.timer
   apt-get clean; rm -rf /var/lib/apt/lists/*' >/dev/null
 printf 'ops ALL=(ALL) NOPASSWD: ALL\n' >"$part/etc/sudoers.d/ops"

@@ -9,12 +9,12 @@ const installProgram = (host: string, name: string): Promise<string> =>
   runInHost(host, 'printf %s "$2" >"/usr/local/bin/$1"; chmod 755 "/usr/local/bin/$1"', name, readStandIn(name));
 
 /** The script preserves the mtime of master-config.yaml, so that the API server does not appear to need a restart. */
-const sdnHostScript = `for name in node sandbox; do ctr -n k8s.io images tag --force localhost/lab/pod:v1 localhost/lab/$name:v1; done
+const sdnHostScript = `for name in node sandbox; do docker pull localhost:5000/lab/$name:v1; done
 config=/etc/origin/master/master-config.yaml time=$(stat -c %y /etc/origin/master/master-config.yaml)
 sed -i 's|networkPluginName: cni|networkPluginName: redhat/openshift-ovs-subnet|' $config; touch -d "$time" $config
 mkdir -p /etc/origin/openvswitch; echo bridges >/etc/origin/openvswitch/conf.db
 cd /etc/systemd/system; mkdir -p origin-node.service.d
-sed -i 's|--v=1$|--pod-infra-container-image=localhost/lab/sandbox:v1 &|' origin-node.service
+sed -i 's|/lab/pod:v1|/lab/sandbox:v1|' origin-node.service
 cat >origin-node.service.d/lab-sdn.conf <<'X'
 [Service]
 ExecStartPre=/bin/sh -c 'mkdir -p /run/lab-sdn; { ls /etc/cni/net.d/80-* /etc/origin/openvswitch/*; echo the node service starts; } >>/run/lab-sdn/log'

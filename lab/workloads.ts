@@ -17,7 +17,7 @@ export const labWorkloads = {
 } as const;
 export type LabWorkload = keyof typeof labWorkloads;
 
-const image = "localhost/lab/web:v1";
+const image = "localhost:5000/lab/web:v1";
 const pdbPath = "/apis/policy/v1/namespaces/shop/poddisruptionbudgets/shop";
 const shopReplicas = 2;
 
@@ -171,7 +171,7 @@ export async function deployWorkloads(): Promise<void> {
     shopManifest,
     routerManifest(),
     deploymentManifest("shop", shopReplicas, "real", shopContainer),
-    deploymentManifest("filler", simulated.length, "simulated", "image: localhost/lab/pod:v1"),
+    deploymentManifest("filler", simulated.length, "simulated", "image: localhost:5000/lab/pod:v1"),
   ];
   const file = join(stateFolder, "workloads.yaml");
   writeFileSync(file, manifests.join("---"), { mode: 0o600 });

@@ -18,7 +18,7 @@ spec:
       tolerations: [{ operator: Exists }]
       containers:
         - name: sdn
-          image: localhost/lab/node:v1
+          image: localhost:5000/lab/node:v1
           imagePullPolicy: Never
           command: [/bin/bash, -c]
           args:

@@ -13,15 +13,18 @@ export interface ClusterEffects {
   readonly starts: Readonly<Record<string, number>>;
 }
 
-/** Counts the containers of each static pod in containerd's journal. Their log files are deleted with a replaced pod. */
-const startsScript = `journalctl -u containerd -o cat --no-pager |
-  sed -En 's/.*ContainerMetadata\\{Name:(api|controllers|etcd),.* returns container id.*/\\1/p' | sort | uniq -c`;
+/** Counts the static pods' containers that have started since the first call. docker itself keeps only 256 events. */
+const startsScript = `set -e; starts=/run/lab-container-starts
+[ -e $starts ] || { touch $starts; systemd-run -q --unit lab-container-starts -p StandardOutput=append:$starts \\
+  docker events --since "$(date +%s)" --filter event=start --format '{{.Actor.Attributes.name}}'; }
+systemctl -q is-active lab-container-starts
+sed -En 's/^k8s_(api|controllers|etcd)_.*/\\1/p' $starts | sort | uniq -c`;
 
 export async function effectsOn(masters: readonly string[]): Promise<ClusterEffects> {
   const starts: Record<string, number> = {};
   for (const host of masters) {
-    const { output } = await runScriptOn(host, startsScript);
-    if (!output.includes(" api\n")) throw new Error(`Could not count the containers of ${host}: ${output}`);
+    const { code, output } = await runScriptOn(host, startsScript);
+    if (code !== 0) throw new Error(`Could not count the containers of ${host}: ${output}`);
     for (const [, count, name = ""] of output.matchAll(/(\d+) (\w+)/g)) starts[`${host} ${name}`] = Number(count);
   }
   return { ids: await memberIdsOn(masters[0] ?? ""), starts };

@@ -20,7 +20,7 @@ spec:
       nodeSelector: { kubernetes.io/hostname: ${leavingNode} }
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 1
-      containers: [{ name: glusterfs, image: "localhost/lab/pod:v1", imagePullPolicy: Never }]
+      containers: [{ name: glusterfs, image: "localhost:5000/lab/pod:v1", imagePullPolicy: Never }]
 ---
 apiVersion: v1
 kind: Endpoints
@@ -47,7 +47,7 @@ spec:
   nodeName: ${leavingNode}
   automountServiceAccountToken: false
   terminationGracePeriodSeconds: 1
-  containers: [{ name: bare, image: "localhost/lab/pod:v1", imagePullPolicy: Never }]
+  containers: [{ name: bare, image: "localhost:5000/lab/pod:v1", imagePullPolicy: Never }]
 `;
 
 /** Declares the tests. The stack must be adopted, with the line of master-3 deleted. */

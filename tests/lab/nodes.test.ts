@@ -132,7 +132,7 @@ test("a pod that fits on no remaining node is reported", async () => {
 
 test("a node and a master with a bare pod leave in one change, and the last two API servers restart", async () => {
   const risks = ["below-three-masters", "even-members", "evict-bare-pods:master-2.example.com"];
-  const container = { name: "bare", image: "localhost/lab/pod:v1", imagePullPolicy: "Never" };
+  const container = { name: "bare", image: "localhost:5000/lab/pod:v1", imagePullPolicy: "Never" };
   await requestLabApi("POST", "/api/v1/namespaces/demo/pods", {
     metadata: { name: "bare" },
     spec: { nodeName: qualifiedName("master-2"), terminationGracePeriodSeconds: 1, containers: [container] },

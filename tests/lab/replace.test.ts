@@ -50,7 +50,7 @@ test("a new machine gets nothing until its host key and its id are confirmed, an
   const pulls = [...new Set(refusal.match(/docker pull \S+@sha256:\w{64} && docker tag \S+ \S+/g))];
   assert.deepEqual(
     pulls.map((command) => command.split(" ").at(-1)),
-    ["pod", "node", "sandbox"].map((name) => `localhost/lab/${name}:v1`),
+    ["pod", "node", "sandbox"].map((name) => `localhost:5000/lab/${name}:v1`),
     refusal.slice(-3000),
   );
   assert.equal((await runScriptOn("master-0", "ls -d /etc/origin /backup 2>/dev/null")).output, "");

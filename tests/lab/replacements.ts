@@ -49,7 +49,7 @@ export const machineRisk = (host: string, id: string): string =>
 export async function readyMachineFor(host: string): Promise<string> {
   const { machineId, trustHostKey } = await newMachineFor(host);
   trustHostKey();
-  assertSucceeded(await runScriptOn(host, "docker pull localhost/lab/pod:v1"));
+  assertSucceeded(await runScriptOn(host, "docker pull localhost:5000/lab/pod:v1"));
   return machineRisk(host, machineId);
 }
 

@@ -275,7 +275,7 @@ export const outputOn = async (host: string, script: string): Promise<string> =>
 export async function fingerprintOf(host: string): Promise<string[]> {
   const script = `find /etc /usr/local /root /opt /backup -xdev -printf '%p %m %U:%G %s %T@ %C@ %l\\n' 2>/dev/null | sort
     systemctl list-unit-files --no-pager --no-legend | grep -v '^session-'
-    systemctl show -p ActiveState -p ExecMainPID -p NRestarts haproxy origin-node flanneld containerd`;
+    systemctl show -p ActiveState -p ExecMainPID -p NRestarts haproxy origin-node flanneld docker`;
   const { output } = await runScriptOn(host, script);
   if (output.length < 1000) throw new Error(`fingerprint of ${host}: ${output}`);
   return output.split("\n");

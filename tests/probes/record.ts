@@ -123,7 +123,7 @@ try {
   await record("the retired master is checked", "report", without);
   await record("the master is restored", "preview", all);
   const acknowledge = [await readyMachineFor("master-0")];
-  await runInHost("master-0", "docker pull localhost/lab/node:v1; docker pull localhost/lab/sandbox:v1");
+  await runInHost("master-0", "docker pull localhost:5000/lab/node:v1; docker pull localhost:5000/lab/sandbox:v1");
   await record("the master is replaced", "preview", { ...all, acknowledge });
 
   const [{ archive } = assert.fail("no archive")] = await archivesOfMaster(

@@ -6,6 +6,7 @@ import { basename, join } from "node:path";
 import { test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { workFolder } from "../../lab/cluster.ts";
+import { installSingleFilePrograms } from "../../lab/drill-programs.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { type BackupSet, backupSetsOf } from "../../providers/backup/sets.ts";
@@ -132,7 +133,7 @@ test("the set of the first `up` boots, and is compared with the live cluster", a
     ],
   );
   assert.equal(booted.certificates.length, 9);
-  assert.deepEqual(booted.lacks.images, ["localhost/lab/pod:v1"]);
+  assert.deepEqual(booted.lacks.images, ["localhost:5000/lab/pod:v1"]);
   assert.deepEqual(booted.lacks.others, ["the data in volumes and in the registry (never included in these backups)"]);
   // The booted API wrote its lease and endpoints to its own etcd.
   assert.equal(
@@ -163,7 +164,7 @@ test(
 );
 
 test(
-  "the programs are copied once from the static pods and the host, and are reused when no host responds",
+  "the programs are copied once from the static pods and the host, are reused when no host responds, and boot the set",
   onlyWithAll,
   async (context) => {
     const config = readFileSync(stack.config, "utf8");
@@ -216,6 +217,10 @@ test(
       /no backup was tested\. The drill cannot run the API server on this machine\. .*\/opt\/lab\/\S+: not found/,
     );
     assertSucceeded(await stack.own("backup", "check"));
+
+    stack.edit((text) => text.replace(/^ {4}port: 9\n/m, ""));
+    await installSingleFilePrograms("master-0", stackFiles.programs);
+    assert.deepEqual((await bootedBy(stack)).objects[0], { kind: "Nodes", backup: 3, today: 3 });
   },
 );
 

@@ -1,11 +1,14 @@
 /**
  * `npm run bench:recover [-- <rounds>]`, as root on a machine that can start the lab.
  *
- * Cuts the power of two of three masters, and recovers from the third, with a plain script and with `recover`. Each gets
- * a new lab. The time runs from the confirmation to the first write through a load balancer, so it includes the survey
- * that `recover` repeats after its prompt. Target: at most twice the script's time.
+ * Cuts the power of two of three masters, and recovers from the third: with `recover` at once, and after ten minutes
+ * with `recover` and with a plain script. Each gets a new lab. The time runs from the confirmation to the first write
+ * through a load balancer, so it includes the survey that `recover` repeats after its prompt.
+ *
+ * Target: the late recovery takes at most 1.25 times as long as the early one, and twice as long as the script.
  */
 import { execFileSync } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
 import { applyRecovery, lockRecovery, prepareRecovery, recoverySettings } from "../commands/recover/run.ts";
 import { readStackConfig } from "../commands/stack-file.ts";
 import { settingsFromConfig } from "../commands/stack-settings.ts";
@@ -26,16 +29,19 @@ import { main, showProgress } from "../tools/progress.ts";
 
 const [survivor, gone] = ["master-1", ["master-0", "master-2"]] as const;
 
+const lateSeconds = 600;
+
 const onHost = async (host: string, script: string): Promise<void> =>
   assertSucceeded(await runScriptOn(host, `set -e\n${script}`));
 
-/** Does the same work without any check, and forces the data in place. */
+/** Does the same work without any check, and forces the data in place. A new annotation ends the pods' back-off. */
 async function recoverWithScript(): Promise<void> {
   const pods = "cd /etc/origin/node/pods";
   const flannel = `sed -i '/^FLANNEL_ETCD_ENDPOINTS/s|=.*|=https://${qualifiedName(survivor)}:2379|' /etc/sysconfig/flanneld; ${flannelRestartCommand}`;
   await onHost(
     survivor,
-    `${pods}; mkdir -p disabled; mv *.yaml disabled; while ss -ltn | grep -qE ':(2379|8443|8444) '; do sleep 0.2; done`,
+    `${pods}; mkdir -p disabled; mv *.yaml disabled; sed -i 's/^  annotations:$/&\\n    recovered: now/' disabled/*.yaml
+while ss -ltn | grep -qE ':(2379|8443|8444) '; do sleep 0.2; done`,
   );
   execFileSync("ssh", labSshArgs(survivor, ["tar -C / -c var/lib/etcd etc/etcd | gzip -1"]), { maxBuffer: 2 ** 30 });
   await onHost(
@@ -65,10 +71,10 @@ async function secondsToFirstWrite(recover: () => Promise<unknown>): Promise<num
   return (ended - started) / 1000;
 }
 
-async function measure(method: "script" | "recover"): Promise<number> {
+async function measure(method: "script" | "recover", outageSeconds: number): Promise<number> {
   await resetLab({ masters: 3 });
   await cutPower(...gone);
-  await awaitLostQuorum(survivor);
+  await Promise.all([awaitLostQuorum(survivor), sleep(outageSeconds * 1000)]);
   const request = {
     source: { member: qualifiedName(survivor) },
     gone: gone.map(qualifiedName),
@@ -89,15 +95,19 @@ async function measure(method: "script" | "recover"): Promise<number> {
 }
 
 await main(async () => {
-  const ratios: number[] = [];
+  const [toEarly, toScript]: [number[], number[]] = [[], []];
   try {
-    for (let round = 0; round < Number(process.argv[2] ?? 3); round += 1) {
-      const [script, tool] = [await measure("script"), await measure("recover")];
-      console.log(`script ${script.toFixed(1)} s, recover ${tool.toFixed(1)} s, ratio ${(tool / script).toFixed(2)}`);
-      ratios.push(tool / script);
+    for (let round = 0; round < Number(process.argv[2] ?? 1); round += 1) {
+      const early = await measure("recover", 0);
+      const [late, script] = [await measure("recover", lateSeconds), await measure("script", lateSeconds)];
+      console.log(
+        `recover at once ${early.toFixed(1)} s; after ten minutes ${late.toFixed(1)} s, and the script ${script.toFixed(1)} s`,
+      );
+      toEarly.push(late / early);
+      toScript.push(late / script);
     }
   } finally {
     await removeLab();
   }
-  return (median(ratios) ?? Infinity) <= 2 ? 0 : 1;
+  return (median(toEarly) ?? Infinity) <= 1.25 && (median(toScript) ?? Infinity) <= 2 ? 0 : 1;
 });

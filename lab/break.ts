@@ -44,6 +44,12 @@ const failingDisk = (damage: string, error: string): SicknessScripts => ({
     done`,
 });
 
+const hungService = (unit: string, symptom: string): SicknessScripts => ({
+  cause: `systemctl kill --kill-who=main -s STOP ${unit}`,
+  symptom,
+  cure: `systemctl kill --kill-who=main -s CONT ${unit}`,
+});
+
 const signAgainScript = `openssl x509 -x509toreq -copy_extensions copy -in $1.crt -key $1.key |
   openssl x509 -req -copy_extensions copy -days 0 -set_serial $RANDOM -CA etcd-ca/ca.crt -CAkey etcd-ca/ca.key`;
 
@@ -73,11 +79,8 @@ const scriptsBySickness: Readonly<Record<Sickness, SicknessScripts>> = {
     noticed: nodeNotReady,
     cure: "rm -f $1; systemctl daemon-reload; systemctl restart origin-node",
   },
-  "runtime-hung": {
-    cause: "systemctl kill --kill-who=main -s STOP containerd",
-    symptom: "hangs docker ps -q",
-    cure: "systemctl kill --kill-who=main -s CONT containerd",
-  },
+  "dockerd-hung": hungService("docker", "hangs docker ps -q"),
+  "containerd-hung": hungService("containerd", "docker ps -q && hangs master-exec api api true"),
   "disk-full": failingDisk(
     `mount -o remount,size=$(($(df -k --output=used $disk | tail -n 1) + 64))k $disk
     head -c 1M /dev/zero >$disk/filler || true`,

@@ -57,24 +57,25 @@ export const etcdSteps: SimulatedSteps<
     machine.etcdData = undefined;
     if (machine.sickness === "etcd-damaged") cureMachine(scope.cluster, machine);
   },
-  "start-member": (scope, { host, isService }) => {
-    const machine = scope.connect(host);
-    if (isService) scope.cluster.startService(machine, "etcd");
-    else scope.cluster.setManifest(machine, "etcd.yaml", "enabled");
+  "start-member": (scope, step) => {
+    const machine = scope.connect(step.host);
+    if (step.isService) scope.cluster.startService(machine, "etcd");
+    else scope.startPod(step, "etcd.yaml");
     requireLeader(scope.cluster, machine);
   },
-  "join-member": (scope, { host, joining, through }) => {
+  "join-member": (scope, step) => {
+    const { host, joining, through } = step;
     const { cluster, context } = scope;
     const machine = scope.connect(host);
     if (memberOfHost(host, context.change, cluster.members) === undefined) {
-      cluster.setManifest(machine, "etcd.yaml", "enabled");
+      scope.startPod(step, "etcd.yaml");
       scope.checkpoint();
       requireLeader(cluster, scope.connect(through));
       if (cluster.voters.length < cluster.members.length) throw new Error("etcdserver: unhealthy cluster");
       cluster.addMember(joining.peerURLs);
       scope.checkpoint();
     }
-    cluster.setManifest(machine, "etcd.yaml", "enabled");
+    scope.startPod(step, "etcd.yaml");
     if (cluster.voters.includes(machine)) return;
     const isReused = machine.etcdData === undefined && memberOfHost(host, context.change, cluster.members)?.started;
     const reason = isReused === true ? "member has already been bootstrapped" : "nothing listens on port 2379";

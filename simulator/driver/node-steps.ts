@@ -113,10 +113,11 @@ export const nodeSteps: SimulatedSteps<
     if (lease && !isStarted(cluster.findMachine(cluster.leaseHolder), "controller.yaml"))
       throw new Error("no other master takes the controllers' leases");
   },
-  "enable-manifest": (scope, { host, manifest, sdn }) => {
+  "enable-manifest": (scope, step) => {
+    const { host, manifest, sdn } = step;
     const machine = scope.connect(host);
     requireNetwork(scope, sdn);
-    scope.cluster.setManifest(machine, manifest as Component, "enabled");
+    scope.startPod(step, manifest as Component);
     if (!isStarted(machine, manifest as Component)) throw new Error(`${host}: the pod of ${manifest} does not start`);
     if (manifest === "apiserver.yaml") scope.requireApi(host);
   },

@@ -75,7 +75,8 @@ export const recoverySteps: SimulatedSteps<keyof typeof recoveryActions> = {
     beginNewCluster(scope.cluster, machine, built, id);
     machine.builtData = {};
   },
-  "add-member": (scope, { host, joining, through, isService }) => {
+  "add-member": (scope, step) => {
+    const { host, joining, through, isService } = step;
     const { cluster, context } = scope;
     if (memberOfHost(host, context.change, cluster.members) === undefined) {
       requireLeader(cluster, scope.connect(through));
@@ -84,7 +85,7 @@ export const recoverySteps: SimulatedSteps<keyof typeof recoveryActions> = {
     }
     const machine = scope.connect(host);
     if (isService) cluster.startService(machine, "etcd");
-    else cluster.setManifest(machine, "etcd.yaml", "enabled");
+    else scope.startPod(step, "etcd.yaml");
     requireLeader(cluster, machine);
   },
   "start-flannel": (scope, { host }) => {

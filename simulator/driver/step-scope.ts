@@ -1,4 +1,5 @@
 /** The cluster, context and helper methods that are passed to a simulated step. */
+import { newPodComment } from "../../providers/cluster/master/restart-annotation.ts";
 import type { StepContext } from "../../providers/engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../providers/engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../providers/engine/model/identity.ts";
@@ -7,7 +8,7 @@ import type { FileReplacement } from "../../providers/formats/facts.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { Cluster } from "../model/cluster.ts";
-import { type Machine, textOf } from "../model/machine.ts";
+import { type Component, type Machine, forgetCrashes, textOf } from "../model/machine.ts";
 import type { Node } from "../model/workloads.ts";
 import { sshTimeoutMessage, reachableAt } from "./probes.ts";
 
@@ -46,6 +47,13 @@ export class StepScope {
     const node = this.findNode(step);
     if (node === undefined) throw new Error(`nodes "${step.node}" not found`);
     return node;
+  }
+
+  /** Enables a manifest. Only a step whose plan shows the annotation makes it a new pod, which has no back-off. */
+  startPod({ host, commands = [] }: Step, manifest: Component): void {
+    const machine = this.connect(host);
+    if (commands.includes(newPodComment(manifest))) forgetCrashes(machine, manifest);
+    this.cluster.setManifest(machine, manifest, "enabled");
   }
 
   /** Replaces a file and keeps a copy of it. @throws Refusal if the file has changed since it was read */

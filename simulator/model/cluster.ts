@@ -21,6 +21,7 @@ import {
   componentPorts,
   components,
   encryptionKeysOn,
+  forgetCrashes,
   hasWorkingKubelet,
   isActive,
   isStarted,
@@ -57,6 +58,7 @@ export interface JournalEntry {
 }
 
 export const masterRoleLabel = "node-role.kubernetes.io/master=true";
+const maxBackOffSeconds = 300;
 export const etcdClusterId = "cdf818194e3a8c32";
 
 export class Cluster {
@@ -240,7 +242,10 @@ export class Cluster {
   /** Enables and starts a unit, or restarts it. */
   startService(machine: Machine, unit: Unit, enables = true): void {
     machine.services[unit] = { enabled: enables || machine.services[unit]?.enabled === true, since: this.tick() };
-    if (unit === nodeUnit) this.#registerNode(machine);
+    if (unit === nodeUnit) {
+      machine.failingSince = undefined;
+      this.#registerNode(machine);
+    }
     this.settle();
   }
 
@@ -286,13 +291,24 @@ export class Cluster {
   /** Lets kubelets, systemd, etcd's election and the scheduler react to the current state. */
   settle(): void {
     for (const machine of this.machines) for (const component of components) this.#startOrStop(machine, component);
-    const { voters } = this;
+    const { voters, hasQuorum } = this;
+    for (const machine of this.machines) this.#noteFailingPods(machine, hasQuorum);
     if (!voters.some(({ etcdData }) => etcdData?.member === this.leader))
       this.leader = voters[0]?.etcdData?.member ?? "";
-    const candidates = this.hasQuorum ? this.machines.filter((machine) => isStarted(machine, "controller.yaml")) : [];
+    const candidates = hasQuorum ? this.machines.filter((machine) => isStarted(machine, "controller.yaml")) : [];
     if (!candidates.some(({ name }) => name === this.leaseHolder))
       this.leaseHolder = candidates[0]?.name ?? this.leaseHolder;
     if (candidates.length > 0) schedulePods(this);
+  }
+
+  /** Without a quorum, etcd fails its liveness probe, and the API server and the controllers exit. */
+  #noteFailingPods(machine: Machine, hasQuorum: boolean): void {
+    if (!machine.powered) machine.failingSince = undefined;
+    for (const component of hasWorkingKubelet(machine) ? components : []) {
+      if (machine.manifests[component] !== "enabled") continue;
+      if (hasQuorum && isStarted(machine, component)) forgetCrashes(machine, component);
+      else (machine.failingSince ??= {})[component] ??= this.now;
+    }
   }
 
   /** A kubelet takes over an existing Node with the same name, or else creates one. */
@@ -318,7 +334,9 @@ export class Cluster {
       component === "etcd.yaml" ? this.#canRunEtcd(machine) : config !== "" || isStarted(machine, component);
     if (!isWanted || !canRun()) machine.running[component] = undefined;
     else if (!isStarted(machine, component)) {
-      machine.running[component] = this.tick();
+      // The back-off doubles with each crash, so it is about as long as the pod has been failing.
+      const backOff = Math.min(maxBackOffSeconds, this.now - (machine.failingSince?.[component] ?? this.now));
+      machine.running[component] = this.tick(1 + backOff);
       if (component === "apiserver.yaml") {
         machine.apiEndpoints = etcdEndpointsIn(config);
         machine.loadedKeys = encryptionKeysOn(machine);

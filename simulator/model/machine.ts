@@ -90,6 +90,8 @@ export interface Machine extends MachineFiles {
   services: Partial<Record<Unit, Service>>;
   /** The start time of each running component. */
   running: Partial<Record<Component, number | undefined>>;
+  /** Since when each static pod has been crashing, or failing its liveness probe. Moving its manifest keeps this. */
+  failingSince?: Partial<Record<Component, number | undefined>> | undefined;
   /** The etcd URLs that the API read when it started. */
   apiEndpoints: readonly string[];
   /** The member and cluster to which the data in /var/lib/etcd belongs. */
@@ -139,14 +141,21 @@ export const copyFiles = ({ files, manifests, image, pki, keys }: MachineFiles):
 export const isActive = (machine: Machine, unit: Unit): boolean =>
   machine.powered && machine.services[unit]?.since !== undefined;
 
+export const isRuntimeHung = (sickness: Sickness | undefined): boolean =>
+  sickness === "dockerd-hung" || sickness === "containerd-hung";
+
 export const hasWorkingKubelet = (machine: Machine): boolean =>
-  isActive(machine, nodeUnit) && machine.sickness !== "kubelet-crashing" && machine.sickness !== "runtime-hung";
+  isActive(machine, nodeUnit) && machine.sickness !== "kubelet-crashing" && !isRuntimeHung(machine.sickness);
 
 export const isDiskWritable = ({ sickness }: Machine): boolean =>
   sickness !== "disk-full" && sickness !== "disk-read-only";
 
 export const isStarted = (machine: Machine | undefined, component: Component): boolean =>
   machine?.running[component] !== undefined;
+
+export function forgetCrashes({ failingSince }: Machine, component: Component): void {
+  if (failingSince) failingSince[component] = undefined;
+}
 
 /** etcd runs as a static pod on a master, and as a systemd service on a dedicated host. */
 export const isEtcdEnabled = (machine: Machine): boolean =>

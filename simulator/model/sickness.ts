@@ -5,7 +5,7 @@ import { pathsOutside } from "../../providers/cluster/master/pod-mounts.ts";
 import { masterPaths, volumeFolderName } from "../../providers/cluster/paths.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
 import type { Cluster } from "./cluster.ts";
-import { type Machine, isDiskWritable, nodeUnit } from "./machine.ts";
+import { type Machine, isDiskWritable, isRuntimeHung, nodeUnit } from "./machine.ts";
 
 const etcdFaults: Partial<Record<Sickness, Machine["etcdFault"]>> = {
   "etcd-damaged": "crashes",
@@ -66,7 +66,7 @@ export function fitnessFactsOf(
   const unmounted = pathsOutside([masterPaths.masterFolder, masterPaths.etcdFolder, "/etc/pki"], needed);
   return {
     space: Object.fromEntries(paths.map((path) => [path, free])),
-    ...(pods && sickness === "runtime-hung" && { runtimeError: "timed out" }),
+    ...(pods && isRuntimeHung(sickness) && { runtimeError: "timed out" }),
     manifests: pods && sickness === "stray-manifest" ? { "apiserver.yaml.bak": "kube-system/master-api" } : {},
     ...(peers.length > 0 && sickness === "partitioned" && { isCutOff: true }),
     hungMounts: mounts && sickness === "mount-hung" ? [hungMount] : [],

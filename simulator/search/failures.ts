@@ -20,7 +20,7 @@ export const hostFailures = {
     return () => (machine.ssh = true);
   },
   "fails every command": getsSick("commands-fail"),
-  "gets a hung runtime": getsSick("runtime-hung"),
+  "gets a hung runtime": getsSick("containerd-hung"),
   "gets a read-only disk": getsSick("disk-read-only"),
   "gets an unhealthy etcd": (_cluster, machine) => {
     if (isStarted(machine, "etcd.yaml")) machine.etcdFault = "unhealthy";

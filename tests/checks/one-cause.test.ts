@@ -133,9 +133,17 @@ describe("one fault gives one refusal", () => {
     assert.deepEqual([...result.refusals, ...result.transient], []);
   });
 
+  it("members that run but cannot be queried neither make a quorum nor prove that it is lost", () => {
+    const { world, change } = removalPlanOf(4, [3]);
+    const two = [1, 2].reduce((current, n) => withMaster(current, master(n), { etcd: undefined }), world);
+    const text = judge(two, change, allWithRole(change, "master")).refusals.join("\n");
+    assert.match(text, /^Could not verify that enough etcd members are healthy\..* master-1\S+, master-2/m);
+    assert.doesNotMatch(text, /too few healthy|lost (?:its )?quorum|recover`/);
+  });
+
   it("retiring the broken masters is not offered if etcd has lost its quorum", () => {
     const { world, change } = removalPlanOf(4, [3]);
-    const two = [1, 2].reduce((current, n) => withMaster(current, master(n), noEtcd), world);
+    const two = [1, 2].reduce((current, n) => withMaster(current, master(n), { ...noEtcd, listeners: [] }), world);
     const { refusals } = judge(two, change, allWithRole(change, "master"));
     assert.equal(refusals.length, 3, refusals.join("\n"));
     assert.doesNotMatch(refusals.join("\n"), /retire .* by deleting (?:its entry|their entries)/);

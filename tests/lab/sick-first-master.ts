@@ -80,8 +80,8 @@ export function sickFirstMasterTests(stackOf: () => TestStack): void {
     });
   });
 
-  describe("runtime-hung", () => {
-    sicknessTests("runtime-hung");
+  describe("containerd-hung", () => {
+    sicknessTests("containerd-hung");
 
     it("the refusal's advice retires the master, and both CAs keep their newest serials", async () => {
       const risk = await saveAsAdvised();

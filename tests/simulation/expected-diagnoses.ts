@@ -2,11 +2,14 @@
 import assert from "node:assert/strict";
 import type { Sickness } from "../../lab/sicknesses.ts";
 
+const hungRuntime = /container runtime on master-1\S+ does not respond.*`systemctl status docker/;
+
 const openings: Record<Sickness | "lost quorum", RegExp> = {
   "commands-fail": /master-1\S+ accepts a login, but its commands fail\. .*`ssh \S+`.*password has expired/,
   "kubelet-stopped": /node service is not running on master-1.*`systemctl start origin-node`/,
   "kubelet-crashing": /node service on master-1\S+ is crash-looping.*`journalctl -u origin-node`/,
-  "runtime-hung": /container runtime on master-1\S+ does not respond.*`systemctl status docker/,
+  "dockerd-hung": hungRuntime,
+  "containerd-hung": hungRuntime,
   "disk-full": /disk of master-1\S+ has no free space.*`df -h`/,
   "disk-read-only": /files on master-1\S+ are read-only.*`dmesg`/,
   "etcd-damaged": /etcd on master-1\S+ does not start.*damaged.*`master-logs etcd etcd`/,

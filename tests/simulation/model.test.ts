@@ -68,6 +68,24 @@ it("a static pod neither stops nor starts without its kubelet", () => {
   assert.equal(cluster.serves(machine), false);
 });
 
+it("a pod that has been failing starts late, even if its manifest was away, unless the kubelet is new", () => {
+  const secondsToStart = (failingSeconds: number, restartsKubelet = false): number => {
+    const cluster = installCluster();
+    const machine = cluster.machine(masterName(3));
+    for (const n of [0, 1]) cluster.setManifest(cluster.machine(masterName(n)), "etcd.yaml", "disabled");
+    cluster.tick(failingSeconds);
+    cluster.setManifest(machine, "etcd.yaml", "disabled");
+    if (restartsKubelet) cluster.startService(machine, "origin-node");
+    const { now } = cluster;
+    cluster.setManifest(machine, "etcd.yaml", "enabled");
+    return cluster.now - now;
+  };
+  assert.deepEqual(
+    [secondsToStart(0), secondsToStart(40), secondsToStart(600), secondsToStart(600, true)],
+    [1, 41, 301, 1],
+  );
+});
+
 it("a running API does not read its configuration again", () => {
   const cluster = installCluster();
   const machine = cluster.machine(masterName(3));

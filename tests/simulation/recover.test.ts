@@ -103,6 +103,16 @@ for (const [title, prepare] of sampleOf(Object.entries(situations), 2))
     await assertNoUpdate(whole);
   });
 
+it("a recovery of every member takes no longer after ten minutes of crashes", async () => {
+  const secondsAfter = async (outage: number): Promise<number> => {
+    const stack = await allDamaged();
+    const started = stack.cluster.tick(outage);
+    await recovered(stack, fromSet(stack));
+    return stack.cluster.now - started;
+  };
+  assert.equal(await secondsAfter(600), await secondsAfter(0));
+});
+
 describe("after a recovery", () => {
   it("[slow] the lost masters are retired and replaced in the printed order, and every list has them again", async () => {
     const stack = await twoLost();
@@ -318,7 +328,7 @@ describe("a recovery is refused", () => {
 
   const sicknesses = {
     "disk-read-only": "disk-read-only",
-    "runtime-hung": "runtime-down",
+    "containerd-hung": "runtime-down",
     "commands-fail": "gone-host-answers",
     "etcd-cert-expired": "member-unhealthy",
   } as const;

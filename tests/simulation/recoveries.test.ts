@@ -150,7 +150,7 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
   it("[slow] refuses each recovery in the preview until the host can start its pods", async () => {
     const stack = retireDead(await withoutQuorum(), third).putLine(leader);
     for (const advice of [/etcd has no quorum until/, /Or leave master-0/]) {
-      makeSick(stack.cluster, stack.cluster.machine(leader), "runtime-hung");
+      makeSick(stack.cluster, stack.cluster.machine(leader), "containerd-hung");
       const { reasons, refusal } = await stack.preflight();
       assert.equal(reasons[0]?.code, "runtime-down");
       assert.match(refusal, advice);

@@ -86,16 +86,16 @@ describe("a leaving host that cannot do its steps", () => {
   });
 
   it("is not to be powered off while etcd needs its member", async () => {
-    const stack = sick(sick(await adoptedStack(), m1, "etcd-damaged"), m3, "runtime-hung").deleteLine(m3);
+    const stack = sick(sick(await adoptedStack(), m1, "etcd-damaged"), m3, "containerd-hung").deleteLine(m3);
     const refusal = await refusalOfUp(stack.acknowledge(`member-down:${m1}`));
     assert.match(refusal, /Do not power master-3\S+ off now/);
     assert.doesNotMatch(refusal, /host-gone/);
   });
 
   for (const [masters, other] of [
-    [4, "runtime-hung"],
+    [4, "containerd-hung"],
     [4, "commands-fail"],
-    [3, "runtime-hung"],
+    [3, "containerd-hung"],
     [3, "commands-fail"],
   ] as const)
     it(`[slow] leaves together with a host that has ${other}, without costing ${masters} members their quorum`, async () => {
@@ -137,7 +137,7 @@ describe("a leaving host that cannot do its steps", () => {
     const stack = await adoptedStack({ masters: 3 }, { acknowledge: [...smallClusterRisks] });
     await quickUp(stack.deleteLine(m2));
     assert.match(
-      await refusalOfUp(sick(stack, m0, "runtime-hung").deleteLine(m0)),
+      await refusalOfUp(sick(stack, m0, "containerd-hung").deleteLine(m0)),
       /As root on master-1.*ETCDCTL_API=3 etcdctl --cert .* --endpoints https:\/\/192\.168\.55\.12:2379 member remove .* Power master-0/,
     );
     await leaveWithoutRepair(stack);
@@ -225,7 +225,7 @@ it("[slow] a reversal is refused if the Node could not be restored, also as a re
   await quickUp(stack.deleteLine(m3), killAt("cordon", "after"));
   assert.match(await refusalOfUp(sick(powerOff(stack.copy(), m2), m1, "etcd-nospace").putLine(m3)), /NOSPACE/);
   await quickUp(stack.putLine(m3), killAt("restore-node"));
-  assert.match(await refusalOfUp(sick(stack, m3, "runtime-hung")), /container runtime on master-3/);
+  assert.match(await refusalOfUp(sick(stack, m3, "containerd-hung")), /container runtime on master-3/);
   cureMachine(stack.cluster, stack.cluster.machine(m3));
   await quickUp(stack);
 });

@@ -204,7 +204,7 @@ function kubeletProblem({ name, work, facts: { runtimeError }, host, node }: Che
     return {
       code: "runtime-down",
       summary: `The container runtime on ${name} does not respond.`,
-      details: `${details} Listing the containers failed: ${runtimeError}`,
+      details: `${details} Listing, inspecting or entering a container failed: ${runtimeError}`,
       fix: `Run \`systemctl status docker crio\` on ${name}, and repair or restart the runtime. Restarting docker also restarts the pods on that host, including etcd.`,
     };
   if (willStart) return undefined;

@@ -6,6 +6,7 @@ import {
   decideRemovals,
   quorumState,
   requireAcknowledged,
+  unverifiedQuorum,
 } from "../../cluster/etcd/quorum.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import {
@@ -64,7 +65,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
     ...(quorumAfter.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
   ];
   const isQuorumLost = currentQuorum.tolerance < 0 && allMembers.some(({ name }) => isLeaving(name, change));
-  const quorumLost = {
+  const quorumLost = unverifiedQuorum(allMembers) ?? {
     summary: "etcd has too few healthy members for a quorum.",
     details: `Only ${currentQuorum.healthy} of ${currentQuorum.members} members are healthy, and the quorum is ${currentQuorum.quorum}. Without a quorum, no member can be removed.`,
     fix: "Repair the unhealthy etcd members first.",

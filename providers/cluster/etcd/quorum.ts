@@ -1,6 +1,6 @@
 /** Decides whether etcd members may be removed, and in which order. The caller checks again before each removal. */
 import type { Explanation } from "../../formats/text/explained-error.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
+import { cliCommand, pulumiCli } from "../../formats/text/own-command.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
@@ -10,6 +10,8 @@ export interface ObservedMember {
   readonly id: string;
   readonly started: boolean;
   readonly healthy: boolean;
+  /** Set if the member runs, but could not be queried. It neither counts towards a quorum nor proves that there is none. */
+  readonly isUnknown?: true;
   /** Set if the member is unhealthy, and the user has accepted that it remains in the cluster. */
   readonly down?: true;
   readonly leader: boolean;
@@ -103,7 +105,7 @@ export function decideRemovals(request: MemberRemovalRequest): RemovalDecision {
     ...lagRefusals(members, staying),
     ...members.flatMap(alarmRefusals),
     ...versionRefusals(members),
-    ...(remaining === 0 ? [] : quorumRefusals(removals)),
+    ...(remaining === 0 ? [] : quorumRefusals(members, removals)),
     ...unsafeOrderRefusals(members, removalOrder, safestOrder),
     ...memberCountRefusals(remaining, hostNoun, acknowledge),
   ];
@@ -242,8 +244,20 @@ function versionRefusals(members: readonly ObservedMember[]): Refusal[] {
   ];
 }
 
+/** Explains why a quorum could not be counted, if the members that could not be queried would complete it. */
+export function unverifiedQuorum(members: readonly ObservedMember[]): Explanation | undefined {
+  const { members: count, healthy, quorum: needed } = quorumState(members);
+  const names = members.flatMap(({ name, isUnknown }) => (isUnknown ? name : []));
+  if (healthy >= needed || healthy + names.length < needed) return undefined;
+  return {
+    summary: "Could not verify that enough etcd members are healthy.",
+    details: `The quorum is ${needed} of ${count} members. etcd runs on ${names.join(", ")}, but could not be queried there.`,
+    fix: `Run \`${cliCommand("doctor")}\`, and repair those hosts first.`,
+  };
+}
+
 /** Refuses the first removal that has no quorum before or after it. Later removals would fail in the same way. */
-function quorumRefusals(removals: readonly MemberRemoval[]): Refusal[] {
+function quorumRefusals(members: readonly ObservedMember[], removals: readonly MemberRemoval[]): Refusal[] {
   for (const { name, before, after } of removals) {
     const explanation =
       before.tolerance < 0
@@ -257,7 +271,9 @@ function quorumRefusals(removals: readonly MemberRemoval[]): Refusal[] {
           };
     const fix = "Repair the unhealthy etcd members first.";
     if (before.tolerance < 0 || after.tolerance < 0)
-      return [new Refusal("quorum-lost-by-removal", { ...explanation, fix }, { about: name })];
+      return [
+        new Refusal("quorum-lost-by-removal", unverifiedQuorum(members) ?? { ...explanation, fix }, { about: name }),
+      ];
   }
   return [];
 }

@@ -2,7 +2,7 @@
 import { type MemberAddress, hasSurveyResult, revisionOf } from "../../cluster/etcd/member-survey.ts";
 import type { ObservedMember, MemberRemovalRequest } from "../../cluster/etcd/quorum.ts";
 import { clientUrl } from "../../cluster/etcd/shell.ts";
-import { type EtcdFacts, type MasterFacts, seesLeader } from "../../cluster/master/facts.ts";
+import { type EtcdFacts, type MasterFacts, listensForEtcd, seesLeader } from "../../cluster/master/facts.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
@@ -103,6 +103,7 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
       id: member.id,
       started: member.started,
       healthy: isReachable(facts) && facts.etcd?.healthy === true,
+      ...(isReachable(facts) && facts.etcd === undefined && listensForEtcd(facts) && { isUnknown: true }),
       ...(membersDown(change).includes(name) && { down: true }),
       leader: etcd.status?.leaderId === member.id,
       learner: member.learner,

@@ -1,4 +1,4 @@
-/** The drain and the queries of PodDisruptionBudgets, with the lab's kubectl 1.24 against a fake API. */
+/** The drain and the queries of PodDisruptionBudgets, with the lab's kubectl 1.23 against a fake API. */
 import assert from "node:assert/strict";
 import { type Server, createServer } from "node:http";
 import type { AddressInfo } from "node:net";

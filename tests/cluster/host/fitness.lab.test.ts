@@ -72,6 +72,20 @@ describe("the probes on a sick host", { concurrency: true }, () => {
     assert.equal((await fitnessAfter(`${clients}; ${crio}`, { pods: true })).runtimeError, "no socket");
   });
 
+  // Each case has the answers to `ps` for the API server, to `inspect` and to `exec`.
+  const runtimes: Record<string, [string, string, string, string | undefined]> = {
+    "lists from memory, but cannot exec": ["echo 1", ":", "sleep 600", "timed out"],
+    "cannot inspect": ["echo 1", "echo deadlock >&2; false", ":", "deadlock"],
+    "has no control plane container": [":", "false", "false", undefined],
+    "had a container that has just exited": ["[ -e /mnt/gone ] || echo 1", ":", "touch /mnt/gone; false", undefined],
+    works: ["echo 1; echo 2", "[ $2 = 1 ]", "[ $2 = 1 ]", undefined],
+  };
+  for (const [situation, [list, inspect, exec, error]] of Object.entries(runtimes))
+    it(`judge a runtime that ${situation}`, async () => {
+      const docker = `case "$*" in ps*=api) ${list} ;; inspect*) ${inspect} ;; exec*) ${exec} ;; esac`;
+      assert.equal((await fitnessAfter(`fake bin/docker '${docker}'`, { pods: true })).runtimeError, error);
+    });
+
   it("report the runtime as not checked if its client is missing", async () => {
     const setup = `while client=$(command -v docker) && [ -x "$client" ]; do mount --bind /dev/null "$client"; done`;
     const { runtimeError, notChecked } = await fitnessAfter(setup, { pods: true });

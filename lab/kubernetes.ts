@@ -102,14 +102,21 @@ const condaPackages: readonly CondaPackage[] = [
 ].map((pinned) => ({ ...pinned, version, build: "h77c71de_0" }));
 
 /** Builds upstream Kubernetes with the module versions pinned in `modules/`, which are known to compile. */
-function buildFromSource(): Promise<string> {
+async function buildFromSource(): Promise<void> {
+  // The source of 1.23 lacks the generated OpenAPI code. An API server may be one version ahead of the other programs.
+  await buildModule("kube-apiserver", "1.24.17", ["kube-apiserver"]);
+  await buildModule("kubernetes", version, kubernetesPrograms);
+}
+
+function buildModule(module: string, release: string, names: readonly string[]): Promise<string> {
+  const values = [`gitVersion=v${release}`, "gitMajor=1", `gitMinor=${release.split(".")[1] ?? ""}`];
   const stamp = ["k8s.io/component-base/version", "k8s.io/client-go/pkg/version"].flatMap((path) =>
-    [`gitVersion=v${version}`, "gitMajor=1", "gitMinor=23"].map((value) => `-X ${path}.${value}`),
+    values.map((value) => `-X ${path}.${value}`),
   );
   return goBuild({
-    modules: join(import.meta.dirname, "modules", "kubernetes"),
+    modules: join(import.meta.dirname, "modules", module),
     into: `kubernetes-${version}-built`,
-    programs: kubernetesPrograms.map((name) => ({ name, package: `k8s.io/kubernetes/cmd/${name}` })),
+    programs: names.map((name) => ({ name, package: `k8s.io/kubernetes/cmd/${name}` })),
     ldflags: stamp.join(" "),
     diskGiB: setupParts.kubernetes.build.GiB,
   });

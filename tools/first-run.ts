@@ -17,7 +17,7 @@ export interface SetupPart {
 /** The costs were measured on 2 cores and rounded up. */
 export const setupParts = {
   system: { name: "the lab's hosts (Debian packages, file system, images)", build: { minutes: 2, GiB: 4 } },
-  kubernetes: { name: "Kubernetes", download: { minutes: 0.5, GiB: 1.5 }, build: { minutes: 7.5, GiB: 5 } },
+  kubernetes: { name: "Kubernetes", download: { minutes: 0.5, GiB: 1.5 }, build: { minutes: 11.5, GiB: 7 } },
   engine: { name: "the Pulumi CLI", download: { minutes: 0.5, GiB: 0.5 }, build: { minutes: 5, GiB: 3 } },
   etcd: { name: "etcd 3.2", build: { minutes: 2, GiB: 1 } },
 } as const satisfies Record<string, SetupPart>;

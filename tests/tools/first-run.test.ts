@@ -11,7 +11,7 @@ suite("before the first run", () => {
     const all = Object.values(setupParts);
     assert.match(
       setupAnnouncement(all),
-      /setup of the lab's hosts \(.*\), Kubernetes, the Pulumi CLI, etcd 3\.2\. This needs about 5 min and 7 GiB of disk space, or about 17 min and 13 GiB of disk space if downloads are blocked\. .* cached in \S+openshift-masters\.$/,
+      /setup of the lab's hosts \(.*\), Kubernetes, the Pulumi CLI, etcd 3\.2\. This needs about 5 min and 7 GiB of disk space, or about 21 min and 15 GiB of disk space if downloads are blocked\. .* cached in \S+openshift-masters\.$/,
     );
     assert.deepEqual(minSetupCost(all), { minutes: 5, GiB: 7 });
   });

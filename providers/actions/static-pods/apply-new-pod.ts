@@ -18,6 +18,8 @@ export async function readHostTime(host: RemoteHost): Promise<number> {
   return Number(/^\d{1,12}$/m.exec(stdout)?.[0] ?? 0);
 }
 
+const causeOf = (error: unknown): string => withoutQuotedOutput(messageOf(error)).replace(/\n[^]*/, "");
+
 interface NewPodRequest {
   readonly run: string;
   readonly hostTime: number;
@@ -55,7 +57,7 @@ export async function annotateManifest(
     if (!(error instanceof RemoteError) || error.outcome === "unknown") throw error;
     // If someone else has changed the manifest, the kubelet is already replacing the pod.
     if ((await readFile(host, manifest.path))?.sha256 !== manifest.sha256) throw error;
-    return `The edit failed, and the file is unchanged. No action is needed for this restart. Cause: ${withoutQuotedOutput(messageOf(error)).replace(/\n[^]*/, "")}`;
+    return `The edit failed, and the file is unchanged. No action is needed for this restart. Cause: ${causeOf(error)}`;
   }
 }
 
@@ -66,20 +68,22 @@ const noEtcdRuns = "pgrep -x etcd >/dev/null; [ $? = 1 ]";
 /**
  * Ends the back-off of a pod that is about to be started. It belongs to the manifest's text, so it would outlast a move
  * to `disabled/` and back. A running pod is never replaced, and a manifest that cannot be edited stays as it is.
+ * @returns why a disabled or unreadable manifest keeps its back-off
  */
-export async function endBackOff(host: RemoteHost, run: string, name: string, root = ""): Promise<void> {
+export async function endBackOff(host: RemoteHost, run: string, name: string, root = ""): Promise<string | undefined> {
   const enabledPath = `${root}${masterPaths.pods}/${name}`;
-  const read = (path: string) => readFile(host, path).catch(() => undefined);
+  const read = (path: string) => readFile(host, path).catch(causeOf);
   const [hostTime, enabled, disabled] = await Promise.all([
     readHostTime(host),
     read(enabledPath),
     read(`${root}${masterPaths.disabled}/${name}`),
   ]);
-  if (enabled === undefined) {
-    if (disabled) await annotateManifest(host, disabled, { run, hostTime, root, onlyIf: sh`[ ! -e ${enabledPath} ]` });
-    return;
-  }
+  const manifest = enabled ?? disabled;
+  if (typeof manifest !== "object") return manifest;
+  if (enabled === undefined)
+    return annotateManifest(host, manifest, { run, hostTime, root, onlyIf: sh`[ ! -e ${enabledPath} ]` });
   // A joining member is enabled before it is added, and fails until then.
-  if (name === etcdPod.manifest && Math.abs(hostTime - restartRequestedAt(enabled.text)) > newPodSeconds)
-    await annotateManifest(host, enabled, { run, hostTime, root, onlyIf: noEtcdRuns });
+  if (name === etcdPod.manifest && Math.abs(hostTime - restartRequestedAt(manifest.text)) > newPodSeconds)
+    await annotateManifest(host, manifest, { run, hostTime, root, onlyIf: noEtcdRuns });
+  return undefined;
 }

@@ -38,7 +38,9 @@ export async function disableManifest(
 
 /** Starts a static pod at once, even if it has been crashing. */
 export async function moveManifestBack(context: StepContext, name: string, manifest: string): Promise<void> {
-  await endBackOff(remoteHostOf(context, name), context.session.run, manifest);
+  const cause = await endBackOff(remoteHostOf(context, name), context.session.run, manifest);
+  if (cause !== undefined)
+    context.log(`${name}: if the pod of ${manifest} has been crashing, it may take five minutes to start. ${cause}`);
   const [sourcePath, targetPath] = [`${masterPaths.disabled}/${manifest}`, `${masterPaths.pods}/${manifest}`];
   const script = sh`[ -e ${targetPath} ] || mv -T ${sourcePath} ${targetPath}`;
   await remoteHostOf(context, name).run(script, {

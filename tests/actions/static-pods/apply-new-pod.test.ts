@@ -39,3 +39,11 @@ for (const [title, path, text, etcd, isNew] of cases)
     assert.equal(readFileSync(join(pods, path), "utf8"), isNew ? withRestartAnnotation(text, `${now}-run`) : text);
     assert.deepEqual(readdirSync(pods, { recursive: true }).sort(), ["disabled", path].sort());
   });
+
+test("a manifest that cannot be read is unknown: nothing is edited, and the cause is returned", async () => {
+  const ask: RemoteHost["ask"] = (script, options) =>
+    options.what === `reading ${masterPaths.pods}/etcd.yaml`
+      ? Promise.reject(new Error("Input/output error\nand more"))
+      : localRunner.run(script, options);
+  assert.equal(await endBackOff({ name: "m0", ask } as RemoteHost, "run", "etcd.yaml"), "Input/output error");
+});

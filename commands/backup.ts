@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { defaultMaxAgeHours } from "../providers/backup/collect-status.ts";
 import { uploadBackups, type UploadResult } from "../providers/backup/off-site/apply-upload.ts";
 import { isCompleteSet, type ListedBackup } from "../providers/backup/sets.ts";
-import { Catalogue } from "../providers/backup/store/catalogue.ts";
+import { localFilesOfSet } from "../providers/backup/store/catalogue.ts";
 import type { Session } from "../providers/engine/lifecycle/session.ts";
 import { pluralize } from "../providers/engine/pages/layout.ts";
 import { ownValue } from "../providers/formats/collections.ts";
@@ -103,7 +103,7 @@ async function createBackup(options: BackupCommandOptions): Promise<number> {
       // The older sets matter most when no new one can be taken, so the upload still runs.
       errors.push(error);
     });
-    files = (await Catalogue.open(backupFolderOf(settings))).localFilesOf(set);
+    files = await localFilesOfSet(backupFolderOf(settings), set);
     // The lock on the masters is free again, so a slow upload blocks no `up`.
     offSite = await uploadBackups({
       ...backupFolderOf(ensureRemoteId(settings, options, console.error)),

@@ -14,7 +14,7 @@ import {
   restoreFileNames,
 } from "../providers/backup/restore/compare.ts";
 import type { ListedBackup } from "../providers/backup/sets.ts";
-import { Catalogue, withNewestUsable } from "../providers/backup/store/catalogue.ts";
+import { localFilesOfSet, withNewestUsable } from "../providers/backup/store/catalogue.ts";
 import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
 import { intactHostCopyOf, isIntactLocally } from "../providers/backup/store/stored-sets.ts";
 import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
@@ -105,7 +105,7 @@ async function locateArchive(settings: Settings, { from, host }: RestoreOptions)
       ? kinds.flatMap((kind) => files.filter((file) => file.host === host && file.kind === kind))[0]
       : files.find(({ archive }) => basename(archive) === basename(from));
   const set = isSet ? from : parseBackupSetId(from);
-  const stored = find((await Catalogue.open(folder)).localFilesOf(set));
+  const stored = find(await localFilesOfSet(folder, set));
   const local = stored && ((await intactHostCopyOf(stored)) ?? stored);
   if (local && (await isIntactLocally({ files: [local] }))) return local.archive;
   const { store, failure } = await tryOffSite(folder);

@@ -11,7 +11,7 @@ import { isOffSiteDamage } from "./off-site/collect.ts";
 import { shortHash } from "./off-site/objects.ts";
 import { seriesOf } from "./retention.ts";
 import { backupSetTime, type ListedBackup } from "./sets.ts";
-import { Catalogue } from "./store/catalogue.ts";
+import { Catalogue, localFilesOfSet } from "./store/catalogue.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
 import { compareWithManifest, intactHostCopyOf } from "./store/stored-sets.ts";
 
@@ -88,10 +88,10 @@ async function withHostCopies(error: unknown, files: readonly ListedBackup[]): P
 export async function verifySnapshotSet(context: ProbeContext, name: string): Promise<VerifiedSnapshotSet> {
   try {
     await fetchEtcdFiles(context, name);
-    const catalogue = await Catalogue.open(context);
-    const hasV2 = Boolean(catalogue.contentsOf(name)?.snapshot?.v2);
+    const files = await localFilesOfSet(context, name);
+    const hasV2 = Boolean((await Catalogue.open(context)).contentsOf(name)?.snapshot?.v2);
     const verify = async (kind: BackupKind): Promise<CheckedDrillFile> => {
-      const file = catalogue.localFilesOf(name).find((each) => each.kind === kind);
+      const file = files.find((each) => each.kind === kind);
       if (file === undefined) throw new Refusal("no-backup", { summary: `Backup set ${name} lacks its ${kind} file.` });
       return verifyDrillFile((await intactHostCopyOf(file)) ?? file);
     };
@@ -101,6 +101,6 @@ export async function verifySnapshotSet(context: ProbeContext, name: string): Pr
     if (v2 !== undefined) await (await openDrillFile(v2, decryption)).forEach(() => undefined);
     return { snapshot, v2, nodes: await nodeNamesIn(await openDrillFile(snapshot, decryption)) };
   } catch (error) {
-    throw await withHostCopies(error, (await Catalogue.open(context)).localFilesOf(name));
+    throw await withHostCopies(error, await localFilesOfSet(context, name));
   }
 }

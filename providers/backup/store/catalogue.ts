@@ -139,11 +139,6 @@ export class Catalogue {
     return this.#select(backupSetsOf([...files.values()], this.#listing.now), scope);
   }
 
-  /** Finds a set by its name, whoever owns it. */
-  localFilesOf(set: string): ListedBackup[] {
-    return this.#listing.files.filter((file) => file.set === set);
-  }
-
   /** Returns the set's last drill, whether this machine or the remote has recorded it. */
   drillOf(set: string): SetDrill | undefined {
     const [here, offSite] = [this.drills.bySet[set], this.store?.setNamed(set)?.drill];
@@ -193,6 +188,10 @@ export class Catalogue {
         ];
   }
 }
+
+/** Finds a set by its name, whoever owns it. No manifest is read. */
+export const localFilesOfSet = async ({ archive }: CatalogueFolder, set: string): Promise<ListedBackup[]> =>
+  (await storedBackups(archive)).filter((file) => file.set === set);
 
 /** Lists the archives from which a host may be restored. Each use still checks that the archive fits. */
 export const archivesOfHost = async (folder: CatalogueFolder, host: string): Promise<string[]> =>

@@ -31,11 +31,18 @@ export interface RecoveryRun {
   readonly steps: readonly Step[];
 }
 
+export interface RecoveryOptions {
+  readonly stop?: Stop | undefined;
+  readonly incident?: Incident | undefined;
+  /** Changes the cluster while the user reads the plan. */
+  readonly afterPlan?: () => void;
+}
+
 export async function simulateRecovery(
   cluster: Cluster,
   settings: Settings,
   request: RecoveryRequest,
-  { stop, incident }: { readonly stop?: Stop | undefined; readonly incident?: Incident | undefined },
+  { stop, incident, afterPlan }: RecoveryOptions,
 ): Promise<RecoveryRun> {
   const undeclared = cluster.machines.flatMap(({ name }) => (name in declaredHosts(settings) ? [] : name));
   const [findViolations, violations] = [watchRecovery(cluster, request, undeclared), [] as string[]];
@@ -50,7 +57,10 @@ export async function simulateRecovery(
   const run = { refusals: [] as Refusal[], error: "", plan: "", summary: "", steps: interrupter.steps };
   try {
     const applied = await inSession(async (session) => {
-      const plan = await lockRecovery(session, await prepareRecovery(session, request));
+      const shown = await prepareRecovery(session, request);
+      afterPlan?.();
+      if (afterPlan) session.forget();
+      const plan = await lockRecovery(session, shown);
       run.plan = recoveryPlanPage(plan);
       run.summary = recoverySummaryPage(plan, await applyRecovery(session, plan, () => undefined), session.archive);
       return plan;

@@ -35,7 +35,7 @@ import { type Violation, describeViolation } from "./invariants/violation.ts";
 import { saveHostFiles, takeNightlyBackup } from "./model/archives.ts";
 import type { Cluster } from "./model/cluster.ts";
 import { type ClusterShape, installCluster } from "./model/install.ts";
-import { simulateRecovery, type RecoveryRun } from "./recovery.ts";
+import { simulateRecovery, type RecoveryOptions, type RecoveryRun } from "./recovery.ts";
 
 export interface UpOptions extends Pick<PassOptions, "atDeletion"> {
   readonly stop?: Stop | undefined;
@@ -216,7 +216,7 @@ export class Stack {
   }
 
   /** Simulates a `recover` that the user confirms. @throws Error if it violates one of its invariants */
-  recover(request: RecoveryRequest, options: Pick<UpOptions, "stop" | "incident"> = {}): Promise<RecoveryRun> {
+  recover(request: RecoveryRequest, options: RecoveryOptions = {}): Promise<RecoveryRun> {
     return simulateRecovery(this.cluster, checkSettings({ ...this.config }), request, options);
   }
 

@@ -16,6 +16,7 @@ import { lastRecovery } from "../../providers/engine/model/recovered-cluster.ts"
 import type { Step } from "../../providers/engine/model/step.ts";
 import { memberDownRisk, type Change, type Observation } from "../../providers/engine/model/world.ts";
 import { planHash } from "../../providers/engine/pages/plan-hash.ts";
+import { stepLabel } from "../../providers/engine/pages/steps.ts";
 import { mapValues, sortedKeysJson } from "../../providers/formats/collections.ts";
 import { ifKnown } from "../../providers/formats/facts.ts";
 import type { RecoveryRequest } from "../../providers/formats/recovery-record.ts";
@@ -112,11 +113,18 @@ async function applySteps(
   }
 }
 
+/** A step of a killed run may take effect late, such as a pod's stop. The recovery then continues without that step. */
+function isRestOf(shown: RecoveryPlan, { input, steps }: RecoveryPlan): boolean {
+  const labels = new Set(shown.steps.map(stepLabel));
+  const isSame = input.isContinued && input.record.id === shown.input.record.id;
+  return isSame && steps.every((step) => labels.has(stepLabel(step)));
+}
+
 /** Takes the lock, and checks that the plan still holds. @throws RefusedCheck or Refusal */
 export async function lockRecovery(session: Session, plan: RecoveryPlan): Promise<RecoveryPlan> {
   await session.requirePermission(plan.input.change);
   const current = await prepareRecovery(session, plan.input.record.request);
-  if (current.id === plan.id) return current;
+  if (current.id === plan.id || isRestOf(plan, current)) return current;
   throw new Refusal("not-approved", {
     summary: "The hosts have changed since the plan was shown. Nothing was changed.",
     fix: "Run the command again, and review the new plan.",

@@ -390,3 +390,29 @@ for (const [title, { before, request }] of Object.entries(requestedOperations))
       }
     }
   });
+
+describe("if the hosts change between the plan and the lock", () => {
+  const stopApiOn = (stack: Stack, name: string) => () => {
+    for (const manifest of ["apiserver.yaml", "controller.yaml"] as const)
+      stack.cluster.setManifest(stack.cluster.machine(name), manifest, "disabled");
+  };
+
+  it("a new recovery is refused", async () => {
+    const stack = await allDamaged();
+    const run = await stack.recover(fromSet(stack), { afterPlan: stopApiOn(stack, third) });
+    assert.match(run.error, /The hosts have changed since the plan was shown/);
+    assert.deepEqual(run.steps, []);
+  });
+
+  it("a continued recovery goes on if a step has become needless, but not if it needs another", async () => {
+    const stack = await allDamaged();
+    const request = fromSet(stack);
+    await stack.recover(request, { stop: killAt("stop-pods", "after") });
+    const other = stack.copy();
+    const startApi = () => other.cluster.setManifest(other.cluster.machine(first), "apiserver.yaml", "enabled");
+    assert.match((await other.recover(request, { afterPlan: startApi })).error, /The hosts have changed/);
+    stack.cluster.setManifest(stack.cluster.machine(third), "apiserver.yaml", "enabled");
+    const run = await stack.recover(request, { afterPlan: stopApiOn(stack, third) });
+    assert.deepEqual([run.error, run.refusals], ["", []]);
+  });
+});

@@ -16,4 +16,5 @@ export const {
   certificateAuthorities,
   retired,
   report,
+  summary,
 } = stackControlPlane;

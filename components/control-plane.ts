@@ -26,6 +26,7 @@ const outputNames = [
   "certificateAuthorities",
   "retired",
   "report",
+  "summary",
 ] as const;
 
 const providerOptions = new WeakMap<ControlPlane, Pick<pulumi.CustomResourceOptions, "provider">>();
@@ -52,6 +53,8 @@ export class ControlPlane extends pulumi.ComponentResource {
   readonly report: classes.RetirementReport["report"];
   /** All steps that were run for each retired host. */
   readonly retired: pulumi.Output<Retired>;
+  /** The last change: what it was, who made it and when, and what is left to do. */
+  readonly summary: classes.RetirementReport["summary"];
 
   readonly masterBackup: classes.MasterBackup;
   readonly etcdSnapshot: classes.EtcdSnapshot;
@@ -139,6 +142,7 @@ export class ControlPlane extends pulumi.ComponentResource {
     );
     this.inventory = this.ansibleInventory.inventory;
     this.report = resource(classes.RetirementReport).report;
+    this.summary = resource(classes.RetirementReport).summary;
     // Load balancers of the kind `command` are not included, because their effect cannot be read back.
     const chain = [...byLabel.values()].filter((created) => created instanceof ChainResource);
     this.retired = pulumi.all(chain.map(({ record }) => record)).apply(mergeRetired);

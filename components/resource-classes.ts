@@ -1,5 +1,6 @@
 /** A Pulumi class for each resource, in alphabetical order. Its type, name and outputs come from its definition. */
 import type * as pulumi from "@pulumi/pulumi";
+import type { SummaryOutput } from "../providers/engine/pages/summary-page.ts";
 import { ansibleInventory } from "../providers/resources/ansible-inventory/resource.ts";
 import { certificateAuthority } from "../providers/resources/certificate-authority/resource.ts";
 import { controllers } from "../providers/resources/controllers/resource.ts";
@@ -74,7 +75,10 @@ export class Preflight extends resourceClass(preflight) {
 }
 
 /** Verifies that the cluster works as before, and reports each retired host's credentials and leftover references. */
-export class RetirementReport extends resourceClass(retirementReport) {}
+export class RetirementReport extends resourceClass(retirementReport) {
+  /** The engine adds this output to the last resource. */
+  declare readonly summary: pulumi.Output<SummaryOutput | undefined>;
+}
 
 /** Waits until the endpoints of the `kubernetes` Service are the remaining masters. */
 export class ServiceEndpoints extends resourceClass(serviceEndpoints) {}

@@ -1,8 +1,9 @@
 /** Captures a run's plans, refusals, notes and printed pages, so that a test can inspect them. */
-import type { EngineCommand, RunLog } from "../providers/engine/lifecycle/engine-log.ts";
+import { type EngineCommand, type RunLog, engineCommand } from "../providers/engine/lifecycle/engine-log.ts";
 import { RunPages } from "../providers/engine/lifecycle/run-pages.ts";
 import { type PreflightResult, formatFault } from "../providers/engine/model/check-result.ts";
 import type { Step } from "../providers/engine/model/step.ts";
+import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
 import type { Refusal } from "../providers/formats/text/refusal.ts";
 
 class CapturedLog implements RunLog {
@@ -13,7 +14,7 @@ class CapturedLog implements RunLog {
   readonly pages: string[] = [];
 
   constructor(command: Partial<EngineCommand>) {
-    this.command = { showsDiff: false, isRefresh: false, isRefreshedPlan: false, isTty: false, ...command };
+    this.command = { ...engineCommand(new PulumiArgs([]), ""), ...command };
   }
 
   progress(): void {

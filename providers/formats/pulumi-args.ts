@@ -48,9 +48,16 @@ export class PulumiArgs {
   }
 
   isOn(name: string): boolean {
-    return /^(?:1|t|true)$/i.test(this.value(name) ?? "");
+    return isTrue(this.value(name));
+  }
+
+  /** Whether pulumi holds an `up` to the plan of its preview. */
+  get isStrictUp(): boolean {
+    return this.verb === "up" && (this.isOn("strict") || isTrue(this.#environment["PULUMI_EXPERIMENTAL"]));
   }
 }
+
+const isTrue = (value = ""): boolean => /^(?:1|t|true)$/i.test(value);
 
 type SplitOption = readonly [name: string, offset: number, joinedValue: string | undefined];
 

@@ -9,13 +9,17 @@ import { collectHostsCleanup, collectRestorableFiles } from "../checks/hosts-fil
 import { collectLeftovers } from "../checks/leftovers/collect.ts";
 import { collectUndeclared } from "../checks/list-of-masters/undeclared/collect.ts";
 import { collectReturnProfiles, collectSiteFiles } from "../checks/master-comparison/collect.ts";
+import { declaredResources } from "../engine/lifecycle/declared-resources.ts";
 import type { FactCollectors } from "../engine/lifecycle/fact-access.ts";
 import type { ResourceKind } from "../engine/lifecycle/resource-definition.ts";
 import type { Chain, StepAction, StepActions } from "../engine/lifecycle/session.ts";
 import { applyEdit, remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { hasOperation } from "../engine/model/change-hosts.ts";
+import { changeToPlan } from "../engine/model/declared-hosts.ts";
 import { editNeed } from "../engine/model/need.ts";
 import type { World } from "../engine/model/world.ts";
+import type { Settings } from "../formats/settings.ts";
+import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { collectAnsibleCheck, collectGitStatus } from "./ansible-inventory/collect.ts";
 import { ansibleInventory } from "./ansible-inventory/resource.ts";
 import { collectCaHolderArchives } from "./certificate-authority/collect.ts";
@@ -88,8 +92,16 @@ const collectors: FactCollectors = {
   allNodes: () => Promise.resolve({}),
 };
 
+const kinds = ({ etcHosts }: Settings): ResourceKind[] =>
+  resourceChain.filter((kind) => kind !== hostsFile || etcHosts === "clean");
+
 export const retirementChain = {
-  kinds: ({ etcHosts }) => resourceChain.filter((kind) => kind !== hostsFile || etcHosts === "clean"),
+  kinds,
+  planAll: (world, change) =>
+    declaredResources({ kinds }, change.settings).flatMap(
+      ({ kind, inputs }) =>
+        undefinedIfRefused(() => kind.plan(world, changeToPlan(kind, change), inputs, resourceChain)) ?? [],
+    ),
   actions: Object.assign(
     { edit: editAction, ...recoveryActions },
     ...resourceChain.map((kind) => kind.actions),

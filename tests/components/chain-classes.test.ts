@@ -21,6 +21,7 @@ interface ReleasedOutputs extends Omit<OutputsAfterReturn, "pools"> {
   pools: PoolsOutput;
   report: Record<string, RetirementRecord>;
   snapshot: SnapshotRecord;
+  summary: { at: string; by: string; change: string; result: string; toDo: string[] } | undefined;
 }
 
 type AnyResource = InstanceType<(typeof classes)[keyof typeof classes]>;
@@ -43,6 +44,7 @@ const hasReleasedType: { [Name in OutputName]: IsSameType<OutputType<Name>, Rele
   pools: true,
   report: true,
   snapshot: true,
+  summary: true,
 };
 
 it("there is exactly one class for each resource type, with the type's name", () =>

@@ -23,6 +23,7 @@ import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts
 import type { RecordEntry } from "../../providers/remote/record/entries.ts";
 import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
+import { assertRetirementDiffs } from "../support/pulumi-diff.ts";
 import { isFullRun, onlyWithAll } from "../support/samples.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import { bootedBy } from "./drills.ts";
@@ -78,6 +79,7 @@ let shown = "";
 /** The previewed plan of that run, which is compared with what the run did. */
 const planFile = join(stackFiles.config, "..", "plan.json");
 let approvedPlan: PlanDocument;
+const savedPlan = join(stackFiles.config, "..", "saved-plan.json");
 let effects: ObservedEffects;
 /** This looks like leftover template syntax, which the engine would mistake for one of its colour tags. */
 const colleague = "# <{%if managed%}> a colleague was here\n";
@@ -305,7 +307,7 @@ test("a missing copy and an altered copy count as drift, and up repairs both", o
   );
   const mended = await stack.up();
   assertSucceeded(mended);
-  assert.match(mended.output, /2 updated/);
+  assert.match(mended.output, /3 updated/);
   const after = (await stack.outputs()) as typeof backups & { backups: typeof backups };
   const fresh = after.backups["master-2.example.com"]?.archive ?? "";
   assert.ok(fresh !== gone && existsSync(fresh));
@@ -321,6 +323,7 @@ test("a preview of retiring two masters lists every host's changes, and leaves e
   approvedPlan = planSchema.parse(JSON.parse(readFileSync(planFile, "utf8")));
   assert.match(seen.output, new RegExp(`^ +plan ${approvedPlan.plan}$`, "m"));
   assert.equal(seen.output.match(/- master-3\.example\.com: "192\.168\.55\.21/g)?.length, 1, "the list changes once");
+  assertRetirementDiffs(seen.output, "master-3");
   assert.match(seen.output, /-\s+server\s+master3 192\.168\.55\.21:8443 check/);
   assert.equal(new Set(seen.output.match(/etcdctl member remove [0-9a-f]{8,16}/g)).size, 2);
   assert.match(
@@ -432,10 +435,12 @@ test(
 /** The environment with which `up --approved` starts pulumi, without the preceding preview. */
 const approved = (name = approvedPlan.plan) => ({ [planFileVariable]: planFile, [approvedPlanEnvVar]: name });
 
-test("an approved plan is refused before anything is touched when a byte of one of its files has changed", async () => {
+test("an approved or saved plan is refused before anything is touched when a byte of one of its files has changed", async () => {
   assertSucceeded(await stack.own("plan", "--json", "--output", planFile, "--stack", stack.name));
   approvedPlan = planSchema.parse(JSON.parse(readFileSync(planFile, "utf8")));
+  assertSucceeded(await stack.previewInBrief("--save-plan", savedPlan));
   await runScriptOn("lb-1", "echo >>/etc/haproxy/haproxy.cfg");
+  assert.match((await stack.upInBrief("--plan", savedPlan)).output, /The current plan is not the plan that was saved/);
   const refused = await stack.with(approved(), () => stack.upInBrief());
   assert.notEqual(refused.code, 0);
   assert.match(
@@ -445,7 +450,7 @@ test("an approved plan is refused before anything is touched when a byte of one 
   await runScriptOn("lb-1", "truncate -s -1 /etc/haproxy/haproxy.cfg");
 });
 
-test("pulumi up goes from five masters to three under API and etcd load, and replans where a file has changed", async () => {
+test("pulumi up --plan goes from five masters to three under API and etcd load, and replans where a file has changed", async () => {
   docker = await Promise.all(stayingHostNames.map(dockerSince));
   effects = await ObservedEffects.on(allHosts);
   const load = await startLoad(["192.168.55.5", "192.168.55.6", "192.168.55.5:9443"], {
@@ -461,7 +466,7 @@ test("pulumi up goes from five masters to three under API and etcd load, and rep
   );
   const pods = await startServiceLoad("192.168.55.5", 250);
   const ran = await stack
-    .with(approved(), () => stack.upInBrief())
+    .with(approved(), () => stack.upInBrief("--plan", savedPlan, "-m", "five to three"))
     .finally(async () => {
       [clients, written, serviceLoad] = await Promise.all([load.stop(), writer.stop("192.168.55.12"), pods.stop()]);
     });
@@ -665,9 +670,11 @@ test("… the outputs and the history show the retirement", async () => {
     threeStaying.map((name) => `${name}.example.com`),
   );
   const history = await stack.pulumi("stack", "history", "--stack", stack.name, "--json");
-  const runs = JSON.parse(history.output.slice(history.output.indexOf("["))) as { kind: string; result: string }[];
-  assert.equal(runs[0]?.kind, "update");
-  assert.equal(runs[0].result, "succeeded");
+  const runs = JSON.parse(history.output.slice(history.output.indexOf("["))) as Record<string, unknown>[];
+  const { kind, result, message, config } = runs[0] ?? {};
+  assert.deepEqual([kind, result, message], ["update", "succeeded", "five to three"]);
+  assert.doesNotMatch(JSON.stringify(config), /master-[34]/);
+  assert.match(shown, /summary *: \{\n[^]*"master-3\.example\.com, master-4\.example\.com are retired"/);
 });
 
 test("… the record shows the run, its user and every step, both next to the backups and in each host's journal", async () => {
@@ -807,7 +814,7 @@ test(
     );
     const repaired = await stack.up();
     assertSucceeded(repaired);
-    assert.match(repaired.output, /1 updated/);
+    assert.match(repaired.output, /2 updated/);
     assert.match(
       repaired.output.replace(/\s+/g, " "),
       /master-3\.example\.com \(192\.168\.55\.21\) was retired, but appears again in the haproxy backend on lb-0\.example\.com \(server master3, line \d+\)\. If it is a master again, .*?\. Otherwise, remove these references manually/,

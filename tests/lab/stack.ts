@@ -97,8 +97,8 @@ export class TestStack {
     return this.#run("up", "--yes", "--skip-preview", "--diff", ...more);
   }
   /** Runs `up` as an administrator does, with summaries instead of every detail. */
-  upInBrief(): Promise<PulumiRun> {
-    return this.#run("up", "--yes", "--skip-preview");
+  upInBrief(...more: readonly string[]): Promise<PulumiRun> {
+    return this.#run("up", "--yes", "--skip-preview", ...more);
   }
   previewInBrief(...more: readonly string[]): Promise<PulumiRun> {
     return this.#run("preview", ...more);

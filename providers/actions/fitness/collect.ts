@@ -1,16 +1,13 @@
 /** Asks each host whether it can do what the planned steps need of it. */
 import { canSetServerState } from "../../cluster/haproxy/server-state.ts";
-import { type StackResourceKinds, declaredResources } from "../../engine/lifecycle/declared-resources.ts";
 import type { FactCollector, FactSource } from "../../engine/lifecycle/fact-access.ts";
-import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
 import { type Chain, type StepContext, actionOf } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
-import { changeToPlan } from "../../engine/model/declared-hosts.ts";
 import { stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { type HostNeed, type Need, type NeedVerdict, isHostNeed, writeNeeds } from "../../engine/model/need.ts";
 import type { Step } from "../../engine/model/step.ts";
-import type { Change, Observation, World } from "../../engine/model/world.ts";
+import type { Observation, World } from "../../engine/model/world.ts";
 import { groupBy, mapValues, mapValuesAsync } from "../../formats/collections.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
@@ -19,24 +16,15 @@ import { localRunner } from "../../remote/machine/local-host.ts";
 import { findHostProblems, fitnessQuery } from "./problems.ts";
 import { needsOfRoles } from "./role-needs.ts";
 
-type PlanningChain = StackResourceKinds<ResourceKind> & Chain;
-
 /** The optional facts without which a plan would lack steps. */
 const factsForPlans = ["budgets", "room", "returnFacts", "hostsRestore"] as const;
 
-/** A plan that is refused has no steps here. Another check reports the reason. */
-const planAllResources = (chain: PlanningChain, world: World, change: Change): Step[] =>
-  declaredResources<ResourceKind>(chain, change.settings).flatMap(
-    ({ kind, inputs }) =>
-      undefinedIfRefused(() => kind.plan(world, changeToPlan(kind, change), inputs, chain.plans)) ?? [],
-  );
-
 export async function collectFitness(
-  chain: PlanningChain,
+  chain: Chain,
   ...[session, baseWorld, change, collect]: Parameters<FactCollector>
 ): Promise<Partial<World>> {
   const world = Object.assign({ ...baseWorld }, ...(await Promise.all(factsForPlans.map(collect)))) as World;
-  return collectFitnessForSteps(chain, session, { world, change }, planAllResources(chain, world, change));
+  return collectFitnessForSteps(chain, session, { world, change }, chain.planAll(world, change));
 }
 
 function withToggleAsWrites(need: HostNeed, { balancers }: World): HostNeed[] {

@@ -1,4 +1,5 @@
 /** Sends messages to Pulumi's log, because Pulumi would show stdout twice. Without Pulumi, they go to stdout. */
+import { resolve } from "node:path";
 import { PulumiArgs } from "../../formats/pulumi-args.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -22,7 +23,7 @@ export class EngineLog {
   constructor(address = engineAddress()) {
     this.#engineAddress = address;
     const engine = engineAddress() === undefined ? undefined : findEngineProcess();
-    this.command = engineCommand(engine?.args ?? new PulumiArgs([]), engine?.stdout ?? "");
+    this.command = engineCommand(engine?.args ?? new PulumiArgs([]), engine?.stdout ?? "", ".", engine?.cwd);
   }
 
   get hasEngine(): boolean {
@@ -91,16 +92,26 @@ function printLines(label: string, text: string): void {
 
 /** The options of the `pulumi` command that started this process. */
 export interface EngineCommand {
-  /** True with `--diff` or machine-readable output. The plan then shows every file edit and command. */
+  /** True with `--diff` or machine-readable output. The plan then shows the file edits and commands. */
   readonly showsDiff: boolean;
   readonly isRefresh: boolean;
   /** True for a preview or `up` with a refresh. That refresh queries no host, because the plan finds any drift. */
   readonly isRefreshedPlan: boolean;
   readonly isTty: boolean;
+  readonly isDestroy: boolean;
+  readonly expectsNoChanges: boolean;
+  /** True with `--save-plan`, and if an `up` is bound to the plan of its own preview. */
+  readonly savesPlan: boolean;
+  /** The path of the plan that `up --plan` applies. */
+  readonly planFile: string | undefined;
 }
 
-/** @param folder the project's folder, in which Pulumi starts a provider */
-export const engineCommand = (args: PulumiArgs, stdout: string, folder = "."): EngineCommand => ({
+/** @param folder the project's folder, in which Pulumi starts a provider @param cwd Pulumi's own working folder */
+export const engineCommand = (args: PulumiArgs, stdout: string, folder = ".", cwd = folder): EngineCommand => ({
+  isDestroy: args.verb === "destroy",
+  expectsNoChanges: args.isOn("expect-no-changes"),
+  savesPlan: Boolean(args.value("save-plan")) || args.isStrictUp,
+  planFile: args.value("plan") ? resolve(cwd, args.value("plan") ?? "") : undefined,
   showsDiff: args.isOn("diff") || args.isOn("json") || args.value("event-log") !== undefined,
   isRefresh: args.verb === "refresh",
   isRefreshedPlan: isRefreshedPlan(args, folder),
@@ -110,8 +121,6 @@ export const engineCommand = (args: PulumiArgs, stdout: string, folder = "."): E
 /** Copies Pulumi's rules, because providers are not told. If in doubt it returns false, which only slows the run. */
 function isRefreshedPlan(args: PulumiArgs, folder: string): boolean {
   if (args.verb !== "up" && args.verb !== "preview") return false;
-  // These options forbid unexpected updates, even an update that only refreshes a resource's outputs.
-  if (args.isOn("expect-no-changes") || args.value("plan") || args.value("save-plan")) return false;
   if (args.value("refresh")) return args.isOn("refresh");
   return undefinedIfRefused(() => readProject(folder).alwaysRefreshes) ?? false;
 }

@@ -18,7 +18,7 @@ import type { ResourceKind } from "./resource-definition.ts";
 const maxListedHosts = 20;
 
 /** The input keys that `check` adds to a resource, including those that earlier releases added. */
-export const keysAddedByCheck: readonly string[] = ["ledger", "due", "files", ...legacyKeys];
+export const keysAddedByCheck: readonly string[] = ["ledger", "due", "files", "planHash", ...legacyKeys];
 
 const overwrittenKeys = new Set([...keysAddedByCheck, "notes", "pending", "unreachable", "record", "__provider"]);
 

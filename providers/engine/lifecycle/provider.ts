@@ -8,16 +8,18 @@ import { readSettings } from "../../formats/check-settings.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import type { Inputs, Outputs } from "../model/inputs.ts";
 import { renderRefusals } from "../pages/error-page.ts";
 import { RefusedCheck } from "./check.ts";
-import { hasChanges, hasOutdatedOutputs } from "./diff.ts";
+import { hasChanges, needsUpdate, rememberCheck } from "./diff.ts";
 import { keysAddedByCheck } from "./outcome.ts";
 import { ResourceCall } from "./resource-call.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 import { lifecycleOf } from "./run.ts";
+import { usesSavedPlan, varyingInputs } from "./saved-plan.ts";
 import { type Chain, type Driver, Session } from "./session.ts";
+import { shownInputs } from "./shown-inputs.ts";
 
 const pulumiProperties = ["__provider", "__defaults"];
 
@@ -85,18 +87,18 @@ export function engineProvider(kind: ResourceKind, session: () => Session): Dyna
       call.session.pages.isPreview = preview === true;
       try {
         const checked = await lifecycle.check(call);
-        return { inputs: hasChanges(checked) ? hideUnlessStored(checked.news, olds) : hidden(checked.news) };
+        rememberCheck(checked);
+        const isSaved = preview === true && usesSavedPlan(call.session);
+        const inputs = { ...checked.news, ...(isSaved && varyingInputs) };
+        const stored = hasChanges(checked) ? hideUnlessStored(inputs, olds) : hidden(inputs);
+        const isShown = preview === true && call.session.pages.log.hasEngine;
+        return { inputs: { ...stored, ...(isShown && escapeColorTags(await shownInputs(checked))) } };
       } catch (error) {
         if (!(error instanceof Refusal || error instanceof RefusedCheck)) throw error;
         return failure("", refusalPage(call, error instanceof Refusal ? [error] : error.errors));
       }
     },
-    diff: async (_id, olds: Outputs, news: Inputs) => {
-      const call = callWith(olds, news);
-      if (call.session.sharedFacts.decision?.recovery) return { changes: call.work.due.length > 0 };
-      // `diff` must not refuse an unreadable state as `check` does, or the refresh before `destroy` would fail.
-      return { changes: (await hasOutdatedOutputs(call)) || (undefinedIfRefused(() => hasChanges(call)) ?? true) };
-    },
+    diff: async (_id, olds: Outputs, news: Inputs) => ({ changes: await needsUpdate(callWith(olds, news)) }),
     create: async (inputs: Inputs) => ({ id: kind.type.toLowerCase(), outs: await applyUpdate(inputs, {}) }),
     // A refresh never fails, because `destroy` begins with one.
     read: async (id, props: Outputs = {}) => {

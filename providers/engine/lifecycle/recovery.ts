@@ -33,6 +33,10 @@ export class RecoveryCall extends ResourceCall {
     return super.observe(emptyLedger, this.#recovery.extraFacts ?? []);
   }
 
+  override withInputs(added: object | undefined): RecoveryCall {
+    return new RecoveryCall(super.withInputs(added), this.#recovery);
+  }
+
   override plan({ world, change }: Observation): Step[] {
     return this.#recovery.plan(world, change);
   }

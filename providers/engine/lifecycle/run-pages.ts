@@ -2,6 +2,7 @@
 import { filterKeys } from "../../formats/collections.ts";
 import { formatDuration } from "../../formats/text/duration.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
+import { describeOrigin } from "../../remote/record/origin.ts";
 import {
   halfRestoredMasters,
   leavingMembers,
@@ -30,8 +31,14 @@ import {
   outlineRows,
 } from "../pages/outline.ts";
 import { renderPlan } from "../pages/plan-page.ts";
-import { stepLabel } from "../pages/steps.ts";
-import { type ClusterVerification, renderRunSummary } from "../pages/summary-page.ts";
+import { areOnlyBackups, stepLabel } from "../pages/steps.ts";
+import {
+  type ClusterVerification,
+  type RunSummaryInput,
+  type SummaryOutput,
+  renderRunSummary,
+  summaryOutput,
+} from "../pages/summary-page.ts";
 import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";
 import { displayRowOf, isDisplayed, sendProgress } from "./progress-events.ts";
 import { loadStepEstimator } from "./step-durations.ts";
@@ -49,6 +56,8 @@ const sortByLabel = <T extends { readonly label: string }>(items: readonly T[], 
 export class RunPages {
   readonly log: RunLog;
   isPreview = false;
+  /** Set once the final summary has been shown. */
+  summary: SummaryOutput | undefined;
   readonly #backupFolder: string;
   readonly #resourcePlans: ResourcePlan[] = [];
   readonly #details: { label: string; text: string }[] = [];
@@ -97,6 +106,10 @@ export class RunPages {
     this.#resourcePlans.push({ type, beside, label, steps, due, open: [], ...(summarize && { summarize }) });
   }
 
+  planOf(label: string): Readonly<ResourcePlan> | undefined {
+    return this.#resourcePlans.findLast((part) => part.label === label);
+  }
+
   /** Marks a resource as needing an update because an earlier run left steps unfinished. */
   markPending(label: string, open: readonly string[]): void {
     for (const part of this.#resourcePlans) {
@@ -141,7 +154,7 @@ export class RunPages {
   }
 
   async showPlan(plan: Plan, id: string, labels: readonly string[]): Promise<void> {
-    const diffHint = this.log.command.showsDiff ? [] : ["add --diff to see every file edit and command"];
+    const diffHint = this.log.command.showsDiff ? [] : ["add --diff to see the file edits and commands"];
     const page = renderPlan(plan, [`plan ${id}`, ...diffHint].join(" · "));
     sendProgress({ is: "plan", id, rows: outlineRows(plan).map(displayRowOf) });
     const details = sortByLabel(this.#details, labels).map(({ label, text }) => withLabel(label, text));
@@ -185,6 +198,12 @@ export class RunPages {
     return this.log.hasEngine && this.#doneSteps.length > 0;
   }
 
+  /** Whether the run has steps, as far as its resources have been checked. */
+  get hasSteps(): boolean {
+    if (!this.isPreview) return this.hasSummary;
+    return this.log.hasEngine && this.#resourcePlans.some(({ due, steps }) => due && steps.length > 0);
+  }
+
   /** Returns the faults that the masters did not have before the first step. */
   newFaults(world: World, change: Change): MasterFault[] {
     return findMasterFaults(world, afterReturn(change)).filter(
@@ -197,8 +216,9 @@ export class RunPages {
     { world, change }: Observation,
     before: Plan["before"],
     records: readonly StepRecord[],
+    now: Date,
   ): Promise<void> {
-    const page = renderRunSummary({
+    const summary: RunSummaryInput = {
       retired: retiringHosts(change).filter(
         (name) => before !== undefined && newlyLeavingHosts(change, before).includes(name),
       ),
@@ -212,6 +232,7 @@ export class RunPages {
       replaced: Object.keys(filterKeys(returningHosts(change), (_name, { isReinstalled }) => Boolean(isReinstalled))),
       adopted: before === undefined ? stayingMasters(change) : [],
       added: newlyAdoptedMasters(change, before),
+      hasOnlyBackups: areOnlyBackups(this.#doneSteps.map(({ step }) => step)),
       stepCount: this.#doneSteps.length,
       seconds: (Date.now() - this.#startedAt) / 1000,
       status: describeCurrentStatus(world, afterReturn(change)),
@@ -227,7 +248,8 @@ export class RunPages {
       postponed: this.#postponedHosts,
       warnings: goneMasterWarnings({ world, change }),
       dependents: dependentsInChange(change),
-    });
-    await this.log.print(page);
+    };
+    this.summary = summaryOutput(summary, describeOrigin(), now);
+    await this.log.print(renderRunSummary(summary));
   }
 }

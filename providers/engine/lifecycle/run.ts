@@ -15,11 +15,12 @@ import { outdatedApprovalRefusals, requireApproval } from "./approval.ts";
 import { type PreparedCheck, RefusedCheck, followDecision, ledgerInput, planResource } from "./check.ts";
 import { resourceDependencies } from "./declared-resources.ts";
 import { hasChanges } from "./diff.ts";
-import { readResource } from "./read.ts";
+import { readFirstResource, readResource } from "./read.ts";
 import { RecoveryCall } from "./recovery.ts";
 import type { ResourceCall } from "./resource-call.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 import { storedLedger } from "./resource-ledger.ts";
+import { bindSavedPlan, usesSavedPlan } from "./saved-plan.ts";
 import { ResourceUpdate } from "./update.ts";
 
 interface Lifecycle {
@@ -38,7 +39,7 @@ const beginning: Lifecycle = {
   check: decideAndCheck,
   update: (call) =>
     asRecovery(call)?.update() ?? new ResourceUpdate(call).run({ observe: (ledger) => checkAgain(call, ledger) }),
-  read: (call) => readResource(call, []),
+  read: readFirstResource,
 };
 
 const middle: Lifecycle = {
@@ -50,10 +51,15 @@ const middle: Lifecycle = {
 /** The run ends here and not with the process, because the user's later resources may take long, or need the lock. */
 const end: Lifecycle = {
   check: async (call) => asRecovery(call) ?? finishChecks(await followDecision(call)),
-  update: (call) =>
-    new ResourceUpdate(call)
+  update: async (call) => {
+    const { pages } = call.session;
+    // If only other resources had steps, `check` has ended the run, and only its summary is left to store.
+    if (pages.summary && !hasChanges(call)) return { ...call.olds, summary: pages.summary };
+    const outputs = await new ResourceUpdate(call)
       .run({ afterSteps: (ledger, records) => summarize(call, ledger, records) })
-      .finally(() => call.session.endRun()),
+      .finally(() => call.session.endRun());
+    return { ...outputs, ...(pages.summary && { summary: pages.summary }) };
+  },
   read: (call) => readResource(call).finally(() => call.session.pages.showDrift()),
 };
 
@@ -81,10 +87,12 @@ async function decideAndCheck(call: ResourceCall): Promise<ResourceCall> {
     : outdatedApprovalRefusals(world, change, decision.recovery !== undefined);
   const refusals = [...result.refusals, ...outdated];
   if (refusals.length > 0) throw new RefusedCheck(refusals);
-  if (decision.recovery) return new RecoveryCall(call, decision.recovery).check({ world, change });
+  const planSteps = () => decision.recovery?.plan(world, change) ?? session.chain.planAll(world, change);
+  const bound = usesSavedPlan(session) ? call.withInputs(await bindSavedPlan(call, planSteps(), change)) : call;
+  if (decision.recovery) return new RecoveryCall(bound, decision.recovery).check({ world, change });
   const ledger = withRecordedNames(kind.recordObserved?.(world, change, decision) ?? decision.ledger, change);
   share(call, { ...decision, ledger });
-  return planResource({ world, change, ledger, call: call.withInputs(ledgerInput(ledger)) });
+  return planResource({ world, change, ledger, call: bound.withInputs(ledgerInput(ledger)) });
 }
 
 function share({ session }: ResourceCall, decision: Decision): Ledger {
@@ -141,10 +149,19 @@ async function finishChecks({ call: given, world, change, ledger }: PreparedChec
   if (!pages.isPreview && !hasChanges(call)) await summarize(call, ledger, []).then(() => call.session.endRun());
   if (pages.isPreview && pages.log.hasEngine) {
     const labels = [...resourceDependencies(chain, settings).keys()];
-    const plan = await pages.wholePlan(world, change, previousHosts(call), labels);
+    const resumed = resumedHosts(call.session.sharedFacts.decision ?? noDecision);
+    const plan = { ...(await pages.wholePlan(world, change, previousHosts(call), labels)), resumed };
     await pages.showPlan(plan, requireApproval(plan), labels);
   }
   return call;
+}
+
+/** Returns the hosts whose operation an earlier run began. */
+function resumedHosts({ ledger, oldLedger }: Decision): string[] {
+  const oldIds = new Set(listOperations(oldLedger).map(({ operation }) => operation.id));
+  return listOperations(ledger).flatMap(({ name, operation: { id, state } }) =>
+    state === "open" && oldIds.has(id) ? [name] : [],
+  );
 }
 
 /** Checks whether a host is being returned, rejoined or adopted. That may start services, so its end is recorded. */
@@ -172,7 +189,7 @@ async function summarize(call: ResourceCall, ledger: Ledger, records: readonly S
     const { world, change } = await call.observe(ledger, ["sdn"]);
     const [fault] = pages.newFaults(world, change);
     if (fault === undefined || driver.clock.now() >= deadline)
-      return pages.showSummary({ world, change }, previousHosts(call), records);
+      return pages.showSummary({ world, change }, previousHosts(call), records, new Date(driver.clock.now()));
     call.showProgress(`waiting up to ${maxWaitSeconds} s for this problem to clear: ${fault.problem}`);
     await driver.clock.sleep(3);
   }

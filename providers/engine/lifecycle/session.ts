@@ -65,6 +65,8 @@ export interface Chain extends StackResourceKinds {
   readonly collectors: FactCollectors;
   readonly needRules: NeedRules;
   readonly plans: ResourcePlans;
+  /** Returns the steps of all resources. A plan that is refused has none here, because a check reports the reason. */
+  planAll(world: World, change: Change): Step[];
   /** Cleans up after failed node drains, and returns the error message. `blocked` maps each node to its failure. */
   endBlockedDrains(
     context: StepContext,

@@ -1,5 +1,7 @@
 /** The plan as a JSON document with every detail, for programs and for the person who approves it. */
 import { z } from "zod";
+import { apiPod } from "../../cluster/paths.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
@@ -15,6 +17,7 @@ import {
 } from "../model/change-hosts.ts";
 import { currentEtcdMembers } from "../model/members.ts";
 import { leavingNodeNames } from "../model/nodes.ts";
+import { doneSoFar } from "./done-so-far.ts";
 import { type Plan, dependentsInChange, goneMasterWarnings, newlyLeavingHosts, outlineOf } from "./outline.ts";
 import { planHash } from "./plan-hash.ts";
 import { diffInStep, editsOfStep } from "./steps.ts";
@@ -48,6 +51,7 @@ const masterSchema = z.object({
   address: textSchema,
   leaves: z.boolean(),
   etcd: z.enum(["leader", "member", "none"]),
+  apiStopped: z.literal(true).optional().describe("Set if the master leaves, and its API server is already stopped"),
 });
 export const planSchema = z
   .object({
@@ -55,6 +59,7 @@ export const planSchema = z
     plan: textSchema.describe("The plan's id. It changes only if the plan's files, commands or hosts change"),
     made: textSchema.describe("When the plan was made, in ISO 8601"),
     title: textSchema,
+    continues: textSchema.optional().describe("Set if an earlier run began the change. It says what is already done"),
     warnings: textList.optional().describe("Warnings about an outage, or about a change that may be a mistake"),
     recovery: z.literal(true).optional().describe("Set if the run only starts what a retirement had stopped"),
     standing: textSchema,
@@ -98,12 +103,14 @@ export function formatUndoHint({ goingBack }: PlanDocument): string {
 export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
   const outline = outlineOf(plan);
   const { title, warnings, standing, parts, seconds, restoreFrom, goingBack, accepted } = outline;
+  const [continues] = doneSoFar(plan);
   const escapeMessages = (messages: readonly string[]): string[] => messages.map(escapeAsOneLine);
   return {
     format: 1,
     plan: planHash(outline, plan.change),
     made: createdAt.toISOString(),
     title,
+    ...(continues !== undefined && { continues }),
     ...(plan.heading && { recovery: true }),
     ...(warnings.length > 0 && { warnings: escapeMessages(warnings) }),
     standing,
@@ -150,7 +157,9 @@ function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"]
     masters: Object.entries(masters).map(([name, address]) => {
       const member = members.find((candidate) => candidate.name === name);
       const etcd = member === undefined ? "none" : member.leader ? "leader" : "member";
-      return { name, address, leaves: leavingNames.includes(name), etcd };
+      const leaves = leavingNames.includes(name);
+      const isStopped = leaves && ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) === false;
+      return { name, address, leaves, etcd, ...(isStopped && { apiStopped: true as const }) };
     }),
     etcd: members.filter(({ name }) => !(name in masters)).map(({ name }) => name),
     ...(removedMemberNames.length > 0 && { membersLeave: removedMemberNames }),

@@ -1,6 +1,6 @@
 /** The outline of a plan: what a person must know before approving it, independent of the output format. */
 import { groupBy, sumOf } from "../../formats/collections.ts";
-import type { HostAddresses } from "../../formats/facts.ts";
+import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import {
@@ -28,6 +28,7 @@ import type { RowSummary, Step } from "../model/step.ts";
 import { type Change, type Observation, type World, isAcknowledgedGone } from "../model/world.ts";
 import { countNodes, describeStatusAfter } from "./cluster-status.ts";
 import { pluralize, shortNames } from "./layout.ts";
+import { areOnlyBackups, stepLabel } from "./steps.ts";
 
 export interface PlannedResource {
   /** The resource's type. Resources of the same type share a row in the plan summary. */
@@ -46,6 +47,8 @@ export interface Plan extends Observation {
   /** The masters that were declared at the last `up`. Undefined in the first run. */
   readonly before: HostAddresses | undefined;
   readonly parts: readonly PlannedResource[];
+  /** The hosts whose operation an earlier run began. */
+  readonly resumed?: readonly string[];
   readonly notes: readonly string[];
   /** The tasks that the administrator must do manually. */
   readonly left: readonly string[];
@@ -96,7 +99,8 @@ export function outlineOf(plan: Plan): Outline {
   const removalIndex = parts.findIndex(({ steps }) => steps.some((step) => step.do === "remove-member"));
   return {
     title: parts.length === 0 ? "Nothing to do" : headline(plan, leavingNames),
-    warnings: parts.length === 0 ? [] : [...nodeWarnings(plan), ...outageWarnings(plan)],
+    warnings:
+      parts.length === 0 ? [] : [...aliveWarnings(plan, leavingNames), ...nodeWarnings(plan), ...outageWarnings(plan)],
     standing: describeStatusAfter(world, change, leavingNames),
     parts,
     seconds: sumOf(parts, ({ seconds }) => seconds + checkSeconds) - overlapSeconds(plan),
@@ -109,6 +113,15 @@ export function outlineOf(plan: Plan): Outline {
     ...plan.heading,
   };
 }
+
+/** Warns if a host that is acknowledged as gone answers. The user may have deleted the wrong entry. */
+const aliveWarnings = ({ world, change }: Plan, leavingNames: readonly string[]): string[] =>
+  leavingNames
+    .filter((name) => isReachable(world.hosts[name]) && change.settings.acknowledge.includes(`host-gone:${name}`))
+    .map(
+      (name) =>
+        `You acknowledged \`host-gone:${name}\`, but that host is running, so it is retired like any other. If you meant a dead host, check that you deleted the right entry.`,
+    );
 
 /** Warns if more than half of the nodes are retired, even in a small cluster. A YAML indentation error can do that. */
 function nodeWarnings({ world, change }: Plan): string[] {
@@ -203,19 +216,26 @@ function headline(plan: Plan, leavingNames: readonly string[]): string {
   const etcdOnlyNames = leavingNames.filter((name) => !retiringNames.includes(name));
   const halfRestoredNames = halfRestoredMasters(change);
   const adoptedNames = newlyAdoptedMasters(change, before);
+  const isResumed = (name: string): boolean => plan.resumed?.includes(name) === true;
+  const verb = (names: readonly string[], first: string, again: string): string =>
+    names.every(isResumed) ? `Continue ${again}` : first;
   const sentences = [
     ...(halfRestoredNames.length === 0 ? [] : [`Finish restoring ${halfRestoredNames.join(", ")}`]),
-    ...(adoptedNames.length === 0 ? [] : [`Adopt ${adoptedNames.join(", ")}`]),
+    ...(adoptedNames.length === 0 ? [] : [`${verb(adoptedNames, "Adopt", "adopting")} ${adoptedNames.join(", ")}`]),
     ...(retiringNames.length === 0
       ? []
-      : [`Retire ${retiringNames.map((name) => nameAndAddress(name) + roleSuffix(name)).join(", ")}`]),
-    ...nodesHeadline(change),
-    ...etcdOnlyNames.map((name) => `Remove ${nameAndAddress(name)} from etcd, but keep it as a master`),
-    ...rejoiningMasters(change).map((name) => `Rejoin ${nameAndAddress(name)} to etcd`),
+      : [
+          `${verb(retiringNames, "Retire", "retiring")} ${retiringNames.map((name) => nameAndAddress(name) + roleSuffix(name)).join(", ")}`,
+        ]),
+    ...nodesHeadline(change, verb(leavingNodeNames(change), "Retire", "retiring")),
+    ...etcdOnlyNames.map(
+      (name) => `${verb([name], "Remove", "removing")} ${nameAndAddress(name)} from etcd, but keep it as a master`,
+    ),
+    ...rejoiningMasters(change).map((name) => `${verb([name], "Rejoin", "rejoining")} ${nameAndAddress(name)} to etcd`),
     ...Object.entries(returningHosts(change)).map(([name, { address, left, wasOut, isReinstalled }]) =>
       isReinstalled
-        ? `Replace ${name} (${address}) with a new machine, from its backup`
-        : `Restore ${name} (${address}), ${wasOut ? "" : "partly "}retired ${formatRetirementDate(left)}`,
+        ? `${verb([name], "Replace", "replacing")} ${name} (${address}) with a new machine, from its backup`
+        : `${verb([name], "Restore", "restoring")} ${name} (${address}), ${wasOut ? "" : "partly "}retired ${formatRetirementDate(left)}`,
     ),
   ];
   if (sentences.length > 0) return sentences.join(". ");
@@ -223,6 +243,7 @@ function headline(plan: Plan, leavingNames: readonly string[]): string {
   if (before === undefined) return `Adopt ${pluralize(masters.length, "master")}: only backups are taken`;
   const earlierHosts = hostsWithOldLeftovers(plan);
   if (earlierHosts.length > 0) return `Remove the remaining references to ${truncatedList(earlierHosts, 5)}`;
+  if (areOnlyBackups(plan.parts.flatMap(({ steps }) => steps))) return "Take new backups";
   return "Repair drift: the hosts differ from their expected state";
 }
 
@@ -230,7 +251,7 @@ const maxNodesListed = 40;
 const maxNodeListChars = 450;
 
 /** Builds the headline for retired nodes. Nodes with a different Node name come first, as the match may be wrong. */
-function nodesHeadline(change: Change): string[] {
+function nodesHeadline(change: Change, verb: string): string[] {
   const isRenamed = (name: string): boolean => nodeNameOf(name, change) !== name;
   const names = leavingNodeNames(change).toSorted((a, b) => Number(isRenamed(b)) - Number(isRenamed(a)));
   const nodeLabel = (name: string): string => `Node ${escapeControls(nodeNameOf(name, change))}`;
@@ -239,14 +260,14 @@ function nodesHeadline(change: Change): string[] {
   if (names.length === 1) {
     const address = leavingNodes(change)[firstName]?.address ?? "";
     return [
-      `Retire node ${firstName} (${address})${isRenamed(firstName) ? `, registered as ${nodeLabel(firstName)}` : ""}`,
+      `${verb} node ${firstName} (${address})${isRenamed(firstName) ? `, registered as ${nodeLabel(firstName)}` : ""}`,
     ];
   }
   const labels = formatHosts(names, change).split(", ");
   const items = names.map((name, at) => `${labels[at] ?? name}${isRenamed(name) ? ` (${nodeLabel(name)})` : ""}`);
   let limit = maxNodesListed;
   while (limit > 1 && truncatedList(items, limit).length > maxNodeListChars) limit -= 1;
-  return [`Retire ${names.length} nodes: ${truncatedList(items, limit)}`];
+  return [`${verb} ${names.length} nodes: ${truncatedList(items, limit)}`];
 }
 
 export function outlineRows({
@@ -259,7 +280,9 @@ export function outlineRows({
   const types = [...new Set(parts.filter(isDue).map(({ type }) => type))];
   const lines = types.flatMap((type) => groupIntoRows(parts.filter((part) => part.type === type)));
   return lines.map((group): OutlineRow => {
-    const [steps, open] = [group.flatMap((part) => part.steps), group.flatMap((part) => part.open ?? [])];
+    const steps = group.flatMap((part) => part.steps);
+    const labels = new Set(steps.map(stepLabel));
+    const open = group.flatMap((part) => part.open ?? []).filter((item) => !labels.has(item));
     const [firstTitle = ""] = [...steps.map(({ title }) => title), ...open];
     const brief = (steps.length > 0 ? group[0]?.summarize?.(steps, world, change) : undefined) ?? {
       what: "continue",

@@ -1,6 +1,7 @@
 /** Renders the whole plan on one screen. A preview shows it last, just above Pulumi's confirmation prompt. */
 import { formatDuration } from "../../formats/text/duration.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
+import { doneSoFar } from "./done-so-far.ts";
 import { labelledItems, pageColumns, truncateLines, wrapSegments, wrapText } from "./layout.ts";
 import { type Plan, dependentsInChange, goneMasterWarnings, outlineOf } from "./outline.ts";
 import { degradedLines, dependentLines } from "./summary-page.ts";
@@ -44,6 +45,7 @@ export function renderPlan(plan: Plan, footer?: string): string {
   ];
   const header = [
     ...wrapWithIndent(title),
+    ...doneSoFar(plan).flatMap(wrapWithIndent),
     ...warnings.flatMap((warning) => ["", ...wrapWithIndent(`Warning: ${warning}`)]),
     "",
     ...[standing, `takes about ${formatDuration(seconds, "estimate")}${goingBack === "" ? "" : ` · ${goingBack}`}`]

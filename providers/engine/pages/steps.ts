@@ -43,6 +43,9 @@ const truncateLine = (line: string, maxLength: number): string =>
 export const editsOfStep = (step: Step): readonly FileReplacement[] =>
   "edit" in step ? [step.edit] : "edits" in step ? step.edits : [];
 
+export const areOnlyBackups = (steps: readonly Step[]): boolean =>
+  steps.length > 0 && steps.every((step) => ["backup", "snapshot", "drill", "prune"].includes(step.do));
+
 /** Returns `host: title`, which identifies a step across runs. */
 export const stepLabel = (step: Step): string => `${step.host}: ${step.title}`;
 

@@ -1,6 +1,7 @@
 /** The summary that is shown at the end of a run. */
 import { formatDuration } from "../../formats/text/duration.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
+import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { type HostReport, summarizeFollowUp } from "./follow-up.ts";
 import { labelledItems, pageColumns, pluralize, truncateItems, wrapText } from "./layout.ts";
 
@@ -15,6 +16,7 @@ export interface RunSummaryInput {
   readonly joined?: readonly string[];
   readonly returned?: readonly string[];
   readonly replaced?: readonly string[];
+  readonly hasOnlyBackups?: boolean;
   readonly stepCount: number;
   readonly seconds: number;
   readonly status: string;
@@ -35,8 +37,8 @@ export interface RunSummaryInput {
 
 const maxListItems = 2;
 
-export function renderRunSummary(summary: RunSummaryInput): string {
-  const { retired, adopted, stepCount, seconds, status, troubles, backupDir, reports, postponed, warnings } = summary;
+function headlineOf(summary: RunSummaryInput): string {
+  const { retired, adopted } = summary;
   const nodes = summary.retiredNodes ?? [];
   const achievements = [
     ...describeHosts(summary.added ?? [], "adopted"),
@@ -47,22 +49,62 @@ export function renderRunSummary(summary: RunSummaryInput): string {
     ...describeHosts(summary.returned ?? [], "restored"),
     ...describeHosts(summary.replaced ?? [], "replaced"),
   ];
-  const fallback = adopted.length > 0 ? `${pluralize(adopted.length, "master")} adopted` : "Drift repaired";
-  const headline = achievements.join("; ") || fallback;
-  const reportHint = cliCommand("report");
+  if (achievements.length > 0) return achievements.join("; ");
+  if (adopted.length > 0) return `${pluralize(adopted.length, "master")} adopted`;
+  return summary.hasOnlyBackups ? "Backups taken" : "Drift repaired";
+}
+
+const postponedLines = ({ postponed }: RunSummaryInput): string[] =>
+  truncateItems(
+    Object.entries(postponed).map(([host, reason]) => `${host}: ${reason}`),
+    maxListItems,
+    "the next run retries all of them",
+  );
+
+function followUpLines({ reports }: RunSummaryInput): string[] {
   const followUp = summarizeFollowUp(reports);
-  const postponedLines = Object.entries(postponed).map(([host, reason]) => `${host}: ${reason}`);
+  return followUp === "" ? [] : [followUp, `for details, run \`${cliCommand("report")}\``];
+}
+
+/** The stack output `summary`. Pulumi prints the keys in alphabetical order. */
+export interface SummaryOutput {
+  /** The end of the last run that had steps, in ISO 8601. */
+  readonly at: string;
+  /** The user and the machine that started the run. */
+  readonly by: string;
+  readonly change: string;
+  /** The masters and etcd after the change. */
+  readonly result: string;
+  /** The warnings, problems and manual tasks that the run left. */
+  readonly toDo: string[];
+}
+
+export const summaryOutput = (summary: RunSummaryInput, by: string, at: Date): SummaryOutput => ({
+  at: at.toISOString(),
+  by,
+  change: headlineOf(summary),
+  result: summary.status,
+  toDo: [
+    ...truncateItems([...(summary.degraded ?? []), ...summary.troubles], 5, `see \`${cliCommand("doctor")}\``),
+    ...summary.warnings,
+    ...postponedLines(summary).map((line) => `postponed: ${line}`),
+    ...followUpLines(summary),
+  ].map(escapeAsOneLine),
+});
+
+export function renderRunSummary(summary: RunSummaryInput): string {
+  const { stepCount, seconds, status, troubles, backupDir, warnings } = summary;
   return [
-    `${headline}: ${pluralize(stepCount, "step")} in ${formatDuration(seconds)}`,
+    `${headlineOf(summary)}: ${pluralize(stepCount, "step")} in ${formatDuration(seconds)}`,
     ...wrapText(status, pageColumns - 2).map((line) => `  ${line}`),
     ...degradedLines(summary.degraded ?? []),
     ...labelledItems("problems", troubles),
     ...labelledItems("notes", summary.notes ?? []),
     ...labelledItems("warning", warnings),
-    ...dependentLines(summary.dependents ?? [], reportHint),
+    ...dependentLines(summary.dependents ?? [], cliCommand("report")),
     ...labelledItems("backups", backupDir === undefined ? [] : [backupDir]),
-    ...labelledItems("postponed", truncateItems(postponedLines, maxListItems, "the next run retries all of them")),
-    ...labelledItems("follow-up", followUp === "" ? [] : [followUp, `for details, run \`${reportHint}\``]),
+    ...labelledItems("postponed", postponedLines(summary)),
+    ...labelledItems("follow-up", followUpLines(summary)),
   ].join("\n");
 }
 

@@ -58,7 +58,8 @@ export function createLockOwner(run: string): LockOwner {
 }
 
 /** Returns the current user's name, or the numeric user id if the user has no passwd entry. */
-const userName = (): string => tryOrUndefined(() => userInfo().username) ?? String(process.getuid?.() ?? "unknown");
+export const userName = (): string =>
+  tryOrUndefined(() => userInfo().username) ?? String(process.getuid?.() ?? "unknown");
 
 export function localMachineFacts(): LocalMachine {
   const ids = machineIds() ?? { machine: "", boot: "", pidns: "" };

@@ -41,6 +41,8 @@ export interface RunBeginEntry {
   readonly stack?: string;
   /** The name of the approved plan that the run had to follow. */
   readonly plan?: string;
+  /** Set if nobody approved that plan beforehand, and the user of the run confirmed it at the prompt. */
+  readonly confirmed?: "at the prompt";
   /** The names of the masters that are retired (`leaves`) and of those that remain (`stays`). */
   readonly leaves: readonly string[];
   readonly stays: readonly string[];

@@ -1,17 +1,21 @@
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { hostname, userInfo } from "node:os";
+import { hostname } from "node:os";
 import { join } from "node:path";
 import { programRoot } from "../../formats/text/own-command.ts";
+import { userName } from "../machine/process.ts";
 import type { RunBeginEntry } from "./entries.ts";
 
 export type RunOrigin = Pick<
   RunBeginEntry,
-  "user" | "sudo" | "from" | "machine" | "pid" | "project" | "stack" | "plan"
+  "user" | "sudo" | "from" | "machine" | "pid" | "project" | "stack" | "plan" | "confirmed"
 >;
 
 /** The environment variable that holds the name of the approved plan, which the run must follow. */
 export const approvedPlanEnvVar = "OPENSHIFT_MASTERS_APPROVED";
+
+/** This environment variable is set if the user confirmed that plan at our prompt. */
+export const promptEnvVar = "OPENSHIFT_MASTERS_PROMPT";
 
 /** Stands in for the approved plan's id if the user has confirmed a preview that made no plan. */
 export const noPlanId = "none";
@@ -27,7 +31,7 @@ export function runOrigin(env: OriginEnvironment = process.env): RunOrigin {
     return value === "" ? {} : { [key]: value.slice(0, 200) };
   };
   return {
-    user: userInfo().username,
+    user: userName(),
     ...fieldFromEnv("sudo", "SUDO_USER"),
     ...fieldFromEnv("from", "SSH_CONNECTION"),
     machine: hostname(),
@@ -35,7 +39,14 @@ export function runOrigin(env: OriginEnvironment = process.env): RunOrigin {
     ...fieldFromEnv("project", "PULUMI_NODEJS_PROJECT"),
     ...fieldFromEnv("stack", "PULUMI_STACK"),
     ...(hasApprovedPlan(env) && fieldFromEnv("plan", approvedPlanEnvVar)),
+    ...(hasApprovedPlan(env) && env[promptEnvVar] !== undefined && { confirmed: "at the prompt" }),
   };
+}
+
+/** Returns a text such as `alice on admin-1`. After `sudo`, it names the user who ran that. */
+export function describeOrigin(env: OriginEnvironment = process.env): string {
+  const { user, sudo = user, machine } = runOrigin(env);
+  return `${sudo === user ? user : `${sudo} as ${user}`} on ${machine}`;
 }
 
 /** Stack configuration files do not count as changes to the program, because users edit them for every run. */

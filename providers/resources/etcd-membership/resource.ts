@@ -58,10 +58,8 @@ export const etcdMembership = {
     const joinSteps = steps.filter((step) => step.do === "join-member");
     if (joinSteps.length > 0)
       return { what: "etcd", on: `add ${formatStepHosts(joinSteps, change)} as a member; wait until it is in sync` };
-    return {
-      what: "etcd",
-      on: removedMembers.length > 0 ? `remove member ${removedMembers.join(", ")}` : (steps[0]?.title ?? ""),
-    };
+    const firstStep = `${formatStepHosts(steps.slice(0, 1), change)}: ${steps[0]?.title ?? ""}`;
+    return { what: "etcd", on: removedMembers.length > 0 ? `remove member ${removedMembers.join(", ")}` : firstStep };
   },
   removals: () => [{ from: "the cluster", plan: planRemovalsOrJoins }],
   actions: {

@@ -20,7 +20,7 @@ import { planReport, planVerification } from "./plan.ts";
 export const retirementReport = {
   type: "RetirementReport",
   name: "report",
-  outputs: ["report"],
+  outputs: ["report", "summary"],
   list: "masters",
   roles: everyRole,
   extraFacts: ["leftovers", "sdn"],

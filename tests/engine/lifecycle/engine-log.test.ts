@@ -23,9 +23,9 @@ const cases: readonly (readonly [command: string, project: string, expected: boo
   ["up", '{"options": {"refresh": "always"}}', true],
   ["refresh --yes", always, false],
   ["refresh --stack up", always, false],
-  ["preview --expect-no-changes", always, false],
-  ["preview --save-plan=plan.json", always, false],
-  ["up --plan plan.json", always, false],
+  ["preview --expect-no-changes", always, true],
+  ["preview --save-plan=plan.json", always, true],
+  ["up --plan plan.json", always, true],
   ["destroy", always, false],
 ];
 
@@ -40,7 +40,25 @@ for (const [command, project, expected, variable] of cases)
 
 it("the value of an option is not taken for a command or another option", () => {
   const read = (words: string) => engineCommand(new PulumiArgs(words.split(" ")), "/dev/pts/0");
-  const plain = { showsDiff: false, isRefresh: false, isRefreshedPlan: false, isTty: true };
+  const plain = {
+    showsDiff: false,
+    isRefresh: false,
+    isRefreshedPlan: false,
+    isTty: true,
+    isDestroy: false,
+    expectsNoChanges: false,
+    savesPlan: false,
+    planFile: undefined,
+  };
   assert.deepEqual(read("up -r=0 -s refresh -m --diff"), plain);
   assert.deepEqual(read("refresh -yj --non-interactive"), { ...plain, showsDiff: true, isRefresh: true, isTty: false });
+});
+
+it("an up that pulumi holds to its own preview counts as saving a plan", () => {
+  const savesPlan = (words: string, PULUMI_EXPERIMENTAL?: string) =>
+    engineCommand(new PulumiArgs(words.split(" "), { PULUMI_EXPERIMENTAL }), "").savesPlan;
+  assert.deepEqual(
+    [savesPlan("up --strict"), savesPlan("up", "true"), savesPlan("preview", "1"), savesPlan("up")],
+    [true, true, false, false],
+  );
 });

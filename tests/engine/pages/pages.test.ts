@@ -19,7 +19,7 @@ import { changeWithout, healthyWorld, master, mastersOf, removalPlanOf, unreacha
 import { planOf } from "./plan.ts";
 
 const m3 = master(3);
-const footer = "add --diff to see every file edit and command";
+const footer = "add --diff to see the file edits and commands";
 const hostsFileStep = `Check /etc/hosts on 6 hosts, which still refers to ${m3}.`;
 const unwrapped = { columns: Infinity };
 const fits = (page: string): void => {

@@ -1,0 +1,77 @@
+/** What Pulumi's own commands show: the updated resources, the output `summary`, and a resumed plan. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { killAt, failAt } from "../../simulator/interruption.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import { assertNoUpdate, masterName, oneLineOf, powerOff, quickUp } from "./support.ts";
+
+const [m0, m3, m4] = [masterName(0), masterName(3), masterName(4)];
+const outputOf = (stack: Stack, label: string, name: string): unknown => stack.state.resources[label]?.outputs[name];
+const lastChange = (stack: Stack) => (outputOf(stack, "RetirementReport", "summary") as { change: string }).change;
+
+it("a resource without a part in a retirement is unchanged, and does its part in a later one", async () => {
+  const stack = (await adoptedStack({ masters: 5 })).acknowledge("even-members").deleteLine(m4);
+  const { updated } = await quickUp(stack);
+  assert.ok(updated.includes("EtcdMembership"));
+  for (const idle of ["CertificateAuthority", "MasterReturn"]) assert.ok(!updated.includes(idle), idle);
+  await assertNoUpdate(stack);
+  await powerOff(stack, m4).refresh();
+  for (const [label, { outputs }] of Object.entries(stack.state.resources))
+    assert.deepEqual(outputs["unreachable"], [], `${label} has queried the retired master`);
+  const later = await quickUp(stack.deleteLine(m0));
+  assert.ok(later.steps.some((step) => step.do === "hand-over"));
+  assert.deepEqual(outputOf(stack, "CertificateAuthority", "certificateAuthorities"), {
+    openshift: masterName(1),
+    etcd: masterName(1),
+  });
+  await assertNoUpdate(stack);
+});
+
+it("a refresh keeps the old hosts for a resource that an unfinished retirement has not reached", async () => {
+  const stack = (await adoptedStack({ masters: 4 })).deleteLine(m0);
+  await quickUp(stack, failAt("snapshot"));
+  await stack.refresh();
+  assert.deepEqual(outputOf(stack, "CertificateAuthority", "certificateAuthorities"), { openshift: m0, etcd: m0 });
+});
+
+it("the summary is that of the last run with steps, also if that only took backups", async () => {
+  const stack = (await adoptedStack({ masters: 4 })).deleteLine(m3);
+  await quickUp(stack);
+  await assertNoUpdate(stack);
+  assert.equal(lastChange(stack), `${m3} is retired`);
+  const { steps, plan } = await stack.configure({ backup: { ...stack.config.backup, stamp: "new" } }).mustUp();
+  assert.ok(!steps.some((step) => step.do === "report"));
+  assert.match(plan, /^Take new backups\n/);
+  assert.equal(lastChange(stack), "Backups taken");
+  await assertNoUpdate(stack);
+});
+
+it("a second retirement of a restored master is resumed after a kill, and its plan says what is done", async () => {
+  const stack = (await adoptedStack({ masters: 4 })).deleteLine(m3);
+  await quickUp(stack);
+  await quickUp(stack.putLine(m3));
+  const first = await stack.deleteLine(m3).mustUp({ stop: killAt("remove-member", "after") });
+  assert.match(first.plan, /^Retire master-3/);
+  const plan = oneLineOf((await stack.mustUp()).plan);
+  assert.match(
+    plan,
+    /^Continue retiring master-3\S+ \S+ An earlier run began this change\. Already done: controllers stopped, removed from the pools, drained, API server stopped, etcd member removed\. masters/,
+  );
+  assert.match(plan, / etcd master-3: stop the etcd pod/);
+  assert.equal(lastChange(stack), `${m3} is retired`);
+});
+
+it("a resumed restore says what is done", async () => {
+  const stack = (await adoptedStack({ masters: 4 })).deleteLine(m3);
+  await quickUp(stack);
+  await quickUp(stack.putLine(m3), failAt("enable-manifest"));
+  assert.match(oneLineOf((await stack.mustUp()).plan), /^Continue restoring .* Already done: etcd member added\. /);
+});
+
+it("the plan warns if a host that is acknowledged as gone is running", async () => {
+  const stack = (await adoptedStack({ masters: 4 })).deleteLine(m3).acknowledge(`host-gone:${m3}`);
+  const warning = /Warning: You acknowledged `host-gone:master-3\S+ but that host is running/;
+  assert.doesNotMatch(oneLineOf((await powerOff(stack.copy(), m3).mustUp()).plan), warning);
+  assert.match(oneLineOf((await stack.mustUp()).plan), warning);
+});

@@ -48,7 +48,7 @@ export const pulumiCommandHelp = {
     what: "Show what a configuration change would do on each host",
     description: ["Runs the safety checks and prints the plan. Nothing is changed on the hosts."],
     usage: "[--diff] [--stack <name>]",
-    options: { "--diff": "Also show every file change, command and note.", ...pulumiStackHelp },
+    options: { "--diff": "Also show the file edits, the notes and a summary of the commands.", ...pulumiStackHelp },
     example: "--diff",
     manual: "docs/concepts/how-it-works.md",
   },
@@ -62,7 +62,7 @@ export const pulumiCommandHelp = {
     options: {
       "--approved <plan>":
         "Apply the change only if it still matches this plan. Pass the plan's ID, or a file written by `plan --json`.",
-      "--diff": "Show every file change and command, and print a line for each step.",
+      "--diff": "Show the file edits and commands, and print a line for each step.",
       "--table":
         "Show Pulumi's table of resources instead of the plan's rows. Most of Pulumi's own options do that too.",
       ...yesHelp,
@@ -94,9 +94,9 @@ export const pulumiCommandHelp = {
   "stack history": {
     what: "List the stack's updates: who changed what, and when",
     description: [
-      'Each update has a message that describes the change. "adopt …" means that the stack started to manage existing hosts. "retire …" means that hosts were retired. "bring back …" means that a retired master was restored.',
+      'Each update has a message that describes the change, and names the user, the machine and any confirmed or approved plan. "adopt …" means that the stack started to manage existing hosts. "retire …" means that hosts were retired. "bring back …" means that a retired master was restored.',
       '"keep the masters, with a new machine for …" means that a new machine replaced a master under the same name. "keep the masters as they are" means that no host was added or removed.',
-      "If you run Pulumi directly instead of through this program, the message is the subject of the last git commit.",
+      "If you run Pulumi directly instead of through this program, the message is its -m or the subject of the last git commit. A run that was killed is missing here, but `record` has it.",
     ],
     usage: "[--json] [--stack <name>]",
     options: { "--json": "Print JSON instead of text.", ...pulumiStackHelp },

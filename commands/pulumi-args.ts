@@ -1,6 +1,7 @@
 /** Edits pulumi's command line: removes our own options, and adds those that keep its output and history readable. */
 import { resolve } from "node:path";
 import { PulumiArgs, isUpdateVerb } from "../providers/formats/pulumi-args.ts";
+import { describeOrigin, runOrigin } from "../providers/remote/record/origin.ts";
 
 /** Drops the options that precede the command. */
 export const argsFromCommand = (args: readonly string[]): string[] =>
@@ -12,6 +13,13 @@ export const wantsHelp = (args: readonly string[]): boolean => new PulumiArgs(ar
 export function needsHistoryMessage(args: readonly string[]): boolean {
   const parsed = new PulumiArgs(args);
   return parsed.verb === "up" && parsed.value("message") === undefined;
+}
+
+/** Adds to the history's message who runs the change, and which plan was confirmed or approved. */
+export function withOrigin(change: string, env: NodeJS.ProcessEnv): string {
+  const { plan, confirmed } = runOrigin(env);
+  const approval = plan === undefined ? "" : `, ${confirmed ? "confirmed" : "approved"} plan ${plan}`;
+  return `${change} (by ${describeOrigin(env)}${approval})`;
 }
 
 /** Removes an option that has a value from the arguments, in all its spellings. Of `-ys prod`, `-y` remains. */

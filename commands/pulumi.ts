@@ -15,6 +15,7 @@ import {
   wantsHelp,
   withAbsolutePaths,
   withDefaultOptions,
+  withOrigin,
 } from "./pulumi-args.ts";
 import { exitStatusOf } from "./pulumi-process.ts";
 
@@ -40,13 +41,14 @@ export async function pulumiCommand(args: readonly string[]): Promise<number> {
 async function runInProject(typed: readonly string[], more?: Readonly<Record<string, string>>): Promise<number> {
   const { program, env: engineEnv } = await pulumiProgram();
   const env = { ...engineEnv, ...more };
-  const args = await prepareArgs(takeOption(takeOption(typed, "table").rest, "all-options").rest);
+  const argsFor = await prepareArgs(takeOption(takeOption(typed, "table").rest, "all-options").rest);
   // A CI job may have a terminal, but nobody to answer a question.
   const isTerminal = process.stdin.isTTY && process.stdout.isTTY && env["TERM"] !== "dumb" && !env["CI"];
   if (isTerminal && canDisplayProgress(typed, env)) {
-    const code = await (await import("./up/run.ts")).upWithDisplay({ program, args, env });
+    const code = await (await import("./up/run.ts")).upWithDisplay({ program, argsFor, env });
     if (code !== undefined) return code;
   }
+  const args = argsFor(env);
   // With `execve`, pulumi itself handles the terminal, the signals and the exit code.
   if (more === undefined && process.execve !== undefined) return process.execve(program, ["pulumi", ...args], env);
   return exitStatusOf(spawn(program, args, { stdio: "inherit", env }));
@@ -59,10 +61,11 @@ function findHelpTopic(args: readonly string[]): CommandName | undefined {
 }
 
 /** Changes to the project's folder, in which the state's path begins. Adds our default options and history message. */
-async function prepareArgs(typed: readonly string[]): Promise<string[]> {
+async function prepareArgs(typed: readonly string[]): Promise<(env: NodeJS.ProcessEnv) => string[]> {
   const args = workingFolder() === projectFolder() ? typed : withAbsolutePaths(typed, workingFolder());
   process.chdir(projectFolder());
-  return withDefaultOptions(args, needsHistoryMessage(args) ? await tryHistoryMessage(args) : undefined);
+  const change = needsHistoryMessage(args) ? await tryHistoryMessage(args) : undefined;
+  return (env) => withDefaultOptions(args, change && withOrigin(change, env));
 }
 
 if (process.argv[1] === join(import.meta.dirname, "pulumi.ts"))

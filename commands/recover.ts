@@ -13,7 +13,7 @@ import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { escapeControls, quote } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
-import { approvedPlanEnvVar } from "../providers/remote/record/origin.ts";
+import { approvedPlanEnvVar, promptEnvVar } from "../providers/remote/record/origin.ts";
 import { showProgress } from "../tools/progress.ts";
 import { backupFolderOf } from "./backup/sets.ts";
 import { flagOption, pathOption, stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
@@ -111,6 +111,7 @@ async function recover(
   const command = recoverCommandLine(request, ...stackArgsOf(options));
   if (options.approved === undefined && process.stdin.isTTY) {
     if (!(await promptToConfirm("Do you want to perform this recovery?"))) return undefined;
+    process.env[promptEnvVar] = "1";
     // A host may have come back while the user was reading.
     session.forget();
   } else if (options.approved !== shown.id && options.approved !== shown.input.record.plan)

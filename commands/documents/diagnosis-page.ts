@@ -249,9 +249,16 @@ export function diagnosisHtml(diagnosis: Diagnosis): string {
         ${more.map((cell, at) => html`<td data-label="${columnTitles[at + 1] ?? ""}">${cell}</td>`)}
       </tr> `,
   );
+  const explanationsOf = (line: string): string[] => {
+    const answers = diagnosis.masters.filter(({ accept }) => accept === line);
+    return [
+      ...new Set(answers.flatMap(({ against, obstacles }) => against.filter((text) => !obstacles.includes(text)))),
+    ];
+  };
   const sections = sectionsOf(diagnosis).map(({ title, lines, verbatim }) =>
     verbatim
       ? html`<h2>Risks to accept</h2>
+          ${lines.flatMap(explanationsOf).map((text) => html`<p>${prose(escapeAsOneLine(text))}</p>`)}
           <p>${title}:</p>
           <pre>${escapeControls(lines.join("\n"), true)}</pre>`
       : htmlList(title, lines.map(escapeAsOneLine)),

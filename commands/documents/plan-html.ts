@@ -12,6 +12,7 @@ export function planHtml(plan: PlanDocument, command: string): string {
       ? emptyMarkup
       : html`<br />Takes about ${formatDuration(seconds, "estimate")}${prose(formatUndoHint(plan))}.`;
   const body = html`<h1>${title}</h1>
+    ${plan.continues === undefined ? emptyMarkup : html`<p>${plan.continues}</p>`}
     ${warnings.map((warning) => html`<p class="cut"><strong>Warning:</strong> ${prose(warning)}</p>`)}
     <p>${standing}${about}</p>
     <p>Plan <code>${plan.plan}</code>, created <time datetime="${made}">${formatUtcMinute(made)}</time></p>
@@ -100,11 +101,12 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
   const masterBoxes = (isAfter: boolean): Markup[] =>
     masters
       .filter(({ name, leaves }) => (isAfter ? !leaves : !mastersReturn.includes(name)))
-      .map(({ name, leaves, etcd }) => {
+      .map(({ name, leaves, etcd, apiStopped }) => {
         const isMember = isAfter
           ? membersJoin.includes(name) || (etcd !== "none" && !membersLeave.includes(name))
           : etcd !== "none";
-        const roles = !isMember ? "API" : etcd === "leader" && !isAfter ? "API, etcd leader" : "API, etcd";
+        const api = apiStopped ? "API stopped" : "API";
+        const roles = !isMember ? api : etcd === "leader" && !isAfter ? `${api}, etcd leader` : `${api}, etcd`;
         return html`<li class="${leaves ? "leaves" : "stays"}">
           ${short.get(name) ?? name}<small>${roles}${leaves ? ", to be retired" : ""}</small>
         </li>`;

@@ -25,7 +25,8 @@ const list = (title: string, items: readonly string[]): string =>
 export function planMarkdown(plan: PlanDocument, command: string): string {
   const { title, warnings = [], standing, parts, seconds } = plan;
   const warned = warnings.map((warning) => `> **Warning:** ${escapeMarkdown(warning)}\n\n`).join("");
-  const head = `# ${escapeMarkdown(title)}\n\n${warned}${escapeMarkdown(standing)}\n`;
+  const continues = plan.continues === undefined ? "" : `${escapeMarkdown(plan.continues)}\n\n`;
+  const head = `# ${escapeMarkdown(title)}\n\n${continues}${warned}${escapeMarkdown(standing)}\n`;
   const about = `\nTakes about ${formatDuration(seconds, "estimate")}${formatUndoHint(plan)}. Plan \`${plan.plan}\`.\n`;
   const lists =
     list("Manual steps", plan.leftToYou) + list("Notes", plan.toKnow) + list("Accepted risks", plan.accepted);

@@ -74,7 +74,9 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
     ["Run by", describeRunUser(run)],
     ["Started", formatTime(begin?.at ?? run.lastLineAt)],
     ["Ended", `${formatTime(end?.at ?? run.lastLineAt)}: ${describeRunEnd(run, isAlive)}`],
-    ["Approved plan", begin?.plan ?? "none specified"],
+    begin?.confirmed
+      ? ["Plan", `${begin.plan ?? ""}, confirmed at the prompt by the user of this run`]
+      : ["Approved plan", begin?.plan ?? "none specified"],
     ["Program", begin?.program ?? "unknown"],
     ...changesOfRun(run).map(({ what, hosts }) => [capitalized(what), formatNames(hosts)] as const),
     ["Masters before", formatNames([...(begin?.stays ?? []), ...(begin?.leaves ?? [])])],

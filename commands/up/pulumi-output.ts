@@ -26,7 +26,9 @@ export function relevantOutput(lines: readonly string[]): string {
         .join("\n");
     // An error that follows the totals is not indented.
     if (/^(?:Outputs:|Resources:|Duration: )/.test(heading)) return rest.filter((line) => /^\S/.test(line)).join("\n");
-    return [heading, ...rest].filter((line) => !routineRow.test(line)).join("\n");
+    // Pulumi ends its sign of life without a line break if it is interrupted.
+    const rows = [heading, ...rest].map((line) => line.replace(/^@ [a-z ]+\.{3,}(?= |\^C)/, ""));
+    return rows.filter((line) => !routineRow.test(line)).join("\n");
   });
   return texts
     .join("\n\n")

@@ -4,7 +4,7 @@ import { createInterface } from "node:readline";
 import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { PulumiArgs } from "../../providers/formats/pulumi-args.ts";
 import { pulumiCli } from "../../providers/formats/text/own-command.ts";
-import { approvedPlanEnvVar, noPlanId } from "../../providers/remote/record/origin.ts";
+import { approvedPlanEnvVar, noPlanId, promptEnvVar } from "../../providers/remote/record/origin.ts";
 import { withPlanFile } from "../approved.ts";
 import { promptForSecret, promptToConfirm } from "../prompts.ts";
 import { exitStatusOf } from "../pulumi-process.ts";
@@ -13,7 +13,8 @@ import { isPhaseHeading, relevantOutput } from "./pulumi-output.ts";
 
 interface PulumiCall {
   readonly program: string;
-  readonly args: readonly string[];
+  /** The arguments depend on the environment, because the history's message names the plan. */
+  readonly argsFor: (env: NodeJS.ProcessEnv) => readonly string[];
   readonly env: NodeJS.ProcessEnv;
 }
 
@@ -27,11 +28,14 @@ interface DisplayedRun {
 
 /** @returns pulumi's exit status, or undefined if pulumi could not begin and may have a question for the user */
 export async function upWithDisplay(call: PulumiCall): Promise<number | undefined> {
-  const { program, args, env } = call;
-  const parsed = new PulumiArgs(args, env);
-  const withVerb = (...words: readonly string[]): string[] => args.toSpliced(parsed.verbIndex, 1, ...words);
+  const { argsFor, env } = call;
+  const parsed = new PulumiArgs(argsFor(env), env);
+  const withVerb = (...words: readonly string[]): PulumiCall => ({
+    ...call,
+    argsFor: (runEnv) => argsFor(runEnv).toSpliced(parsed.verbIndex, 1, ...words),
+  });
   const isConfirmed = parsed.isOn("yes");
-  const first = await runDisplayed({ program, env, args: isConfirmed ? args : withVerb("preview") });
+  const first = await runDisplayed(isConfirmed ? call : withVerb("preview"));
   if (first.startError !== undefined) {
     if (!/passphrase must be set/.test(first.startError) || "PULUMI_CONFIG_PASSPHRASE" in env) return undefined;
     const passphrase = await promptForSecret("Enter the passphrase of the stack: ");
@@ -46,14 +50,16 @@ export async function upWithDisplay(call: PulumiCall): Promise<number | undefine
   // The configuration, the state or a host may have changed during the question, so the plan must be approved.
   return withPlanFile(async (path) => {
     const approval = { [approvedPlanEnvVar]: first.planId ?? noPlanId, [planFileVariable]: path };
-    const update = await runDisplayed({ program, args: withVerb("up", "--yes"), env: { ...approval, ...env } }, true);
+    const prompt = approvedPlanEnvVar in env ? {} : { [promptEnvVar]: "1" };
+    const update = await runDisplayed({ ...withVerb("up", "--yes"), env: { ...approval, ...prompt, ...env } }, true);
     if (update.startError !== undefined) console.error(update.startError);
     return update.code;
   });
 }
 
 /** @param isPlanShown if true, the output of a successful preview is dropped */
-async function runDisplayed({ program, args, env }: PulumiCall, isPlanShown = false): Promise<DisplayedRun> {
+async function runDisplayed({ program, argsFor, env }: PulumiCall, isPlanShown = false): Promise<DisplayedRun> {
+  const args = argsFor(env);
   const hasColours = !env["NO_COLOR"] && new PulumiArgs(args, env).value("color") !== "never";
   const display = new ProgressDisplay(process.stdout, hasColours);
   const child = spawn(program, [...args, "--non-interactive", "--color=never"], {

@@ -119,7 +119,7 @@ export async function runLabDemo(): Promise<number> {
   printTitle("Preview the change");
   print(`$ ${displayCommand(previewArgs)}\n`);
   const page = extractPlanPage(await run("preview", previewArgs));
-  print(`${page}\n\n    (every file edit and command is listed in ${relativePath(log)})\n`);
+  print(`${page}\n\n    (the file edits and commands are listed in ${relativePath(log)})\n`);
 
   printTitle("Apply it while clients call the API through both load balancers");
   print(`$ ${displayCommand(up)}\n`);

@@ -22,6 +22,7 @@ import { leavingHostNames, leavingNodes } from "../../providers/engine/model/cha
 import type { World } from "../../providers/engine/model/world.ts";
 import { describeCurrentStatus } from "../../providers/engine/pages/cluster-status.ts";
 import { type PlanDocument, planDocument, planSchema } from "../../providers/engine/pages/document.ts";
+import { stepLabel } from "../../providers/engine/pages/steps.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
@@ -101,6 +102,18 @@ describe("a plan", () => {
     assert.deepEqual(changedFiles(document, touched, change), ["lb-0.example.com: /etc/haproxy/haproxy.cfg"]);
   });
 
+  it("says that it continues, lists each step once, and draws no API that is stopped", () => {
+    const name = "master-3.example.com";
+    const parts = plan.parts.map((part) => ({ ...part, open: part.steps.map(stepLabel) }));
+    const stopped = withMaster(world, name, { pods: ["etcd.yaml"] });
+    const resumed = planDocument({ ...plan, world: stopped, parts, resumed: [name] }, made);
+    assert.deepEqual(resumed.parts, document.parts);
+    assert.match(
+      planHtml(resumed, ""),
+      /Continue retiring[^]*An earlier run began[^]*API stopped, etcd, to be retired/,
+    );
+    assert.match(planMarkdown(resumed, ""), /An earlier run began/);
+  });
   it("draws the leaving nodes, and shows only a count if there are too many", () => {
     const drawn = (nodesLeave: string[]): string[] => {
       const masters = document.cluster.masters.map((host) => ({ ...host, leaves: false }));
@@ -226,6 +239,7 @@ describe("the doctor command", () => {
       1,
     );
     assert.ok(diagnosisHtml(three).includes(`<pre>${line}</pre>`));
+    assert.match(diagnosisHtml(three), /Risks to accept[^]*tolerate[^]*<pre>/);
   });
   it("reports only on masters, even if a node's line is deleted and `retireNodes` is set", () => {
     const answerWith = (retireNodes: boolean) => {

@@ -84,5 +84,12 @@ test("the next run finishes, without colours if NO_COLOR is set", async () => {
 test("the other commands work on the simulated hosts, or refuse", async () => {
   assert.match(await run("report"), /Destroy the credentials/);
   assert.match(await run("record"), /to retire: master-3\S+ .*interrupted .* exit status 0/);
+  const id = /(\d{6}-[0-9a-f]{6})(?:(?!\d{6}-[0-9a-f]{6}).)*interrupted/.exec(await run("record"))?.[1] ?? "";
+  assert.match(await run(`record ${id}`), / plan [0-9a-f-]{14}, confirmed at the prompt /);
+  const history = await run("stack history | cat");
+  assert.match(
+    history,
+    /retire master-3\S+ \(by \S.* on \S+\) .*retire master-3\S+ \(by .*, confirmed plan [0-9a-f-]{14}\)/,
+  );
   assert.match(await run("lock show"), /needs real hosts/);
 });

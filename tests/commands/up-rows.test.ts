@@ -131,3 +131,8 @@ test("a warning that Pulumi repeats for every resource is shown once", () => {
   ]);
   assert.equal(relevantOutput(["Diagnostics:", ...warnings]), "warning: The inputs are not known.");
 });
+
+test("a row is dropped although it follows pulumi's sign of life on the same line", () => {
+  const row = " ~  pulumi-nodejs:dynamic/openshift:CertificateAuthority certificate-authority updating (0s) ";
+  assert.equal(relevantOutput([`@ updating....${row}`, "@ updating.....", "error: cancelled"]), "error: cancelled");
+});

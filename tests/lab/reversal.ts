@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { qualifiedName } from "../../lab/cluster.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
+import { describeOrigin } from "../../providers/remote/record/origin.ts";
 import { assertMembers, assertNothingToDo } from "./members.ts";
 import { assertBack, editedFilesOn } from "./returns.ts";
 import { type TestStack, assertSucceeded, fingerprintOf, runScriptOn } from "./stack.ts";
@@ -48,7 +49,7 @@ export async function assertHalfRetirementIsReversed(host: string, stack: TestSt
   assert.deepEqual(await editedFilesOn(everyone), files);
   const history = await stack.pulumi("stack", "history", "--stack", stack.name, "--json");
   const [latest] = JSON.parse(history.output.slice(history.output.indexOf("["))) as { message: string }[];
-  assert.equal(latest?.message, `bring back ${kept}`);
+  assert.equal(latest?.message, `bring back ${kept} (by ${describeOrigin()})`);
   const ended = await finishedOn(masters);
   const added = ended.map((text, index) => text.slice(finished[index]?.length));
   assert.match(added[0] ?? "", /^[^\s+]+\n$/, "one operation has ended, without a follow-up");

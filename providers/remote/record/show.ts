@@ -71,7 +71,13 @@ export function* formatRunDetails(run: RecordedRun, isAlive: boolean, showsScrip
     ["user", sanitize(`${describeRunUser(run)}, process ${begin?.pid ?? "unknown"}`)],
     ["program", sanitize(begin?.program ?? "unknown")],
     ...(begin?.stack === undefined ? [] : [["stack", sanitize(`${begin.project ?? ""}/${begin.stack}`)]]),
-    ...(begin?.plan === undefined ? [] : [["approved plan", sanitize(begin.plan)]]),
+    ...(begin?.plan === undefined
+      ? []
+      : [
+          begin.confirmed
+            ? ["plan", `${sanitize(begin.plan)}, confirmed at the prompt`]
+            : ["approved plan", sanitize(begin.plan)],
+        ]),
     ...changesOfRun(run).map(({ what, hosts }) => [what, sanitize(shortHostList(hosts))]),
     ...(begin?.nodes === undefined ? [] : [["nodes to retire", sanitize(truncatedList(begin.nodes, 10))]]),
     ["remaining masters", sanitize(shortHostList(begin?.stays))],

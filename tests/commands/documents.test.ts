@@ -114,6 +114,12 @@ describe("a plan", () => {
     );
     assert.match(planMarkdown(resumed, ""), /An earlier run began/);
   });
+  it("does not say that anything was stopped on a host that could not be queried", () => {
+    const name = "master-3.example.com";
+    const silent = { ...world, hosts: { ...world.hosts, [name]: { unreachable: "timed out" } } };
+    const { continues } = planDocument({ ...plan, world: silent, parts: plan.parts.slice(-1), resumed: [name] }, made);
+    assert.match(continues ?? "", /Already done: removed from the pools, etcd member removed/);
+  });
   it("draws the leaving nodes, and shows only a count if there are too many", () => {
     const drawn = (nodesLeave: string[]): string[] => {
       const masters = document.cluster.masters.map((host) => ({ ...host, leaves: false }));

@@ -1,5 +1,6 @@
 /** Says what an interrupted run has already done. That follows from the steps that the plan no longer needs. */
 import { apiPod, controllersPod } from "../../cluster/paths.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { leavesAs, rejoiningMasters, returningHosts } from "../model/change-hosts.ts";
 import { isLeavingNode } from "../model/nodes.ts";
@@ -10,7 +11,9 @@ import type { Plan } from "./outline.ts";
 export function doneSoFar({ world, change, parts, resumed = [] }: Plan): string[] {
   const steps = parts.flatMap((part) => part.steps);
   const hasPools = Object.keys(haproxiesIn(change.settings)).length > 0;
-  const isLive = (name: string): boolean => !isAcknowledgedGone(name, world, change);
+  // A host that cannot be queried has no steps either, but what runs on it is unknown.
+  const isLive = (name: string): boolean =>
+    isLeavingNode(name, change) ? !isAcknowledgedGone(name, world, change) : isReachable(world.hosts[name]);
   const isMaster = (name: string): boolean => leavesAs(name, change, "master");
   const hasNode = (name: string): boolean => isMaster(name) || isLeavingNode(name, change);
   const isReturning = (name: string): boolean => name in returningHosts(change);

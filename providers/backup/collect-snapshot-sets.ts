@@ -13,6 +13,7 @@ import { seriesOf } from "./retention.ts";
 import { backupSetTime, type ListedBackup } from "./sets.ts";
 import { Catalogue, localFilesOfSet } from "./store/catalogue.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
+import { readSetContents } from "./store/set-contents.ts";
 import { compareWithManifest, intactHostCopyOf } from "./store/stored-sets.ts";
 
 /** @param caHashes the hashes of the etcd CA that the cluster's hosts have */
@@ -89,7 +90,7 @@ export async function verifySnapshotSet(context: ProbeContext, name: string): Pr
   try {
     await fetchEtcdFiles(context, name);
     const files = await localFilesOfSet(context, name);
-    const hasV2 = Boolean((await Catalogue.open(context)).contentsOf(name)?.snapshot?.v2);
+    const hasV2 = Boolean((await readSetContents(name, files)).snapshot?.v2);
     const verify = async (kind: BackupKind): Promise<CheckedDrillFile> => {
       const file = files.find((each) => each.kind === kind);
       if (file === undefined) throw new Refusal("no-backup", { summary: `Backup set ${name} lacks its ${kind} file.` });

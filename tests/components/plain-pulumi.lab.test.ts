@@ -52,9 +52,10 @@ test("plain Pulumi shows, applies and records a retirement", async (story) => {
   });
 
   await story.test("the saved plan retires the master, and the output ends with the summary", async () => {
-    const { stdout, outputs } = await stack.up({ plan, message: "retire it", color: "never" });
+    // Without --diff, Pulumi omits the outputs whenever a resource's refresh begins before the stack's.
+    const { stdout, outputs } = await stack.up({ ...options, plan, message: "retire it" });
     assert.equal(countMembers(), 3);
-    assert.match(stdout, /^ {2}\+? *~? *summary *: \{\n(?: {4,}.*\n)+\nResources:/m);
+    assert.match(stdout, /^ +[+~]? *summary *: \{\n(?: {4,}.*\n)+\n?Resources:/m);
     const { by, change, toDo } = outputs["summary"]?.value as Record<string, unknown>;
     assert.deepEqual([change, by], [`${leaving} is retired`, `${userInfo().username} on ${hostname()}`]);
     assert.match(String(toDo), /^destroy 1 credential/);

@@ -647,7 +647,8 @@ test("… the inventory lost exactly the entries of the retired hosts", () => {
 
 test("… the outputs and the history show the retirement", async () => {
   const outputs = await stack.outputs();
-  const { retired, etcd, endpoints, inventory } = outputs as {
+  const { retired, etcd, endpoints, inventory, summary } = outputs as {
+    summary: { change: string };
     retired: Record<string, { at: string; steps: { step: string }[] }>;
     etcd: { members: object; faultTolerance: number };
     endpoints: { https: string[] };
@@ -674,7 +675,7 @@ test("… the outputs and the history show the retirement", async () => {
   const { kind, result, message, config } = runs[0] ?? {};
   assert.deepEqual([kind, result, message], ["update", "succeeded", "five to three"]);
   assert.doesNotMatch(JSON.stringify(config), /master-[34]/);
-  assert.match(shown, /summary *: \{\n[^]*"master-3\.example\.com, master-4\.example\.com are retired"/);
+  assert.equal(summary.change, "master-3.example.com, master-4.example.com are retired");
 });
 
 test("… the record shows the run, its user and every step, both next to the backups and in each host's journal", async () => {

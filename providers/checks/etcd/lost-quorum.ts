@@ -5,7 +5,7 @@ import { quorumStatus } from "../../actions/recovery/survey.ts";
 import { queryFailure } from "../../cluster/api/facts.ts";
 import { faultTolerance, quorum } from "../../cluster/etcd/quorum.ts";
 import { listensForEtcd, runsEtcd, seesLeader } from "../../cluster/master/facts.ts";
-import type { Recovery } from "../../engine/ledger/decision.ts";
+import type { PreliminaryRun } from "../../engine/ledger/decision.ts";
 import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
 import {
   type Ledger,
@@ -72,7 +72,7 @@ function wasStoppedByRun(name: string, oldLedger: Ledger, world: World, change: 
   );
 }
 
-/** Records which members somebody else has stopped, perhaps for a good reason. No recovery starts those. */
+/** Records which members somebody else has stopped, perhaps for a good reason. No run starts those. */
 export function withManualStops(ledger: Ledger, oldLedger: Ledger, world: World, change: Change): Ledger {
   const stopped = stoppedMembers(world, change);
   return updateOperations(ledger, ({ name, operation }) => {
@@ -106,7 +106,7 @@ function refuseFailingStart(name: string, { fitness, hosts }: World): Refusal[] 
   );
 }
 
-export function findQuorumRecovery(world: World, change: Change, oldLedger: Ledger): Recovery | undefined {
+export function findMemberStart(world: World, change: Change, oldLedger: Ledger): PreliminaryRun | undefined {
   if (!isOneMemberShort(world, change)) return undefined;
   const name = Object.keys(stoppedMembers(world, change)).find((host) =>
     wasStoppedByRun(host, oldLedger, world, change),

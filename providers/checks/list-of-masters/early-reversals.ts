@@ -2,7 +2,7 @@
  * Decides whether a run only puts half-retired masters back into service. A full restore needs all other masters, and
  * cannot share a run with a removal. Without this, a healthy master would have to leave before a broken one could.
  */
-import type { Decision, Recovery } from "../../engine/ledger/decision.ts";
+import type { Decision, PreliminaryRun } from "../../engine/ledger/decision.ts";
 import { declaredHostsIn, fieldByHost, isUnfinished } from "../../engine/ledger/ledger.ts";
 import { withOnlyStaying, withReturning } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, returningHosts, stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
@@ -46,7 +46,7 @@ export function findEarlyReversal(
   change: Change,
   decision: Decision,
   allPlans: ResourcePlans,
-): Recovery | undefined {
+): PreliminaryRun | undefined {
   const masters = filterKeys(returningHosts(change), (name, { wasOut, roles }) => {
     const keepsMember = hasMember(name, world, change) === true && !mastersWithoutEtcd(change.settings).includes(name);
     return !wasOut && !isNodeRestored(name, world, change) && (keepsMember || !roles.includes("etcd"));

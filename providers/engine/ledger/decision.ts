@@ -14,7 +14,7 @@ export interface DecisionFacts {
 }
 
 /** Steps that undo part of an interrupted run, and must come before any other work. They get a run of their own. */
-export interface Recovery {
+export interface PreliminaryRun {
   /** The plan shows `title` and `reason`, and the run ends with `result`. Both show `next`. */
   readonly title: string;
   readonly reason: string;
@@ -31,7 +31,7 @@ export interface Recovery {
 
 export interface Decision {
   /** If set, the run does only this, and stores nothing. */
-  readonly recovery?: Recovery;
+  readonly preliminary?: PreliminaryRun;
   /** The stored state, updated with the operations of this run. */
   readonly ledger: Ledger;
   readonly oldLedger: Ledger;

@@ -56,11 +56,11 @@ export function requirePreviewedPlan(): PlanDocument {
   return plan;
 }
 
-/** Refuses an update if, since its preview, an edited file has changed, or a recovery has become due or needless. */
-export function outdatedApprovalRefusals(world: World, change: Change, isRecovery: boolean): Refusal[] {
+/** Refuses an update if, since its preview, a file has changed, or a preliminary run has become due or needless. */
+export function outdatedApprovalRefusals(world: World, change: Change, isPreliminary: boolean): Refusal[] {
   if (process.env[approvedPlanEnvVar] === undefined) return [];
   const plan = requirePreviewedPlan();
-  if ((plan.recovery ?? false) !== isRecovery)
+  if ((plan.recovery ?? false) !== isPreliminary)
     return [
       new Refusal("not-approved", {
         summary: "A host has failed or come back since the plan was approved.",

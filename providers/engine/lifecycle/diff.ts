@@ -33,7 +33,7 @@ export async function needsUpdate(given: ResourceCall): Promise<boolean> {
   const { kind, session, label } = given;
   const checked = checkedCalls.get(session)?.get(label);
   const call = checked && usesSavedPlan(session) ? new ResourceCall(kind, session, given.olds, checked.news) : given;
-  if (session.sharedFacts.decision?.recovery) return call.work.due.length > 0;
+  if (session.sharedFacts.decision?.preliminary) return call.work.due.length > 0;
   // Pulumi also calls `diff` during a refresh, to show which resources have drifted.
   if (checked === undefined && session.pages.log.hasEngine) return call.work.pending.length > 0;
   const isChanged = undefinedIfRefused(() => hasChanges(call)) ?? true;

@@ -2,7 +2,7 @@
 import type { Settings } from "../../formats/settings.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
-import type { Decision, Recovery } from "../ledger/decision.ts";
+import type { Decision, PreliminaryRun } from "../ledger/decision.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { PreflightResult } from "../model/check-result.ts";
 import type { DeclaredPlans, ResourcePlans } from "../model/resource-plans.ts";
@@ -43,8 +43,8 @@ export interface ResourceDefinition<I = object, O = object> extends ResourceDecl
 /** Implemented by Preflight, which decides for all resources which hosts a run retires, brings back or adopts. */
 export interface RunDecider<I = object> {
   decide(session: Session, olds: Partial<I>, stored: Ledger): Promise<Decision>;
-  findRecovery(world: World, change: Change, decision: Decision, plans: ResourcePlans): Recovery | undefined;
-  checkRecovery(session: Session, recovery: Recovery, observed: Observation): Promise<PreflightResult>;
+  findPreliminary(world: World, change: Change, decision: Decision, plans: ResourcePlans): PreliminaryRun | undefined;
+  checkPreliminary(session: Session, preliminary: PreliminaryRun, observed: Observation): Promise<PreflightResult>;
   checkChange(
     world: World,
     change: Change,

@@ -16,7 +16,7 @@ import { type PreparedCheck, RefusedCheck, followDecision, ledgerInput, planReso
 import { resourceDependencies } from "./declared-resources.ts";
 import { hasChanges } from "./diff.ts";
 import { readFirstResource, readResource } from "./read.ts";
-import { RecoveryCall } from "./recovery.ts";
+import { PreliminaryCall } from "./preliminary-run.ts";
 import type { ResourceCall } from "./resource-call.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 import { storedLedger } from "./resource-ledger.ts";
@@ -30,27 +30,27 @@ interface Lifecycle {
   read(call: ResourceCall): Promise<Outputs>;
 }
 
-function asRecovery(call: ResourceCall): RecoveryCall | undefined {
-  const { recovery } = call.session.sharedFacts.decision ?? {};
-  return recovery && new RecoveryCall(call, recovery);
+function asPreliminary(call: ResourceCall): PreliminaryCall | undefined {
+  const { preliminary } = call.session.sharedFacts.decision ?? {};
+  return preliminary && new PreliminaryCall(call, preliminary);
 }
 
 const beginning: Lifecycle = {
   check: decideAndCheck,
   update: (call) =>
-    asRecovery(call)?.update() ?? new ResourceUpdate(call).run({ observe: (ledger) => checkAgain(call, ledger) }),
+    asPreliminary(call)?.update() ?? new ResourceUpdate(call).run({ observe: (ledger) => checkAgain(call, ledger) }),
   read: readFirstResource,
 };
 
 const middle: Lifecycle = {
-  check: async (call) => asRecovery(call) ?? planResource(await followDecision(call)),
+  check: async (call) => asPreliminary(call) ?? planResource(await followDecision(call)),
   update: (call) => new ResourceUpdate(call).run(),
   read: readResource,
 };
 
 /** The run ends here and not with the process, because the user's later resources may take long, or need the lock. */
 const end: Lifecycle = {
-  check: async (call) => asRecovery(call) ?? finishChecks(await followDecision(call)),
+  check: async (call) => asPreliminary(call) ?? finishChecks(await followDecision(call)),
   update: async (call) => {
     const { pages } = call.session;
     // If only other resources had steps, `check` has ended the run, and only its summary is left to store.
@@ -75,21 +75,21 @@ async function decideAndCheck(call: ResourceCall): Promise<ResourceCall> {
   const { world, change, result } = await checkUntilStable(call, async () => {
     const decided = (await kind.decide?.(session, olds, storedLedger(kind, olds))) ?? noDecision;
     share(call, decided);
-    if (kind.findRecovery === undefined) return decided.ledger;
+    if (kind.findPreliminary === undefined) return decided.ledger;
     const observed = await call.observe(decided.ledger, []);
-    const recovery = kind.findRecovery(observed.world, observed.change, decided, session.chain.plans);
-    return share(call, { ...decided, ...(recovery && { recovery }) });
+    const preliminary = kind.findPreliminary(observed.world, observed.change, decided, session.chain.plans);
+    return share(call, { ...decided, ...(preliminary && { preliminary }) });
   });
   session.pages.addPreflightResult(call.label, result);
   const { decision = noDecision } = session.sharedFacts;
   const outdated = session.pages.isPreview
     ? []
-    : outdatedApprovalRefusals(world, change, decision.recovery !== undefined);
+    : outdatedApprovalRefusals(world, change, decision.preliminary !== undefined);
   const refusals = [...result.refusals, ...outdated];
   if (refusals.length > 0) throw new RefusedCheck(refusals);
-  const planSteps = () => decision.recovery?.plan(world, change) ?? session.chain.planAll(world, change);
+  const planSteps = () => decision.preliminary?.plan(world, change) ?? session.chain.planAll(world, change);
   const bound = usesSavedPlan(session) ? call.withInputs(await bindSavedPlan(call, planSteps(), change)) : call;
-  if (decision.recovery) return new RecoveryCall(bound, decision.recovery).check({ world, change });
+  if (decision.preliminary) return new PreliminaryCall(bound, decision.preliminary).check({ world, change });
   const ledger = withRecordedNames(kind.recordObserved?.(world, change, decision) ?? decision.ledger, change);
   share(call, { ...decision, ledger });
   return planResource({ world, change, ledger, call: bound.withInputs(ledgerInput(ledger)) });
@@ -116,10 +116,11 @@ async function checkUntilStable(
   const deadline = clock.now() + maxWaitSeconds * 1000;
   for (let hasAnnounced = false; ; hasAnnounced = true) {
     const ledger = await decide();
-    const observed = await (asRecovery(call) ?? call).observe(ledger, extras);
-    const { recovery } = call.session.sharedFacts.decision ?? {};
+    const observed = await (asPreliminary(call) ?? call).observe(ledger, extras);
+    const { preliminary } = call.session.sharedFacts.decision ?? {};
     const result =
-      (recovery && (await call.kind.checkRecovery?.(call.session, recovery, observed))) ?? checkOnce(call, observed);
+      (preliminary && (await call.kind.checkPreliminary?.(call.session, preliminary, observed))) ??
+      checkOnce(call, observed);
     if (result.transient.length === 0 || result.refusals.length > 0 || clock.now() >= deadline)
       return { ...observed, result: { ...result, refusals: [...result.refusals, ...result.transient] } };
     if (!hasAnnounced)

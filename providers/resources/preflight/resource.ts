@@ -1,11 +1,11 @@
-/** Runs first, checks the planned change, and reports all reasons to refuse it at once. Only a recovery changes a host. */
+/** Runs first, and reports all reasons to refuse the change at once. It changes a host only in a preliminary run. */
 import { collectFitnessForSteps } from "../../actions/fitness/collect.ts";
 import { withSavedEgress } from "../../actions/remembered-egress.ts";
 import { withCredentialPaths } from "../../checks/credential-paths.ts";
 import { resumedRetirements, withRecordedDependents } from "../../checks/dependents/check.ts";
 import { withDeviations } from "../../checks/deviations.ts";
 import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
-import { findQuorumRecovery, withManualStops } from "../../checks/etcd/lost-quorum.ts";
+import { findMemberStart, withManualStops } from "../../checks/etcd/lost-quorum.ts";
 import { identitiesToKeep } from "../../checks/host-identities.ts";
 import { refuseInvalidReturn } from "../../checks/list-of-masters/changed-list.ts";
 import { findEarlyReversal } from "../../checks/list-of-masters/early-reversals.ts";
@@ -69,11 +69,11 @@ export const preflight = {
     const context = { run: session.set, isFirstRun, acknowledged, plans: session.chain.plans };
     return decide(oldLedger, await collectDecisionFacts(session, oldLedger, isFirstRun), context);
   },
-  findRecovery: (world, change, decision, plans) =>
+  findPreliminary: (world, change, decision, plans) =>
     refuseAfterRecovery(world).length > 0
       ? undefined
-      : (findQuorumRecovery(world, change, decision.oldLedger) ?? findEarlyReversal(world, change, decision, plans)),
-  checkRecovery: async (session, { plan, check }, { world, change }) => {
+      : (findMemberStart(world, change, decision.oldLedger) ?? findEarlyReversal(world, change, decision, plans)),
+  checkPreliminary: async (session, { plan, check }, { world, change }) => {
     const steps = undefinedIfRefused(() => plan(world, change)) ?? [];
     const fitness = await collectFitnessForSteps(session.chain, session, { world, change }, steps);
     return mergeCheckResults([check({ ...world, ...fitness }, change)]);

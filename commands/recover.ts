@@ -19,8 +19,9 @@ import { backupFolderOf } from "./backup/sets.ts";
 import { flagOption, pathOption, stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
 import { inSession } from "./own-session.ts";
 import { promptToConfirm } from "./prompts.ts";
-import { recoveryFailure, recoveryPlanPage, recoverySummaryPage, surveyPage } from "./recover/pages.ts";
+import { recoveryFailure, recoveryPlanPage, recoverySummaryPage } from "./recover/pages.ts";
 import { applyRecovery, backUpRecovered, lockRecovery, prepareRecovery, recoverySettings } from "./recover/run.ts";
+import { surveyPage } from "./recover/survey-page.ts";
 import { openStack, type StackOptions } from "./stack-settings.ts";
 
 interface RecoverOptions extends StackOptions {

@@ -106,12 +106,13 @@ import { buildMemberScript, replaceDataScript, uploadScript } from "../providers
 import {
   awaitStopScript,
   firstWriteScript,
+  renewKubeconfigScript,
   restartKubeletScript,
   startJoiningServiceScript,
   writeRecordScript,
 } from "../providers/cluster/recovery/host-scripts.ts";
 import { copyProgramsScript } from "../providers/cluster/recovery/programs.ts";
-import { memberDiskProbe, openPortsProbe } from "../providers/cluster/recovery/survey-scripts.ts";
+import { copyListProbe, diskProbe, openPortsProbe } from "../providers/cluster/recovery/survey-scripts.ts";
 import { backupLocation } from "../providers/formats/backup-names.ts";
 import { InventoryTexts } from "../providers/formats/inventory/texts.ts";
 import { replaceScript } from "../providers/remote/host/replace-script.ts";
@@ -176,7 +177,9 @@ export const hostScripts = (): Record<string, string> => ({
     address: "192.0.2.5",
     names: [sampleHost],
   }),
-  memberDiskProbe: memberDiskProbe(build.folders),
+  diskProbe: diskProbe("/var/lib/etcd/member/snap/db", "/var/lib/etcd/member/wal"),
+  copyListProbe: copyListProbe(build.folders, "/backup"),
+  renewKubeconfigScript,
   openPortsProbe: openPortsProbe([api]),
   uploadScript: uploadScript(build, "snapshot.db", "0".repeat(64)),
   buildMemberScript: buildMemberScript(build, "member"),

@@ -7,6 +7,8 @@ const readOnlySteps: readonly Step["do"][] = [
   "snapshot",
   "prune",
   "prove-cluster",
+  "check-fence",
+  "await-nodes",
   "report",
   "record-cleanup",
   "record-end",

@@ -7,6 +7,7 @@ import {
   prepareRecovery,
   recoverySettings,
 } from "../commands/recover/run.ts";
+import { planCutOff } from "../providers/actions/recovery/plan-cut-off.ts";
 import { RefusedCheck } from "../providers/engine/lifecycle/check.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import type { Step } from "../providers/engine/model/step.ts";
@@ -38,6 +39,8 @@ export interface RecoveryOptions {
   readonly afterPlan?: () => void;
 }
 
+export class RecoveryViolation extends Error {}
+
 export async function simulateRecovery(
   cluster: Cluster,
   settings: Settings,
@@ -45,7 +48,10 @@ export async function simulateRecovery(
   { stop, incident, afterPlan }: RecoveryOptions,
 ): Promise<RecoveryRun> {
   const undeclared = cluster.machines.flatMap(({ name }) => (name in declaredHosts(settings) ? [] : name));
-  const [findViolations, violations] = [watchRecovery(cluster, request, undeclared), [] as string[]];
+  const [findViolations, violations] = [
+    watchRecovery(cluster, request, [...undeclared, ...request.gone]),
+    [] as string[],
+  ];
   const audit = (step: Step): void =>
     void violations.push(...findViolations().map((text) => `${describeStep(step)}: ${text}`));
   const interrupter = new Interrupter(stop, audit, incident);
@@ -55,13 +61,14 @@ export async function simulateRecovery(
     return work(session).finally(() => session.close());
   };
   const run = { refusals: [] as Refusal[], error: "", plan: "", summary: "", steps: interrupter.steps };
+  let manual: string[] = [];
   try {
     const applied = await inSession(async (session) => {
       const shown = await prepareRecovery(session, request);
       afterPlan?.();
       if (afterPlan) session.forget();
       const plan = await lockRecovery(session, shown);
-      run.plan = recoveryPlanPage(plan);
+      [run.plan, manual] = [recoveryPlanPage(plan), planCutOff(plan.input).manual];
       run.summary = recoverySummaryPage(plan, await applyRecovery(session, plan, () => undefined), session.archive);
       return plan;
     });
@@ -70,6 +77,10 @@ export async function simulateRecovery(
     if (error instanceof RefusedCheck) run.refusals = error.errors;
     else run.error = messageOf(error);
   }
-  if (violations.length > 0) throw new Error(violations[0]);
+  // A list that cannot be edited is a manual step.
+  const [violation] = violations.filter(
+    (text) => !manual.some((step) => step.includes(/\w+ on \S+(?= can reach)/.exec(text)?.[0] ?? "\0")),
+  );
+  if (violation !== undefined) throw new RecoveryViolation(violation);
   return run;
 }

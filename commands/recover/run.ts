@@ -2,11 +2,18 @@
 import { collectFitnessForSteps } from "../../providers/actions/fitness/collect.ts";
 import { surveyCluster } from "../../providers/actions/recovery/collect.ts";
 import { inRow, planRecovery, type RecoveryInput } from "../../providers/actions/recovery/plan.ts";
-import { decideScope, type RecoveryScope } from "../../providers/actions/recovery/scope.ts";
+import { decideScope, hostsWithPod, type RecoveryScope } from "../../providers/actions/recovery/scope.ts";
 import { quorumStatus, type RecoverySurvey } from "../../providers/actions/recovery/survey.ts";
 import { hostsInService } from "../../providers/backup/in-service.ts";
 import { memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
-import { refuseFullArchive, refuseRecovery, refuseUnfitHosts } from "../../providers/checks/recovery/refusals.ts";
+import { collectProfiles, onlySiteFiles } from "../../providers/checks/master-comparison/collect.ts";
+import {
+  refuseFullArchive,
+  refuseMissingKeys,
+  refuseRecovery,
+  refuseUnfitHosts,
+} from "../../providers/checks/recovery/refusals.ts";
+import { apiPod } from "../../providers/cluster/paths.ts";
 import { applyPlannedSteps, newStepProgress, type StepProgress } from "../../providers/engine/lifecycle/apply-steps.ts";
 import { RefusedCheck } from "../../providers/engine/lifecycle/check.ts";
 import type { Session } from "../../providers/engine/lifecycle/session.ts";
@@ -17,10 +24,11 @@ import type { Step } from "../../providers/engine/model/step.ts";
 import { memberDownRisk, type Change, type Observation } from "../../providers/engine/model/world.ts";
 import { planHash } from "../../providers/engine/pages/plan-hash.ts";
 import { stepLabel } from "../../providers/engine/pages/steps.ts";
-import { mapValues, sortedKeysJson } from "../../providers/formats/collections.ts";
+import { filterKeys, mapValues, sortedKeysJson } from "../../providers/formats/collections.ts";
 import { ifKnown } from "../../providers/formats/facts.ts";
 import type { RecoveryRequest } from "../../providers/formats/recovery-record.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
+import type { VerifiedSnapshotSet } from "../../providers/formats/snapshot-sets.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { planSnapshot } from "../../providers/resources/etcd-snapshot/plan.ts";
 
@@ -48,14 +56,21 @@ export async function prepareRecovery(session: Session, request: RecoveryRequest
   const scope = decideScope(survey, request, session.set);
   const refusals = refuseRecovery(survey, scope);
   if (refusals.length > 0) throw new RefusedCheck(refusals);
-  const input = { ...scope, world: survey.world, ...(await readSource(session, survey, scope)) };
+  const { keys, ...source } = await readSource(session, scope);
+  const input = { ...scope, world: survey.world, ...source };
   const steps = planRecovery(input);
   const { fitness = {} } = await session.facts.once("recovery fitness", () =>
     collectFitnessForSteps(session.chain, session, input, steps),
   );
-  const problems = [...refuseUnfitHosts(input, fitness), ...refuseFullArchive(input)];
+  const apis = keys.length === 0 ? [] : hostsWithPod(scope.record, apiPod.manifest);
+  const masters = filterKeys(stayingAs(input.change, "master"), (name) => apis.includes(name));
+  const problems = [
+    ...refuseUnfitHosts(input, fitness),
+    ...refuseFullArchive(input),
+    ...refuseMissingKeys(scope, keys, await collectProfiles(session, survey.world, masters, onlySiteFiles)),
+  ];
   if (problems.length > 0) throw new RefusedCheck(problems);
-  const needsBackup = input.backup !== undefined && quorumStatus(survey.world) !== "lost";
+  const needsBackup = input.backup !== undefined && quorumStatus(survey) !== "lost";
   // With the last recovery in it, the id of a finished roll-back cannot approve a second one.
   const accepted = [sortedKeysJson([request, needsBackup, lastRecovery(survey.world)?.id])];
   const id = planHash({ parts: [{ steps, open: [] }], accepted }, input.change);
@@ -66,14 +81,14 @@ export async function prepareRecovery(session: Session, request: RecoveryRequest
 
 async function readSource(
   session: Session,
-  { disks, sets }: RecoverySurvey,
-  { buildFrom }: RecoveryScope,
-): Promise<Pick<RecoveryInput, "data" | "backup">> {
+  { buildFrom, copy }: RecoveryScope,
+): Promise<Pick<RecoveryInput, "data" | "backup"> & Pick<VerifiedSnapshotSet, "keys">> {
+  const { revision = "0", disk } = copy ?? {};
   if (buildFrom === undefined || "member" in buildFrom)
-    return { data: ifKnown(disks[buildFrom?.member ?? ""]) ?? { revision: "0", bytes: 0 }, backup: undefined };
-  const backup = await session.once("source", () => session.driver.probes.verifySnapshotSet(session, buildFrom.set));
-  const { revision = "0" } = sets.find(({ name }) => name === buildFrom.set) ?? {};
-  return { data: { revision, bytes: backup.snapshot.bytes }, backup };
+    return { data: { revision, bytes: disk?.bytes ?? 0 }, backup: undefined, keys: [] };
+  const verify = () => session.driver.probes.verifySnapshotSet(session, buildFrom.set);
+  const { keys, ...backup } = await session.once("source", verify);
+  return { data: { revision, bytes: backup.snapshot.bytes }, backup, keys };
 }
 
 function backupSteps({ world, change }: Observation): Step[] {

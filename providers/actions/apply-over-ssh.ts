@@ -35,7 +35,7 @@ import { probeClusterLeftovers, probeHostLeftovers, probeNodeWithLeftovers } fro
 import { factQueryOptions, probeMaster } from "../cluster/master/collect.ts";
 import { parseNodeFacts } from "../cluster/master/facts.ts";
 import { nodeProbe } from "../cluster/master/probe.ts";
-import { probeMemberDisk, probeOpenPorts } from "../cluster/recovery/collect.ts";
+import { probeMemberDisk, probeOpenPorts, probeOtherCopies } from "../cluster/recovery/collect.ts";
 import type { ProbeContext, Probes } from "../engine/lifecycle/probes.ts";
 import { type Driver, actionOf } from "../engine/lifecycle/session.ts";
 import { wasLastRunInterrupted } from "../engine/lifecycle/transcript-end.ts";
@@ -81,6 +81,7 @@ const probes: Probes = {
   fitness: probeFitness,
   machine: probeMachine,
   memberDisk: probeMemberDisk,
+  otherCopies: probeOtherCopies,
   openPorts: probeOpenPorts,
   credentials: probeCredentials,
   hostsFile: probeHostsFile,

@@ -29,7 +29,9 @@ import { stayingAs } from "../engine/model/change-hosts.ts";
 import type { Step } from "../engine/model/step.ts";
 import { type LocalBackup, caSerialFiles } from "../formats/archive-entries.ts";
 import { type BackupLocation, backupLocation, incompleteFileName } from "../formats/backup-names.ts";
-import { ifReachable } from "../formats/facts.ts";
+import type { DataPosition } from "../formats/recovery-record.ts";
+import { probeMemberDisk } from "../cluster/recovery/collect.ts";
+import { ifKnown, ifReachable } from "../formats/facts.ts";
 import { sh } from "../formats/text/quote.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import { type RemoteHost, queryHost } from "../remote/host/host.ts";
@@ -89,6 +91,7 @@ export interface ArchiveOptions extends BackupOptions, ArchiveMode {
   kind: Step<"backup">["what"];
   content: ArchiveContent;
   leftOut?: readonly string[];
+  position?: DataPosition | undefined;
 }
 
 /**
@@ -245,6 +248,7 @@ function buildManifest(
     host: host.name,
     ...prepared.machine,
     run: options.run,
+    position: options.position,
     ...backupRecord(place, received, hostCounts.files, started),
     ...gapsOf(options, prepared),
     seconds: (Date.now() - started) / 1000,
@@ -330,6 +334,11 @@ export function reportSingleCopy(
   return record;
 }
 
+async function positionOfData(context: StepContext, { host, data }: Step<"backup">): Promise<DataPosition | undefined> {
+  const disk = data && ifKnown(await probeMemberDisk(remoteHostOf(context, host), data.folders));
+  return disk && { revision: disk.revision, clusterId: disk.clusterId, recovery: data.recovery };
+}
+
 /** Runs a `backup` step. Each archive is created once per run, even if a backup drill also requests it. */
 export async function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
   const { session } = context;
@@ -341,6 +350,7 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
       ...name,
       kind,
       content: await contentOfBackup(context, step),
+      position: await positionOfData(context, step),
       leftOut,
       noHostCopy,
       skipsUnreadable,

@@ -1,8 +1,12 @@
 /** Offers the sets that have an etcd snapshot to a recovery. Only the chosen set is downloaded and verified. */
 import { basename, dirname, posix } from "node:path";
+import { findConfiguredFiles } from "../cluster/master/configured-files.ts";
+import { maskKeys, parseMaskedKeys } from "../cluster/master/secret-entries.ts";
+import { masterPaths } from "../cluster/paths.ts";
 import type { ProbeContext } from "../engine/lifecycle/probes.ts";
 import type { BackupKind } from "../formats/backup-names.ts";
-import type { SnapshotSet, SnapshotSets, VerifiedSnapshotSet } from "../formats/snapshot-sets.ts";
+import type { Settings } from "../formats/settings.ts";
+import type { NeededKey, SnapshotSet, SnapshotSets, VerifiedSnapshotSet } from "../formats/snapshot-sets.ts";
 import { linesOfParagraphs } from "../formats/text/explained-error.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 import { openDrillFile, verifyDrillFile, type CheckedDrillFile } from "./drill/collect-set.ts";
@@ -12,9 +16,10 @@ import { shortHash } from "./off-site/objects.ts";
 import { seriesOf } from "./retention.ts";
 import { backupSetTime, type ListedBackup } from "./sets.ts";
 import { Catalogue, localFilesOfSet } from "./store/catalogue.ts";
+import { readArchivedFiles, readVerifiedFiles } from "./store/master-archives.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
-import { readSetContents } from "./store/set-contents.ts";
-import { compareWithManifest, intactHostCopyOf } from "./store/stored-sets.ts";
+import { positionOfArchive, readSetContents } from "./store/set-contents.ts";
+import { compareWithManifest, hostFoldersIn, intactHostCopyOf } from "./store/stored-sets.ts";
 
 /** @param caHashes the hashes of the etcd CA that the cluster's hosts have */
 export async function listSnapshotSets(context: ProbeContext, caHashes: readonly string[]): Promise<SnapshotSets> {
@@ -31,30 +36,67 @@ export async function listSnapshotSets(context: ProbeContext, caHashes: readonly
       drill: catalogue.drillOf(name)?.result,
       caHashes: localCas.concat(offSite?.ca ?? []),
     };
-    if (snapshot !== undefined)
-      sets.push({ ...common, takenAt: snapshot.takenAt, revision: snapshot.revision, recovery: snapshot.recovery });
-    else if (offSite?.revision === undefined) unreadableSets.push(name);
+    if (snapshot !== undefined) {
+      const { takenAt, revision, recovery, clusterId } = snapshot;
+      sets.push({ ...common, takenAt, revision, recovery, clusterId });
+    } else if (offSite?.revision === undefined) unreadableSets.push(name);
     else {
-      const { revision, recovery, isDamaged } = offSite;
+      const { revision, recovery, clusterId, isDamaged } = offSite;
       const takenAt = new Date(backupSetTime(name)).toISOString();
-      sets.push({ ...common, takenAt, revision, recovery, offSite: isDamaged ? "damaged" : "verified" });
+      sets.push({ ...common, takenAt, revision, recovery, clusterId, offSite: isDamaged ? "damaged" : "verified" });
     }
   }
-  return { sets, unreadableSets, offSiteUnknown: failure?.message };
+  const archives = await Promise.all((await hostFoldersIn(context.archive)).map((host) => catalogue.archivesOf(host)));
+  const memberArchives = await Promise.all(
+    archives
+      .flat()
+      .filter((archive) => basename(archive).startsWith("etcd-data-"))
+      .map(async (archive) => ({ archive, position: await positionOfArchive(archive) })),
+  );
+  return { sets, unreadableSets, memberArchives, offSiteUnknown: failure?.message };
 }
 
-/** Finds the keys of Nodes in the database's pages, so that a plan needs no etcd on this machine. */
-async function nodeNamesIn(chunks: AsyncIterable<Buffer>): Promise<string[]> {
-  const names = new Set<string>();
+/** Finds the names of Nodes and encryption keys in the database's pages, so that a plan needs no etcd on this machine. */
+async function namesIn(chunks: AsyncIterable<Buffer>): Promise<{ nodes: string[]; keyNames: string[] }> {
+  const [nodes, keyNames] = [new Set<string>(), new Set<string>()];
   let tail = "";
   for await (const chunk of chunks) {
     const text = tail + chunk.toString("latin1");
     // A copy of the name does not keep the whole chunk in memory.
     for (const [, name = ""] of text.matchAll(/\/(?:kubernetes\.io|registry)\/minions\/([a-z0-9.-]{1,253})\x10/g))
-      names.add(Buffer.from(name).toString());
+      nodes.add(Buffer.from(name).toString());
+    for (const [, name = ""] of text.matchAll(/k8s:enc:(?:aescbc|aesgcm|secretbox|kms):v1:([!-9;-~]{1,100}):/g))
+      keyNames.add(Buffer.from(name).toString());
     tail = text.slice(-300);
   }
-  return [...names].sort();
+  return { nodes: [...nodes].sort(), keyNames: [...keyNames].sort() };
+}
+
+/** Old pages may name a key that was no longer in use, so only the keys in the set's own archives count. */
+async function neededKeys(context: ProbeContext, set: string, names: readonly string[]): Promise<NeededKey[]> {
+  if (names.length === 0) return [];
+  const { settings } = context;
+  const { store } = await offSiteOf(context);
+  const offSite = store?.setNamed(set)?.files.filter(({ kind }) => kind === "master") ?? [];
+  if (store) await fetchFiles(store, offSite, decryptionOptionsFor(settings.backup.identity)).catch(() => undefined);
+  const archives = (await localFilesOfSet(context, set)).filter(({ kind }) => kind === "master");
+  const results = await Promise.allSettled(archives.map(({ archive }) => keysInArchive(archive, settings)));
+  const saved = results.flatMap((result) => (result.status === "fulfilled" ? result.value : []));
+  const isRead = archives.length > 0 && results.every(({ status }) => status === "fulfilled");
+  return names.flatMap((name) => {
+    const keys = saved.filter((key) => key.name === name);
+    return keys.length > 0 || isRead ? keys : { name };
+  });
+}
+
+async function keysInArchive(archive: string, settings: Settings): Promise<NeededKey[]> {
+  const { backup, files } = await readArchivedFiles(archive, [masterPaths.masterConfig], settings);
+  const paths = findConfiguredFiles(files[0]?.bytes.toString() ?? "").items["encryption-config"].secrets;
+  return (await readVerifiedFiles(backup, paths, settings)).flatMap(({ entry, bytes }) => {
+    const keys = parseMaskedKeys(maskKeys(bytes.toString()));
+    if (keys === undefined) throw new Error(`${entry.path} cannot be parsed`);
+    return keys.map(({ name, value }) => ({ name, saved: { archive, path: `/${entry.path}`, value } }));
+  });
 }
 
 /** A damaged archive of one host does not stop a recovery, which restores only etcd's data. */
@@ -100,7 +142,8 @@ export async function verifySnapshotSet(context: ProbeContext, name: string): Pr
     const decryption = decryptionOptionsFor(context.settings.backup.identity);
     // With the host's snapshot alone, a lost key would otherwise show only after etcd has been stopped.
     if (v2 !== undefined) await (await openDrillFile(v2, decryption)).forEach(() => undefined);
-    return { snapshot, v2, nodes: await nodeNamesIn(await openDrillFile(snapshot, decryption)) };
+    const { nodes, keyNames } = await namesIn(await openDrillFile(snapshot, decryption));
+    return { snapshot, v2, nodes, keys: await neededKeys(context, name, keyNames) };
   } catch (error) {
     throw await withHostCopies(error, await localFilesOfSet(context, name));
   }

@@ -1,7 +1,7 @@
 import { type ConfiguredContent, configuredContentOf, otherEtcdFiles } from "../cluster/archive/configured-content.ts";
 import { type ArchiveMode, masterArchiveContent, excludeVolumesOption } from "../cluster/archive/script.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
-import { etcdFoldersOf } from "../cluster/etcd/folders.ts";
+import { type EtcdFolders, etcdFoldersOf } from "../cluster/etcd/folders.ts";
 import type { MasterFacts } from "../cluster/master/facts.ts";
 import { pathsOutside } from "../cluster/master/pod-mounts.ts";
 import { masterPaths } from "../cluster/paths.ts";
@@ -20,6 +20,7 @@ import {
 import { hasMember } from "../engine/model/members.ts";
 import { leavingMasterFacts, requireMasterFacts } from "../engine/model/planner.ts";
 import { lostMemberOf } from "../engine/model/returns.ts";
+import { recoveryOfData } from "../engine/model/recovered-cluster.ts";
 import type { Step } from "../engine/model/step.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { ifReachable } from "../formats/facts.ts";
@@ -38,6 +39,8 @@ declare module "../engine/model/step.ts" {
         readonly withCredentials?: true;
         /** True if the host took over a CA after this run's first backups. The archive then starts a new backup set. */
         readonly afterHandOver?: true;
+        /** Set for `etcd-data`, whose manifest records the data's position. */
+        readonly data?: { readonly folders: EtcdFolders; readonly recovery: string | undefined };
       };
   }
 }
@@ -103,12 +106,17 @@ export function etcdConfigBackupStep(host: string, world: World, change: Change)
 }
 
 /** The database is read before the log, which must not be the older of the two. */
-export function memberDataBackupStep(host: string, world: World): Step<"backup"> {
-  const folders = etcdFoldersOf(requireMasterFacts(world, host));
+export function memberDataBackupStep(
+  host: string,
+  world: World,
+  data = { folders: etcdFoldersOf(requireMasterFacts(world, host)), recovery: recoveryOfData(host, world) },
+): Step<"backup"> {
+  const { folders } = data;
   return {
     do: "backup",
     what: "etcd-data",
     host,
+    data,
     noHostCopy: "the host has the data itself",
     mounted: [`${folders.member}/snap`, walFolder(folders)],
     title: `copy the member's data and ${masterPaths.etcdFolder} to this machine, and verify the copy`,

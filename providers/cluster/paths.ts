@@ -15,6 +15,8 @@ export const masterPaths = {
   nodeKubeconfig: `${nodeFolder}/node.kubeconfig`,
   pods: `${nodeFolder}/pods`,
   disabled: `${nodeFolder}/pods/disabled`,
+  /** Red Hat's guide and ours move the manifests here for a manual restore. */
+  podsStopped: `${nodeFolder}/pods-stopped`,
   etcdFolder,
   etcdConf: `${etcdFolder}/etcd.conf`,
   etcdCa: `${etcdFolder}/ca.crt`,

@@ -1,13 +1,11 @@
 /** A backup set as the source of a recovery. */
-import type { LocalBackup } from "../formats/archive-entries.ts";
+import type { LocalBackup } from "./archive-entries.ts";
+import type { DataPosition } from "./recovery-record.ts";
 
-export interface SnapshotSet {
+export interface SnapshotSet extends DataPosition {
   readonly name: string;
   readonly owner: "own" | "unclear" | "foreign";
   readonly takenAt: string;
-  readonly revision: string;
-  /** The id of the last recovery before the snapshot. Revisions are comparable only if this is the same. */
-  readonly recovery?: string | undefined;
   /** The hashes of etcd's ca.crt, or their prefixes. The members must have one of these CAs. */
   readonly caHashes: readonly string[];
   readonly drill?: "passed" | "failed" | undefined;
@@ -20,6 +18,8 @@ export interface SnapshotSets {
   readonly sets: readonly SnapshotSet[];
   /** The names of the sets whose snapshot has no readable manifest. */
   readonly unreadableSets: readonly string[];
+  /** The cluster's `etcd-data` archives on this machine. An older release recorded no position. */
+  readonly memberArchives: readonly { readonly archive: string; readonly position: DataPosition | undefined }[];
   /** Why the remote could not be listed. */
   readonly offSiteUnknown?: string | undefined;
 }
@@ -30,4 +30,12 @@ export interface VerifiedSnapshotSet {
   readonly v2: LocalBackup | undefined;
   /** The names of the Nodes in the snapshot. This includes any that were deleted shortly before it was taken. */
   readonly nodes: readonly string[];
+  /** The encryption keys that its objects may need. */
+  readonly keys: readonly NeededKey[];
+}
+
+export interface NeededKey {
+  readonly name: string;
+  /** Where the set has the key, and its hash. Undefined if no master's archive of the set could be read. */
+  readonly saved?: { readonly archive: string; readonly path: string; readonly value: string };
 }

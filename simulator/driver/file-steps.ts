@@ -8,18 +8,27 @@ import type { ClusterVerification } from "../../providers/engine/pages/summary-p
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { isSameMachine } from "../../providers/formats/machines.ts";
+import type { EtcdFolders } from "../../providers/cluster/etcd/folders.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { retirementRecord } from "../../providers/resources/retirement-report/record.ts";
 import { backupRecordOf, completeArchivesOf, pruneArchives, restoreArchive, takeBackup } from "../model/archives.ts";
-import type { Archive } from "../model/cluster.ts";
+import { type Archive, logOf } from "../model/cluster.ts";
 import { authorityOf } from "../model/install.ts";
-import { machineIdsOf, textOf } from "../model/machine.ts";
+import { dataIn, machineIdsOf, textOf } from "../model/machine.ts";
 import { credentialFactsOn, reachableAt, sshTimeoutMessage } from "./probes.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
 
-function backUpHost(scope: StepScope, host: string, kind: BackupKind, set = scope.context.session.set): BackupRecord {
-  const folder = scope.context.session.archive;
-  return backupRecordOf(takeBackup(scope.cluster, scope.connect(host), { kind, host, folder, set }));
+function backUpHost(
+  scope: StepScope,
+  host: string,
+  kind: BackupKind,
+  set = scope.context.session.set,
+  from?: { readonly folders: EtcdFolders; readonly recovery?: string | undefined },
+): BackupRecord {
+  const [folder, machine] = [scope.context.session.archive, scope.connect(host)];
+  const etcdData = from && dataIn(machine, from.folders.member);
+  const data = etcdData && { log: logOf(etcdData), recovery: from.recovery };
+  return backupRecordOf(takeBackup(scope.cluster, machine, { kind, host, folder, set, data }));
 }
 
 function archiveAt({ cluster }: StepScope, path: string): Archive {
@@ -53,12 +62,13 @@ export const fileSteps: SimulatedSteps<
 > = {
   backup: (scope, step) =>
     reportSingleCopy(scope.context, step, {
-      ...backUpHost(scope, step.host, step.what, backupSetNameOf(scope.context, step)),
+      ...backUpHost(scope, step.host, step.what, backupSetNameOf(scope.context, step), step.data),
       ...(step.noHostCopy !== undefined && { path: "", noHostCopy: step.noHostCopy }),
     }),
-  snapshot: (scope, { host, revision }) => {
+  snapshot: (scope, step) => {
+    const { host, revision } = step;
     if (!scope.cluster.voters.includes(scope.connect(host))) throw new Error(`etcd on ${host} does not respond`);
-    return { ...backUpHost(scope, host, "etcd-snapshot"), member: host, revision, v2: null };
+    return { ...backUpHost(scope, host, "etcd-snapshot", undefined, step), member: host, revision, v2: null };
   },
   prune: ({ cluster, context }, { outOfService }) =>
     pruneArchives(cluster, context.session.set, context.change.settings.backup.keep, outOfService),

@@ -9,6 +9,7 @@ import { findMatchingLines } from "../../providers/cluster/host/patterns.ts";
 import { type InventoryFacts, type InventoryFileFacts, withGitFacts } from "../../providers/cluster/inventory/facts.ts";
 import type { FileMention, SearchTarget } from "../../providers/cluster/leftovers/host-files.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
+import type { MemberDisk } from "../../providers/cluster/recovery/survey-scripts.ts";
 import type {
   ClusterProbes,
   HostProbes,
@@ -24,9 +25,10 @@ import { type Unknown, type Unreachable, isReachable } from "../../providers/for
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { describeMachineChange } from "../../providers/formats/machines.ts";
+import type { DataPosition } from "../../providers/formats/recovery-record.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { backupRecordOf, completeArchivesOf, restoreArchive, snapshotOfSet } from "../model/archives.ts";
-import type { Archive, Cluster } from "../model/cluster.ts";
+import { type Archive, type Cluster, logOf } from "../model/cluster.ts";
 import {
   balancerFactsOf,
   clusterFactsOf,
@@ -38,7 +40,7 @@ import {
   sdnFactsOf,
 } from "../model/facts.ts";
 import { apiNameFacts, withKeepalivedFacts } from "../model/floating-address.ts";
-import { type Machine, machineIdsOf, isStarted, textOf } from "../model/machine.ts";
+import { type EtcdData, type Machine, encryptionFile, machineIdsOf, isStarted, textOf } from "../model/machine.ts";
 import { fileFacts } from "../model/parsed.ts";
 import { fitnessFactsOf } from "../model/sickness.ts";
 import { nodeLabels, podsOn } from "../model/workloads.ts";
@@ -92,6 +94,17 @@ export function credentialFactsOn({ files }: Machine, table: readonly Credential
   return { found, whole: true, openssl: true };
 }
 
+function diskOf({ etcdBytes: bytes }: Cluster, data: EtcdData | undefined, isDamaged = false): MemberDisk | Unknown {
+  if (data === undefined || isDamaged) return { unknown: "db is damaged" };
+  return { revision: String(logOf(data).revision), clusterId: logOf(data).clusterId, bytes };
+}
+
+const positionOf = ({ log: { revision, clusterId }, recovery }: NonNullable<Archive["data"]>): DataPosition => ({
+  revision: String(revision),
+  clusterId,
+  recovery,
+});
+
 const hostProbes = (cluster: Cluster): HostProbes => ({
   master: (host) =>
     onHost(cluster, host, (machine) => withKeepalivedFacts(cluster, machine, masterFactsOf(cluster, machine))),
@@ -137,15 +150,18 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
   machine: (host) => onHost(cluster, host, (machine) => ({ ...machineIdsOf(machine), hostname: machine.name })),
   memberDisk: (host) =>
     orUnknown(
-      onHost(cluster, host, ({ etcdData, sickness }) =>
-        sickness === "etcd-damaged"
-          ? { unknown: "db is damaged" }
-          : {
-              revision: String(9000 - (etcdData?.lag ?? 0)),
-              bytes: cluster.etcdBytes,
-              written: cluster.now - (etcdData?.lag ?? 0),
-            },
-      ),
+      onHost(cluster, host, ({ etcdData, sickness }) => diskOf(cluster, etcdData, sickness === "etcd-damaged")),
+    ),
+  otherCopies: (host, { data }) =>
+    orUnknown(
+      onHost(cluster, host, ({ keptData = [], builtData = {} }) => ({
+        byPath: Object.fromEntries([
+          ...keptData.map((kept) => [kept.folder, diskOf(cluster, kept, kept.isDamaged)] as const),
+          ...Object.keys(builtData).map(
+            (id) => [`${data}/recovery-work-${id}/ready`, { unknown: "not read" }] as const,
+          ),
+        ]),
+      })),
     ),
   openPorts: (host, endpoints) =>
     orUnknown(
@@ -262,7 +278,14 @@ const clusterProbes = (cluster: Cluster): ClusterProbes => ({
   },
   members: (host, addresses) => {
     const members = mapValues(addresses, (member) => surveyMember(cluster, member));
-    return orUnknown(onHost(cluster, host, () => ({ through: host.name, looks: 3, revision: "9000", members })));
+    return orUnknown(
+      onHost(cluster, host, () => ({
+        through: host.name,
+        looks: 3,
+        revision: String(cluster.log?.revision ?? 9000),
+        members,
+      })),
+    );
   },
   clusterLeftovers: (host) => throughApi(cluster, host, () => ({ named: [], unknown: [] })),
 });
@@ -338,26 +361,28 @@ export function localProbes(cluster: Cluster): LocalProbes {
     snapshotSets: () =>
       Promise.resolve({
         unreadableSets: [],
-        sets: cluster.archives.flatMap(({ set: name, takenAt, content, etcd }) =>
-          etcd
-            ? {
-                name,
-                owner: "own" as const,
-                takenAt,
-                revision: "9000",
-                recovery: etcd.recovery,
-                caHashes: content.pki.trust.etcd,
-              }
-            : [],
+        sets: cluster.archives
+          .flatMap(({ set: name, takenAt, content, etcd, data }) =>
+            etcd && data
+              ? { name, owner: "own" as const, takenAt, ...positionOf(data), caHashes: content.pki.trust.etcd }
+              : [],
+          )
+          .toSorted((a, b) => b.takenAt.localeCompare(a.takenAt)),
+        memberArchives: cluster.archives.flatMap(({ kind, archive, data }) =>
+          kind === "etcd-data" ? { archive, position: data && positionOf(data) } : [],
         ),
       }),
     verifySnapshotSet: (_context, name) => {
       const found = snapshotOfSet(cluster, name);
-      return Promise.resolve({
-        snapshot: backupRecordOf(found),
-        v2: undefined,
-        nodes: found.etcd.nodes.map((node) => node.name),
-      });
+      const keys = cluster.archives
+        .filter(({ set, kind }) => set === name && kind === "master")
+        .flatMap(({ archive, content }) =>
+          (content.keys.entries?.[encryptionFile] ?? [])
+            .filter((key) => found.etcd.keys.includes(key.name))
+            .map(({ name: key, value }) => ({ name: key, saved: { archive, path: encryptionFile, value } })),
+        );
+      const nodes = found.etcd.nodes.map((node) => node.name);
+      return Promise.resolve({ snapshot: backupRecordOf(found), v2: undefined, nodes, keys });
     },
     wasLastRunInterrupted: () => Promise.resolve(Object.values(cluster.journal).at(-1)?.hasFailed === true),
     archiveState: (file) => Promise.resolve(exists(file) ? "there" : "gone"),

@@ -1,18 +1,25 @@
 /** Simulates the steps that only a recovery has. */
-import { completedRecord, recoveryActions, type BuildResult } from "../../providers/actions/recovery/apply.ts";
+import {
+  checkFence,
+  completedRecord,
+  recoveryActions,
+  type BuildResult,
+  type NodesResult,
+} from "../../providers/actions/recovery/apply.ts";
+import { replacedDataSuffix } from "../../providers/actions/recovery/copies.ts";
 import { memberOfHost } from "../../providers/engine/model/members.ts";
 import { parseBackupSetId } from "../../providers/formats/backup-names.ts";
-import { parseRecoveryRecord } from "../../providers/formats/recovery-record.ts";
+import { parseRecoveryRecord, type RecoveryRecord } from "../../providers/formats/recovery-record.ts";
 import { snapshotOfSet } from "../model/archives.ts";
-import type { Cluster } from "../model/cluster.ts";
+import { logOf } from "../model/cluster.ts";
 import {
   components,
+  dataIn,
   isActive,
   isEtcdEnabled,
   isStarted,
   nodeUnit,
-  peerUrlOf,
-  type BuiltData,
+  renameData,
   type Machine,
 } from "../model/machine.ts";
 import { cureMachine } from "../model/sickness.ts";
@@ -23,26 +30,29 @@ function requireStopped(machine: Machine): void {
   if (isEtcdEnabled(machine) || isStarted(machine, "etcd.yaml")) throw new Error(`etcd still runs on ${machine.name}`);
 }
 
-/** The model has one cluster, so all other data becomes that of a foreign one. Such data still starts. */
-function beginNewCluster(cluster: Cluster, first: Machine, { member: id, set }: BuiltData, recovery: string): void {
-  for (const machine of cluster.machines) machine.etcdData &&= { ...machine.etcdData, cluster: "01d" };
-  cluster.members = [{ id, name: "", peerURLs: [peerUrlOf(first)], clientURLs: [], started: false, learner: false }];
-  cluster.bootstrap(first, id);
-  cluster.alarms = [];
-  if (set === undefined) return;
-  cluster.nodes = structuredClone([...snapshotOfSet(cluster, set).etcd.nodes]);
-  cluster.restores.push(recovery);
+function storeRecord(machine: Machine, record: RecoveryRecord): void {
+  const recovery = parseRecoveryRecord(JSON.stringify(record));
+  if (recovery === undefined) throw new Error(`invalid record: ${JSON.stringify(record)}`);
+  machine.recovery = recovery;
 }
 
 export const recoverySteps: SimulatedSteps<keyof typeof recoveryActions> = {
   "record-recovery": async (scope, { record, hosts }) => {
-    const text = JSON.stringify(await completedRecord(scope.context, record));
+    const completed = await completedRecord(scope.context, record);
     for (const host of hosts) {
-      const recovery = parseRecoveryRecord(text);
-      if (recovery === undefined) throw new Error(`invalid record: ${text}`);
-      scope.connect(host).recovery = recovery;
+      storeRecord(scope.connect(host), completed);
       scope.checkpoint();
     }
+  },
+  "copy-recovery": (scope, { host, record }) => storeRecord(scope.connect(host), record),
+  "check-fence": ({ context }, step) => checkFence(context, step),
+  "renew-kubeconfig": (scope, { host }) => void scope.connect(host),
+  "await-nodes": ({ cluster }, { masters }): NodesResult => {
+    const isReady = (name: string): boolean =>
+      cluster.nodes.some((node) => node.name === name && cluster.isReady(node));
+    return {
+      notReady: Object.fromEntries(masters.flatMap((name) => (isReady(name) ? [] : [[name, "it is NotReady"]]))),
+    };
   },
   "copy-programs": (scope, { host }) => {
     if (!isActive(scope.connect(host), nodeUnit)) throw new Error(`${host} cannot start a pod`);
@@ -53,26 +63,37 @@ export const recoverySteps: SimulatedSteps<keyof typeof recoveryActions> = {
       scope.checkpoint();
     }
   },
-  "build-member": (scope, { host, id, backup, revision }): BuildResult => {
+  "build-member": (scope, { host, id, backup, revision, folders }): BuildResult => {
+    const { cluster } = scope;
     const machine = scope.connect(host);
     if (backup === undefined) requireStopped(machine);
-    const member = backup ? scope.cluster.newId().slice(0, 16) : machine.etcdData?.member;
-    if (member === undefined) throw new Error(`${host} has no data`);
-    const set = backup && parseBackupSetId(backup.snapshot.archive);
-    machine.builtData = { ...machine.builtData, [id]: { member, ...(set && { set }) } };
-    return { revision, discarded: 0, wasCompacted: scope.cluster.alarms.length > 0 };
+    const [set, own] = [backup && parseBackupSetId(backup.snapshot.archive), dataIn(machine, folders.member)];
+    const newId = (): string => cluster.newId().slice(0, 16);
+    const built = set
+      ? { member: newId(), set, log: { ...snapshotOfSet(cluster, set).data.log, clusterId: newId() } }
+      : own && { member: own.member, log: logOf(own) };
+    if (built === undefined) throw new Error(`${host} has no data`);
+    machine.builtData = { ...machine.builtData, [id]: { ...built, recovery: id } };
+    return { revision, discarded: 0, wasCompacted: cluster.alarms.length > 0 };
   },
-  "replace-data": (scope, { host, id, isFirst }) => {
+  "replace-data": (scope, { host, id, isFirst, folders, after }) => {
+    const { cluster, context } = scope;
     const machine = scope.connect(host);
     const built = isFirst ? machine.builtData?.[id] : undefined;
     if (isFirst && built === undefined) return;
     requireStopped(machine);
-    if (machine.etcdData) machine.keptData = [...(machine.keptData ?? []), machine.etcdData];
-    machine.etcdData = undefined;
-    if (machine.sickness === "etcd-damaged") cureMachine(scope.cluster, machine);
+    renameData(machine, folders.member + replacedDataSuffix(context.session.set, after));
+    if (machine.sickness === "etcd-damaged") cureMachine(cluster, machine);
     if (built === undefined) return;
     scope.checkpoint();
-    beginNewCluster(scope.cluster, machine, built, id);
+    machine.etcdData = {
+      member: built.member,
+      cluster: "built",
+      hash: "1",
+      created: cluster.tick(),
+      log: built.log,
+      built,
+    };
     machine.builtData = {};
   },
   "add-member": (scope, step) => {

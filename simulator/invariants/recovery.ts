@@ -11,7 +11,9 @@ const dataFolders = ({ machines }: Cluster): string[] =>
 
 /** Lists the ways from the recovered cluster to old data, as they would be if every machine were powered on. */
 function routesToOldData(cluster: Cluster): string[] {
-  const old = cluster.machines.filter(({ etcdData }) => etcdData !== undefined && etcdData.cluster !== etcdClusterId);
+  const old = cluster.machines.filter(
+    ({ etcdData }) => etcdData && !etcdData.built && etcdData.cluster !== etcdClusterId,
+  );
   const listsOld = (text: string): boolean =>
     old.some(({ name, address }) => [name, address].some((each) => text.includes(`//${each}:`)));
   const oldApis = cluster.machines.filter(
@@ -36,7 +38,7 @@ function routesToOldData(cluster: Cluster): string[] {
     });
 }
 
-/** Returns a function that lists the violations since this call. @param ignored hosts that the run does not know */
+/** Returns a function that lists the violations since this call. @param ignored hosts that the run cannot change */
 export function watchRecovery(
   cluster: Cluster,
   { rollBack }: RecoveryRequest,
@@ -44,10 +46,14 @@ export function watchRecovery(
 ): () => string[] {
   const folders = new Set(dataFolders(cluster));
   const allowedRestores = cluster.hasQuorum && !rollBack ? cluster.restores.length : Infinity;
+  const isServing = (): boolean => cluster.servingMasters.some(({ name }) => !ignored.includes(name));
+  // If there are two clusters already, the recovery answers only for what it starts.
+  let isInherited = routesToOldData(cluster).length > 0;
   return () => {
+    isInherited &&= cluster.machines.some((each) => !ignored.includes(each.name) && isStarted(each, "apiserver.yaml"));
     const current = dataFolders(cluster);
     for (const folder of current) folders.add(folder);
-    const routes = cluster.servingMasters.length > 0 ? routesToOldData(cluster) : [];
+    const routes = isServing() && !isInherited ? routesToOldData(cluster) : [];
     return [
       ...routes
         .filter((route) => !ignored.some((name) => route.endsWith(name)))

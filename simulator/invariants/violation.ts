@@ -9,6 +9,9 @@ export const invariants = {
   7: "A host lost its member or its Node only after it was backed up.",
   8: "A host lost its member or its Node only after each of its CAs was on a remaining host.",
   9: "No master left with the only copy of an encryption key, or with the API's only address.",
+  10: "The recommended source has every write that any usable source has, or the page says what it lacks.",
+  11: "Following the advice never wipes or abandons the newest data, unless the user chose to discard it.",
+  12: "A recovery deleted no data, restored its source at most once, and let no client reach two clusters.",
 } as const;
 
 export interface Violation {

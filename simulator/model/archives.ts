@@ -3,9 +3,11 @@ import type { BackupRecord } from "../../providers/backup/apply-archive.ts";
 import { expiredBackups } from "../../providers/backup/retention.ts";
 import { isCompleteSet } from "../../providers/backup/sets.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
+import { recoveryOfData } from "../../providers/engine/model/recovered-cluster.ts";
 import { type BackupKind, backupLocation } from "../../providers/formats/backup-names.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
-import type { Archive, Cluster } from "./cluster.ts";
+import { type Archive, type Cluster, logOf } from "./cluster.ts";
+import { masterFactsOf } from "./facts.ts";
 import { type Machine, copyFiles, machineIdsOf, nodeUnit } from "./machine.ts";
 
 export interface BackupRequest {
@@ -15,15 +17,17 @@ export interface BackupRequest {
   readonly folder: string;
   /** The name of the backup set, as `<date>-<time>-<id>`. */
   readonly set: string;
+  readonly data?: Archive["data"];
 }
 
 /** Taking the same backup again in one run replaces the earlier archive. */
-export function takeBackup(cluster: Cluster, machine: Machine, { kind, host, folder, set }: BackupRequest): Archive {
+export function takeBackup(cluster: Cluster, machine: Machine, request: BackupRequest): Archive {
+  const { kind, host, folder, set, data } = request;
   const { path } = backupLocation(kind, host, { directory: folder, date: set.slice(0, 8), run: set.slice(9) });
   const takenAt = new Date(cluster.tick() * 1000).toISOString();
   const content = copyFiles(machine);
   const etcd = kind === "etcd-snapshot" && {
-    etcd: { nodes: structuredClone(cluster.nodes), recovery: machine.recovery?.id },
+    etcd: { nodes: structuredClone(cluster.nodes), keys: machine.loadedKeys ?? [] },
   };
   const archive = {
     kind,
@@ -35,6 +39,7 @@ export function takeBackup(cluster: Cluster, machine: Machine, { kind, host, fol
     machine: machineIdsOf(machine),
     content,
     ...etcd,
+    ...(data && { data }),
   };
   cluster.archives = [archive, ...cluster.archives.filter((other) => other.archive !== path)];
   return archive;
@@ -72,7 +77,14 @@ export function takeNightlyBackup(cluster: Cluster, folder: string, keep: number
   };
   take("master", cluster.servingMasters);
   take("etcd-config", cluster.voters);
-  take("etcd-snapshot", cluster.voters.slice(0, 1));
+  for (const machine of cluster.hasQuorum ? cluster.voters.slice(0, 1) : []) {
+    const hosts = Object.fromEntries(cluster.voters.map((voter) => [voter.name, masterFactsOf(cluster, voter)]));
+    const data = machine.etcdData && {
+      log: logOf(machine.etcdData),
+      recovery: recoveryOfData(machine.name, { hosts }),
+    };
+    takeBackup(cluster, machine, { kind: "etcd-snapshot", host: machine.name, folder, set, data });
+  }
   pruneArchives(cluster, set, keep);
 }
 
@@ -102,6 +114,6 @@ export function restoreArchive(machine: Machine, { content }: Archive, now: numb
 
 export function snapshotOfSet({ archives }: Cluster, name: string): Required<Archive> {
   const found = archives.find(({ set, etcd }) => set === name && etcd);
-  if (found?.etcd === undefined) throw new Error(`the set ${name} has no snapshot`);
-  return { ...found, etcd: found.etcd };
+  if (!found?.etcd || !found.data) throw new Error(`the set ${name} has no snapshot`);
+  return { ...found, etcd: found.etcd, data: found.data };
 }

@@ -14,6 +14,8 @@ import type { StepBeginEntry } from "../../providers/remote/record/entries.ts";
 import type { AffectedHosts } from "../../providers/remote/record/run-record.ts";
 import {
   type Component,
+  type DataLog,
+  type EtcdData,
   type KeptCopy,
   type Machine,
   type MachineFiles,
@@ -39,7 +41,9 @@ export interface Archive extends BackupCopy {
   readonly machine: MachineIdentity;
   readonly content: MachineFiles;
   /** What an etcd snapshot holds. */
-  readonly etcd?: { readonly nodes: readonly Node[]; readonly recovery: string | undefined };
+  readonly etcd?: { readonly nodes: readonly Node[]; readonly keys: readonly string[] };
+  /** The data in a snapshot or an `etcd-data` archive, and the last recovery that its manifest names. */
+  readonly data?: { readonly log: DataLog; readonly recovery: string | undefined };
 }
 
 export interface InventoryState {
@@ -61,12 +65,23 @@ export const masterRoleLabel = "node-role.kubernetes.io/master=true";
 const maxBackOffSeconds = 300;
 export const etcdClusterId = "cdf818194e3a8c32";
 
+const firstLog: DataLog = { clusterId: etcdClusterId, revision: 9000, writes: [] };
+
+export function logOf({ log, cluster, lag = 0 }: EtcdData): DataLog {
+  const { revision, ...rest } = log ?? { ...firstLog, clusterId: cluster };
+  return { ...rest, revision: revision - lag };
+}
+
 export class Cluster {
   /** The simulated time in seconds since the epoch. Only steps, waits and scenarios advance it. */
   now = Date.UTC(2026, 0, 5, 20) / 1000;
   /** There is at most one machine for each address. */
   machines: Machine[] = [];
   members: ListedMember[] = [];
+  /** What the members with a quorum hold. Undefined until the first write or recovery. */
+  log: DataLog | undefined;
+  /** The clusters that recoveries have left behind. Their members can still form a quorum. */
+  formerClusters: Record<string, { readonly members: readonly ListedMember[]; log: DataLog }> = {};
   /** The ids of the members that have raised NOSPACE. An alarm outlives its member, and blocks all writes. */
   alarms: string[] = [];
   /** The id of etcd's leader. */
@@ -196,6 +211,34 @@ export class Cluster {
     return this.voters.length > this.members.length / 2;
   }
 
+  /** Returns the running members of a former cluster, if they have a quorum. */
+  formerQuorum(name: string): Machine[] {
+    const { members = [] } = this.formerClusters[name] ?? {};
+    const running = this.machines.filter(
+      (machine) =>
+        isStarted(machine, "etcd.yaml") &&
+        machine.etcdFault === undefined &&
+        machine.etcdData?.cluster === name &&
+        members.some(({ id }) => id === machine.etcdData?.member),
+    );
+    return running.length > members.length / 2 ? running : [];
+  }
+
+  /** Lets a client write to every cluster that has a quorum. */
+  acceptWrites(): void {
+    const extend = (log: DataLog): DataLog => {
+      this.serial += 1;
+      return { ...log, revision: log.revision + 100, writes: [...log.writes, this.serial] };
+    };
+    if (this.servingMasters.length > 0) this.log = extend(this.log ?? firstLog);
+    for (const [name, former] of Object.entries(this.formerClusters)) {
+      const running = this.formerQuorum(name);
+      if (running.length > 0) former.log = extend(former.log);
+      for (const { etcdData } of running) if (etcdData) etcdData.log = former.log;
+    }
+    this.settle();
+  }
+
   /** The masters whose API is ready, meaning that it runs and can reach an etcd member that has quorum. */
   get servingMasters(): Machine[] {
     const reachable = this.hasQuorum ? this.voters.flatMap(({ name, address }) => [name, address]) : [];
@@ -292,6 +335,7 @@ export class Cluster {
   settle(): void {
     for (const machine of this.machines) for (const component of components) this.#startOrStop(machine, component);
     const { voters, hasQuorum } = this;
+    for (const { etcdData } of hasQuorum ? voters : []) if (etcdData && this.log) etcdData.log = this.log;
     for (const machine of this.machines) this.#noteFailingPods(machine, hasQuorum);
     if (!voters.some(({ etcdData }) => etcdData?.member === this.leader))
       this.leader = voters[0]?.etcdData?.member ?? "";
@@ -347,6 +391,7 @@ export class Cluster {
   /** etcd exits if its member was removed. Without data, it starts only if a new member was added for this machine. */
   #canRunEtcd(machine: Machine): boolean {
     if (machine.etcdFault === "crashes") return false;
+    if (machine.etcdData?.built) this.#beginNewCluster(machine, machine.etcdData);
     if (machine.etcdData !== undefined)
       return machine.etcdData.cluster !== etcdClusterId || this.memberOn(machine) !== undefined;
     const member = this.members.find(({ peerURLs }) => peerURLs.includes(peerUrlOf(machine)));
@@ -358,11 +403,29 @@ export class Cluster {
     return true;
   }
 
+  /** The first start of a recovery's data makes all other data that of a former cluster. */
+  #beginNewCluster(first: Machine, { member: id, built, created = 0 }: EtcdData): void {
+    const former = this.newId().slice(0, 16);
+    this.formerClusters[former] = { members: this.members, log: this.log ?? firstLog };
+    for (const machine of this.machines)
+      if (machine.etcdData?.cluster === etcdClusterId)
+        machine.etcdData = { ...machine.etcdData, cluster: former, log: machine.etcdData.log ?? firstLog };
+    this.members = [{ id, name: "", peerURLs: [peerUrlOf(first)], clientURLs: [], started: false, learner: false }];
+    [this.alarms, this.log] = [[], built?.log];
+    this.bootstrap(first, id);
+    first.etcdData &&= { ...first.etcdData, created };
+    const nodes = this.archives.find(({ set, etcd }) => etcd && set === built?.set)?.etcd?.nodes;
+    if (built === undefined || nodes === undefined) return;
+    this.nodes = structuredClone([...nodes]);
+    this.restores.push(built.recovery);
+  }
+
   /** Starts the member for the first time, on this machine. */
   bootstrap(machine: Machine, id: string): void {
     const started = { name: machine.name, clientURLs: [`https://${machine.address}:2379`], started: true };
     this.members = this.members.map((member) => (member.id === id ? { ...member, ...started } : member));
     machine.etcdData = { member: id, cluster: etcdClusterId, hash: "1", created: this.tick() };
+    if (this.log) machine.etcdData.log = this.log;
   }
 }
 

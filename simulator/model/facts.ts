@@ -15,8 +15,9 @@ import type { FileFacts } from "../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import type { ServerStats } from "../../providers/formats/haproxy/stats.ts";
 import { machineOf } from "../../providers/formats/machines.ts";
-import { type Cluster, etcdClusterId, masterRoleLabel } from "./cluster.ts";
+import { type Cluster, etcdClusterId, logOf, masterRoleLabel } from "./cluster.ts";
 import {
+  type EtcdData,
   type Machine,
   type Unit,
   componentPorts,
@@ -67,12 +68,18 @@ export const nodeFactsOf = (cluster: Cluster, machine: Machine): NodeFacts => ({
   flanneld: serviceOn(machine, "flanneld"),
 });
 
+function leaderSeenBy(cluster: Cluster, data: EtcdData | undefined): string {
+  if (data && data.cluster in cluster.formerClusters)
+    return cluster.formerQuorum(data.cluster)[0]?.etcdData?.member ?? "0";
+  return cluster.hasQuorum ? cluster.leader : "0";
+}
+
 export const memberStatusOf = (cluster: Cluster, { address, etcdData, sickness }: Machine): EndpointStatus => ({
   endpoint: `https://${address}:2379`,
-  clusterId: etcdData?.cluster ?? etcdClusterId,
+  clusterId: etcdData ? logOf(etcdData).clusterId : etcdClusterId,
   memberId: etcdData?.member ?? "",
-  leaderId: cluster.hasQuorum && sickness !== "partitioned" ? cluster.leader : "0",
-  revision: "9000",
+  leaderId: sickness === "partitioned" ? "0" : leaderSeenBy(cluster, etcdData),
+  revision: String(etcdData?.log?.revision ?? 9000),
   raftIndex: "80000",
   version: "3.2.32",
   dbSize: 25 * 2 ** 20,
@@ -80,11 +87,11 @@ export const memberStatusOf = (cluster: Cluster, { address, etcdData, sickness }
 });
 
 function etcdFactsOf(cluster: Cluster, machine: Machine): EtcdFacts {
-  const healthy = machine.etcdFault === undefined && cluster.hasQuorum;
+  const healthy = machine.etcdFault === undefined && leaderSeenBy(cluster, machine.etcdData) !== "0";
   return {
     via: "host",
     etcdctl: "3.2.32",
-    members: [...cluster.members],
+    members: [...(cluster.formerClusters[machine.etcdData?.cluster ?? ""] ?? cluster).members],
     status: memberStatusOf(cluster, machine),
     healthy,
     detail: `https://${machine.address}:2379 is ${healthy ? "healthy" : "unhealthy: failed to commit proposal"}`,
@@ -116,6 +123,8 @@ export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
     unreadable: [],
     pods: manifests("enabled"),
     disabledPods: manifests("disabled"),
+    ...(`${masterPaths.podsStopped}/etcd.yaml` in machine.files &&
+      !machine.manifests["etcd.yaml"] && { isEtcdPodMoved: true }),
     etcdData: machine.etcdData !== undefined,
     ...(machine.recovery && { recovery: machine.recovery }),
     ...(machine.finished && { finished: machine.finished }),

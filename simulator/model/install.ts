@@ -4,9 +4,10 @@ import type { CaFacts } from "../../providers/cluster/master/facts.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
+import { snapshotOfSet } from "./archives.ts";
 import { Cluster, masterRoleLabel } from "./cluster.ts";
 import { installKeys } from "./keys.ts";
-import { type Machine, components, isActive, isStarted, nodeUnit, peerUrlOf, textOf } from "./machine.ts";
+import { type Machine, components, isActive, isStarted, nodeUnit, peerUrlOf, renameData, textOf } from "./machine.ts";
 import * as texts from "./texts.ts";
 import { appPod, consolePod, routerReplica } from "./workloads.ts";
 
@@ -268,6 +269,18 @@ export function setPower(cluster: Cluster, machine: Machine, powered: boolean): 
   machine.powered = powered;
   for (const unit of ["flanneld", "etcd", nodeUnit] as const)
     if (boots && machine.services[unit]?.enabled === true) cluster.startService(machine, unit);
+  cluster.settle();
+}
+
+/** Simulates the manual restore of a snapshot on all members. It leaves no record, and gives etcd a new cluster ID. */
+export function restoreByHand(cluster: Cluster, set: string): void {
+  const folder = `/var/lib/etcd/member.before-rebuild-${cluster.tick()}`;
+  for (const machine of cluster.voters) {
+    const data = machine.etcdData;
+    renameData(machine, folder);
+    machine.etcdData = data && { ...data, created: cluster.now };
+  }
+  cluster.log = { ...snapshotOfSet(cluster, set).data.log, clusterId: cluster.newId().slice(0, 16) };
   cluster.settle();
 }
 

@@ -46,9 +46,23 @@ export interface MachineFiles {
   keys: FileContents;
 }
 
+/** What a copy of etcd's data holds. */
+export interface DataLog {
+  /** The ID that etcd reports. */
+  readonly clusterId: string;
+  readonly revision: number;
+  /** A unique number for each write that a client has made. */
+  readonly writes: readonly number[];
+}
+
 export interface EtcdData {
   readonly member: string;
+  /** `etcdClusterId` for the current cluster, even after a recovery. Otherwise, see `Cluster.formerClusters`. */
   readonly cluster: string;
+  /** Undefined until the cluster's first write or recovery. */
+  log?: DataLog;
+  /** Set if a recovery has built the data, and it has not started yet. */
+  readonly built?: BuiltData;
   hash: string;
   /** When the folder was created. */
   readonly created?: number;
@@ -58,6 +72,8 @@ export interface EtcdData {
 
 export interface BuiltData {
   readonly member: string;
+  readonly recovery: string;
+  readonly log: DataLog;
   /** The backup set that the data comes from, if any. */
   readonly set?: string;
 }
@@ -96,8 +112,8 @@ export interface Machine extends MachineFiles {
   apiEndpoints: readonly string[];
   /** The member and cluster to which the data in /var/lib/etcd belongs. */
   etcdData: EtcdData | undefined;
-  /** The data folders that recoveries have renamed. */
-  keptData?: readonly EtcdData[];
+  /** The data folders that recoveries and administrators have renamed. */
+  keptData?: readonly (EtcdData & { readonly folder: string; readonly isDamaged?: boolean })[];
   /** The data that each recovery has built and not yet moved into place, by the recovery's id. */
   builtData?: Readonly<Record<string, BuiltData>>;
   recovery?: RecoveryRecord;
@@ -160,6 +176,16 @@ export function forgetCrashes({ failingSince }: Machine, component: Component): 
 /** etcd runs as a static pod on a master, and as a systemd service on a dedicated host. */
 export const isEtcdEnabled = (machine: Machine): boolean =>
   machine.manifests["etcd.yaml"] === "enabled" || machine.services.etcd?.enabled === true;
+
+/** Any folder that was not renamed is the member's own. */
+export const dataIn = ({ keptData = [], etcdData }: Machine, path: string): EtcdData | undefined =>
+  keptData.find(({ folder }) => folder === path) ?? etcdData;
+
+export function renameData(machine: Machine, folder: string): void {
+  const isDamaged = machine.sickness === "etcd-damaged";
+  if (machine.etcdData) machine.keptData = [...(machine.keptData ?? []), { ...machine.etcdData, folder, isDamaged }];
+  machine.etcdData = undefined;
+}
 
 export const peerUrlOf = ({ address }: Pick<Machine, "address">): string => `https://${address}:2380`;
 

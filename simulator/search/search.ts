@@ -6,7 +6,8 @@ import type { Stop } from "../interruption.ts";
 import { type Violation, classOf } from "../invariants/violation.ts";
 import { type EventName, storyEvents } from "./events.ts";
 import { type HostFailure, hostFailures } from "./failures.ts";
-import { type Story, type StoryEvent, type StoryRound, playStory, storyShapes } from "./story.ts";
+import { playOutages } from "./outage-story.ts";
+import { type Story, type StoryEvent, type StoryResult, type StoryRound, playStory, storyShapes } from "./story.ts";
 
 const eventAmong = (names: readonly EventName[]): fc.Arbitrary<StoryEvent> =>
   fc.record({
@@ -63,7 +64,7 @@ const stories: fc.Arbitrary<Story> = kindsOfEvents.chain((names) =>
 /** Each story has its own seed, so that it can be repeated without running the earlier stories. */
 const optionsFor = (seed: number) => ({ seed, numRuns: 1, unbiased: true });
 
-export function storyOfSeed(seed: number): Story {
+function storyOfSeed(seed: number): Story {
   const [story] = fc.sample(stories, optionsFor(seed));
   if (story === undefined) throw new Error(`the seed ${seed} gives no story`);
   return story;
@@ -73,7 +74,12 @@ export interface SearchLimits {
   readonly firstSeed: number;
   readonly stories?: number;
   readonly seconds?: number;
+  /** Selects the stories of outages and `recover`, instead of those of `up`. */
+  readonly outages?: boolean;
 }
+
+export const playSeed = (seed: number, outages = false): Promise<StoryResult> =>
+  outages ? playOutages(seed) : playStory(storyOfSeed(seed));
 
 export interface SearchResult {
   readonly stories: number;
@@ -86,14 +92,14 @@ export interface SearchResult {
 
 /** @param shouldStop returns true for a violation that ends the search early */
 export async function searchStories(
-  { firstSeed, stories: maxStories = Infinity, seconds = Infinity }: SearchLimits,
+  { firstSeed, stories: maxStories = Infinity, seconds = Infinity, outages }: SearchLimits,
   shouldStop: (violation: Violation) => boolean = () => false,
 ): Promise<SearchResult> {
   const end = performance.now() + seconds * 1000;
   const result = { stories: 0, runs: 0, found: new Map<string, number[]>(), unfollowed: new Map<string, number>() };
   while (result.stories < maxStories && performance.now() < end) {
     const seed = firstSeed + result.stories;
-    const { violation, runs, unfollowed } = await playStory(storyOfSeed(seed)).catch((cause: unknown) => {
+    const { violation, runs, unfollowed } = await playSeed(seed, outages).catch((cause: unknown) => {
       throw new Error(`the story of seed ${seed} throws: ${messageOf(cause)}`, { cause });
     });
     result.stories += 1;
@@ -140,5 +146,7 @@ async function shortestStory(seed: number, violationClass: string): Promise<read
   return lines;
 }
 
-export const describeFinding = async (seed: number, violationClass: string): Promise<string> =>
-  [`seed ${seed} breaks invariant ${violationClass}`, ...(await shortestStory(seed, violationClass))].join("\n  ");
+export async function describeFinding(seed: number, violationClass: string, outages = false): Promise<string> {
+  const lines = outages ? (await playOutages(seed)).lines : await shortestStory(seed, violationClass);
+  return [`seed ${seed} breaks invariant ${violationClass}`, ...lines].join("\n  ");
+}

@@ -1,7 +1,7 @@
 /** `recover` when every master is an empty machine. recover.test.ts kills it at every step. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { surveyPage } from "../../commands/recover/pages.ts";
+import { surveyPage } from "../../commands/recover/survey-page.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { editsOfStep } from "../../providers/engine/pages/steps.ts";
 import { parseBackupSetId } from "../../providers/formats/backup-names.ts";

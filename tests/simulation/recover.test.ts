@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
-import { recommendedRequest, surveyPage } from "../../commands/recover/pages.ts";
+import { surveyPage } from "../../commands/recover/survey-page.ts";
+import { recommendedRequest } from "../../providers/actions/recovery/choices.ts";
 import type { Sickness } from "../../lab/sicknesses.ts";
 import { planCutOff } from "../../providers/actions/recovery/plan-cut-off.ts";
 import { decideScope } from "../../providers/actions/recovery/scope.ts";

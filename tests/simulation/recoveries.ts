@@ -1,6 +1,6 @@
 /** Helpers for the tests of `recover`. */
 import assert from "node:assert/strict";
-import { recommendedRequest } from "../../commands/recover/pages.ts";
+import { recommendedRequest } from "../../providers/actions/recovery/choices.ts";
 import type { RecoveryRequest } from "../../providers/formats/recovery-record.ts";
 import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
 import { refusalTexts } from "../../providers/formats/text/refusal.ts";

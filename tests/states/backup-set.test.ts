@@ -52,7 +52,12 @@ test("a set whose snapshot has a damaged manifest is listed as unreadable", asyn
   const manifest = readFileSync(`${archive}.json`);
   t.after(() => writeFileSync(`${archive}.json`, manifest));
   writeFileSync(`${archive}.json`, manifest.subarray(0, 50));
-  assert.deepEqual(await listSnapshotSets(context, []), { sets: [], unreadableSets: [set], offSiteUnknown: undefined });
+  assert.deepEqual(await listSnapshotSets(context, []), {
+    sets: [],
+    unreadableSets: [set],
+    memberArchives: [],
+    offSiteUnknown: undefined,
+  });
 });
 
 test("each file matches its manifest", async () => {

@@ -5,7 +5,7 @@ import { mapValues } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import type { RecoveryRecord, RecoveryRequest } from "../../providers/formats/recovery-record.ts";
 import type { SnapshotSet } from "../../providers/formats/snapshot-sets.ts";
-import { ca, master, probedAt, removalPlanOf, withMaster } from "./world.ts";
+import { ca, master, removalPlanOf, withMaster } from "./world.ts";
 
 const { world, change } = removalPlanOf(3, []);
 export const worldWithQuorum = world;
@@ -27,14 +27,15 @@ export const withCrashedMembers = (before: World, ...numbers: readonly number[])
 
 export const worldWithoutQuorum = withCrashedMembers(world, 0, 1, 2);
 
-export const diskAt = (revision: number) => ({ revision: String(revision), bytes: 1000, written: probedAt });
+export const diskAt = (revision: number) => ({ revision: String(revision), bytes: 1000, clusterId: "c1" });
 
-/** A good set of this cluster from that day of January 2026, which is later than any member's last write. */
+/** A good set of this cluster from that day of January 2026. */
 export const snapshotSetOf = (day: 1 | 2 | 3, overrides: Partial<SnapshotSet> = {}): SnapshotSet => ({
   name: `2026010${day}-021500-abcdef`,
   takenAt: `2026-01-0${day}T02:15:00.000Z`,
   owner: "own",
   revision: "100",
+  clusterId: "c1",
   caHashes: [ca.etcd],
   ...overrides,
 });
@@ -47,6 +48,8 @@ export const surveyOf = (state: World, overrides: Partial<RecoverySurvey> = {}):
   ports: mapValues(state.hosts, (facts) => (isReachable(facts) ? { open: [] } : undefined)),
   sets: [snapshotSetOf(1)],
   unreadableSets: [],
+  memberArchives: [],
+  copies: {},
   ...overrides,
 });
 

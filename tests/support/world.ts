@@ -320,6 +320,7 @@ export const masterParts = (n: number, count: number, leader = 0): Record<string
   pods: "apiserver.yaml\ncontroller.yaml\netcd.yaml\n",
   ...Object.fromEntries(staticPodManifests.map((name) => [`mounts:${name}`, { state: "absent" }])),
   disabled: "",
+  "pods-stopped": "",
   "full-name": `${master(n)}\n`,
   addresses: `${masterAddress(n)} \n`,
   keepalived: "",

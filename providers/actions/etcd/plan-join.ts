@@ -13,6 +13,7 @@ import { type EtcdPeer, editConfForJoin } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { FactsUnavailable } from "../../formats/text/refusal.ts";
+import { copyRecordSteps } from "../recovery/spread-record.ts";
 import { etcdConfOf, disableEtcdSteps, setAsideDataStep } from "./plan.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -50,6 +51,7 @@ function prepareJoinSteps(host: string, members: readonly ListedMember[], world:
     ...disableEtcdSteps(facts, host),
     ...(edit ? [fileEditStep(host, edit, title, [])] : []),
     ...(facts.etcdData ? [setAsideDataStep(host, facts)] : []),
+    ...copyRecordSteps(host, world, true),
   ];
 }
 

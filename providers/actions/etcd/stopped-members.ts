@@ -2,8 +2,8 @@
 import { enableManifestCommand, unitCommand } from "../../cluster/commands.ts";
 import { newPodComment } from "../../cluster/master/restart-annotation.ts";
 import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
-import { type MasterFacts, hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
-import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
+import { type MasterFacts, canStartEtcd, hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
+import { etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { allEtcdHosts, identityOf } from "../../engine/model/identity.ts";
 import { matchingMembers, reachableEtcdHosts } from "../../engine/model/members.ts";
 import { configuredPeers } from "../../engine/model/recovered-cluster.ts";
@@ -26,8 +26,16 @@ declare module "../../engine/model/step.ts" {
 
 export const startEtcdServiceCommand = unitCommand("enable --now", etcdUnit);
 
-export const startEtcdCommand = (facts: MasterFacts): string =>
-  hasEtcdManifest(facts) ? enableManifestCommand(etcdPod.manifest) : startEtcdServiceCommand;
+export function startEtcdCommand(facts: MasterFacts): string {
+  if (facts.isEtcdPodMoved) return `mv -n ${masterPaths.podsStopped}/*.yaml ${masterPaths.pods}/`;
+  return hasEtcdManifest(facts) ? enableManifestCommand(etcdPod.manifest) : startEtcdServiceCommand;
+}
+
+export function startEtcdAdvice(name: string, facts: MasterFacts): string {
+  const missing = `${etcdPod.manifest} is missing from ${masterPaths.pods}`;
+  if (!canStartEtcd(facts)) return `If ${name} is still a member, put its manifests back: ${missing}.`;
+  return `If ${name} is still a member, start its etcd${facts.isEtcdPodMoved ? ` (${missing})` : ""}: \`${startEtcdCommand(facts)}\`.`;
+}
 
 export const startMemberStep = (host: string, facts: MasterFacts): Step => ({
   do: "start-member",
@@ -46,7 +54,7 @@ export const memberLists = (world: World, change: Change) =>
 export function stoppedMembers(world: World, change: Change): Record<string, MasterFacts> {
   const [hosts, lists] = [reachableEtcdHosts(world, change), memberLists(world, change)];
   return filterKeys(hosts, (name, facts) => {
-    if (runsEtcd(facts) || !facts.etcdData || !(hasEtcdManifest(facts) || facts.etcdService)) return false;
+    if (runsEtcd(facts) || !facts.etcdData || !canStartEtcd(facts)) return false;
     return lists.length > 0
       ? lists.every((list) => matchingMembers(name, change, list).some(({ started }) => started))
       : initialPeerUrls(world, change).some((url) => isUrlOf(name, url, change));

@@ -1,11 +1,20 @@
 /** Compares what steps need of a host with what the host can do. */
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import { hasUnparsableConfig } from "../../cluster/archive/configured-content.ts";
+import { unitCommand } from "../../cluster/commands.ts";
 import type { FitnessFacts, FitnessQuery } from "../../cluster/host/fitness.ts";
 import { describeExitCode } from "../../cluster/host/sections.ts";
 import { filesNeededByApi } from "../../cluster/master/configured-files.ts";
 import { type MasterFacts, etcdConfReader, hasEtcdService } from "../../cluster/master/facts.ts";
-import { apiPod, controllersPod, etcdPod, masterPaths, unitLinksFolder } from "../../cluster/paths.ts";
+import {
+  apiPod,
+  controllersPod,
+  etcdManifest,
+  etcdPod,
+  etcdUnit,
+  masterPaths,
+  unitLinksFolder,
+} from "../../cluster/paths.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { HostFitness } from "../../engine/model/world.ts";
 import { editsOfStep } from "../../engine/pages/steps.ts";
@@ -278,6 +287,17 @@ function* configProblems({
       details: `The kubelet loads every file in ${masterPaths.pods}, whatever its extension. It would run the pod from the copy.`,
       fix: `On ${name}, run \`${escapeAsOneLine(sh`mv -b ${copies.map((file) => `${masterPaths.pods}/${file}`)} /root/`)}\`. The pod may then restart.`,
     };
+  const touchesEtcd = work.needs.some((need) => "manifest" in need && need.manifest === etcdPod.manifest);
+  if (touchesEtcd && hasEtcdService(host) && host.pods.includes(etcdPod.manifest)) {
+    const isServing = host.etcdService?.active === true && host.etcdService.isStarting !== true;
+    const command = isServing ? `mv -b ${etcdManifest} /root/` : unitCommand("disable --now", etcdUnit);
+    yield {
+      code: "etcd-twice",
+      summary: `etcd on ${name} is enabled both as a service and as the static pod ${etcdPod.manifest}.`,
+      details: "If one of them stops, the other takes over its ports and its data.",
+      fix: `Remove the ${isServing ? "pod" : "service"}, which is not the one that runs. On ${name}, run \`${command}\`.`,
+    };
+  }
   const missing = Object.entries(missingFiles).map(
     ([path, why]) => `${path} (${why === "missing" ? "does not exist" : "outside the folders that the pod mounts"})`,
   );

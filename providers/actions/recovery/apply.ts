@@ -22,6 +22,7 @@ import {
 import {
   awaitStopScript,
   firstWriteScript,
+  renewKubeconfigScript,
   restartKubeletScript,
   startJoiningServiceScript,
   stopPodsSeconds,
@@ -31,10 +32,12 @@ import { copyingPodManifest, copyProgramsScript, copyProgramsSeconds } from "../
 import type { StepActions, StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
+import { identityOf } from "../../engine/model/identity.ts";
 import { matchingMembers } from "../../engine/model/members.ts";
 import { writeNeeds } from "../../engine/model/need.ts";
 import type { Step, Steps } from "../../engine/model/step.ts";
-import { mapValues } from "../../formats/collections.ts";
+import { mayBeSameHost } from "../../formats/addresses.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import type { RecoveryRecord } from "../../formats/recovery-record.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
@@ -44,27 +47,32 @@ import { sha256Hex } from "../../formats/text/sha256.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
+import { queryVerificationFacts } from "../collect-cluster.ts";
 import { awaitStartedMember } from "../etcd/apply-start.ts";
 import { queryMember } from "../etcd/apply-view.ts";
 import { memberAddedText, requestMemberChange } from "../etcd/apply.ts";
 import { moveManifestBack, moveManifestScript } from "../static-pods/apply.ts";
+import { probePorts } from "./collect.ts";
+import { replacedDataSuffix } from "./copies.ts";
+import { nodesReadySeconds } from "./plan.ts";
 
-/** Returns the record to write. The last one gets the new member ids, which a later `up` then accepts. */
+/** Returns the record to write. The last one gets the new ids, which a later `up` then accepts. */
 export async function completedRecord(
   { session, change }: StepContext,
   record: RecoveryRecord,
 ): Promise<RecoveryRecord> {
   if (record.phase !== "finished") return record;
-  const memberIds = mapValues(await session.hosts(stayingAs(change, "etcd")), (facts, name) => {
+  const statuses = mapValues(await session.hosts(stayingAs(change, "etcd")), (facts, name) => {
     const etcd = ifReachable(facts)?.etcd;
-    if (etcd?.healthy === true && etcd.members.length === record.members.length) return etcd.status?.memberId;
+    if (etcd?.healthy === true && etcd.members.length === record.members.length) return etcd.status;
     throw new ExplainedError({
       summary: `${name} is not a healthy member of the recovered cluster.`,
       details: isReachable(facts) ? (etcd?.detail ?? facts.etcdOutput) : facts.unreachable,
       fix: `Repair etcd on ${name}, or add \`--leave-out ${name}\`.`,
     });
   });
-  return { ...record, memberIds };
+  const memberIds = mapValues(statuses, ({ memberId }) => memberId);
+  return { ...record, memberIds, clusterId: Object.values(statuses)[0]?.clusterId };
 }
 
 async function recordRecovery(context: StepContext, { record, hosts }: Step<"record-recovery">): Promise<void> {
@@ -72,12 +80,36 @@ async function recordRecovery(context: StepContext, { record, hosts }: Step<"rec
   const { source } = record.request;
   if (record.phase === "begun")
     await keepSets(session.archive, record.id, [session.set, ...("set" in source ? [source.set] : [])]);
-  const stdin = `${JSON.stringify(await completedRecord(context, record), null, 2)}\n`;
-  const options = { what: `writing ${masterPaths.recovery}`, deadline: 60, stdin };
-  await runConcurrently(hosts, hosts.length, (host) =>
-    remoteHostOf(context, host).run(writeRecordScript(Buffer.byteLength(stdin)), options),
-  );
+  const completed = await completedRecord(context, record);
+  await runConcurrently(hosts, hosts.length, (host) => writeRecord(context, { host, record: completed }));
 }
+
+async function writeRecord(context: StepContext, { host, record }: { host: string; record: RecoveryRecord }) {
+  const stdin = `${JSON.stringify(record, null, 2)}\n`;
+  const options = { what: `writing ${masterPaths.recovery}`, deadline: 60, stdin };
+  await remoteHostOf(context, host).run(writeRecordScript(Buffer.byteLength(stdin)), options);
+}
+
+export async function checkFence(context: StepContext, { observers, ports }: Step<"check-fence">): Promise<void> {
+  context.session.forget();
+  for (const [observer, result] of Object.entries(await probePorts(context, observers, Object.values(ports).flat()))) {
+    if ("unknown" in result) throw uncheckedFenceRefusal(observer, result.unknown);
+    const [name] = Object.keys(filterKeys(ports, (_name, own) => own.some((port) => result.open.includes(port))));
+    if (name !== undefined)
+      throw new Refusal("gone-host-answers", {
+        summary: `${name} is running again, and may have newer data.`,
+        details: `${observer} gets an answer from ${result.open.join(", ")}.`,
+        fix: `Wipe no machine. Run \`${cliCommand("recover")}\` without options, which shows what each one has.`,
+      });
+  }
+}
+
+export const uncheckedFenceRefusal = (observer: string, details: string): Refusal =>
+  new Refusal("host-check-failed", {
+    summary: `Could not check whether ${observer} still reaches the hosts that are gone.`,
+    details,
+    fix: `Fix this error on ${observer}.`,
+  });
 
 async function copyPrograms(context: StepContext, { host, manifests }: Step<"copy-programs">): Promise<void> {
   const stdin = copyingPodManifest(manifests, context.session.run);
@@ -134,7 +166,7 @@ async function buildMember(
 }
 
 async function replaceData(context: StepContext, step: Step<"replace-data">): Promise<void> {
-  const script = replaceDataScript(step, `.before-recovery-${context.session.set}`, step.isFirst);
+  const script = replaceDataScript(step, replacedDataSuffix(context.session.set, step.after), step.isFirst);
   await remoteHostOf(context, step.host).run(script, { what: "renaming etcd's data", deadline: buildSeconds });
 }
 
@@ -187,7 +219,38 @@ async function restartKubelet(context: StepContext, { host }: Step<"restart-kube
   await remoteHostOf(context, host).run(restartKubeletScript, { what: "restarting the node service", deadline: 330 });
 }
 
+async function renewKubeconfig(context: StepContext, { host }: Step<"renew-kubeconfig">): Promise<void> {
+  await remoteHostOf(context, host).run(renewKubeconfigScript, { what: "checking node.kubeconfig", deadline: 60 });
+}
+
+/** The masters whose Nodes are not Ready, each with the reason. */
+export interface NodesResult {
+  readonly notReady: Readonly<Record<string, string>>;
+}
+
+/** The restored data says Ready until the controllers miss the heartbeats, so only a new heartbeat counts. */
+function awaitNodes(context: StepContext, { host, masters }: Step<"await-nodes">): Promise<NodesResult> {
+  const [firstHeard, end] = [new Map<string, number>(), Date.now() + (nodesReadySeconds - 5) * 1000];
+  return pollUntilDone(context, "the masters' Nodes are Ready", nodesReadySeconds, async () => {
+    const { nodes, unknown } = await queryVerificationFacts(context, host);
+    const notReady = mapValues(Object.fromEntries(masters.map((name) => [name, name])), (master) => {
+      const { addresses } = identityOf(master, context.change);
+      const node = nodes.find(({ name }) => [master, ...addresses].some((own) => mayBeSameHost(name, own)));
+      if (node === undefined) return unknown[0] ?? "it has no Node";
+      if (!firstHeard.has(master)) firstHeard.set(master, node.lastHeard);
+      if (!node.ready) return node.message || "it is NotReady";
+      return node.lastHeard === firstHeard.get(master) ? "it has sent no heartbeat" : undefined;
+    });
+    const seen = Object.entries(notReady).map((entry) => entry.join(": "));
+    return seen.length === 0 || Date.now() > end ? { done: { notReady } } : { seen: seen.join("; ") };
+  });
+}
+
 export const recoveryActions = {
+  "copy-recovery": { apply: writeRecord, needs: ({ host }) => writeNeeds(host, masterPaths.recovery) },
+  "check-fence": { apply: checkFence, changes: "nothing" },
+  "await-nodes": { apply: awaitNodes, changes: "nothing" },
+  "renew-kubeconfig": { apply: renewKubeconfig },
   "record-recovery": {
     apply: recordRecovery,
     needs: ({ hosts }) => hosts.flatMap((host) => writeNeeds(host, masterPaths.recovery)),

@@ -1,19 +1,23 @@
 /** Surveys a cluster whose API may hang. The answers are cached like all facts. */
-import { etcdFoldersOf } from "../../cluster/etcd/folders.ts";
+import { etcdFoldersOf, type EtcdFolders } from "../../cluster/etcd/folders.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { changeOf } from "../../engine/ledger/change.ts";
 import { emptyLedger } from "../../engine/ledger/ledger.ts";
-import type { Session } from "../../engine/lifecycle/session.ts";
+import type { Session, StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { withObservedNames } from "../../engine/model/host-names.ts";
 import type { Observation } from "../../engine/model/world.ts";
 import { filterKeys, mapValues, mapValuesAsync } from "../../formats/collections.ts";
-import { ifReachable, isReachable, orUnreachable } from "../../formats/facts.ts";
+import { isReachable, orUnreachable, type Unknown } from "../../formats/facts.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import {
   controlPlanePorts,
+  doubtfulHosts,
   etcdCaHashes,
+  etcdPorts,
   mastersToRestore,
   missingHosts,
+  portObservers,
   survivingHosts,
   type RecoverySurvey,
 } from "./survey.ts";
@@ -42,21 +46,45 @@ export async function surveyCluster(session: Session): Promise<RecoverySurvey> {
   const observed = await withRestoredMasters(session, found);
   const { world, change } = observed;
   const hostOf = (name: string): RemoteHost => remoteHostOf({ session, change }, name);
-  const endpoints = Object.values(missingHosts(observed)).flatMap((address) => controlPlanePorts(address, world));
-  const observers = { ...mapValues(world.balancers, ifReachable), ...survivingHosts(world) };
-  const [disks, ports, sets] = await Promise.all([
-    mapValuesAsync(
-      filterKeys(survivingHosts(world), (_name, { etcdData }) => etcdData),
-      async (facts, name) => {
-        const folders = orUnreachable(() => etcdFoldersOf(facts));
-        if (!isReachable(folders)) return { unknown: folders.unreachable };
-        return session.facts.once(`disk ${name}`, () => probes.memberDisk(hostOf(name), folders));
-      },
+  const endpoints = [
+    ...Object.values(missingHosts(observed)).flatMap((address) => controlPlanePorts(address, world)),
+    ...Object.values(doubtfulHosts(observed)).flatMap(etcdPorts),
+  ];
+  const readData = <T extends object>(
+    what: string,
+    hosts: Record<string, MasterFacts>,
+    read: (host: RemoteHost, folders: EtcdFolders) => Promise<T | Unknown>,
+  ): Promise<Record<string, T | Unknown>> =>
+    mapValuesAsync(hosts, async (facts, name) => {
+      const folders = orUnreachable(() => etcdFoldersOf(facts));
+      if (!isReachable(folders)) return { unknown: folders.unreachable };
+      return session.facts.once(`${what} ${name}`, () => read(hostOf(name), folders));
+    });
+  const hosts = survivingHosts(world);
+  const listing = probes.snapshotSets(session, etcdCaHashes(world));
+  const [disks, copies, ports, sets] = await Promise.all([
+    readData(
+      "disk",
+      filterKeys(hosts, (_name, { etcdData }) => etcdData),
+      probes.memberDisk.bind(probes),
     ),
-    mapValuesAsync(endpoints.length === 0 ? {} : observers, (_facts, name) =>
-      session.facts.once(`ports ${name} ${endpoints.join()}`, () => probes.openPorts(hostOf(name), endpoints)),
-    ),
-    probes.snapshotSets(session, etcdCaHashes(world)),
+    readData("copies", hosts, async (host, folders) => {
+      const known = (await listing).sets.map(({ name }) => name);
+      return probes.otherCopies(host, folders, change.settings.backup.directory, known);
+    }),
+    probePorts({ session, change }, portObservers(world), [...new Set(endpoints)]),
+    listing,
   ]);
-  return { ...observed, disks, ports, ...sets };
+  return { ...observed, disks, copies, ports, ...sets };
 }
+
+export const probePorts = (
+  context: Pick<StepContext, "session" | "change">,
+  observers: readonly string[],
+  endpoints: readonly string[],
+): Promise<RecoverySurvey["ports"]> =>
+  mapValuesAsync(Object.fromEntries(endpoints.length === 0 ? [] : observers.map((name) => [name, name])), (name) =>
+    context.session.facts.once(`ports ${name} ${endpoints.join()}`, () =>
+      context.session.driver.probes.openPorts(remoteHostOf(context, name), endpoints),
+    ),
+  );

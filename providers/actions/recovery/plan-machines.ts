@@ -3,6 +3,7 @@ import { usesOpenShiftSdn } from "../../cluster/api/sdn.ts";
 import { unitCommand } from "../../cluster/commands.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { lateFlannelCommands } from "../../cluster/master/first-start.ts";
+import { renewKubeconfigCommand } from "../../cluster/recovery/host-scripts.ts";
 import { isIdentifyingName } from "../../engine/model/host-names.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -17,6 +18,7 @@ declare module "../../engine/model/step.ts" {
   interface Steps {
     /** Enables flanneld last, so that an interrupted step is planned again. */
     "start-flannel": { readonly isMember: boolean };
+    "renew-kubeconfig": object;
   }
 }
 
@@ -35,7 +37,12 @@ export function planMachines({ record: { rebuilt, members }, world }: MachinesIn
       const facts = requireMasterFacts(world, host);
       const from = rebuilt[(at + 1) % rebuilt.length] ?? host;
       const options = { from, apiPort: facts.apiPort, hasEtcd: members.includes(host), hasFlannel: false };
-      return startServiceSteps(host, facts, firstStartOf(facts, options));
+      const steps = startServiceSteps(host, facts, firstStartOf(facts, options));
+      const title = "replace node.kubeconfig with admin.kubeconfig, if only the former's certificate has expired";
+      return steps.flatMap((step): Step[] => [
+        { do: "renew-kubeconfig", host, title, commands: [renewKubeconfigCommand] },
+        step,
+      ]);
     }),
   };
 }

@@ -7,12 +7,12 @@ import { hasEtcdManifest, hasEtcdService, type MasterFacts } from "../../cluster
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
 import type { MemberBuild, RecoveryPlace } from "../../cluster/recovery/data-scripts.ts";
 import type { MemberDisk } from "../../cluster/recovery/survey-scripts.ts";
-import { stayingAs } from "../../engine/model/change-hosts.ts";
+import { stayingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { joiningMember } from "../../engine/model/joining.ts";
 import { editOfHostFile, fileEditStep, requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { World } from "../../engine/model/world.ts";
-import { mapValues } from "../../formats/collections.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { addInitialMember, confReaders, editConfForJoin, type EtcdPeer } from "../../formats/etcd/conf.ts";
 import { fileWithText, isReachable } from "../../formats/facts.ts";
 import type { RecoveryRecord } from "../../formats/recovery-record.ts";
@@ -25,7 +25,7 @@ import { disableManifestCommands, isStaticPodActive } from "../static-pods/plan.
 import { clientUrlSteps, planCutOff } from "./plan-cut-off.ts";
 import { planFlannelStarts, planMachines } from "./plan-machines.ts";
 import { hostsWithPod, type RecoveryScope } from "./scope.ts";
-import type { RecoverySurvey } from "./survey.ts";
+import { controlPlanePorts, portObservers, type RecoverySurvey } from "./survey.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -35,19 +35,25 @@ declare module "../../engine/model/step.ts" {
     /** Unlike `disable-manifest`, this needs neither an API nor a kubelet that has ever reached one. */
     "stop-pods": { readonly manifests: readonly string[]; readonly ports: readonly number[] };
     /** Without a backup, the member is built from a copy of the host's own data. */
-    "build-member": MemberBuild & { readonly backup: VerifiedSnapshotSet | undefined };
-    "replace-data": RecoveryPlace & { readonly isFirst: boolean };
+    "build-member": MemberBuild & { readonly backup: SourceBackup | undefined; readonly folder?: string };
+    /** `after` is the last recovery that the old data has been through. */
+    "replace-data": RecoveryPlace & { readonly isFirst: boolean; readonly after: string | undefined };
+    /** Fails if an observer gets an answer from one of the `host:port`s of a gone host. */
+    "check-fence": { readonly observers: readonly string[]; readonly ports: Readonly<Record<string, string[]>> };
     /** Unlike `join-member`, this continues after the new member has cost the cluster its quorum. */
     "add-member": { readonly joining: EtcdPeer; readonly through: string; readonly isService: boolean };
     "verify-write": { readonly id: string };
     "restart-kubelet": object;
+    "await-nodes": { readonly masters: readonly string[] };
   }
 }
+
+type SourceBackup = Omit<VerifiedSnapshotSet, "keys">;
 
 export interface RecoveryInput extends RecoveryScope, Pick<RecoverySurvey, "world"> {
   /** The revision and the size of the source. */
   readonly data: Pick<MemberDisk, "revision" | "bytes">;
-  readonly backup: VerifiedSnapshotSet | undefined;
+  readonly backup: SourceBackup | undefined;
 }
 
 export const inRow = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
@@ -62,7 +68,8 @@ export function planRecovery(input: RecoveryInput): Step[] {
   const { record, world } = input;
   const [first = ""] = record.members;
   const isBuilding = input.buildFrom !== undefined;
-  const copy = memberDataBackupStep(first, world);
+  const { disk, position } = input.copy ?? {};
+  const copy = memberDataBackupStep(first, world, disk && { folders: disk.folders, recovery: position?.recovery });
   const confs = planEtcdConfs(input);
   const { restores, starts } = planMachines(input);
   // Only the record tells a half-restored machine from a master that someone has stopped.
@@ -78,22 +85,26 @@ export function planRecovery(input: RecoveryInput): Step[] {
     ...inRow("stop", stopSteps(input)),
     ...inRow("build", isBuilding && !input.backup ? together([copy, buildStep(first, input)]) : []),
     ...(isBuilding ? [recordStep(input, "built")] : []),
-    ...(record.phase === "joining"
-      ? []
-      : [...inRow("start etcd", [...together(confs.before), ...replaceSteps(input)]), recordStep(input, "joining")]),
+    ...(record.phase === "joining" ? [] : [...startFirstSteps(input, confs.before), recordStep(input, "joining")]),
     ...inRow("join", [...record.members.slice(1).map((host) => addStep(host, input)), ...together(confs.after)]),
     ...inRow("cut off", planCutOff(input).steps),
     ...inRow("start flannel", planFlannelStarts(input)),
     ...inRow("start API", startSteps(input)),
     ...inRow("restart", restartSteps(input)),
+    ...fenceSteps(input),
     recordStep(input, "finished"),
+    awaitNodesStep(input),
   ];
 }
 
-function recordStep({ record, lost, world }: RecoveryInput, phase: RecoveryRecord["phase"]): Step {
+const stages = ["begun", "built", "point of no return", "joining", "finished"] as const;
+
+function recordStep({ record, lost, world }: RecoveryInput, stage: (typeof stages)[number]): Step {
   const [host = ""] = record.members;
   const since = requireMasterFacts(world, host).identity.time;
-  const isRestored = record.isRestored || phase !== "begun";
+  const isRestored = record.isRestored || stages.indexOf(stage) >= stages.indexOf("point of no return");
+  const phase = stage === "point of no return" ? "built" : stage;
+  const newlyLost = filterKeys(lost, (name) => record.lost[name]?.isSettled !== true);
   return {
     do: "record-recovery",
     host,
@@ -102,13 +113,31 @@ function recordStep({ record, lost, world }: RecoveryInput, phase: RecoveryRecor
       ...record,
       phase,
       isRestored,
-      sequence: record.sequence + ["begun", "built", "joining", "finished"].indexOf(phase),
+      sequence: record.sequence + stages.indexOf(stage),
       // Until then, a host that comes back has data as good as any other.
-      lost: { ...record.lost, ...(isRestored && mapValues(lost, (address) => ({ address, since }))) },
+      lost: { ...record.lost, ...(isRestored && mapValues(newlyLost, (address) => ({ address, since }))) },
     },
-    title: `record the phase "${phase}" in ${masterPaths.recovery} on every surviving host`,
+    title: `record the ${stage === phase ? `phase "${phase}"` : stage} in ${masterPaths.recovery} on every surviving host`,
   };
 }
+
+function fenceSteps({ record, lost, world }: RecoveryInput): Step[] {
+  const gone = filterKeys(lost, (name) => record.request.gone.includes(name));
+  const ports = mapValues(gone, (address) => controlPlanePorts(address, world));
+  const [host = ""] = record.members;
+  const title = "check again that no gone host answers (read-only)";
+  return Object.keys(gone).length === 0
+    ? []
+    : [{ do: "check-fence", host, observers: portObservers(world), ports, title }];
+}
+
+function awaitNodesStep({ record, change }: RecoveryInput): Step {
+  const [host = ""] = hostsWithPod(record, apiPod.manifest);
+  const title = `wait up to ${nodesReadySeconds} s until the masters' Nodes are Ready (read-only)`;
+  return { do: "await-nodes", host, masters: stayingMasters(change), title };
+}
+
+export const nodesReadySeconds = 120;
 
 function programSteps(host: string, world: World): Step[] {
   const facts = requireMasterFacts(world, host);
@@ -119,7 +148,7 @@ function programSteps(host: string, world: World): Step[] {
 
 const defaultQuotaBytes = 2 ** 31;
 
-function buildStep(host: string, { record, world, change, data, backup }: RecoveryInput): Step {
+function buildStep(host: string, { record, world, change, data, backup, copy }: RecoveryInput): Step {
   const facts = requireMasterFacts(world, host);
   const { file, reader } = etcdConfOf(world, host);
   const quota = Number(confReaders[reader](file.text, "ETCD_QUOTA_BACKEND_BYTES")?.value) || defaultQuotaBytes;
@@ -127,7 +156,7 @@ function buildStep(host: string, { record, world, change, data, backup }: Recove
     do: "build-member",
     host,
     id: record.id,
-    folders: etcdFoldersOf(facts),
+    folders: copy?.disk?.folders ?? etcdFoldersOf(facts),
     member: joiningMember(host, world, change),
     ...(!runsAsService(facts) && { programs: masterPaths.etcdPrograms }),
     revision: data.revision,
@@ -135,6 +164,7 @@ function buildStep(host: string, { record, world, change, data, backup }: Recove
     backup,
     title: `build a cluster of one member from ${backup ? "the backup" : "a copy of the data"}, and verify it`,
     commands: [backup ? "etcdctl snapshot restore …" : "etcd --force-new-cluster --data-dir <copy> …"],
+    ...(copy?.kind === "other" && { folder: copy.name, notes: [`The source is ${copy.name}.`] }),
   };
 }
 
@@ -148,7 +178,8 @@ function stopSteps(input: RecoveryInput): Step[] {
     const commands = [...new Set(manifests.flatMap(disableManifestCommands))];
     return ports.length === 0 ? [] : [{ do: "stop-pods", host, manifests, ports, commands, title: `stop ${what}` }];
   };
-  const withOldData = record.phase === "joining" ? [] : record.members.slice(record.phase === "built" ? 1 : 0);
+  const isFirstStarted = record.phase === "built" && record.isRestored;
+  const withOldData = record.phase === "joining" ? [] : record.members.slice(isFirstStarted ? 1 : 0);
   const etcdSteps = [...withOldData, ...leftOut].flatMap((host) => {
     const facts = requireMasterFacts(world, host);
     return hasEtcdService(facts) ? disableEtcdSteps(facts, host) : stopPods(host, [etcdPod.manifest], "etcd");
@@ -178,20 +209,26 @@ function planEtcdConfs({ record, world, change }: RecoveryInput): { before: Step
 }
 
 /** The other members keep their data in place until the first one is healthy, so each can still become the source. */
-function replaceSteps({ record, world }: RecoveryInput): Step[] {
+function startFirstSteps(input: RecoveryInput, confs: readonly Step[]): Step[] {
+  const { record, world } = input;
   const [first = "", ...others] = record.members;
   const replace = (host: string): Step => {
     const folders = etcdFoldersOf(requireMasterFacts(world, host));
     const isFirst = host === first;
     const title = `rename the old etcd data${isFirst ? ", and move the new data into its place" : ""}`;
     const commands = memberFolders(folders).map((path) => sh`mv -T ${path} ${path}.before-recovery-<run>`);
-    return { do: "replace-data", host, id: record.id, folders, isFirst, title, commands };
+    const after = record.dataAfter?.[host] || undefined;
+    return { do: "replace-data", host, id: record.id, folders, isFirst, after, title, commands };
   };
   const start = startMemberStep(first, requireMasterFacts(world, first));
   return [
-    replace(first),
-    { ...start, title: "start etcd, and wait until it is healthy" },
-    ...together(others.map(replace)),
+    ...inRow("start etcd", [replace(first)]),
+    ...(record.isRestored ? [] : [...fenceSteps(input), recordStep(input, "point of no return")]),
+    ...inRow("start etcd", [
+      ...together(confs),
+      { ...start, title: "start etcd, and wait until it is healthy" },
+      ...together(others.map(replace)),
+    ]),
   ];
 }
 

@@ -1,17 +1,21 @@
 /** Decides which hosts take part in a recovery, and whether a request continues the recovery that the hosts record. */
+import { runsEtcd } from "../../cluster/master/facts.ts";
 import { apiPod, controllersPod } from "../../cluster/paths.ts";
 import { withStaying } from "../../engine/model/change-edits.ts";
 import { stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
-import { lastRecovery, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
+import { contestedHosts, lastRecovery, outsidersOf, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { filterKeys, mapValues, sortedKeysJson } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
-import type { RecoveryRecord, RecoveryRequest } from "../../formats/recovery-record.ts";
+import type { DataPosition, PastRecovery, RecoveryRecord, RecoveryRequest } from "../../formats/recovery-record.ts";
 import type { ClusterHost } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
+import type { DataCopy } from "./copies.ts";
+import { rankSources, type Ranking } from "./ranking.ts";
 import {
   archivedPods,
+  doubtfulHosts,
   emptyMasters,
   missingHosts,
   survivingHosts,
@@ -25,6 +29,8 @@ export interface RecoveryScope {
   readonly isContinued: boolean;
   /** What the first member is built from. Undefined once it is built. */
   readonly buildFrom: RecoveryRequest["source"] | undefined;
+  /** The data that `buildFrom` stands for. Undefined if that cannot be a source. */
+  readonly copy: DataCopy | undefined;
   /** The hosts that are gone, or were reinstalled and are left to a later `up`. */
   readonly lost: HostAddresses;
   /** The surviving hosts that have etcd installed, and get no member. */
@@ -53,7 +59,15 @@ export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, ne
   );
   // A member that was added and never starts may have cost the quorum. The first one is then forced again.
   const hasLostMember = continued?.phase === "joining" && members.length < continued.members.length;
-  const phase = continued === undefined || hasLostMember ? "begun" : continued.phase;
+  const ranking = rankSources(survey);
+  const copy = ranking.copyOf(isRestored ? { member: members[0] ?? "" } : source);
+  // A source that has run again may have writes that the built data lacks.
+  const isStale =
+    !isRestored &&
+    "member" in source &&
+    (Object.entries(hosts).some(([name, facts]) => name === source.member && runsEtcd(facts)) ||
+      Number(copy?.revision) > Number(continued?.base?.revision));
+  const phase = continued === undefined || hasLostMember || isStale ? "begun" : continued.phase;
   const pods = mapValues(hosts, (facts, name) =>
     [apiPod.manifest, controllersPod.manifest].filter((manifest) =>
       [...facts.pods, ...archivedPods(name, world), ...(unfinished?.pods[name] ?? [])].includes(manifest),
@@ -61,12 +75,14 @@ export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, ne
   );
   const lost = {
     ...filterKeys(stayingAs(change, "master", "etcd"), (name) => !(name in hosts)),
+    ...filterKeys(doubtfulHosts(survey), (name) => request.gone.includes(name)),
     ...missingHosts(survey),
   };
   const staying = mapValues(stayingHosts(change), ({ address, roles }, name): ClusterHost | undefined => {
     const others = roles.filter((role) => role !== "etcd");
     return name in lost ? undefined : { address, roles: members.includes(name) ? [...others, "etcd"] : others };
   });
+  const stillLost = unfinished?.lost ?? mapValues(outsidersOf(world), (host) => ({ ...host, isSettled: true }));
   return {
     record: {
       format: 1,
@@ -82,15 +98,34 @@ export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, ne
       rebuilt: Object.keys(hosts).filter((name) =>
         [...emptyMasters(world), ...(unfinished?.rebuilt ?? [])].includes(name),
       ),
-      lost: filterKeys(last?.lost ?? {}, (name) => !members.includes(name)),
+      lost: filterKeys(stillLost, (name) => !members.includes(name) && !contestedHosts(world).includes(name)),
       memberIds: {},
+      base: isRestored || phase !== "begun" ? continued?.base : baseOf(copy),
+      dataAfter: phase === "begun" ? historiesOfHosts(ranking) : continued?.dataAfter,
+      earlier: continued ? continued.earlier : earlierRecoveries(survey, ranking),
     },
     isContinued: continued !== undefined,
     buildFrom: phase !== "begun" ? undefined : isRestored ? { member: members[0] ?? "" } : source,
+    copy: phase === "begun" ? copy : undefined,
     lost,
     leftOut: Object.keys(filterKeys(hosts, (name, facts) => canHaveEtcd(facts) && !members.includes(name))),
     change: withStaying(change, staying),
   };
+}
+
+const baseOf = (copy: DataCopy | undefined): DataPosition | undefined =>
+  copy?.position && { ...copy.position, ...(copy.hasReusedId && { clusterId: undefined }) };
+
+const historiesOfHosts = ({ copies }: Ranking): Record<string, string> =>
+  Object.fromEntries(
+    copies.flatMap(({ kind, name, position }) => (kind === "member" ? [[name, position?.recovery ?? ""]] : [])),
+  );
+
+/** The sets also name the recoveries that no surviving host took part in. */
+function earlierRecoveries({ sets }: RecoverySurvey, { recoveries }: Ranking): PastRecovery[] {
+  const named = new Set(sets.toReversed().flatMap(({ owner, recovery }) => (owner === "own" && recovery) || []));
+  const others = [...named].filter((id) => !recoveries.some((known) => known.id === id));
+  return [...recoveries, ...others.map((id) => ({ id, state: "restored" as const }))].slice(-100);
 }
 
 export const hostsWithPod = ({ pods }: RecoveryRecord, manifest: string): string[] =>

@@ -2,33 +2,38 @@
 import { shortHash } from "../../backup/off-site/objects.ts";
 import { hasApiManifest } from "../../cluster/archive/master-files.ts";
 import { quorum } from "../../cluster/etcd/quorum.ts";
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { isFreshInstall, listensForEtcd, runsEtcd, seesLeader, type MasterFacts } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
-import type { MemberDisk } from "../../cluster/recovery/survey-scripts.ts";
-import { stayingAs } from "../../engine/model/change-hosts.ts";
+import type { MemberDisk, OtherCopies } from "../../cluster/recovery/survey-scripts.ts";
+import { stayingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { canHaveEtcd } from "../../engine/model/host-names.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { matchingMembers } from "../../engine/model/members.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
+import { identityAtBalancer } from "../../engine/model/pools.ts";
 import {
   configuredPeers,
-  lastRecovery,
+  contestedHosts,
   revivedHosts,
   unfinishedRecovery,
 } from "../../engine/model/recovered-cluster.ts";
 import { pendingArchive } from "../../engine/model/returns.ts";
 import type { Observation, World } from "../../engine/model/world.ts";
-import { bracketIpv6, isAddressOf } from "../../formats/addresses.ts";
-import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
+import { bracketIpv6, isAddressOf, mayBeSameHost } from "../../formats/addresses.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
 import { ifKnown, ifReachable, isReachable, type HostAddresses, type Unknown } from "../../formats/facts.ts";
-import type { RecoveryRequest } from "../../formats/recovery-record.ts";
+import { apiLines, serverEntries } from "../../formats/haproxy/edit.ts";
+import { clientUrls } from "../../formats/master-config.ts";
 import { addressesOf } from "../../formats/roles.ts";
-import { isAddress, isHostName } from "../../formats/settings.ts";
+import { isAddress, isHostName, mastersWithoutEtcd } from "../../formats/settings.ts";
 import type { SnapshotSet, SnapshotSets } from "../../formats/snapshot-sets.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 export interface RecoverySurvey extends Observation, SnapshotSets {
   /** The data of each reachable host that has any. */
   readonly disks: Readonly<Record<string, MemberDisk | Unknown>>;
+  readonly copies: Readonly<Record<string, OtherCopies | Unknown>>;
   /** For each reachable host, the `host:port`s of the missing hosts from which it got an answer. */
   readonly ports: Readonly<Record<string, { readonly open: readonly string[] } | Unknown>>;
 }
@@ -36,7 +41,7 @@ export interface RecoverySurvey extends Observation, SnapshotSets {
 const isEmptyMachine = (facts: MasterFacts): boolean =>
   isFreshInstall(facts) && !facts.etcdData && !runsEtcd(facts) && facts.trust.etcd.length === 0;
 
-/** Returns the masters that need their files from an archive. While another master survives, `up` replaces them later. */
+/** Returns the masters that need their files from an archive. If a master and a member survive, `up` replaces them later. */
 export function mastersToRestore({ world, change }: Observation): Record<string, MasterFacts> {
   const { rebuilt = [], isRestored = false } = unfinishedRecovery(world) ?? {};
   const masters = mapValues(stayingAs(change, "master"), (_address, name) => ifReachable(world.hosts[name]));
@@ -46,7 +51,10 @@ export function mastersToRestore({ world, change }: Observation): Record<string,
       isFreshInstall(facts) || (rebuilt.includes(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods])),
   );
   const isUnderWay = rebuilt.length > 0 && !isRestored;
-  return isUnderWay || Object.keys(masters).every((name) => name in empty) ? empty : {};
+  const hasMember = Object.entries(survivingHosts(world)).some(
+    ([name, facts]) => runsEtcd(facts) || (canHaveEtcd(facts) && !mastersWithoutEtcd(change.settings).includes(name)),
+  );
+  return isUnderWay || !hasMember || Object.keys(masters).every((name) => name in empty) ? empty : {};
 }
 
 /** Returns the hosts of `mastersToRestore`, from a survey in which their facts are already predicted. */
@@ -62,7 +70,8 @@ export const survivingHosts = ({ hosts }: World): Record<string, MasterFacts> =>
 
 /** Returns the hosts on which etcd is enabled, or was until a recovery stopped it. Others may have been retired. */
 export function survivingMembers(world: World): Record<string, MasterFacts> {
-  const [stopped, revived] = [unfinishedRecovery(world)?.members ?? [], revivedHosts(world)];
+  const [stopped, contested] = [unfinishedRecovery(world)?.members ?? [], contestedHosts(world)];
+  const revived = revivedHosts(world).filter((name) => !contested.includes(name));
   return filterKeys(
     survivingHosts(world),
     (name, facts) =>
@@ -71,33 +80,76 @@ export function survivingMembers(world: World): Record<string, MasterFacts> {
   );
 }
 
-/** Returns each member's address by its name, as the members list them, or else as their etcd.conf does. */
-function knownPeers(world: World): HostAddresses {
-  const hosts = Object.values(survivingMembers(world));
-  const listed = hosts
-    .flatMap(({ etcd }) => etcd?.members ?? [])
-    .map(({ name, peerURLs }) => ({ name, url: peerURLs[0] }));
-  return Object.fromEntries(
-    (listed.length > 0 ? listed : hosts.flatMap(configuredPeers)).flatMap(({ name, url = "" }) => {
-      const address = hostAndPort(url)?.host ?? "";
-      return isAddress(address) ? [[isHostName(name) ? name : address, address]] : [];
-    }),
+function isDeclaredAddress(address: string, { world, change }: Observation): boolean {
+  return Object.keys(stayingAs(change, "master", "etcd")).some(
+    (name) =>
+      isAddressOf(identityOf(name, change), address) ||
+      ifReachable(world.hosts[name])?.identity.addresses?.includes(address),
   );
 }
 
-/** Returns the hosts that need `--gone`: those that do not answer, and the members that are not declared. */
-export function missingHosts({ world, change }: Observation): HostAddresses {
+/**
+ * Returns each member's address by its name. If no member lists them, etcd.conf does, but nothing updates that file.
+ * A name is then `doubtful` unless it is declared, or an API server uses it.
+ */
+function knownPeers(observed: Observation): Record<"members" | "doubtful", HostAddresses> {
+  const [enabled, all] = [survivingMembers, survivingHosts].map((find) => Object.values(find(observed.world)));
+  const hosts = (enabled?.length ? enabled : all) ?? [];
+  const listed = hosts
+    .flatMap(({ etcd }) => etcd?.members ?? [])
+    .map(({ name, peerURLs }) => ({ name, url: peerURLs[0] }));
+  const peers = Object.fromEntries(
+    (listed.length > 0 ? listed : hosts.flatMap(configuredPeers)).flatMap(({ name, url = "" }) => {
+      const address = hostAndPort(url)?.host ?? "";
+      return isAddress(address) ? [[isHostName(name) ? name : address, address] as const] : [];
+    }),
+  );
+  const used = (all ?? [])
+    .flatMap(({ files }) => undefinedIfRefused(() => clientUrls(files.masterConfig?.text ?? "")) ?? [])
+    .map((url) => hostAndPort(url)?.host ?? "");
+  const isShown = (name: string, address: string): boolean =>
+    listed.length > 0 ||
+    isDeclaredAddress(address, observed) ||
+    used.some((host) => host === address || mayBeSameHost(host, name));
+  return { members: filterKeys(peers, isShown), doubtful: filterKeys(peers, (...peer) => !isShown(...peer)) };
+}
+
+export const doubtfulHosts = (observed: Observation): HostAddresses => knownPeers(observed).doubtful;
+
+/** Returns the addresses of the other API servers in the pools of the declared masters. */
+function pooledServers({ world, change }: Observation): string[] {
+  const inPools = (facts: BalancerFacts): string[] => {
+    const own = stayingMasters(change).flatMap((name) =>
+      apiLines(facts.config, identityAtBalancer(facts, name, change)),
+    );
+    return serverEntries(facts.config)
+      .filter((entry) => own.some(({ section, port }) => section === entry.section && port === entry.port))
+      .filter((entry) => !own.some(({ file, line }) => file === entry.file && line === entry.line))
+      .map(({ address }) => hostAndPort(`https://${address}`)?.host ?? "");
+  };
+  return Object.values(mapValues(world.balancers, ifReachable))
+    .flatMap((facts) => undefinedIfRefused(() => inPools(facts)) ?? [])
+    .filter(isAddress);
+}
+
+/** Returns the hosts that need `--gone`: those that do not answer, and the undeclared ones that the cluster uses. */
+export function missingHosts(observed: Observation & Partial<Pick<RecoverySurvey, "ports">>): HostAddresses {
+  const { world, change, ports = {} } = observed;
   const declared = stayingAs(change, "master", "etcd");
   const record = unfinishedRecovery(world);
   const recorded = filterKeys(addressesOf(record?.lost ?? {}), (name) => record?.request.gone.includes(name) === true);
-  const isDeclared = (address: string): boolean =>
-    Object.keys(declared).some(
-      (name) =>
-        isAddressOf(identityOf(name, change), address) ||
-        ifReachable(world.hosts[name])?.identity.addresses?.includes(address),
+  const { members, doubtful } = knownPeers(observed);
+  const open = Object.values(ports).flatMap((result) => ifKnown(result)?.open ?? []);
+  const answering = filterKeys(doubtful, (_name, address) => etcdPorts(address).some((port) => open.includes(port)));
+  const named = { ...recorded, ...members, ...answering };
+  const pooled = pooledServers(observed).flatMap((host) => {
+    const known = Object.entries({ ...doubtful, ...named }).find(
+      ([name, at]) => at === host || mayBeSameHost(host, name),
     );
-  const undeclared = Object.entries({ ...recorded, ...knownPeers(world) }).filter(
-    ([, address]) => !isDeclared(address),
+    return [known ?? ([host, host] as const)];
+  });
+  const undeclared = [...Object.entries(named), ...pooled].filter(
+    ([, address]) => !isDeclaredAddress(address, observed),
   );
   return {
     ...filterKeys(declared, (name) => !isReachable(world.hosts[name])),
@@ -105,63 +157,40 @@ export function missingHosts({ world, change }: Observation): HostAddresses {
   };
 }
 
+export const etcdPorts = (address: string): string[] =>
+  [etcdPod.port, etcdPod.peerPort].map((port) => `${bracketIpv6(address)}:${port}`);
+
 /** Returns the `host:port`s at which the etcd and the API server of a missing host would answer. */
 export function controlPlanePorts(address: string, world: World): string[] {
   const apiPorts = Object.values(survivingHosts(world)).flatMap(({ files, apiPort }) =>
     files.masterConfig ? apiPort : [],
   );
-  return [etcdPod.port, etcdPod.peerPort, ...new Set(apiPorts)].map((port) => `${bracketIpv6(address)}:${port}`);
+  return [...etcdPorts(address), ...[...new Set(apiPorts)].map((port) => `${bracketIpv6(address)}:${port}`)];
 }
 
-export const majorityOf = (world: World): number =>
-  quorum(Math.max(...[knownPeers(world), survivingMembers(world)].map((hosts) => Object.keys(hosts).length)));
+/** Returns the hosts that check whether a missing host answers. */
+export const portObservers = (world: World): string[] =>
+  Object.keys({ ...mapValues(world.balancers, ifReachable), ...survivingHosts(world) });
+
+export function majorityOf(observed: Observation): number {
+  const lists = [knownPeers(observed).members, survivingMembers(observed.world)];
+  return quorum(Math.max(...lists.map((hosts) => Object.keys(hosts).length)));
+}
 
 /** `unknown` means that a majority of the members is running, but could not be queried. */
-export function quorumStatus(world: World): "present" | "lost" | "unknown" {
-  const members = Object.values(survivingMembers(world));
+export function quorumStatus(observed: Observation): "present" | "lost" | "unknown" {
+  const members = Object.values(survivingMembers(observed.world));
   if (members.some(seesLeader)) return "present";
   const silent = members.filter((facts) => !facts.etcd?.status && listensForEtcd(facts));
-  return silent.length >= majorityOf(world) ? "unknown" : "lost";
+  return silent.length >= majorityOf(observed) ? "unknown" : "lost";
 }
 
-/** Returns a host's data, or the reason why it cannot be the source of a recovery. */
-export function sourceDataOf(name: string, { world, change, disks }: RecoverySurvey): MemberDisk | Unknown {
-  const disk = ownValue(disks, name);
-  const members = survivingMembers(world);
-  if (!isReachable(ownValue(world.hosts, name))) return { unknown: "it is not a reachable master or etcd host" };
-  if (disk === undefined) return { unknown: "it has no etcd data" };
-  if (revivedHosts(world).includes(name)) return { unknown: "its data is from before the last recovery" };
-  if (!(name in members)) return { unknown: "its etcd is disabled, so its member may have been removed" };
-  const lists = unfinishedRecovery(world)
-    ? []
-    : Object.values(members).flatMap(({ etcd }) => (etcd ? [etcd.members] : []));
-  const isRemoved = lists.length > 0 && lists.every((list) => matchingMembers(name, change, list).length === 0);
-  return isRemoved ? { unknown: "its member was removed from etcd" } : disk;
+/** If no host has etcd enabled, a master without a member still shows which cluster this is. */
+export function etcdCaHashes(world: World): string[] {
+  const members = Object.values(survivingMembers(world));
+  return (members.length > 0 ? members : Object.values(survivingHosts(world))).flatMap(({ trust }) => trust.etcd);
 }
-
-export const etcdCaHashes = (world: World): string[] =>
-  Object.values(survivingMembers(world)).flatMap(({ trust }) => trust.etcd);
 
 /** Even the cluster's own set lacks it if the CA has been renewed since. */
 export const hasClusterCa = ({ caHashes }: SnapshotSet, world: World): boolean =>
   etcdCaHashes(world).some((hash) => caHashes.includes(hash) || caHashes.includes(shortHash(hash)));
-
-/** Returns the source that has the newest data. A backup must be ahead of a member both in time and in revision. */
-export function newestSource(survey: RecoverySurvey): RecoveryRequest["source"] | undefined {
-  const { world, disks, sets } = survey;
-  const [best] = Object.entries(mapValues(disks, (_disk, name) => ifKnown(sourceDataOf(name, survey)))).toSorted(
-    ([, a], [, b]) => Number(b.revision) - Number(a.revision),
-  );
-  const set = sets.find(
-    (each) =>
-      each.owner === "own" && hasClusterCa(each, world) && each.drill !== "failed" && each.offSite !== "damaged",
-  );
-  if (best === undefined) return set && { set: set.name };
-  const [member, { revision, written }] = best;
-  const isSetAhead =
-    set !== undefined &&
-    set.recovery === lastRecovery(world)?.id &&
-    Number(set.revision) > Number(revision) &&
-    Date.parse(set.takenAt) > written * 1000;
-  return isSetAhead ? { set: set.name } : { member };
-}

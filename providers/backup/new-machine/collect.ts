@@ -12,15 +12,16 @@ import {
   settingsNotBackedUp,
 } from "../../cluster/archive/master-files.ts";
 import { linkResolver } from "../../cluster/drill/archived-files.ts";
-import { kubeletCertificatePaths } from "../../cluster/master/certificate-summary.ts";
 import { expiryOf, parsePemCertificates, type CertificateFacts } from "../../cluster/master/certificates.ts";
 import { probeConfiguredPaths } from "../../cluster/master/collect.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
 import type { NewMachineFacts } from "../../cluster/master/return-facts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { fileFromBytes } from "../../formats/facts.ts";
+import { parentFolder, resolveHostPath } from "../../formats/host-paths.ts";
 import type { MachineIdentity } from "../../formats/machines.ts";
 import { explanationText, linesOfParagraphs, messageOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
@@ -105,14 +106,23 @@ const savedImagesOf = (context: ProbeContext): Promise<{ images: SavedImages | u
     return { images: found?.project.images, unread: skipped.concat(failure?.message ?? []) };
   });
 
-/** A kubelet whose certificate has expired starts no pod until an API server has given it a new one. */
+/** Without an API, a kubelet starts only with a valid certificate in node.kubeconfig. admin.kubeconfig can replace that. */
 async function kubeletCertificateIn(backup: VerifiedBackup, { settings }: ProbeContext): Promise<CertificateFacts[]> {
-  const path = kubeletCertificatePaths.client;
-  const target = linkResolver(backup.entries)(path) ?? path;
-  if (!backup.entries.some((entry) => `/${entry.path}` === target && entry.type === "file")) return [];
-  const [file] = await readVerifiedFiles(backup, [target], settings);
-  const [certificate] = parsePemCertificates(file?.bytes.toString() ?? "");
-  return [{ path, ends: certificate && expiryOf(certificate) }];
+  const read = async (path: string): Promise<string> => {
+    const target = linkResolver(backup.entries)(path) ?? path;
+    const isSaved = backup.entries.some(
+      (entry) => `/${entry.path}` === target && ["file", "link"].includes(entry.type),
+    );
+    return isSaved ? ((await readVerifiedFiles(backup, [target], settings))[0]?.bytes.toString() ?? "") : "";
+  };
+  const endOf = async (path: string): Promise<number | undefined> => {
+    const [, data, value = ""] = /^ *client-certificate(-data)?: *["']?([^\s"']+)/m.exec(await read(path)) ?? [];
+    const pem = data ? Buffer.from(value, "base64").toString() : await read(resolveHostPath(value, parentFolder(path)));
+    const [certificate] = parsePemCertificates(pem);
+    return certificate && expiryOf(certificate);
+  };
+  const [own, admin = 0] = [await endOf(masterPaths.nodeKubeconfig), await endOf(masterPaths.adminKubeconfig)];
+  return own === undefined ? [] : [{ path: masterPaths.nodeKubeconfig, ends: Math.max(own, admin) }];
 }
 
 /**

@@ -44,6 +44,7 @@ export interface OffSiteSet<T extends LabelledBackup = OffSiteFile> extends Back
   /** Its last drill, whether that passed or failed. */
   readonly drill?: SetDrill | undefined;
   readonly owner?: SetOwner | undefined;
+  readonly clusterId?: string | undefined;
   /** The recoveries that keep the set. */
   readonly keptBy: readonly string[];
 }
@@ -78,6 +79,8 @@ export const drillMarker = ({ at, result }: SetDrill): string =>
 
 export const keptMarker = (recovery: string): string => `kept-${recovery}.age`;
 
+export const clusterMarker = (clusterId: string): string => `cluster-${clusterId}.age`;
+
 export const ownerMarker = (id: string, stack: StackMark | undefined): string =>
   `${["owner", id, ...(stack ? [stack.route, ...stack.masters] : [])].join("-")}.age`;
 
@@ -87,10 +90,10 @@ const pathPattern = new RegExp(
     String.raw`(?<host>[\w.-]+)/(?<hash>[0-9a-f]{16})(?<inactive>-inactive)?_(?<name>[\w.-]+)|` +
     String.raw`verified-(?<digest>[0-9a-f]{16})(?:-r(?<revision>\d{1,19}))?(?:-after-(?<recovery>${setPattern}))?|` +
     String.raw`drilled-(?<drilled>\d{1,13})|failed-(?<failed>\d{1,13})|kept-(?<kept>${setPattern})|` +
-    String.raw`owner-(?<owner>[0-9a-f]{16}(?:-[0-9a-f]{8})*))\.age$`,
+    String.raw`cluster-(?<cluster>[0-9a-f]{1,16})|owner-(?<owner>[0-9a-f]{16}(?:-[0-9a-f]{8})*))\.age$`,
 );
 
-type MarkerPart = "digest" | "revision" | "recovery" | "drilled" | "failed" | "kept" | "owner";
+type MarkerPart = "digest" | "revision" | "recovery" | "drilled" | "failed" | "kept" | "owner" | "cluster";
 type PathParts = Partial<Record<"upload" | "set" | "ca" | "host" | "hash" | "inactive" | "name" | MarkerPart, string>>;
 
 /** The result is empty for an object that this program did not write. */
@@ -125,7 +128,9 @@ function filesOfUpload(objects: readonly RemoteObject[], archive: string, isKnow
   });
 }
 
-function recordsIn(objects: readonly PathParts[]): Pick<OffSiteSet, "drilledAt" | "drill" | "owner" | "keptBy"> {
+function recordsIn(
+  objects: readonly PathParts[],
+): Pick<OffSiteSet, "drilledAt" | "drill" | "owner" | "keptBy" | "clusterId"> {
   const all = (part: MarkerPart): string[] => objects.flatMap((parts) => parts[part] ?? []);
   const [passed, failed] = [Math.max(0, ...all("drilled").map(Number)), Math.max(0, ...all("failed").map(Number))];
   const at = new Date(Math.max(passed, failed)).toISOString();
@@ -135,6 +140,7 @@ function recordsIn(objects: readonly PathParts[]): Pick<OffSiteSet, "drilledAt" 
     drill: passed + failed === 0 ? undefined : { at, result: passed > failed ? "passed" : "failed" },
     owner: id === undefined ? undefined : { id, stack: route === undefined ? undefined : { route, masters } },
     keptBy: all("kept"),
+    clusterId: all("cluster")[0],
   };
 }
 

@@ -2,20 +2,20 @@
 import { z } from "zod";
 import { masterPaths } from "../../cluster/paths.ts";
 import { stripSchemeAndPort } from "../../formats/addresses.ts";
-import { setNamePattern } from "../../formats/recovery-record.ts";
+import { positionSchema, type DataPosition } from "../../formats/recovery-record.ts";
 import { shortHash } from "../off-site/objects.ts";
 import { type SetEvidence, setOwnerSchema } from "../owner.ts";
 import type { ListedBackup } from "../sets.ts";
 import { readManifest } from "./local-archive.ts";
 
-const snapshotFactsSchema = z.object({
+const orMissing = <T extends z.ZodType>(schema: T) => schema.optional().catch(undefined);
+
+const snapshotFactsSchema = positionSchema.extend({
+  clusterId: orMissing(positionSchema.shape.clusterId),
   takenAt: z.iso.datetime(),
-  revision: z.string().regex(/^\d{1,19}$/),
-  recovery: z.string().regex(setNamePattern).optional(),
   v2: z.unknown().optional(),
 });
 
-const orMissing = <T extends z.ZodType>(schema: T) => schema.optional().catch(undefined);
 const evidenceSchema = z
   .object({
     owner: orMissing(setOwnerSchema),
@@ -31,6 +31,10 @@ const hashesOf = ({ entries = [] }: z.infer<typeof evidenceSchema>): Map<string,
 /** Maps the absolute paths in an archive to their hashes. */
 export const fileHashesIn = async ({ archive }: ListedBackup): Promise<Map<string, string | undefined>> =>
   hashesOf(evidenceSchema.parse(await readManifest(archive)));
+
+/** Returns the position of the data in an `etcd-data` archive. */
+export const positionOfArchive = async (archive: string): Promise<DataPosition | undefined> =>
+  z.object({ position: positionSchema }).safeParse(await readManifest(archive)).data?.position;
 
 export interface SetContents extends SetEvidence {
   readonly id?: string | undefined;

@@ -7,7 +7,7 @@ import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
 import {
   type MasterFacts,
   expiredCertificatePaths,
-  hasEtcdManifest,
+  canStartEtcd,
   hasEtcdService,
   isFreshInstall,
   listensForEtcd,
@@ -138,7 +138,7 @@ function failedMember(name: string, facts: MasterFacts, { world, change }: Obser
     breaks: ["member", ...partsNeedingApi],
     manual: "docs/how-to/remove-an-etcd-member.md",
   } as const;
-  if (!runsEtcd(facts) && (hasEtcdManifest(facts) || facts.etcdService)) {
+  if (!runsEtcd(facts) && canStartEtcd(facts)) {
     const fix = `If nobody stopped it on purpose, run \`${startEtcdCommand(facts)}\` on that host.`;
     return [{ ...common, summary: `etcd is disabled on ${name}.`, fix }];
   }

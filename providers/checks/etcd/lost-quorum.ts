@@ -47,7 +47,7 @@ export function describeLostQuorum(world: World, change: Change): string | undef
   }
   if (hasReadyApi(world) && !("isLeaderless" in world.cluster)) return undefined;
   if (running < quorum(total)) return `etcd has lost its quorum: ${count} left.`;
-  return quorumStatus(world) === "lost"
+  return quorumStatus({ world, change }) === "lost"
     ? `etcd has lost its quorum: ${count} running, but there is no leader.`
     : `etcd seems to have lost its quorum: ${count} running, but none responds.`;
 }
@@ -67,6 +67,7 @@ function wasStoppedByRun(name: string, oldLedger: Ledger, world: World, change: 
   const members = memberLists(world, change).flatMap((list) => matchingMembers(name, change, list));
   return (
     [operations.master, operations.etcd].some(mayHaveStoppedMember) &&
+    !ifReachable(world.hosts[name])?.isEtcdPodMoved &&
     members.every(({ id }) => id === (identity.member ?? id)) &&
     describeMachineChange(ifReachable(world.hosts[name])?.identity, identity.machine) === undefined
   );

@@ -38,7 +38,7 @@ const wholeProfile: QueryBuilder = (files, { manifests }) => {
   };
 };
 
-const onlySiteFiles: QueryBuilder = ({ items, userFiles }) => ({
+export const onlySiteFiles: QueryBuilder = ({ items, userFiles }) => ({
   certificates: siteItems.flatMap((item) => items[item].certificates),
   secrets: siteItems.flatMap((item) => items[item].secrets),
   userFiles,

@@ -1,13 +1,14 @@
 /** What the user should know before a recovery, and what remains to do after it. */
-import { startEtcdCommand } from "../../actions/etcd/stopped-members.ts";
+import { startEtcdAdvice } from "../../actions/etcd/stopped-members.ts";
 import { unreachableNodes } from "../../actions/plan-flannel.ts";
+import type { DataCopy } from "../../actions/recovery/copies.ts";
 import { planCutOff } from "../../actions/recovery/plan-cut-off.ts";
 import type { RecoveryInput } from "../../actions/recovery/plan.ts";
+import { rankSources, type Ranking } from "../../actions/recovery/ranking.ts";
 import { hostsWithPod, type RecoveryScope } from "../../actions/recovery/scope.ts";
 import {
   emptyMasters,
   majorityOf,
-  newestSource,
   quorumStatus,
   survivingHosts,
   type RecoverySurvey,
@@ -18,24 +19,28 @@ import { apiPod, etcdPod } from "../../cluster/paths.ts";
 import { forgottenBalancerRisk } from "../../engine/ledger/shared-balancers.ts";
 import { stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { usesFlannel } from "../../engine/model/planner.ts";
-import { unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
+import { outsidersOf, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
 import { formatUtcMinute } from "../../engine/pages/layout.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
-import { sortedKeysJson } from "../../formats/collections.ts";
-import { ifKnown, ifReachable } from "../../formats/facts.ts";
-import type { RecoveryRecord, RecoveryRequest } from "../../formats/recovery-record.ts";
+import { ifReachable } from "../../formats/facts.ts";
+import type { RecoveryRecord } from "../../formats/recovery-record.ts";
+import { joinSentences } from "../../formats/text/explained-error.ts";
 import { cliCommand, manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
 
 /** Lists repairs that could bring the quorum back with all data. There are none unless most members have their data. */
-export function smallerRepairs({ world, disks }: RecoverySurvey): string[] {
-  const hosts = Object.entries(survivingHosts(world)).filter(
-    ([name]) => ifKnown(disks[name]) && !emptyMasters(world).includes(name),
+export function smallerRepairs(survey: RecoverySurvey): string[] {
+  const { world } = survey;
+  const withData = rankSources(survey).copies.flatMap(({ kind, name, excluded }) =>
+    kind === "member" && !excluded ? name : [],
   );
-  if (quorumStatus(world) === "present" || unfinishedRecovery(world) || hosts.length < majorityOf(world)) return [];
+  const hosts = Object.entries(survivingHosts(world)).filter(
+    ([name]) => withData.includes(name) && !emptyMasters(world).includes(name),
+  );
+  if (quorumStatus(survey) === "present" || unfinishedRecovery(world) || hosts.length < majorityOf(survey)) return [];
   const repairs = hosts.flatMap(([name, facts]) => {
-    if (!runsEtcd(facts)) return `If ${name} is still a member, start its etcd: \`${startEtcdCommand(facts)}\`.`;
+    if (!runsEtcd(facts)) return startEtcdAdvice(name, facts);
     if (expiredEtcdCertificates(facts).length > 0) return `Renew the expired etcd certificates of ${name}.`;
     if (listensForEtcd(facts)) return [];
     if (hasEtcdManifest(facts) && facts.nodeService?.active === false) return `Start the node service on ${name}.`;
@@ -48,30 +53,55 @@ export function smallerRepairs({ world, disks }: RecoverySurvey): string[] {
   ];
 }
 
-export const describeSource = (source: RecoveryRequest["source"]): string =>
-  "set" in source ? `backup set ${source.set}` : `the data of ${source.member}`;
+function whyUnrelated({ position, hasReusedId }: DataCopy, other: DataCopy): string {
+  if (!position || !other.position) return "nothing shows whether they have the same history";
+  if (position.recovery !== other.position.recovery) return "they have been through different recoveries";
+  const isKnown = hasReusedId ?? other.hasReusedId ?? (position.clusterId && other.position.clusterId);
+  return isKnown ? "one of them was restored from a snapshot" : "etcd's cluster ID is not recorded for both";
+}
 
-export function describeLosses(survey: RecoverySurvey, { buildFrom, record, data, backup }: RecoveryInput): string[] {
-  if (buildFrom === undefined) return ["Nothing more. The data is already restored, and is not restored again."];
-  const newest = newestSource(survey);
-  const newestRevision = newest && "member" in newest ? ifKnown(survey.disks[newest.member])?.revision : undefined;
-  const isNewest = sortedKeysJson(newest) === sortedKeysJson(buildFrom) || newestRevision === data.revision;
-  const better =
-    newest && !isNewest && !record.isRestored && quorumStatus(survey.world) !== "present"
-      ? [`Less would be lost with ${describeSource(newest)}, which is newer.`]
-      : [];
-  if ("member" in buildFrom)
-    return [
-      `Every write that ${buildFrom.member} had not committed. That is usually the last second before the failure, but more if this member was behind. It has revision ${data.revision}.`,
-      ...better,
-    ];
-  const { takenAt = "" } = survey.sets.find(({ name }) => name === buildFrom.set) ?? {};
+/** Says which other copies have writes that this one lacks, or may have some. */
+export function describeNewerCopies(copy: DataCopy, ranking: Ranking): string[] {
+  const { ahead, unrelated } = ranking.gapsOf(copy);
+  const likely = unrelated
+    .filter(({ source, revision = 0 }) => source ?? Number(revision) > Number(copy.revision))
+    .slice(0, 2);
+  const rest = unrelated.flatMap((other) => (likely.includes(other) ? [] : other.label));
   return [
-    `Every change since ${formatUtcMinute(takenAt)} (revision ${data.revision}). Every project goes back in time, but no volume does.`,
-    ...(backup?.v2 === undefined && usesFlannel(survey.world)
+    ...ahead.map(({ label, revision = "", howToUse }) =>
+      joinSentences([`Less would be lost with ${label}, which has revision ${revision}.`, howToUse ?? ""]),
+    ),
+    ...likely.map((other) =>
+      joinSentences([
+        `It cannot be compared with ${other.label} (revision ${other.revision ?? ""}), because ${whyUnrelated(copy, other)}. Either may be newer.`,
+        other.howToUse ?? "",
+      ]),
+    ),
+    ...(rest.length > 0 ? [`Nothing shows that it has every write of ${truncatedList(rest, 3)}.`] : []),
+  ];
+}
+
+export function describeLosses(survey: RecoverySurvey, { record, data, backup }: RecoveryInput): string[] {
+  const { source, rollBack } = record.request;
+  if (record.isRestored) return ["Nothing more. The data is already restored, and is not restored again."];
+  const ranking = rankSources(survey);
+  const copy = ranking.copyOf(source);
+  const remarks = [
+    ...(copy?.excluded === undefined ? [] : [`This source is not recommended, because ${copy.excluded}.`]),
+    ...(copy && !rollBack ? describeNewerCopies(copy, ranking) : []),
+  ];
+  if ("member" in source)
+    return [
+      `Every write that ${source.member} had not committed. That is usually the last second before the failure, but more if this member was behind. ${copy?.kind === "other" ? `Its data is in ${copy.name}, and` : "It"} has revision ${copy?.revision ?? data.revision}.`,
+      ...remarks,
+    ];
+  const { takenAt = "", revision = "" } = survey.sets.find(({ name }) => name === source.set) ?? {};
+  return [
+    `Every change since ${takenAt && formatUtcMinute(takenAt)} (revision ${revision}). Every project goes back in time, but no volume does.`,
+    ...(backup && backup.v2 === undefined && usesFlannel(survey.world)
       ? ["flannel's keys, because the set has no v2 backup."]
       : []),
-    ...better,
+    ...remarks,
   ];
 }
 
@@ -97,14 +127,19 @@ export function describeNodeChanges({ world, change }: RecoverySurvey, nodes: re
 
 export function manualRecoverySteps(input: RecoveryInput): string[] {
   const lost = Object.keys(input.lost);
+  const returned = hostsWithPod(input.record, apiPod.manifest).filter((name) => name in outsidersOf(input.world));
+  const outOfEtcd = [...lost, ...input.leftOut];
   const nodes = Object.keys(unreachableNodes(input.world)).filter((name) => !lost.includes(name));
   return [
     lost.length > 0 &&
       `Keep the old ${lost.length === 1 ? "machine" : "machines"} of ${lost.join(", ")} off until wiped, because certificates cannot be revoked. Update DNS, and any load balancer that is not declared.`,
     ...planCutOff(input).manual,
+    returned.length > 0 &&
+      `An earlier recovery may have removed ${returned.join(", ")} from the pools. Put those server lines back, from the \`.before-*\` copy of haproxy's configuration.`,
     nodes.length > 0 &&
       `Restart the node service and any flanneld on the unreachable nodes: ${truncatedList(nodes, 10)}.`,
     "Afterwards, restart the pods that watch the API (SDN, routers, operators), and the node service on undeclared nodes.",
+    `If the service catalog is installed, ${outOfEtcd.length > 0 ? `remove ${outOfEtcd.join(", ")} from \`--etcd-servers\` in its DaemonSet apiserver, and ` : ""}restart the pods in kube-service-catalog.`,
   ].filter((text) => text !== false);
 }
 

@@ -1,7 +1,10 @@
 /** The reasons not to begin or continue a recovery. */
-import { startEtcdCommand } from "../../actions/etcd/stopped-members.ts";
 import { findHostProblems, type HostProblem } from "../../actions/fitness/problems.ts";
+import { uncheckedFenceRefusal } from "../../actions/recovery/apply.ts";
+import { isOutvoted } from "../../actions/recovery/choices.ts";
+import type { DataCopy } from "../../actions/recovery/copies.ts";
 import type { RecoveryInput } from "../../actions/recovery/plan.ts";
+import { rankSources } from "../../actions/recovery/ranking.ts";
 import { hostsWithPod, type RecoveryScope } from "../../actions/recovery/scope.ts";
 import {
   controlPlanePorts,
@@ -9,24 +12,27 @@ import {
   hasClusterCa,
   missingHosts,
   quorumStatus,
-  sourceDataOf,
   survivingHosts,
   survivingMembers,
   type RecoverySurvey,
 } from "../../actions/recovery/survey.ts";
 import { etcdFoldersOf } from "../../cluster/etcd/folders.ts";
-import { etcdConfReader, runsEtcd, seesLeader } from "../../cluster/master/facts.ts";
+import { etcdConfReader, runsEtcd } from "../../cluster/master/facts.ts";
+import type { MasterProfile } from "../../cluster/master/profile.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
-import { unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
+import { contestedHosts, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
 import type { HostFitness, World } from "../../engine/model/world.ts";
 import { ownValue } from "../../formats/collections.ts";
 import { parseInitialCluster } from "../../formats/etcd/conf.ts";
-import { hasAnswered, ifKnown, isReachable } from "../../formats/facts.ts";
+import { hasAnswered, ifKnown, isReachable, type Unknown } from "../../formats/facts.ts";
+import type { NeededKey } from "../../formats/snapshot-sets.ts";
 import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
+import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import { describeSpace } from "../backups.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
+import { fileEntries } from "../master-comparison/compare.ts";
 import { refuseRevivedHosts } from "./later-runs.ts";
 import { refuseEmptyMasters } from "./machines.ts";
 
@@ -42,7 +48,9 @@ export function refuseRecovery(survey: RecoverySurvey, scope: RecoveryScope): Re
     refuseSource,
     refuseWithoutHosts,
   ];
-  const revived = refuseRevivedHosts(survey.world);
+  // A new recovery is how the user chooses between two clusters. It stops both.
+  const chosen = scope.isContinued ? [] : contestedHosts(survey.world);
+  const revived = refuseRevivedHosts(survey.world).filter(({ about }) => !chosen.includes(about));
   return [revived, ...groups.map((check) => [...check(survey, scope)])].find(({ length }) => length > 0) ?? [];
 }
 
@@ -61,14 +69,19 @@ function* refuseUnknownNames({ world }: RecoverySurvey, { record: { request }, l
     if (!leftOut.includes(name)) yield usage(`${name} is named with --leave-out, but is not a reachable etcd host.`);
 }
 
-function* refuseWithQuorum({ world }: RecoverySurvey, { record, buildFrom }: RecoveryScope) {
-  const [status, hasNoMaster] = [quorumStatus(world), emptyMasters(world).length > 0];
+function* refuseWithQuorum(survey: RecoverySurvey, scope: RecoveryScope) {
+  const [{ world }, { record }] = [survey, scope];
+  const [status, hasNoMaster] = [quorumStatus(survey), emptyMasters(world).length > 0];
+  const buildFrom = record.isRestored ? scope.buildFrom : record.request.source;
   if (buildFrom === undefined || status === "lost" || ("set" in buildFrom && record.request.rollBack)) return;
   if ("member" in buildFrom) {
     // A member of the quorum has all data, so it is the way to end a recovery that is no longer needed,
     // and to rebuild the masters of a healthy external etcd.
-    const source = ownValue(survivingMembers(world), buildFrom.member);
-    if (status === "unknown" || ((unfinishedRecovery(world) ?? hasNoMaster) && source && seesLeader(source))) return;
+    if (contestedHosts(world).includes(buildFrom.member)) return;
+    const ranking = rankSources(survey);
+    const copy = ranking.copyOf(buildFrom);
+    if (status === "unknown" || ((unfinishedRecovery(world) ?? hasNoMaster) && copy && !isOutvoted(copy, ranking)))
+      return;
   }
   yield new Refusal("quorum-present", {
     summary:
@@ -108,7 +121,7 @@ function* refuseUnfenced(survey: RecoverySurvey, { record: { request } }: Recove
     const reason =
       facts && !isReachable(facts)
         ? facts.unreachable
-        : "The other members list it, but the stack configuration does not.";
+        : "etcd, an API server or a load balancer lists it, but the stack configuration does not.";
     const signs = signsOfLife(name, survey);
     if (signs.length > 0)
       yield new Refusal(
@@ -132,12 +145,7 @@ function* refuseUnfenced(survey: RecoverySurvey, { record: { request } }: Recove
       );
   }
   for (const [name, result] of Object.entries(ports))
-    if ("unknown" in result)
-      yield new Refusal("host-check-failed", {
-        summary: `Could not check whether ${name} still reaches the hosts that are gone.`,
-        details: result.unknown,
-        fix: `Fix this error on ${name}.`,
-      });
+    if ("unknown" in result) yield uncheckedFenceRefusal(name, result.unknown);
 }
 
 /** Describes the evidence that a missing host is running. */
@@ -168,24 +176,22 @@ function* refuseMixedClusters({ world }: RecoverySurvey) {
   }
 }
 
-function* refuseSource(survey: RecoverySurvey, { buildFrom, record }: RecoveryScope) {
+export function whyNoSource(name: string, own: DataCopy | undefined, { world }: RecoverySurvey): string {
+  if (!isReachable(ownValue(world.hosts, name))) return "it is not a reachable master or etcd host";
+  return own ? (own.excluded ?? "its etcd is disabled, so its member may have been removed") : "it has no etcd data";
+}
+
+function* refuseSource(survey: RecoverySurvey, { buildFrom, record, copy }: RecoveryScope) {
   const fix = `Run \`${cliCommand("recover")}\` to see the possible sources.`;
   if (buildFrom === undefined) return;
   if ("member" in buildFrom) {
     const { member } = buildFrom;
-    const data = record.request.leaveOut.includes(member)
-      ? { unknown: "it is left out" }
-      : sourceDataOf(member, survey);
-    const facts = ownValue(survivingHosts(survey.world), member);
-    const hint =
-      facts?.etcdData && !runsEtcd(facts)
-        ? `If it is still a member, first run \`${startEtcdCommand(facts)}\` on it.`
-        : "";
-    if ("unknown" in data)
-      yield new Refusal("recovery-source-unusable", {
-        summary: `${member} cannot be the source: ${data.unknown}`,
-        fix: [fix, hint],
-      });
+    if (copy !== undefined && !record.request.leaveOut.includes(member)) return;
+    const own = rankSources(survey).copies.find(({ kind, name }) => kind === "member" && name === member);
+    yield new Refusal("recovery-source-unusable", {
+      summary: `${member} cannot be the source: ${copy ? "it is left out" : whyNoSource(member, own, survey)}`,
+      fix: [fix, (own?.excluded === undefined && own?.howToUse) || ""],
+    });
     return;
   }
   const set = survey.sets.find(({ name }) => name === buildFrom.set);
@@ -206,21 +212,55 @@ function* refuseSource(survey: RecoverySurvey, { buildFrom, record }: RecoverySc
     });
 }
 
+export const noHostRefusal = (what: string): Refusal =>
+  new Refusal("recovery-no-host", {
+    summary: `No surviving host has ${what} enabled.`,
+    details: "A recovery starts only what it has stopped itself.",
+    fix: `If you stopped it, move its manifest back to ${masterPaths.pods}, or enable its service. If all such hosts are lost, reinstall at least one of those masters, and see ${manualPathInProject("docs/how-to/rebuild-the-control-plane.md")}.`,
+  });
+
 function* refuseWithoutHosts({ world }: RecoverySurvey, { record }: RecoveryScope) {
   const needed = { etcd: record.members, "the API server": hostsWithPod(record, apiPod.manifest) };
-  for (const [what, hosts] of Object.entries(needed))
-    if (hosts.length === 0)
-      yield new Refusal("recovery-no-host", {
-        summary: `No surviving host has ${what} enabled.`,
-        details: "A recovery starts only what it has stopped itself.",
-        fix: `If you stopped it, move its manifest back to ${masterPaths.pods}, or enable its service. If all such hosts are lost, see ${manualPathInProject("docs/how-to/rebuild-the-control-plane.md")}.`,
-      });
+  for (const [what, hosts] of Object.entries(needed)) if (hosts.length === 0) yield noHostRefusal(what);
   for (const name of hostsWithPod(record, apiPod.manifest))
     if (requireMasterFacts(world, name).files.masterConfig === undefined)
       yield new Refusal("master-config-missing", {
         summary: `${masterPaths.masterConfig} on ${name} is missing or unreadable.`,
         fix: `Get the file back with \`${cliCommand("restore")}\`, or power ${name} off and add \`--gone ${name}\`.`,
       });
+}
+
+/** A recovery restores no master's files, so each API server must already have the snapshot's keys. */
+export function refuseMissingKeys(
+  { record: { request }, change }: RecoveryScope,
+  keys: readonly NeededKey[],
+  profiles: Readonly<Record<string, MasterProfile | Unknown>>,
+): Refusal[] {
+  const risk = `key-lost:${"set" in request.source ? request.source.set : ""}`;
+  if (change.settings.acknowledge.includes(risk)) return [];
+  const giveUp = `To go on without the objects that need it, add ${risk} to \`openshift-masters:acknowledge\`.`;
+  return Object.entries(profiles).flatMap(([name, profile]) => {
+    if ("unknown" in profile) {
+      const summary = `Could not check whether ${name} has the encryption keys of the snapshot.`;
+      return new Refusal("key-query-failed", { summary, details: profile.unknown, fix: `Fix this error on ${name}.` });
+    }
+    const own = fileEntries("encryption-config", profile);
+    const isPresent = ({ name: key, saved }: NeededKey): boolean =>
+      own.some((entry) => (saved ? entry.value === saved.value : entry.name === key));
+    const [first, ...others] = keys.filter((key) => !isPresent(key));
+    if (first === undefined) return [];
+    const names = escapeControls(truncatedList([...new Set([first, ...others].map((key) => key.name))], 5));
+    return new Refusal("encryption-key-lost", {
+      summary: `The snapshot's Secrets need an encryption key that ${name} does not have: ${names}.`,
+      details: first.saved
+        ? `${first.saved.archive} has it, in ${escapeControls(first.saved.path)}.`
+        : "No master's archive of that set could be read. An older archive may have the key.",
+      fix: [
+        `Add that key to the encryption configuration of ${name}, after the current ones. The archive's .json manifest says how to unpack it. The recovery restarts the API server.`,
+        giveUp,
+      ],
+    });
+  });
 }
 
 /** etcd allocates two log files of 64 MB in advance. */

@@ -90,6 +90,8 @@ export interface MasterFacts extends PartlyKnown {
   readonly unreadable: readonly string[];
   readonly pods: readonly string[];
   readonly disabledPods: readonly string[];
+  /** Set if etcd's manifest is only in `masterPaths.podsStopped`. */
+  readonly isEtcdPodMoved?: true;
   /** Whether etcd's folders have a member's data or write-ahead log. */
   readonly etcdData: boolean;
   readonly recovery?: RecoveryRecord;
@@ -159,9 +161,12 @@ export const isManifestDisabled = ({ pods, disabledPods }: MasterFacts, manifest
 export const hasEtcdManifest = ({ pods, disabledPods }: MasterFacts): boolean =>
   [...pods, ...disabledPods].includes(etcdPod.manifest);
 
+export const canStartEtcd = (facts: MasterFacts): boolean =>
+  hasEtcdManifest(facts) || facts.isEtcdPodMoved === true || facts.etcdService !== undefined;
+
 /** Returns which program parses etcd.conf on this host: a shell for a static pod, or systemd for a service. */
 export const etcdConfReader = (facts: MasterFacts): ConfReader =>
-  facts.etcdService !== undefined && !hasEtcdManifest(facts) ? "systemd" : "shell";
+  facts.etcdService !== undefined && !hasEtcdManifest(facts) && !facts.isEtcdPodMoved ? "systemd" : "shell";
 
 /** The configuration files that `masterProbe` reads, by the name of their section in its output. */
 const configPathBySection = {
@@ -203,6 +208,9 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
   const finishedIds = parts.text("finished").split(/\s+/).filter(Boolean);
   const loadedConfig = parts.text("config-at-start");
   const apiEtcdUrls = loadedConfig !== "" && undefinedIfRefused(() => clientUrls(loadedConfig));
+  const [pods, disabledPods] = [parts.lines("pods"), parts.lines("disabled")];
+  const isEtcdPodMoved =
+    parts.lines("pods-stopped").includes(etcdPod.manifest) && ![...pods, ...disabledPods].includes(etcdPod.manifest);
   const restartRequested = restartRequestedAt(manifestText(apiPod.manifest));
   return {
     identity: {
@@ -213,8 +221,9 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     files: filterKeys(configFiles, (_key, facts) => facts !== undefined),
     unreadable,
     manifests: staticPodManifests.map(manifestText).filter(Boolean),
-    pods: parts.lines("pods"),
-    disabledPods: parts.lines("disabled"),
+    pods,
+    disabledPods,
+    ...(isEtcdPodMoved && { isEtcdPodMoved }),
     ...parseStoredData(parts),
     ...parseRecovery(parts),
     ...(finishedIds.length > 0 && { finished: finishedIds }),

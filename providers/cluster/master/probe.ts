@@ -76,6 +76,7 @@ file manifest ${masterPaths.pods}/etcd.yaml
 ${staticPodManifests.map((name) => `file mounts:${name} ${masterPaths.pods}/${name}`).join("\n")}
 part pods if_present ls -A ${masterPaths.pods}
 part disabled if_present ls -A ${masterPaths.disabled}
+part pods-stopped if_present ls -A ${masterPaths.podsStopped}
 changed() { if_present stat -Lc %Y ${masterPaths.masterConfig} ${masterPaths.masterEnv} | sort -n | tail -n 1; }
 part config-mtime changed
 ${storedDataShell()}

@@ -35,9 +35,28 @@ done`;
 export const startJoiningServiceScript = `${unitCommand("reset-failed", etcdUnit)} 2>/dev/null
 ${unitCommand("enable", etcdUnit)} && ${unitCommand("--no-block start", etcdUnit)}`;
 
-export const restartKubeletScript = `for unit in ${nodeServiceUnits.join(" ")}; do
+const { nodeKubeconfig, adminKubeconfig } = masterPaths;
+
+/** `expiry KUBECONFIG` prints `valid` or `expired` for the client certificate that it embeds or names, if it can tell. */
+const expiryShell = String.raw`expiry() ( cd "$(dirname "$1")" || exit; file=$1
+  field() { sed -n "s/^ *$1: *//p" "$file" | head -n 1 | tr -d "\r\"'"; }
+  { field client-certificate-data | base64 -d; cat "$(field client-certificate)"; } | openssl x509 -noout -checkend 0 |
+    sed -n -e 's/.*will not expire.*/valid/p' -e 's/.*will expire.*/expired/p' ) 2>/dev/null`;
+
+export const renewKubeconfigCommand = `cp -b ${adminKubeconfig} ${nodeKubeconfig}`;
+
+/** openshift-ansible makes the same copy when it installs a master. */
+export const renewKubeconfigScript = `${expiryShell}
+[ "$(expiry ${nodeKubeconfig}) $(expiry ${adminKubeconfig})" != "expired valid" ] || ${renewKubeconfigCommand}`;
+
+/** A running kubelet does not need its kubeconfig's certificate, but a starting one does. */
+export const restartKubeletScript = `${expiryShell}
+can_start() { [ "$(expiry ${nodeKubeconfig})" = expired ] || return 0; fix="Renew it"
+  [ "$(expiry ${adminKubeconfig})" != valid ] || fix="Run '${renewKubeconfigCommand}'"
+  echo "The certificate of ${nodeKubeconfig} has expired. $fix, and then restart the node service." >&2; return 1; }
+for unit in ${nodeServiceUnits.join(" ")}; do
   case $(systemctl show -p ActiveState $unit) in
-    ActiveState=active | ActiveState=reloading) systemctl --job-mode=ignore-dependencies restart $unit || exit 1 ;;
+    ActiveState=active | ActiveState=reloading) can_start && systemctl --job-mode=ignore-dependencies restart $unit || exit 1 ;;
     ActiveState=?*) ;;
     *) echo "systemctl did not report the state of $unit" >&2; exit 1 ;;
   esac; done`;

@@ -1,18 +1,26 @@
 /** Read-only scripts for a cluster without a quorum: what a member has on its disk, and which ports still answer. */
 import { sumOf } from "../../formats/collections.ts";
 import type { Unknown } from "../../formats/facts.ts";
+import { isWithin } from "../../formats/host-paths.ts";
 import { sh } from "../../formats/text/quote.ts";
 import type { EtcdFolders } from "../etcd/folders.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
-import { parseFramedOutput } from "../host/sections.ts";
+import { unlessHungShell } from "../host/hanging-parts.ts";
+import { parseFramedOutput, printedBy } from "../host/sections.ts";
+import { masterPaths } from "../paths.ts";
 
 export interface MemberDisk {
   /** The revision in the database file. The write-ahead log may be a little ahead. */
   readonly revision: string;
   /** The size of the database and the log. */
   readonly bytes: number;
-  /** When the database was last written, in seconds since the epoch. */
-  readonly written: number;
+  /** From the log. A snapshot has none. */
+  readonly clusterId?: string | undefined;
+}
+
+/** The data that a host has outside its member's folder, by the path of a snapshot or of a folder like `member`. */
+export interface OtherCopies {
+  readonly byPath: Readonly<Record<string, MemberDisk | Unknown>>;
 }
 
 /**
@@ -45,24 +53,65 @@ revision() { db=$1; head -c 1 -- "$db" >/dev/null || exit
 export const databasePath = ({ member }: EtcdFolders): string => `${member}/snap/db`;
 export const walFolder = ({ member, wal }: EtcdFolders): string => wal ?? `${member}/wal`;
 
-export const memberDiskProbe = (folders: EtcdFolders): string =>
+export const snapshotPathPattern = /[./]db$/;
+
+/** A separate log folder is renamed in the same way as `member`. */
+export function foldersOfCopy(folders: EtcdFolders, path: string): EtcdFolders {
+  const { member, wal = `${member}/wal` } = folders;
+  const isRenamed = path.startsWith(member) && !isWithin(member, wal);
+  const inside = isWithin(member, wal) ? wal.slice(member.length) : "/wal";
+  return { ...folders, member: path, wal: isRenamed ? wal + path.slice(member.length) : path + inside };
+}
+
+/** @param wal the folder of the log, unless the database is a snapshot */
+export const diskProbe = (database: string, wal?: string): string =>
   withFramedOutput(`${revisionShell}
-${sh`part revision revision ${databasePath(folders)}
-part files stat -Lc '%s %Y' -- ${databasePath(folders)} ${walFolder(folders)}/*.wal`}`);
+${sh`part revision revision ${database}
+set -- ${database}`}${wal === undefined ? "" : sh` ${wal}/*.wal`}
+part files stat -Lc %s -- "$@"
+[ $# = 1 ] || part header od -An -v -N 96 -t x1 -- "$2"`);
+
+/**
+ * Each log file begins with a checksum record and then the metadata, each after its length in 8 bytes. The metadata's
+ * payload has the member's and the cluster's ID, as the protobuf fields 1 and 2.
+ */
+function clusterIdIn(header: string): string | undefined {
+  const varint = "(?:[89a-f]. )*[0-7]. ";
+  const metadata = new RegExp(`00 00 00 00 00 00 .. 08 01 10 ${varint}1a .. 08 ${varint}10 (${varint})`);
+  const bytes = metadata
+    .exec(`${header.split(/\s+/).join(" ")} `)?.[1]
+    ?.trim()
+    .split(" ");
+  return bytes?.reduceRight((id, byte) => (id << 7n) | (BigInt(`0x${byte}`) & 127n), 0n).toString(16);
+}
 
 export function parseMemberDisk(stdout: string): MemberDisk | Unknown {
   const parts = parseFramedOutput(stdout);
   for (const section of [parts.get("revision"), parts.get("files")])
     if ("unknown" in section) return { unknown: section.unknown };
   const [revision] = parts.lines("revision", /^[0-9a-f]{16}$/);
-  const files = parts.lines("files", /^\d{1,15} \d{1,11}$/).map((line) => line.split(" ").map(Number));
-  if (revision === undefined || files.length < 2) return { unknown: "the host's response is incomplete" };
+  if (revision === undefined) return { unknown: "the host's response is incomplete" };
   return {
     revision: String(BigInt(`0x${revision}`)),
-    bytes: sumOf(files, ([bytes = 0]) => bytes),
-    written: files[0]?.[1] ?? 0,
+    bytes: sumOf(parts.lines("files", /^\d{1,15}$/), Number),
+    clusterId: clusterIdIn(printedBy(parts.get("header"))),
   };
 }
+
+/** Lists where this program, Red Hat's guides and openshift-ansible put copies of etcd's data. */
+export function copyListProbe({ data, member }: EtcdFolders, backupDirectory: string): string {
+  const places = [
+    sh`${member}?* ${data}?*/member ${data}/*/member ${data}/recovery-work-*/ready ${data}/*.db`,
+    `/tmp/etcd-backup-* ${masterPaths.etcdFolder}/backup/etcd/*.db`,
+    sh`/backup/etcd*/*db ${backupDirectory}/*/etcd-snapshot-*.db`,
+  ];
+  const list = `for path in ${places.join(" ")}; do [ ! -f "$path" ] && [ ! -f "$path/snap/db" ] || echo "$path"; done`;
+  return withFramedOutput(`${unlessHungShell}\n${sh`part copies unless_hung ${list}`}`);
+}
+
+export const parseCopyList = (stdout: string): { paths: string[] } => ({
+  paths: [...new Set(parseFramedOutput(stdout).lines("copies", /^\/.{1,1024}$/))],
+});
 
 /** Prints the position of each `host:port`, and curl's exit code. Plain HTTP needs no certificate to get an answer. */
 export const openPortsProbe = (endpoints: readonly string[]): string =>

@@ -24,7 +24,7 @@ import type { HostLeftovers, NodeWithLeftovers, SearchTarget } from "../../clust
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import type { ComparisonQuery, ProfileFacts } from "../../cluster/master/profile.ts";
 import type { ArchivedCredentials, CopyTexts, NewMachineFacts } from "../../cluster/master/return-facts.ts";
-import type { MemberDisk } from "../../cluster/recovery/survey-scripts.ts";
+import type { MemberDisk, OtherCopies } from "../../cluster/recovery/survey-scripts.ts";
 import type { ArchiveState, LocalBackup } from "../../formats/archive-entries.ts";
 import type { BackupKind } from "../../formats/backup-names.ts";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
@@ -73,6 +73,7 @@ export interface HostProbes {
   fitness(host: ScriptRunner, query: FitnessQuery): Promise<FitnessFacts | Unknown>;
   machine(host: RemoteHost): Promise<MachineIdentity | Unreachable>;
   memberDisk(host: RemoteHost, folders: EtcdFolders): Promise<MemberDisk | Unknown>;
+  otherCopies(host: RemoteHost, folders: EtcdFolders, backups: string, known: string[]): Promise<OtherCopies | Unknown>;
   /** Finds the `host:port`s from which `host` gets an answer. */
   openPorts(host: RemoteHost, endpoints: readonly string[]): Promise<{ open: string[] } | Unknown>;
   credentials(host: RemoteHost, credentialTable: readonly Credential[]): Promise<CredentialFacts | Unreachable>;

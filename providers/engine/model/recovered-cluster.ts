@@ -2,20 +2,46 @@
 import { etcdConfReader, runsEtcd, type MasterFacts } from "../../cluster/master/facts.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
-import { filterKeys } from "../../formats/collections.ts";
+import { filterKeys, ownValue } from "../../formats/collections.ts";
 import { hostAndPort, parseInitialCluster, type InitialMember } from "../../formats/etcd/conf.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
-import type { RecoveryRecord } from "../../formats/recovery-record.ts";
+import type { PastRecovery, RecoveryRecord } from "../../formats/recovery-record.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { World } from "./world.ts";
 
 type ObservedHosts = Pick<World, "hosts">;
 
-export const lastRecovery = ({ hosts }: ObservedHosts): RecoveryRecord | undefined =>
-  Object.values(hosts)
-    .flatMap((facts) => ifReachable(facts)?.recovery ?? [])
-    .toSorted((a, b) => b.sequence - a.sequence)[0];
+const follows = ({ earlier = [] }: RecoveryRecord, other: RecoveryRecord): boolean =>
+  earlier.some(({ id }) => id === other.id);
+
+export function lastRecovery({ hosts }: ObservedHosts): RecoveryRecord | undefined {
+  const records = Object.values(hosts).flatMap((facts) => ifReachable(facts)?.recovery ?? []);
+  const rank = (record: RecoveryRecord): number => (records.some((other) => follows(other, record)) ? 0 : 1);
+  return records.toSorted((a, b) => rank(b) - rank(a) || b.sequence - a.sequence)[0];
+}
+
+/** Lists the recoveries that the hosts know, the oldest first. */
+export function knownRecoveries(world: ObservedHosts): PastRecovery[] {
+  const record = lastRecovery(world);
+  if (record === undefined) return [];
+  const { id, base, clusterId, sequence, phase, isRestored, earlier = [] } = record;
+  const state = phase === "finished" ? phase : isRestored ? "restored" : "begun";
+  return [...earlier, { id, base: isRestored ? base : undefined, clusterId, sequence, state }];
+}
+
+/** Returns the last recovery that the data in a host's member folder has been through. */
+export function recoveryOfData(name: string, world: ObservedHosts): string | undefined {
+  const own = ifReachable(world.hosts[name])?.recovery;
+  if (own === undefined)
+    return outsidersOf(world)[name]?.isSettled || (!unfinishedRecovery(world) && name in outsidersOf(world))
+      ? undefined
+      : knownRecoveries(world).findLast(({ state }) => state === "finished")?.id;
+  const { id, isRestored, phase, members, dataAfter = {} } = own;
+  const replaced = phase === "built" ? members.slice(0, 1) : phase === "begun" ? [] : members;
+  const before = ownValue(dataAfter, name);
+  return isRestored && (before === undefined || replaced.includes(name)) ? id : before || undefined;
+}
 
 export function unfinishedRecovery(world: ObservedHosts): RecoveryRecord | undefined {
   const record = lastRecovery(world);
@@ -43,8 +69,17 @@ const isListedIn = (urls: readonly string[], name: string, address: string): boo
 const factsExcept = ({ hosts }: ObservedHosts, excluded: object): MasterFacts[] =>
   Object.entries(hosts).flatMap(([name, facts]) => (isReachable(facts) && !Object.hasOwn(excluded, name) ? facts : []));
 
+/** A host that has come back has a copy of the record in which it is not lost. */
+function lostHosts(world: ObservedHosts): RecoveryRecord["lost"] {
+  const { id, lost = {} } = lastRecovery(world) ?? {};
+  return filterKeys(lost, (name) => {
+    const own = ifReachable(world.hosts[name])?.recovery;
+    return !(own?.phase === "finished" && own.id === id && !(name in own.lost));
+  });
+}
+
 /** Returns the lost hosts that have not joined etcd since. A host that has joined is trusted to list the others. */
-function outsidersOf(world: ObservedHosts, lost = lastRecovery(world)?.lost ?? {}): RecoveryRecord["lost"] {
+export function outsidersOf(world: ObservedHosts, lost = lostHosts(world)): RecoveryRecord["lost"] {
   const count = Object.keys(lost).length;
   const urls = count === 0 ? [] : factsExcept(world, lost).flatMap(memberUrlsOn);
   const { gone = [] } = unfinishedRecovery(world)?.request ?? {};
@@ -54,8 +89,7 @@ function outsidersOf(world: ObservedHosts, lost = lastRecovery(world)?.lost ?? {
 
 /** Finds the hosts that a recovery cut off, and that now run etcd with its old data, or an API server that may use it. */
 export function revivedHosts(world: ObservedHosts): string[] {
-  const { lost = {} } = lastRecovery(world) ?? {};
-  const outsiders = outsidersOf(world);
+  const [lost, outsiders] = [lostHosts(world), outsidersOf(world)];
   const members = factsExcept(world, lost).flatMap(({ etcd }) => (etcd?.healthy ? etcd.members : []));
   return Object.entries(lost).flatMap(([name, { since }]) => {
     const facts = ifReachable(world.hosts[name]);
@@ -67,6 +101,20 @@ export function revivedHosts(world: ObservedHosts): string[] {
       Object.entries(outsiders).some(([other, { address }]) => isListedIn(urlsOfApi(facts), other, address));
     return name in outsiders && ((facts.etcdData && runsEtcd(facts)) || hasOldApi) ? name : [];
   });
+}
+
+/** Finds the revived hosts whose data no finished recovery has discarded. The user must choose between two clusters. */
+export function contestedHosts(world: ObservedHosts): string[] {
+  const { lost } = unfinishedRecovery(world) ?? {};
+  return lost ? revivedHosts(world).filter((name) => lost[name]?.isSettled !== true) : [];
+}
+
+/** Returns a revived host's own recovery, if that cut off the last recovery's first member and may be the later one. */
+export function rivalRecoveryOn(name: string, world: ObservedHosts): RecoveryRecord | undefined {
+  const [own, last] = [ifReachable(world.hosts[name])?.recovery, lastRecovery(world)];
+  if (!own || !last || own.id === last.id || !((last.members[0] ?? "") in own.lost)) return undefined;
+  const seen = last.earlier?.find(({ id }) => id === own.id);
+  return seen && own.sequence <= (seen.sequence ?? Infinity) ? undefined : own;
 }
 
 /** True if a recovery has cut this host off, and it has not been put back into service since. */

@@ -109,6 +109,7 @@ const codesBySection = {
     "disk-full",
     "mount-hung",
     "manifest-duplicate",
+    "etcd-twice",
     "config-file-missing",
     "force-new-cluster",
     "host-cut-off",

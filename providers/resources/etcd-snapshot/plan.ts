@@ -15,7 +15,7 @@ import {
   staysAs,
 } from "../../engine/model/change-hosts.ts";
 import { leavingMasterFacts, requireMasterFacts } from "../../engine/model/planner.ts";
-import { lastRecovery } from "../../engine/model/recovered-cluster.ts";
+import { recoveryOfData } from "../../engine/model/recovered-cluster.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
@@ -35,7 +35,7 @@ declare module "../../engine/model/step.ts" {
     snapshot: SnapshotMember & {
       readonly v2: boolean;
       readonly revision: string;
-      /** The id of the last recovery. */
+      /** The last recovery that the data has been through. */
       readonly recovery?: string;
       readonly alarms?: readonly string[];
       /** The members to try next, if the host's disk turns out to be full or read-only. */
@@ -84,7 +84,7 @@ export const planSnapshot: Planner = (world, change) => {
   );
   const description = `take an etcd snapshot at revision ${newestMember.status.revision} or later${needsV2Backup ? ", back up the v2 store" : ""}, and verify the local copy`;
   const [recovery, alarms] = [
-    lastRecovery(world)?.id,
+    recoveryOfData(newestMember.host, world),
     [...new Set(newestMember.etcd.alarms.map(({ alarm }) => alarm))],
   ];
   const usesConfiguredAddress = !isInManifest && staysAs(newestMember.host, change, "master");

@@ -4,6 +4,7 @@
  * data or SSH keys. Its only other change is to record on the masters that the run has finished.
  */
 import { recordEnd } from "../../actions/apply-record-end.ts";
+import { planRecordCopies } from "../../actions/recovery/spread-record.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { planRecordFinished } from "../../engine/ledger/finished-operations.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
@@ -25,11 +26,14 @@ export const retirementReport = {
   roles: everyRole,
   extraFacts: ["leftovers", "sdn"],
   plan: (world, change, _inputs, plans) => [
+    ...planRecordCopies(world, change),
     ...planVerification(world, change),
     ...planReport(world, change, plans),
     ...planRecordFinished(change),
   ],
   summarize: (steps, _world, change) => {
+    if (steps[0]?.do === "copy-recovery")
+      return { what: "recovery", on: `copy the last recovery's record to ${formatStepHosts(steps, change)}` };
     if (steps[0]?.do === "destroy-credentials")
       return { what: "credentials", on: `destroy the credentials on ${formatStepHosts(steps, change)}` };
     const retiredHosts = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));

@@ -1,7 +1,8 @@
 /** Whether etcd still has a quorum, and which source a recovery should use. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type RecoverySurvey, newestSource, quorumStatus } from "../../../providers/actions/recovery/survey.ts";
+import { rankSources } from "../../../providers/actions/recovery/ranking.ts";
+import { type RecoverySurvey, quorumStatus } from "../../../providers/actions/recovery/survey.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import type { RecoveryRequest } from "../../../providers/formats/recovery-record.ts";
 import type { SnapshotSet } from "../../../providers/formats/snapshot-sets.ts";
@@ -33,7 +34,7 @@ describe("the quorum", () => {
     ],
   ];
   for (const [status, when, world] of cases)
-    it(`is ${status} if ${when}`, () => assert.equal(quorumStatus(world), status));
+    it(`is ${status} if ${when}`, () => assert.equal(quorumStatus(surveyOf(world)), status));
 });
 
 describe("the recommended source", () => {
@@ -85,5 +86,6 @@ describe("the recommended source", () => {
       newer,
     ],
   ];
-  for (const [title, survey, source] of cases) it(title, () => assert.deepEqual(newestSource(survey), source));
+  for (const [title, survey, source] of cases)
+    it(title, () => assert.deepEqual(rankSources(survey).best[0]?.source, source));
 });

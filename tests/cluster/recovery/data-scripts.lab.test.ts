@@ -6,7 +6,8 @@ import { oldEtcd } from "../../../lab/etcd32.ts";
 import { findEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
 import { buildMemberScript, replaceDataScript } from "../../../providers/cluster/recovery/data-scripts.ts";
 import {
-  memberDiskProbe,
+  databasePath,
+  diskProbe,
   openPortsProbe,
   parseMemberDisk,
   parseOpenPorts,
@@ -77,7 +78,7 @@ ${buildWith("*extended*) exit 0", build.quotaBytes)}; ls "$data"`);
 });
 
 it("the revision is read from a small and a larger database, and is unknown in a damaged one", async () => {
-  const probe = `${inShell(memberDiskProbe(folders))}; echo NEXT:`;
+  const probe = `${inShell(diskProbe(databasePath(folders), folders.wal))}; echo NEXT:`;
   const output = await withRealEtcd(`halt; ${probe}
 start; for n in $(seq 30); do printf %03000d 1 | v3 put key$n; done; v3 del key; halt; ${probe}
 cd "$data/member/snap"; truncate -s 8192 db; ${probe}

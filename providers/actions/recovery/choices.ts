@@ -1,0 +1,58 @@
+/** Decides which commands `recover` offers. */
+import { contestedHosts, revivedHosts, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
+import type { RecoveryRequest } from "../../formats/recovery-record.ts";
+import type { DataCopy } from "./copies.ts";
+import { rankSources, type Ranking } from "./ranking.ts";
+import { emptyMasters, missingHosts, quorumStatus, survivingMembers, type RecoverySurvey } from "./survey.ts";
+
+export interface RecoveryChoice {
+  readonly purpose: "recover" | "alternative" | "continue" | "call off" | "keep old" | "keep recovered";
+  readonly request: RecoveryRequest;
+  /** The data that the request starts from. Undefined after the point of no return. */
+  readonly copy: DataCopy | undefined;
+}
+
+/** The first choice loses the least data, unless the user has already chosen a loss. */
+export function recoveryChoices(survey: RecoverySurvey, ranking = rankSources(survey)): RecoveryChoice[] {
+  const { world } = survey;
+  const [record, status, contested] = [unfinishedRecovery(world), quorumStatus(survey), contestedHosts(world)];
+  if (revivedHosts(world).length > contested.length) return [];
+  const [members, missing] = [survivingMembers(world), Object.keys(missingHosts(survey))];
+  const from = (purpose: RecoveryChoice["purpose"], copy: DataCopy | undefined): RecoveryChoice[] =>
+    copy?.source
+      ? [{ purpose, copy, request: { source: copy.source, gone: missing.toSorted(), leaveOut: [], rollBack: false } }]
+      : [];
+  const [best, ...rivals] = ranking.best.filter(({ kind }) => kind !== "set" || status === "lost");
+  if (record === undefined || !((record.members[0] ?? "") in members)) {
+    const isNeedless = record === undefined && status === "present" && emptyMasters(world).length === 0;
+    const rival = best && ranking.gapsOf(best).unrelated.find((copy) => rivals.includes(copy));
+    if (isNeedless || Object.keys(members).length === 0) return [];
+    return [...from("recover", best), ...from("alternative", status === "present" ? undefined : rival)];
+  }
+  const gone = [...missing, ...contested].toSorted();
+  const request = { ...record.request, gone, leaveOut: record.request.leaveOut.filter((name) => !gone.includes(name)) };
+  const copy = record.isRestored ? undefined : ranking.copyOf(request.source);
+  if (contested.length > 0) {
+    const [old] = ranking.copies
+      .filter(({ host = "", source }) => source && contested.includes(host))
+      .toSorted((a, b) => Number(b.isCurrent) - Number(a.isCurrent) || Number(b.revision) - Number(a.revision));
+    return [...from("keep old", old), { purpose: "keep recovered", request, copy }];
+  }
+  const resume: RecoveryChoice = { purpose: "continue", request, copy };
+  if (record.isRestored) return [resume];
+  if (request.rollBack) return [resume, ...from("call off", best?.kind === "set" ? undefined : best)];
+  if (copy === undefined || isOutvoted(copy, ranking)) return from("call off", best);
+  if (best === undefined || ranking.covers(copy, best)) return [resume];
+  const isBetter = ranking.covers(best, copy) || copy.kind === "set";
+  return isBetter ? [...from("call off", best), resume] : [resume, ...from("call off", best)];
+}
+
+/** True if a quorum has later data than this copy. A second cluster's quorum says nothing about a member of the first. */
+export const isOutvoted = ({ kind, isCurrent, position }: DataCopy, { copies }: Ranking): boolean =>
+  !isCurrent &&
+  copies.some(
+    (other) => other.isCurrent && other.source && (kind === "set" || other.position?.recovery === position?.recovery),
+  );
+
+export const recommendedRequest = (survey: RecoverySurvey): RecoveryRequest | undefined =>
+  recoveryChoices(survey)[0]?.request;

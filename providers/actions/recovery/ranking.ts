@@ -1,0 +1,95 @@
+/** Ranks the copies of etcd's data. Only a revision within one history is evidence. No clock or file time is. */
+import { knownRecoveries, lastRecovery } from "../../engine/model/recovered-cluster.ts";
+import { sortedKeysJson } from "../../formats/collections.ts";
+import type { DataPosition, PastRecovery, RecoveryRequest } from "../../formats/recovery-record.ts";
+import { isBeforeLastRecovery, listCopies, type DataCopy } from "./copies.ts";
+import type { RecoverySurvey } from "./survey.ts";
+
+export interface Ranking {
+  readonly copies: readonly DataCopy[];
+  /** The sources that no other is shown to be ahead of. The recommended one comes first. */
+  readonly best: readonly DataCopy[];
+  readonly recoveries: readonly PastRecovery[];
+  /** Whether `copy` is shown to have every write of `other`. */
+  covers(copy: DataCopy, other: DataCopy): boolean;
+  /** Finds the usable copies that have writes that `copy` lacks, and those that may have some. */
+  gapsOf(copy: DataCopy): { readonly ahead: readonly DataCopy[]; readonly unrelated: readonly DataCopy[] };
+  copyOf(source: RecoveryRequest["source"]): DataCopy | undefined;
+}
+
+/** Returns undefined if nothing shows it either way. A recovery continues its source's history. */
+function hasWritesOf(copy: DataPosition, other: DataPosition, past: readonly PastRecovery[]): boolean | undefined {
+  if (copy.recovery === other.recovery)
+    return copy.clusterId !== undefined && copy.clusterId === other.clusterId
+      ? BigInt(copy.revision) >= BigInt(other.revision)
+      : undefined;
+  const at = past.findIndex(({ id }) => id === copy.recovery);
+  const { base, clusterId = copy.clusterId } = past[at] ?? {};
+  if (base !== undefined && clusterId === copy.clusterId) return hasWritesOf(base, other, past.slice(0, at));
+  return copy.recovery === undefined ? false : undefined;
+}
+
+/** An older release recorded no base, but named the set. */
+function recoveriesIn({ world, sets }: RecoverySurvey): PastRecovery[] {
+  const { id, isRestored, request } = lastRecovery(world) ?? {};
+  const set = sets.find(({ name }) => isRestored && request && "set" in request.source && request.source.set === name);
+  const base = set && { revision: set.revision, clusterId: set.clusterId, recovery: set.recovery };
+  return knownRecoveries(world).map((past) => (past.id === id ? { ...past, base: past.base ?? base } : past));
+}
+
+export function rankSources(survey: RecoverySurvey): Ranking {
+  const recoveries = recoveriesIn(survey);
+  const last = recoveries.findLast(({ state }) => state === "finished");
+  const isOutdated = ({ position }: DataCopy): boolean => !!position && isBeforeLastRecovery(position, survey);
+  const isDiscarded = (copy: DataCopy): boolean =>
+    !!last &&
+    !!copy.position &&
+    isOutdated(copy) &&
+    recoveries.every(({ id, base }) => id !== copy.position?.recovery || base) &&
+    hasWritesOf({ recovery: last.id, clusterId: last.clusterId, revision: "0" }, copy.position, recoveries) === false;
+  const copies = listCopies(survey).map((copy) =>
+    copy.excluded === undefined && isDiscarded(copy) ? { ...copy, excluded: "a finished recovery discarded it" } : copy,
+  );
+  const covers = (copy: DataCopy, other: DataCopy): boolean => {
+    if (copy === other) return true;
+    if (!copy.position || !other.position || copy.hasReusedId !== other.hasReusedId) return false;
+    const position = copy.isCurrent ? { ...copy.position, revision: String(2n ** 63n) } : copy.position;
+    return hasWritesOf(position, other.position, recoveries) === true;
+  };
+  const isAhead = (copy: DataCopy, other: DataCopy): boolean => covers(copy, other) && !covers(other, copy);
+  const unbeaten = (all: readonly DataCopy[]): DataCopy[] =>
+    all.filter((copy) => !all.some((other) => isAhead(other, copy)));
+  const usable = copies.filter(({ excluded }) => excluded === undefined);
+  const onHosts = usable.filter((copy) => copy.source && copy.kind !== "set" && !isOutdated(copy));
+
+  /** Orders what evidence does not. A member comes first, unless a set has a recovery that it missed, or seems ahead. */
+  const likelihood = (copy: DataCopy): number => {
+    if (isOutdated(copy)) return 0;
+    if (copy.kind !== "set") return copy.isCurrent ? 5 : 2;
+    const { recovery, clusterId } = copy.position ?? {};
+    if (recovery !== undefined && !recoveries.some(({ id }) => id === recovery)) return 4;
+    const seemsAhead = ({ position, hasReusedId, revision }: DataCopy): boolean =>
+      !hasReusedId && (!clusterId || !position?.clusterId) && Number(copy.revision) > Number(revision);
+    return onHosts.every((member) => (covers(copy, member) ? isAhead(copy, member) : seemsAhead(member))) ? 3 : 1;
+  };
+  const byRevision = (a: DataCopy, b: DataCopy): number => Number(b.revision ?? 0) - Number(a.revision ?? 0);
+  const ranked = usable.toSorted((a, b) => likelihood(b) - likelihood(a) || (a.kind === "set" ? 0 : byRevision(a, b)));
+  const distinct = (all: readonly DataCopy[]): DataCopy[] =>
+    unbeaten(all).filter((copy, at, rest) => !rest.slice(0, at).some((other) => covers(other, copy)));
+  return {
+    copies,
+    best: distinct(ranked.filter(({ source }) => source)),
+    recoveries,
+    covers,
+    gapsOf: (copy) => {
+      const others = ranked.filter((other) => !covers(copy, other) && (isOutdated(copy) || !isOutdated(other)));
+      const ahead = others.filter((other) => covers(other, copy));
+      const unrelated = distinct(others).filter((other) => !ahead.includes(other));
+      return {
+        ahead: [...new Set([...distinct(ahead.filter(({ source }) => source)), ...distinct(ahead)])],
+        unrelated: unrelated.toSorted(byRevision),
+      };
+    },
+    copyOf: (source) => copies.find((copy) => sortedKeysJson(copy.source) === sortedKeysJson(source)),
+  };
+}

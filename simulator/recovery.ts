@@ -69,7 +69,8 @@ export async function simulateRecovery(
       if (afterPlan) session.forget();
       const plan = await lockRecovery(session, shown);
       [run.plan, manual] = [recoveryPlanPage(plan), planCutOff(plan.input).manual];
-      run.summary = recoverySummaryPage(plan, await applyRecovery(session, plan, () => undefined), session.archive);
+      const progress = await applyRecovery(session, plan, () => undefined);
+      run.summary = recoverySummaryPage(plan, progress, session.archive);
       return plan;
     });
     await inSession((session) => backUpRecovered(session, applied, () => undefined));
@@ -77,10 +78,13 @@ export async function simulateRecovery(
     if (error instanceof RefusedCheck) run.refusals = error.errors;
     else run.error = messageOf(error);
   }
-  // A list that cannot be edited is a manual step.
-  const [violation] = violations.filter(
-    (text) => !manual.some((step) => step.includes(/\w+ on \S+(?= can reach)/.exec(text)?.[0] ?? "\0")),
-  );
+  // A list that cannot be edited, or whose edit has failed, is left to the user.
+  const failed = interrupter.stoppedAt?.apart ? interrupter.stoppedAt.host : "";
+  const isManual = (text: string): boolean => {
+    const [route, host] = /\w+ on (\S+)(?= can reach)/.exec(text) ?? [];
+    return route !== undefined && (host === failed || manual.some((step) => step.includes(route)));
+  };
+  const violation = violations.find((text) => !isManual(text));
   if (violation !== undefined) throw new RecoveryViolation(violation);
   return run;
 }

@@ -10,7 +10,11 @@ import {
   type RecoverySurvey,
 } from "../../providers/actions/recovery/survey.ts";
 import { formatAge } from "../../providers/backup/collect-status.ts";
-import { describeNewerCopies, smallerRepairs } from "../../providers/checks/recovery/advice.ts";
+import {
+  describeMissedRecoveries,
+  describeNewerCopies,
+  smallerRepairs,
+} from "../../providers/checks/recovery/advice.ts";
 import { refuseRevivedHosts } from "../../providers/checks/recovery/later-runs.ts";
 import { noHostRefusal, signsOfLife, whyNoSource } from "../../providers/checks/recovery/refusals.ts";
 import { contestedHosts, unfinishedRecovery } from "../../providers/engine/model/recovered-cluster.ts";
@@ -138,6 +142,7 @@ export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: reado
     ),
     ...pageSection("The off-site sets are unknown", survey.offSiteUnknown === undefined ? [] : [survey.offSiteUnknown]),
     ...pageSection("Other copies of the data", [...unsearched, ...truncateItems(others, 7, "not shown")]),
+    ...pageSection("Warning", describeMissedRecoveries(ranking)),
     ...pageSection("Try this first", smallerRepairs(survey)),
     ...(choices[0]?.request.gone.length
       ? paragraph(

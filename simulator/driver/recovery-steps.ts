@@ -37,10 +37,11 @@ function storeRecord(machine: Machine, record: RecoveryRecord): void {
 }
 
 export const recoverySteps: SimulatedSteps<keyof typeof recoveryActions> = {
-  "record-recovery": async (scope, { record, hosts }) => {
+  "record-recovery": async (scope, { host, record, hosts }) => {
+    if (record.isRestored && record.phase !== "begun") scope.cluster.returnToClusterOf(scope.connect(host));
     const completed = await completedRecord(scope.context, record);
-    for (const host of hosts) {
-      storeRecord(scope.connect(host), completed);
+    for (const each of hosts) {
+      storeRecord(scope.connect(each), completed);
       scope.checkpoint();
     }
   },

@@ -7,6 +7,8 @@ import type { Violation } from "./violation.ts";
 interface ModelCopy {
   /** What the pages call the copy. */
   readonly label: string;
+  /** Tells the data of a member from what the same host had earlier. */
+  readonly created?: number | undefined;
   readonly writes: readonly number[];
 }
 
@@ -15,7 +17,9 @@ function copiesIn(cluster: Cluster): ModelCopy[] {
   const machines = cluster.machines.filter((machine) => reachableAt(cluster, machine.address) === machine);
   return [
     ...machines.flatMap(({ name, etcdData, sickness, keptData = [] }) => [
-      ...(etcdData && sickness !== "etcd-damaged" ? [{ label: `the data of ${name}`, ...logOf(etcdData) }] : []),
+      ...(etcdData && sickness !== "etcd-damaged"
+        ? [{ label: `the data of ${name}`, created: etcdData.created, ...logOf(etcdData) }]
+        : []),
       ...keptData.flatMap((kept) => (kept.isDamaged ? [] : { label: `${kept.folder} on ${name}`, ...logOf(kept) })),
     ]),
     ...cluster.archives.flatMap(({ set, archive, etcd, data }) =>
@@ -28,6 +32,8 @@ function copiesIn(cluster: Cluster): ModelCopy[] {
 export class WriteAuditor {
   readonly #cluster: Cluster;
   readonly #discarded = new Set<number>();
+  /** The copies that have had such a write. */
+  readonly #leftBehind = new Set<string>();
   /** The writes whose loss the plan of the current recovery has shown. */
   #shown = new Set<number>();
   /** The writes that could be saved when that plan was confirmed. */
@@ -38,6 +44,10 @@ export class WriteAuditor {
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
+  }
+
+  get #usable(): ModelCopy[] {
+    return copiesIn(this.#cluster).filter(({ label, created }) => !this.#leftBehind.has(`${label} ${created}`));
   }
 
   #writesOf(isWanted: (label: string) => boolean): number[] {
@@ -51,7 +61,7 @@ export class WriteAuditor {
   checkRecommendation(copy: DataCopy, advice: string, ahead: readonly DataCopy[]): Violation[] {
     const own = this.#writesOf((label) => label === copy.label);
     const known = new Set([...this.#discarded, ...own, ...this.#writesOf((label) => advice.includes(label))]);
-    const unnamed = copiesIn(this.#cluster).find(({ writes }) => writes.some((write) => !known.has(write)));
+    const unnamed = this.#usable.find(({ writes }) => writes.some((write) => !known.has(write)));
     const older = ahead.find((other) => {
       const writes = this.#writesOf((label) => label === other.label);
       return own.some((write) => !writes.includes(write));
@@ -87,7 +97,7 @@ export class WriteAuditor {
    * @param discardsAll true if the user asks to discard whatever the source lacks
    */
   confirm(isNewPlan: boolean, discardsAll: boolean): (plan: string) => void {
-    const copies = copiesIn(this.#cluster);
+    const copies = this.#usable;
     return (plan) => {
       if (isNewPlan) [this.#shown, this.#available] = [new Set(), []];
       for (const { label, writes } of copies) {
@@ -107,6 +117,8 @@ export class WriteAuditor {
       cluster.memberOn(machine) ? [] : machine.etcdData?.created,
     );
     const detail = this.#available.filter(isAbandoned).join();
+    for (const { label, created, writes } of copiesIn(cluster))
+      if (!writes.every(isKept)) this.#leftBehind.add(`${label} ${created}`);
     this.#discarded.clear();
     for (let write = 0; write <= cluster.serial; write += 1) if (!isKept(write)) this.#discarded.add(write);
     [this.#shown, this.#available] = [new Set(), []];

@@ -403,13 +403,29 @@ export class Cluster {
     return true;
   }
 
-  /** The first start of a recovery's data makes all other data that of a former cluster. */
-  #beginNewCluster(first: Machine, { member: id, built, created = 0 }: EtcdData): void {
+  #leaveCluster(): void {
     const former = this.newId().slice(0, 16);
     this.formerClusters[former] = { members: this.members, log: this.log ?? firstLog };
     for (const machine of this.machines)
       if (machine.etcdData?.cluster === etcdClusterId)
         machine.etcdData = { ...machine.etcdData, cluster: former, log: machine.etcdData.log ?? firstLog };
+  }
+
+  /** Makes the machine's cluster the current one again, if it is a former one. */
+  returnToClusterOf({ etcdData }: Machine): void {
+    const [name, former] = [etcdData?.cluster, this.formerClusters[etcdData?.cluster ?? ""]];
+    if (former === undefined) return;
+    this.#leaveCluster();
+    [this.members, this.log] = [[...former.members], former.log];
+    for (const machine of this.machines)
+      if (machine.etcdData && machine.etcdData.cluster === name)
+        machine.etcdData = { ...machine.etcdData, cluster: etcdClusterId };
+    this.settle();
+  }
+
+  /** The first start of a recovery's data makes all other data that of a former cluster. */
+  #beginNewCluster(first: Machine, { member: id, built, created = 0 }: EtcdData): void {
+    this.#leaveCluster();
     this.members = [{ id, name: "", peerURLs: [peerUrlOf(first)], clientURLs: [], started: false, learner: false }];
     [this.alarms, this.log] = [[], built?.log];
     this.bootstrap(first, id);

@@ -87,7 +87,7 @@ class OutageRunner {
         this.#log(`${member.name} falls behind`);
         member.etcdFault = "unhealthy";
         cluster.settle();
-      } else if (event < 19 && member) member.clockOffset = this.#pick([-1, 1, 30])! * 86_400;
+      } else if (event < 19 && member) member.clockOffset = (this.#below(61) - 30) * 86_400;
       else if (set && cluster.voters.length === cluster.members.length) {
         this.#log(`an administrator restores ${set} manually`);
         restoreByHand(cluster, set);
@@ -185,6 +185,8 @@ class OutageRunner {
       if (!this.#wasRestoredByHand && first.purpose !== "continue")
         this.violations.push(...this.#auditor.checkNotDiscarded(first.copy));
     }
+    if (this.violations.length > 0) this.lines.push(surveyPage(survey, cluster.now * 1000));
+    if (this.violations.length > 0) return false;
     const choice = (this.#below(3) === 0 && choices[1]) || first;
     if (choice.purpose === "keep recovered")
       for (const name of contestedHosts(survey.world)) this.#switch(cluster.machine(name), false);
@@ -241,7 +243,7 @@ class OutageRunner {
         );
       }
       await this.#recover();
-      if (cluster.servingMasters.length === 0 || this.violations.length > 0) return;
+      if (cluster.servingMasters.length === 0) return;
       if (this.#below(3) === 0 && !(await this.#replaceLostMasters())) return;
     }
   }

@@ -17,6 +17,7 @@ import {
   killRecovery,
   labEtcdctlV2,
   markersOn,
+  mustRecover,
   newestSnapshotSet,
   plannedRecovery,
 } from "./recovery.ts";
@@ -87,4 +88,18 @@ test("with two masters and the key lost, the third gets the objects and v2 keys 
   await killRecovery(stack, "balance:in", approved);
   assertSucceeded(await stack.own("recover", ...approved));
   await assertRestored("master-1");
+});
+
+test("a roll-back that has replaced the only member's data is called off before its point of no return", async () => {
+  await createMarker("master-1", "unsaved");
+  const gone = goneArgs("master-0", "master-2");
+  const { approved } = await plannedRecovery(stack, ...source, ...gone, "--roll-back");
+  await killRecovery(stack, "check-fence:before", approved);
+  const { output } = await stack.own("recover");
+  const [, callOff = ""] = /To call the roll-back off[^]* (--from-member .*)/.exec(output) ?? assert.fail(output);
+  assert.match(
+    await mustRecover(stack, ...callOff.split(" ").slice(0, 2), ...gone),
+    /Its data is in \S+before-recovery/,
+  );
+  assert.deepEqual(await markersOn("master-1"), ["saved", "unsaved"]);
 });

@@ -5,6 +5,7 @@ import { everyHost, qualifiedName } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { loseMachine } from "../../lab/new-machine.ts";
 import { describeWrites, startWriter } from "../../lab/writer.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import { assertDiagnosed } from "../simulation/expected-diagnoses.ts";
 import {
   assertHealthyMembers,
@@ -55,7 +56,10 @@ test("the survivor's data brings the API back, with every write from more than a
     assertDiagnosed(doctor.output, "lost quorum");
     assert.match(backup.output, /no etcd snapshot\. This machine also has the data and \/etc\/etcd of 1 member/);
     assert.ok(survey.output.includes(request.join(" ")), survey.output);
-    await mustRecover(stack, ...request);
+    assert.match((await stack.own("recover")).output, /etcd-data-master-1\S+:\s+revision\s+\d+/);
+    const summary = await mustRecover(stack, ...request);
+    assert.match(summary, /The masters' Nodes are Ready/);
+    assert.doesNotMatch(summary, /cannot be compared|Nothing shows/);
     // The kubelet keeps its back-off for each pod's UID.
     const newPods = await staticPodUids();
     assert.deepEqual([newPods.length, newPods.filter((uid) => oldPods.includes(uid))], [3, []]);
@@ -96,5 +100,7 @@ test("both masters are retired and then replaced, and the history names the reco
   }
   await assertHealthyMembers(...allMasters);
   await assertServing(allMasters);
+  const ids = await Promise.all(allMasters.map((host) => outputOn(host, `grep -m 1 '"id"' ${masterPaths.recovery}`)));
+  assert.equal(new Set(ids).size, 1, ids.join());
   assert.ok((await markersOn("master-2")).includes("after-backup"));
 });

@@ -15,6 +15,15 @@ it("finds no violation of an invariant", async (t) => {
   for (const [name, [seed = 0]] of found) assert.fail(await describeFinding(seed, name));
 });
 
+it("finds no advice of `recover` that loses data", async () => {
+  const outages = {
+    outages: true,
+    ...(isFullRun ? { stories: 1500, seconds: 300 } : { stories: isThorough ? 40 : 2 }),
+  };
+  const { found } = await searchStories({ firstSeed: 1, ...outages }, () => true);
+  for (const [name, [seed = 0]] of found) assert.fail(await describeFinding(seed, name, true));
+});
+
 it("[slow] finds a bug that is injected into the product, and reports the shortest story that shows it", async (t) => {
   const { plan } = nodeDrain;
   t.mock.method(nodeDrain, "plan", (...given: Parameters<typeof plan>) =>

@@ -55,6 +55,7 @@ import { moveManifestBack, moveManifestScript } from "../static-pods/apply.ts";
 import { probePorts } from "./collect.ts";
 import { replacedDataSuffix } from "./copies.ts";
 import { nodesReadySeconds } from "./plan.ts";
+import { uncheckedFenceRefusal } from "./survey.ts";
 
 /** Returns the record to write. The last one gets the new ids, which a later `up` then accepts. */
 export async function completedRecord(
@@ -103,13 +104,6 @@ export async function checkFence(context: StepContext, { observers, ports }: Ste
       });
   }
 }
-
-export const uncheckedFenceRefusal = (observer: string, details: string): Refusal =>
-  new Refusal("host-check-failed", {
-    summary: `Could not check whether ${observer} still reaches the hosts that are gone.`,
-    details,
-    fix: `Fix this error on ${observer}.`,
-  });
 
 async function copyPrograms(context: StepContext, { host, manifests }: Step<"copy-programs">): Promise<void> {
   const stdin = copyingPodManifest(manifests, context.session.run);

@@ -9,6 +9,8 @@ export interface Ranking {
   readonly copies: readonly DataCopy[];
   /** The sources that no other is shown to be ahead of. The recommended one comes first. */
   readonly best: readonly DataCopy[];
+  /** The sets from after a recovery that the members with data took no part in. */
+  readonly later: readonly DataCopy[];
   readonly recoveries: readonly PastRecovery[];
   /** Whether `copy` is shown to have every write of `other`. */
   covers(copy: DataCopy, other: DataCopy): boolean;
@@ -62,12 +64,17 @@ export function rankSources(survey: RecoverySurvey): Ranking {
   const usable = copies.filter(({ excluded }) => excluded === undefined);
   const onHosts = usable.filter((copy) => copy.source && copy.kind !== "set" && !isOutdated(copy));
 
+  const isLater = ({ kind, position }: DataCopy): boolean =>
+    kind === "set" &&
+    position?.recovery !== undefined &&
+    !recoveries.some(({ id, sequence }) => id === position.recovery && sequence);
+
   /** Orders what evidence does not. A member comes first, unless a set has a recovery that it missed, or seems ahead. */
   const likelihood = (copy: DataCopy): number => {
     if (isOutdated(copy)) return 0;
     if (copy.kind !== "set") return copy.isCurrent ? 5 : 2;
-    const { recovery, clusterId } = copy.position ?? {};
-    if (recovery !== undefined && !recoveries.some(({ id }) => id === recovery)) return 4;
+    if (isLater(copy)) return 4;
+    const { clusterId } = copy.position ?? {};
     const seemsAhead = ({ position, hasReusedId, revision }: DataCopy): boolean =>
       !hasReusedId && (!clusterId || !position?.clusterId) && Number(copy.revision) > Number(revision);
     return onHosts.every((member) => (covers(copy, member) ? isAhead(copy, member) : seemsAhead(member))) ? 3 : 1;
@@ -79,15 +86,20 @@ export function rankSources(survey: RecoverySurvey): Ranking {
   return {
     copies,
     best: distinct(ranked.filter(({ source }) => source)),
+    later: onHosts.length === 0 ? [] : distinct(ranked.filter((copy) => isLater(copy) && !isOutdated(copy))),
     recoveries,
     covers,
     gapsOf: (copy) => {
       const others = ranked.filter((other) => !covers(copy, other) && (isOutdated(copy) || !isOutdated(other)));
-      const ahead = others.filter((other) => covers(other, copy));
-      const unrelated = distinct(others).filter((other) => !ahead.includes(other));
+      const leading = [
+        ...new Set([
+          ...distinct(others.filter(({ source }) => source)),
+          ...distinct(others.toSorted((a, b) => Number(!a.source) - Number(!b.source))),
+        ]),
+      ];
       return {
-        ahead: [...new Set([...distinct(ahead.filter(({ source }) => source)), ...distinct(ahead)])],
-        unrelated: unrelated.toSorted(byRevision),
+        ahead: leading.filter((other) => covers(other, copy)),
+        unrelated: leading.filter((other) => !covers(other, copy)).toSorted(byRevision),
       };
     },
     copyOf: (source) => copies.find((copy) => sortedKeysJson(copy.source) === sortedKeysJson(source)),

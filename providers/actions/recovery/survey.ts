@@ -28,7 +28,7 @@ import { clientUrls } from "../../formats/master-config.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { isAddress, isHostName, mastersWithoutEtcd } from "../../formats/settings.ts";
 import type { SnapshotSet, SnapshotSets } from "../../formats/snapshot-sets.ts";
-import { undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 export interface RecoverySurvey extends Observation, SnapshotSets {
   /** The data of each reachable host that has any. */
@@ -171,6 +171,13 @@ export function controlPlanePorts(address: string, world: World): string[] {
 /** Returns the hosts that check whether a missing host answers. */
 export const portObservers = (world: World): string[] =>
   Object.keys({ ...mapValues(world.balancers, ifReachable), ...survivingHosts(world) });
+
+export const uncheckedFenceRefusal = (observer: string, details: string): Refusal =>
+  new Refusal("host-check-failed", {
+    summary: `Could not check whether ${observer} still reaches the hosts that are gone.`,
+    details,
+    fix: `Fix this error on ${observer}.`,
+  });
 
 export function majorityOf(observed: Observation): number {
   const lists = [knownPeers(observed).members, survivingMembers(observed.world)];

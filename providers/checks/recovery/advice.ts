@@ -81,10 +81,20 @@ export function describeNewerCopies(copy: DataCopy, ranking: Ranking): string[] 
   ];
 }
 
+export const describeMissedRecoveries = ({ later }: Ranking): string[] =>
+  later.map(
+    ({ label, position }) =>
+      `No reachable host records the recovery ${position?.recovery ?? ""}, but ${label} was taken after it. If that recovery cut these hosts off, their data is old.`,
+  );
+
 export function describeLosses(survey: RecoverySurvey, { record, data, backup }: RecoveryInput): string[] {
   const { source, rollBack } = record.request;
-  if (record.isRestored) return ["Nothing more. The data is already restored, and is not restored again."];
   const ranking = rankSources(survey);
+  if (record.isRestored)
+    return [
+      "Nothing more. The data is already restored, and is not restored again.",
+      ...describeMissedRecoveries(ranking),
+    ];
   const copy = ranking.copyOf(source);
   const remarks = [
     ...(copy?.excluded === undefined ? [] : [`This source is not recommended, because ${copy.excluded}.`]),

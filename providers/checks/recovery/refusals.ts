@@ -1,6 +1,5 @@
 /** The reasons not to begin or continue a recovery. */
 import { findHostProblems, type HostProblem } from "../../actions/fitness/problems.ts";
-import { uncheckedFenceRefusal } from "../../actions/recovery/apply.ts";
 import { isOutvoted } from "../../actions/recovery/choices.ts";
 import type { DataCopy } from "../../actions/recovery/copies.ts";
 import type { RecoveryInput } from "../../actions/recovery/plan.ts";
@@ -14,6 +13,7 @@ import {
   quorumStatus,
   survivingHosts,
   survivingMembers,
+  uncheckedFenceRefusal,
   type RecoverySurvey,
 } from "../../actions/recovery/survey.ts";
 import { etcdFoldersOf } from "../../cluster/etcd/folders.ts";

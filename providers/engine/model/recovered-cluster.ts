@@ -91,16 +91,18 @@ export function outsidersOf(world: ObservedHosts, lost = lostHosts(world)): Reco
 export function revivedHosts(world: ObservedHosts): string[] {
   const [lost, outsiders] = [lostHosts(world), outsidersOf(world)];
   const members = factsExcept(world, lost).flatMap(({ etcd }) => (etcd?.healthy ? etcd.members : []));
-  return Object.entries(lost).flatMap(([name, { since }]) => {
-    const facts = ifReachable(world.hosts[name]);
-    if (facts === undefined) return [];
-    const { memberId } = facts.etcd?.status ?? {};
-    if (memberId !== undefined && members.length > 0) return members.some(({ id }) => id === memberId) ? [] : name;
-    const hasOldApi =
-      facts.configChanged <= since &&
-      Object.entries(outsiders).some(([other, { address }]) => isListedIn(urlsOfApi(facts), other, address));
-    return name in outsiders && ((facts.etcdData && runsEtcd(facts)) || hasOldApi) ? name : [];
-  });
+  return Object.entries(lost)
+    .toSorted(([a], [b]) => a.localeCompare(b))
+    .flatMap(([name, { since }]) => {
+      const facts = ifReachable(world.hosts[name]);
+      if (facts === undefined) return [];
+      const { memberId } = facts.etcd?.status ?? {};
+      if (memberId !== undefined && members.length > 0) return members.some(({ id }) => id === memberId) ? [] : name;
+      const hasOldApi =
+        facts.configChanged <= since &&
+        Object.entries(outsiders).some(([other, { address }]) => isListedIn(urlsOfApi(facts), other, address));
+      return name in outsiders && ((facts.etcdData && runsEtcd(facts)) || hasOldApi) ? name : [];
+    });
 }
 
 /** Finds the revived hosts whose data no finished recovery has discarded. The user must choose between two clusters. */

@@ -82,7 +82,7 @@ export const etcdMembership = {
     },
     "stop-etcd-service": {
       apply: stopEtcdService,
-      needs: ({ host }) => writeNeeds(host, unitLinksFolder),
+      needs: ({ host }) => [{ is: "pod can stop", host, manifest: etcdPod.manifest }],
       settleSeconds: 60,
       changes: "members",
     },

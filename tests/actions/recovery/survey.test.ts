@@ -85,6 +85,34 @@ describe("the recommended source", () => {
       withRevisions(recovered, [900], { revision: "1000", recovery: finishedRecovery.id }),
       newer,
     ],
+    [
+      "is a member if the set that is ahead has another cluster ID, as before a manual restore",
+      withRevisions(worldWithoutQuorum, [900], { revision: "1000", clusterId: "c0" }),
+      member(0),
+    ],
+    [
+      "is a member if a renamed folder shows that a manual restore has reused the cluster ID",
+      {
+        ...withRevisions(worldWithoutQuorum, [900], { revision: "1000" }),
+        copies: { [master(0)]: { byPath: { "/var/lib/etcd.old/member": diskAt(1100) } } },
+      },
+      member(0),
+    ],
+    [
+      "is a set that seems ahead, although its cluster ID is not recorded",
+      withRevisions(worldWithoutQuorum, [900], { revision: "1000", clusterId: undefined }),
+      newer,
+    ],
+    [
+      "is a set from after a recovery that the member took no part in",
+      withRevisions(worldWithoutQuorum, [900], { revision: "500", recovery: finishedRecovery.id }),
+      newer,
+    ],
+    [
+      "is the set with the highest revision, whatever its date",
+      surveyOf(worldWithoutQuorum, { disks: {}, sets: [snapshotSetOf(2), snapshotSetOf(1, { revision: "101" })] }),
+      older,
+    ],
   ];
   for (const [title, survey, source] of cases)
     it(title, () => assert.deepEqual(rankSources(survey).best[0]?.source, source));

@@ -13,6 +13,8 @@ import { fetchLastArchives } from "../../../providers/backup/off-site/apply-fetc
 import { markSetsOffSite } from "../../../providers/backup/off-site/apply-markers.ts";
 import type { UploadResult } from "../../../providers/backup/off-site/apply-upload.ts";
 import { keepSets } from "../../../providers/backup/store/kept-sets.ts";
+import { readManifest } from "../../../providers/backup/store/local-archive.ts";
+import { storedBackups } from "../../../providers/backup/store/stored-sets.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
 import { runCli, writeProject } from "../../commands/cli.ts";
 import { damageFile, saveDrillIn, setOfDay } from "../stored-files.ts";
@@ -119,6 +121,18 @@ test("retention survives the loss of this machine, and uploads nothing that it h
   assert.deepEqual((await project.upload(setOfDay(4))).uploaded, []);
   assert.deepEqual([await project.offSite(), project.warnings], [[first, setOfDay(3)], []]);
   assert.deepEqual(filesBelow(join(bucket, "own", second)), [join(bucket, "own", second, "notes.txt")]);
+});
+
+test("a set that is only off-site keeps etcd's cluster ID, by which a recovery compares it", async () => {
+  const { project } = newProject({});
+  await project.night(1);
+  const [{ archive } = assert.fail()] = (await storedBackups(project.archive)).filter(
+    ({ kind }) => kind === "etcd-snapshot",
+  );
+  writeFileSync(`${archive}.json`, JSON.stringify({ ...((await readManifest(archive)) as object), clusterId: "c1" }));
+  await markSetsOffSite(project.context);
+  project.loseLocalFolder();
+  assert.equal((await listSnapshotSets(project.context, [])).sets[0]?.clusterId, "c1");
 });
 
 test("a recovery's sets stay off-site without its local record, until their markers are deleted", async () => {

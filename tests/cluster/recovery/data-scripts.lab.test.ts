@@ -4,10 +4,15 @@ import { spawnSync } from "node:child_process";
 import { it } from "node:test";
 import { oldEtcd } from "../../../lab/etcd32.ts";
 import { findEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
+import { masterPaths } from "../../../providers/cluster/paths.ts";
 import { buildMemberScript, replaceDataScript } from "../../../providers/cluster/recovery/data-scripts.ts";
+import { renewKubeconfigScript, restartKubeletScript } from "../../../providers/cluster/recovery/host-scripts.ts";
 import {
+  copyListProbe,
   databasePath,
   diskProbe,
+  foldersOfCopy,
+  parseCopyList,
   openPortsProbe,
   parseMemberDisk,
   parseOpenPorts,
@@ -88,6 +93,42 @@ yes | head -c 1M >db; ${probe}`);
     .slice(0, -1)
     .map((answer) => ifKnown(parseMemberDisk(answer))?.revision);
   assert.deepEqual(revisions, ["2", "33", undefined, undefined]);
+});
+
+it("the cluster's ID is read from the log, and copies are found where the guides put them", async () => {
+  const copy = foldersOfCopy(folders, `${folders.member}.before-recovery-1`);
+  const output = await withRealEtcd(`v3 endpoint status -w json; v3 snapshot save "$data/snapshot.db"; halt
+cp -a "$data/member" "$data/member.before-recovery-1"; mv /mnt/ssd/wal /mnt/ssd/wal.before-recovery-1
+mkdir -p "$data.old" /mnt/backup/m "$data/member.empty"; mv "$data/member" "$data.old"; : >/mnt/backup/m/etcd-snapshot-m.db
+echo NEXT:; ${inShell(copyListProbe(folders, "/mnt/backup"))}
+echo NEXT:; ${inShell(diskProbe(databasePath(copy), copy.wal))}
+echo NEXT:; ${inShell(diskProbe(`${folders.data}/snapshot.db`))}`);
+  const [status = "", list = "", ...disks] = output.split("NEXT:");
+  assert.deepEqual(
+    parseCopyList(list).paths.filter((path) => path.startsWith("/mnt/")),
+    [copy.member, `${folders.data}.old/member`, `${folders.data}/snapshot.db`, "/mnt/backup/m/etcd-snapshot-m.db"],
+  );
+  assert.deepEqual(
+    disks.map((answer) => ifKnown(parseMemberDisk(answer))).map((disk) => [disk?.revision, disk?.clusterId]),
+    [
+      ["2", BigInt(/"cluster_id":(\d+)/.exec(status)?.[1] ?? "").toString(16)],
+      ["2", undefined],
+    ],
+  );
+});
+
+it("a kubelet is restarted only with a valid certificate, and a new master gets the administrator's", async () => {
+  const { nodeKubeconfig, adminKubeconfig } = masterPaths;
+  const output =
+    await withRealEtcd(String.raw`halt; mkdir -p up work bin; mount -t overlay none -o lowerdir=/etc,upperdir=up,workdir=work /etc
+mkdir -p /etc/origin/node /etc/origin/master; PATH=/mnt/bin:$PATH
+printf '#!/bin/sh\ncase $* in show*origin-node) echo ActiveState=active ;; show*) echo ActiveState=inactive ;; *) echo restarted ;; esac' >bin/systemctl; chmod +x bin/systemctl
+openssl genpkey -algorithm ed25519 -out signer.pem; certificate() { openssl x509 -new -key signer.pem -subj /CN=n -days $1; }
+certificate -1 >/etc/origin/node/old.pem; echo '    client-certificate: "old.pem"' >${nodeKubeconfig}
+${inShell(restartKubeletScript)}
+echo "    client-certificate-data: $(certificate 1 | base64 -w0)" >${adminKubeconfig}
+${inShell(restartKubeletScript)}; ${inShell(renewKubeconfigScript)}; ${inShell(restartKubeletScript)}`);
+  assert.match(output, /has expired\. Renew it,.*\n.*has expired\. Run 'cp -b \S+admin\.kubeconfig .*\nrestarted\n$/);
 });
 
 it("a port counts as open even if its process hangs", async () => {

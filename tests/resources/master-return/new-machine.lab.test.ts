@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { locateOnHost } from "../../../providers/backup/collect-credentials.ts";
+import { verifySnapshotSet } from "../../../providers/backup/collect-snapshot-sets.ts";
 import { collectNewMachine } from "../../../providers/backup/new-machine/collect.ts";
 import { writeSavedProject } from "../../../providers/backup/project/apply.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
@@ -17,12 +18,15 @@ import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { parseMissingSoftware, prerequisitesProbe } from "../../../providers/cluster/master/prerequisites.ts";
 import type { MasterArchive, NewMachineFacts } from "../../../providers/cluster/master/return-facts.ts";
 import type { FactSource } from "../../../providers/engine/lifecycle/fact-access.ts";
+import type { ProbeContext } from "../../../providers/engine/lifecycle/probes.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
+import { parseBackupSetId } from "../../../providers/formats/backup-names.ts";
 import { ifKnown } from "../../../providers/formats/facts.ts";
 import type { CommandOptions, RemoteHost } from "../../../providers/remote/host/host.ts";
 import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { portCheckScript } from "../../../providers/resources/master-return/new-machine/apply-first-start.ts";
 import { unpackMaster } from "../../../providers/resources/master-return/new-machine/apply.ts";
+import { storeBackup } from "../../backup/stored-files.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import { rowsPart } from "../../support/oc-output.ts";
 import { changeWithout, emptyHostParts, probeOutput, sha256OfText } from "../../support/world.ts";
@@ -128,8 +132,11 @@ describe("the archive", () => {
       "alone",
       2025,
       `put etc/origin/master/master-config.yaml 'servingInfo: { bindAddress: "[::]:443" }'
-      cd etc/origin/node/certificates; ln -s /etc/origin/node/certificates/c.pem kubelet-client-current.pem
-      openssl req -x509 -newkey ed25519 -nodes -keyout k.pem -out c.pem -subj /CN=n -days 3 2>/dev/null; cd ../../../..`,
+      certificate() { openssl req -x509 -newkey ed25519 -nodes -keyout k.pem -subj /CN=n -days $1 2>/dev/null; }
+      put etc/origin/master/admin.kubeconfig "    client-certificate-data: $(certificate 2 | base64 -w0)"
+      put etc/origin/node/node.kubeconfig '    client-certificate: certificates/own.pem'
+      cd etc/origin/node/certificates; certificate 3 >c.pem; ln -s /etc/origin/node/certificates/c.pem own.pem
+      certificate 1 >kubelet-client-current.pem; cd ../../../..`,
     );
     const collect = () => collectEmptyMachine("alone", false, false);
     const { facts, archive } = await collect();
@@ -151,6 +158,33 @@ describe("the archive", () => {
       ifKnown((await collect()).archive)?.unreadDigests?.join() ?? "",
       /20250101.* does not match its manifest/,
     );
+  });
+
+  it("is named for each encryption key that a snapshot of its set needs", async () => {
+    const keys = "[{ name: used, secret: YQ== }, { name: spare, secret: Yg== }]";
+    const archive = await archived(
+      "keys",
+      2019,
+      `put etc/origin/master/master-config.yaml 'kubernetesMasterConfig: { apiServerArguments: { experimental-encryption-provider-config: [e.yaml] } }'
+      put etc/origin/master/e.yaml 'resources: [{ resources: [secrets], providers: [{ aescbc: { keys: ${keys} } }] }]'`,
+    );
+    const set = parseBackupSetId(archive);
+    const snapshot = storeBackup({ archive: top }, "etcd-snapshot", "keys", set);
+    const pages = "\0k8s:enc:aescbc:v1:used:\x01\0k8s:enc:aescbc:v1:retired:\x02";
+    writeFileSync(snapshot.archive, pages);
+    writeFileSync(
+      manifestPath(snapshot.archive),
+      JSON.stringify({ ...snapshot, sha256: sha256OfText(pages), bytes: pages.length }),
+    );
+    const context = { archive: top, settings, once: (_name, work) => work() } as ProbeContext;
+    const needed = async () =>
+      (await verifySnapshotSet(context, set)).keys.map(({ name, saved }) => [name, saved?.archive]);
+    assert.deepEqual(await needed(), [["used", archive]]);
+    appendFileSync(archive, "altered");
+    assert.deepEqual(await needed(), [
+      ["retired", undefined],
+      ["used", undefined],
+    ]);
   });
 
   it("says where to look for etcd data that survived the reinstallation", async () => {

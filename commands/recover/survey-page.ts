@@ -81,8 +81,9 @@ function describeChoice({ purpose, request, copy }: RecoveryChoice, survey: Reco
 
 function describeNoChoice(survey: RecoverySurvey, { copies }: Ranking): string {
   if (refuseRevivedHosts(survey.world).length > 0) return "Do what is urgent, and then run this command again.";
-  if (quorumStatus(survey) !== "lost")
-    return "No recovery is needed. To go back to a backup, use --from with --roll-back.";
+  const status = quorumStatus(survey);
+  if (status !== "lost")
+    return `${status === "present" ? "No recovery is needed" : "Repair the members first"}. To go back to a backup, use --from with --roll-back.`;
   if (Object.keys(survivingMembers(survey.world)).length === 0) return refusalTexts([noHostRefusal("etcd")]).join(" ");
   const others = copies.filter(({ excluded }) => excluded === undefined).slice(0, 3);
   return joinSentences([

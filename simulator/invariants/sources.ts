@@ -28,6 +28,10 @@ function copiesIn(cluster: Cluster): ModelCopy[] {
   ];
 }
 
+/** A long list of folders and archives is cut off. A member or a set must be named. */
+const names = (text: string, label: string): boolean =>
+  text.includes(label) || (label.startsWith("/") && /every write of [^]* and \d+ more\./.test(text));
+
 /** Remembers which writes the user has chosen to discard. */
 export class WriteAuditor {
   readonly #cluster: Cluster;
@@ -60,7 +64,7 @@ export class WriteAuditor {
    */
   checkRecommendation(copy: DataCopy, advice: string, ahead: readonly DataCopy[]): Violation[] {
     const own = this.#writesOf((label) => label === copy.label);
-    const known = new Set([...this.#discarded, ...own, ...this.#writesOf((label) => advice.includes(label))]);
+    const known = new Set([...this.#discarded, ...own, ...this.#writesOf((label) => names(advice, label))]);
     const unnamed = this.#usable.find(({ writes }) => writes.some((write) => !known.has(write)));
     const older = ahead.find((other) => {
       const writes = this.#writesOf((label) => label === other.label);
@@ -102,7 +106,7 @@ export class WriteAuditor {
       if (isNewPlan) [this.#shown, this.#available] = [new Set(), []];
       for (const { label, writes } of copies) {
         this.#available.push(...writes);
-        if (discardsAll || plan.includes(label)) for (const write of writes) this.#shown.add(write);
+        if (discardsAll || names(plan, label)) for (const write of writes) this.#shown.add(write);
       }
     };
   }

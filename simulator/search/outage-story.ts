@@ -31,6 +31,8 @@ class OutageRunner {
   readonly #auditor: WriteAuditor;
   /** After a manual restore, nothing shows which data was discarded. */
   #wasRestoredByHand = false;
+  #lastFinished = "";
+  #lastSource = "";
   /** Whether the user has started every machine, because nothing else was offered. */
   #hasTriedAll = false;
 
@@ -131,7 +133,12 @@ class OutageRunner {
     isNewPlan: boolean,
     isCalm: boolean,
   ): Promise<boolean> {
-    const confirmed = this.#auditor.confirm(isNewPlan, request.rollBack || purpose.startsWith("keep"));
+    const isOtherRecovery = JSON.stringify(request.source) !== this.#lastSource;
+    this.#lastSource = JSON.stringify(request.source);
+    const confirmed = this.#auditor.confirm(
+      isNewPlan || isOtherRecovery,
+      request.rollBack || purpose.startsWith("keep"),
+    );
     const options = isCalm ? {} : this.#troubleDuringRun();
     this.#log(`${purpose}: ${recoverCommandLine(request).replace(/.* -- /, "")}`);
     const { refusals, plan, summary, error, steps } = await this.#stack.recover(request, options);
@@ -147,14 +154,15 @@ class OutageRunner {
     if (plan !== "") confirmed(oneLine(plan.split("what is lost")[1] ?? ""));
     if (isCalm && !refusal && !summary)
       this.violations.push({ invariant: 6, kind: "the offered command fails", detail: error });
-    const isFinished = this.#hosts.some(({ recovery }) =>
+    const finished = this.#hosts.find(({ recovery }) =>
       steps.some(
         (step) => "record" in step && step.record.phase === "finished" && step.record.sequence === recovery?.sequence,
       ),
     );
-    if (isFinished) this.violations.push(...this.#auditor.finish());
+    if (finished) this.violations.push(...this.#auditor.finish());
+    this.#lastFinished = finished?.recovery?.id ?? this.#lastFinished;
     if (refusal) this.#switchAny(true);
-    return isFinished;
+    return finished !== undefined;
   }
 
   /** Reads the page, and does what it says. @returns false if there is nothing left to do */
@@ -182,7 +190,10 @@ class OutageRunner {
       const paragraphs = surveyPage(survey, 0).split("\n\n");
       const advice = oneLine(paragraphs.filter((text) => !/^.*:\n {2}- /.test(text)).join(" "));
       this.violations.push(...this.#auditor.checkRecommendation(first.copy, advice, ranking.gapsOf(first.copy).ahead));
-      if (!this.#wasRestoredByHand && first.purpose !== "continue")
+      // If a recovery's last backup has failed, only its hosts know of it.
+      const isKnown = ranking.recoveries.some(({ id, state }) => id === this.#lastFinished && state === "finished");
+      const hasSet = survey.sets.some(({ recovery }) => recovery === this.#lastFinished);
+      if (!this.#wasRestoredByHand && first.purpose !== "continue" && (isKnown || hasSet))
         this.violations.push(...this.#auditor.checkNotDiscarded(first.copy));
     }
     if (this.violations.length > 0) this.lines.push(surveyPage(survey, cluster.now * 1000));

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { nodeDrain } from "../../providers/resources/node-drain/resource.ts";
-import { describeFinding, searchStories } from "../../simulator/search/search.ts";
-import { isFullRun, isThorough } from "../support/samples.ts";
+import { describeFinding, playSeed, searchStories } from "../../simulator/search/search.ts";
+import { isFullRun, isThorough, sampleOf } from "../support/samples.ts";
 
 /** The number of stories is limited, so that a faster machine cannot find violations that a slower one misses. */
 const limits = isFullRun ? { stories: 600, seconds: 300 } : { stories: isThorough ? 8 : 1 };
@@ -23,6 +23,13 @@ it("finds no advice of `recover` that loses data", async () => {
   const { found } = await searchStories({ firstSeed: 1, ...outages }, () => true);
   for (const [name, [seed = 0]] of found) assert.fail(await describeFinding(seed, name, true));
 });
+
+// A host that returns in mid-recovery, rival recoveries, a quorum beside a forced member, and long lists of copies.
+for (const seed of sampleOf([100559, 104069, 101041, 101813, 100959, 103073, 100005, 103504], 4))
+  it(`finds no such advice in story ${seed}`, async () => {
+    const { lines, violation } = await playSeed(seed, true);
+    assert.equal(violation, undefined, lines.join("\n"));
+  });
 
 it("[slow] finds a bug that is injected into the product, and reports the shortest story that shows it", async (t) => {
   const { plan } = nodeDrain;

@@ -36,15 +36,23 @@ export function recoveryChoices(survey: RecoverySurvey, ranking = rankSources(su
     const [old] = ranking.copies
       .filter(({ host = "", source }) => source && contested.includes(host))
       .toSorted((a, b) => Number(b.isCurrent) - Number(a.isCurrent) || Number(b.revision) - Number(a.revision));
-    return [...from("keep old", old), { purpose: "keep recovered", request, copy }];
+    const current = ranking.copies.find((other) => other.isCurrent && other.source && !contested.includes(other.name));
+    const kept = copy && isOutvoted(copy, ranking) && current?.source ? current : copy;
+    const source = kept?.source ?? request.source;
+    return [...from("keep old", old), { purpose: "keep recovered", request: { ...request, source }, copy: kept }];
   }
   const resume: RecoveryChoice = { purpose: "continue", request, copy };
-  if (record.isRestored) return [resume];
+  if (record.isRestored) {
+    // The first member is forced again, but the others may have regained a quorum without it.
+    const first = record.phase === "begun" ? ranking.copyOf({ member: record.members[0] ?? "" }) : undefined;
+    return first && isOutvoted(first, ranking) ? from("call off", best) : [resume];
+  }
   if (request.rollBack) return [resume, ...from("call off", best?.kind === "set" ? undefined : best)];
   if (copy === undefined || isOutvoted(copy, ranking)) return from("call off", best);
   if (best === undefined || ranking.covers(copy, best)) return [resume];
-  const isBetter = ranking.covers(best, copy) || copy.kind === "set";
-  return isBetter ? [...from("call off", best), resume] : [resume, ...from("call off", best)];
+  const ahead = [best, ...rivals].find((other) => ranking.covers(other, copy) && !ranking.covers(copy, other));
+  const better = ahead ?? (copy.kind === "set" ? best : undefined);
+  return better ? [...from("call off", better), resume] : [resume, ...from("call off", best)];
 }
 
 /** True if a quorum has later data than this copy. A second cluster's quorum says nothing about a member of the first. */

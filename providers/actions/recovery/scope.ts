@@ -101,8 +101,9 @@ export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, ne
       lost: filterKeys(stillLost, (name) => !members.includes(name) && !contestedHosts(world).includes(name)),
       memberIds: {},
       base: isRestored || phase !== "begun" ? continued?.base : baseOf(copy),
-      dataAfter: phase === "begun" ? historiesOfHosts(ranking) : continued?.dataAfter,
-      earlier: continued ? continued.earlier : earlierRecoveries(survey, ranking),
+      // A host may have come back since the recovery began.
+      dataAfter: { ...historiesOfHosts(ranking), ...(phase !== "begun" && continued?.dataAfter) },
+      earlier: earlierRecoveries(survey, ranking).filter(({ id }) => id !== continued?.id),
     },
     isContinued: continued !== undefined,
     buildFrom: phase !== "begun" ? undefined : isRestored ? { member: members[0] ?? "" } : source,

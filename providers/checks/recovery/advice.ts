@@ -63,10 +63,10 @@ function whyUnrelated({ position, hasReusedId }: DataCopy, other: DataCopy): str
 /** Says which other copies have writes that this one lacks, or may have some. */
 export function describeNewerCopies(copy: DataCopy, ranking: Ranking): string[] {
   const { ahead, unrelated } = ranking.gapsOf(copy);
-  const likely = unrelated
-    .filter(({ source, revision = 0 }) => source ?? Number(revision) > Number(copy.revision))
-    .slice(0, 2);
-  const rest = unrelated.flatMap((other) => (likely.includes(other) ? [] : other.label));
+  // Only copies that need manual work are ever left out of the list.
+  const [sources, others] = [unrelated.filter(({ source }) => source), unrelated.filter(({ source }) => !source)];
+  const likely = [...sources, ...others.filter(({ revision }) => Number(revision) > Number(copy.revision))].slice(0, 2);
+  const rest = [...sources, ...others].flatMap((other) => (likely.includes(other) ? [] : other.label));
   return [
     ...ahead.map(({ label, revision = "", howToUse }) =>
       joinSentences([`Less would be lost with ${label}, which has revision ${revision}.`, howToUse ?? ""]),
@@ -77,7 +77,9 @@ export function describeNewerCopies(copy: DataCopy, ranking: Ranking): string[] 
         other.howToUse ?? "",
       ]),
     ),
-    ...(rest.length > 0 ? [`Nothing shows that it has every write of ${truncatedList(rest, 3)}.`] : []),
+    ...(rest.length > 0
+      ? [`Nothing shows that it has every write of ${truncatedList(rest, Math.max(3, sources.length))}.`]
+      : []),
   ];
 }
 
@@ -90,12 +92,13 @@ export const describeMissedRecoveries = ({ later }: Ranking): string[] =>
 export function describeLosses(survey: RecoverySurvey, { record, data, backup }: RecoveryInput): string[] {
   const { source, rollBack } = record.request;
   const ranking = rankSources(survey);
+  const copy = ranking.copyOf(record.isRestored ? { member: record.members[0] ?? "" } : source);
   if (record.isRestored)
     return [
       "Nothing more. The data is already restored, and is not restored again.",
       ...describeMissedRecoveries(ranking),
+      ...(copy && !rollBack ? describeNewerCopies(copy, ranking) : []),
     ];
-  const copy = ranking.copyOf(source);
   const remarks = [
     ...(copy?.excluded === undefined ? [] : [`This source is not recommended, because ${copy.excluded}.`]),
     ...(copy && !rollBack ? describeNewerCopies(copy, ranking) : []),

@@ -141,7 +141,8 @@ it("every need that is checked before a step has a case", () => {
 
 it("a step declares needs, unless it only reads, uses an API, or copes with a sick host by itself", () => {
   const kinds = Object.entries(retirementChain.actions).flatMap(([kind, { needs }]) => (needs ? [] : kind));
-  const expected = `await-endpoints backup commit-inventory cordon delete-finished delete-node drill move-leader prove-cluster
-    prune record-cleanup record-end report restart-flannel restart-kubelet scale snapshot verify-write`;
+  const expected = `await-endpoints await-nodes backup check-fence commit-inventory cordon delete-finished delete-node
+    drill move-leader prove-cluster prune record-cleanup record-end renew-kubeconfig report
+    restart-flannel restart-kubelet scale snapshot verify-write`;
   assert.deepEqual(kinds.toSorted(), expected.split(/\s+/));
 });

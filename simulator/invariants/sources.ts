@@ -122,7 +122,9 @@ export class WriteAuditor {
     );
     const detail = this.#available.filter(isAbandoned).join();
     for (const { label, created, writes } of copiesIn(cluster))
-      if (!writes.every(isKept)) this.#leftBehind.add(`${label} ${created}`);
+      if (!writes.every(isKept) || label.includes(".before-recovery-")) this.#leftBehind.add(`${label} ${created}`);
+    for (const machine of cluster.machines)
+      if (!cluster.memberOn(machine)) this.#leftBehind.add(`the data of ${machine.name} ${machine.etcdData?.created}`);
     this.#discarded.clear();
     for (let write = 0; write <= cluster.serial; write += 1) if (!isKept(write)) this.#discarded.add(write);
     [this.#shown, this.#available] = [new Set(), []];

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { surveyPage } from "../../commands/recover/survey-page.ts";
 import { recoveryChoices, type RecoveryChoice } from "../../providers/actions/recovery/choices.ts";
 import { rankSources } from "../../providers/actions/recovery/ranking.ts";
+import { quorumStatus } from "../../providers/actions/recovery/survey.ts";
 import { refuseRevivedHosts } from "../../providers/checks/recovery/later-runs.ts";
 import { contestedHosts, unfinishedRecovery } from "../../providers/engine/model/recovered-cluster.ts";
 import { recoverCommandLine } from "../../providers/formats/recovery-record.ts";
@@ -29,8 +30,9 @@ class OutageRunner {
   readonly #stack: Stack;
   readonly #numbers: number[];
   readonly #auditor: WriteAuditor;
-  /** After a manual restore, nothing shows which data was discarded. */
-  #wasRestoredByHand = false;
+  /** Nothing shows which data was discarded after a manual restore, or once two recoveries have each been continued. */
+  #isHistoryUnknown = false;
+  #lastStarted = "";
   #lastFinished = "";
   #lastSource = "";
   /** Whether the user has started every machine, because nothing else was offered. */
@@ -94,7 +96,7 @@ class OutageRunner {
         this.#log(`an administrator restores ${set} manually`);
         restoreByHand(cluster, set);
         this.#auditor.finish();
-        this.#wasRestoredByHand = true;
+        this.#isHistoryUnknown = true;
       }
     }
   }
@@ -143,6 +145,9 @@ class OutageRunner {
     this.#log(`${purpose}: ${recoverCommandLine(request).replace(/.* -- /, "")}`);
     const { refusals, plan, summary, error, steps } = await this.#stack.recover(request, options);
     this.runs += 1;
+    const [id = this.#lastStarted] = steps.flatMap((step) => (step.do === "record-recovery" ? step.record.id : []));
+    this.#isHistoryUnknown ||= plan.startsWith("Continue") && id !== this.#lastStarted;
+    this.#lastStarted = id;
     const [refusal, last] = [refusals[0], steps.at(-1)];
     this.#log(`  ${refusal?.message ?? (summary ? "finished" : `${last ? describeStep(last) : ""}: ${error}`)}`);
     if (refusal && refusal.code !== "recovery-no-host")
@@ -189,11 +194,15 @@ class OutageRunner {
     if (first.copy && !first.request.rollBack && !first.purpose.startsWith("keep")) {
       const paragraphs = surveyPage(survey, 0).split("\n\n");
       const advice = oneLine(paragraphs.filter((text) => !/^.*:\n {2}- /.test(text)).join(" "));
-      this.violations.push(...this.#auditor.checkRecommendation(first.copy, advice, ranking.gapsOf(first.copy).ahead));
+      // Beside a quorum, a set needs --roll-back, which is never offered.
+      const ahead = ranking
+        .gapsOf(first.copy)
+        .ahead.filter(({ kind }) => kind !== "set" || quorumStatus(survey) === "lost");
+      this.violations.push(...this.#auditor.checkRecommendation(first.copy, advice, ahead));
       // If a recovery's last backup has failed, only its hosts know of it.
       const isKnown = ranking.recoveries.some(({ id, state }) => id === this.#lastFinished && state === "finished");
       const hasSet = survey.sets.some(({ recovery }) => recovery === this.#lastFinished);
-      if (!this.#wasRestoredByHand && first.purpose !== "continue" && (isKnown || hasSet))
+      if (!this.#isHistoryUnknown && first.purpose !== "continue" && (isKnown || hasSet))
         this.violations.push(...this.#auditor.checkNotDiscarded(first.copy));
     }
     if (this.violations.length > 0) this.lines.push(surveyPage(survey, cluster.now * 1000));

@@ -25,7 +25,7 @@ it("finds no advice of `recover` that loses data", async () => {
 });
 
 // A host that returns in mid-recovery, rival recoveries, a quorum beside a forced member, and long lists of copies.
-for (const seed of sampleOf([100559, 104069, 101041, 101813, 100959, 103073, 100005, 103504], 4))
+for (const seed of sampleOf([100559, 104069, 101041, 101813, 100959, 103073, 100005, 103504, 200496], 4))
   it(`finds no such advice in story ${seed}`, async () => {
     const { lines, violation } = await playSeed(seed, true);
     assert.equal(violation, undefined, lines.join("\n"));

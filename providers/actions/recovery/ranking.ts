@@ -67,7 +67,7 @@ export function rankSources(survey: RecoverySurvey): Ranking {
   const isLater = ({ kind, position }: DataCopy): boolean =>
     kind === "set" &&
     position?.recovery !== undefined &&
-    !recoveries.some(({ id, sequence }) => id === position.recovery && sequence);
+    !recoveries.some(({ id, sequence, state }) => id === position.recovery && sequence && state !== "begun");
 
   /** Orders what evidence does not. A member comes first, unless a set has a recovery that it missed, or seems ahead. */
   const likelihood = (copy: DataCopy): number => {

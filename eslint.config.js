@@ -123,6 +123,14 @@ export default defineConfig(
     },
   },
   {
+    // A resource connects its plan to its effects, and has none of its own.
+    files: ["providers/resources/*/resource.ts", "providers/resources/chain.ts"],
+    rules: {
+      "no-restricted-globals": ["error", ...effectGlobals, ...timers],
+      "no-restricted-syntax": ["error", ...impureSyntax],
+    },
+  },
+  {
     files: pureInRemote,
     rules: { "no-restricted-imports": ["error", { patterns: [...effects, neighbours] }] },
   },

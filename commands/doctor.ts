@@ -2,10 +2,10 @@
 import { parseArgs } from "node:util";
 import { examineHosts } from "../providers/actions/fitness/collect.ts";
 import { lastDrillsSchema } from "../providers/backup/drill/collect-last-drills.ts";
-import { causeOfRefusal } from "../providers/checks/causes/cause.ts";
-import { type DiagnosedCause, findCauses } from "../providers/checks/causes/in-cluster.ts";
 import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";
+import { diagnoseCluster } from "../providers/checks/diagnosis/diagnose.ts";
 import { collectProfiles } from "../providers/checks/master-comparison/collect.ts";
+import { describeFailedChecks } from "../providers/checks/not-checked.ts";
 import {
   describeUncheckedHosts,
   refuseAfterRecovery,
@@ -13,6 +13,7 @@ import {
 } from "../providers/checks/recovery/later-runs.ts";
 import { type Ledger, emptyLedger } from "../providers/engine/ledger/ledger.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
+import type { Finding } from "../providers/engine/model/health/findings.ts";
 import { lastRecovery } from "../providers/engine/model/recovered-cluster.ts";
 import { filterKeys } from "../providers/formats/collections.ts";
 import { loadStepEstimator } from "../providers/engine/lifecycle/step-durations.ts";
@@ -40,19 +41,19 @@ import {
   stackOptionsOf,
   withUsage,
 } from "./command-line.ts";
-import { findPendingRemovals } from "./doctor-pending.ts";
-import { cachedFactProbes, cachedSearchProbes } from "./doctor-probes.ts";
-import { diagnosisHtml, diagnosisText } from "./documents/diagnosis-page.ts";
+import { findPendingRemovals } from "./doctor/pending.ts";
+import { cachedFactProbes, cachedSearchProbes } from "./doctor/probes.ts";
+import { diagnosisHtml, diagnosisText } from "./doctor/page.ts";
 import {
   type Diagnosis,
   checkRetirement,
   hostStates,
   noChangeOf,
-  problemOf,
+  listProblems,
   retirementOf,
-} from "./documents/diagnosis.ts";
-import { driftAndCertificates } from "./documents/findings.ts";
-import { topicsNeedingAttention, verdictOf } from "./documents/verdict.ts";
+} from "./doctor/diagnosis.ts";
+import { driftAndCertificates, failedComparisons } from "./doctor/drift.ts";
+import { topicsNeedingAttention, verdictOf } from "./doctor/verdict.ts";
 import { projectDriver } from "./project.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 import { readStoredRetirements } from "./stack-state.ts";
@@ -114,24 +115,32 @@ export async function diagnose(session: Session, readLedger: () => Promise<Ledge
   const refusals = [...refuseAfterRecovery(all), ...refuseLostControlPlane(all, settings)];
   const uncheckedHosts = describeUncheckedHosts(all);
   const urgent = [...refusalTexts(refusals), ...uncheckedHosts];
-  const causes = withUrgentCauses(refusals, uncheckedHosts, () => findCauses(observed));
+  const failedChecks = [...failedComparisons(profiles), ...certificates.failedChecks];
+  const inCluster = diagnoseCluster(observed, failedChecks);
+  const ofRecovery = [
+    ...refusals,
+    ...uncheckedHosts.map((summary) => ({ code: "gone-host-revived" as const, host: "", explanation: { summary } })),
+  ].map(({ code, host, explanation }): Finding => ({ code, host, explanation, part: "cluster" }));
+  // During and after a recovery, the hosts may describe different clusters, so no other cause can be trusted.
+  const findings = [...ofRecovery, ...(refusals.length > 0 ? [] : inCluster)];
   const made = new Date(session.driver.clock.now());
   const { lastBackups, ...backups } = await session.driver.probes.backupStatus(
     session,
     Object.keys(allWithRole(change, "master")),
   );
-  const findings = driftAndCertificates(profiles, certificates, made);
+  const drift = driftAndCertificates(profiles, certificates, made);
   const diagnosis: Diagnosis = {
     format: 1,
     made: made.toISOString(),
     ...(urgent.length > 0 && { urgent }),
-    problems: causes.map(problemOf),
+    problems: listProblems(findings, change),
     pending: leavingHostNames(change),
     standing: describeCurrentStatus(world, change),
-    hosts: hostStates(world, change, lastBackups),
-    masters: retirements.map((each) => checkRetirement(each.name, each, secondsOf, causes)),
-    ...findings,
-    unchecked: [...unreadState, ...findings.unchecked],
+    hosts: hostStates(observed, inCluster, lastBackups),
+    masters: retirements.map((each) => checkRetirement(each.name, each, secondsOf, findings)),
+    ...drift,
+    unchecked: [...unreadState, ...drift.unchecked],
+    notChecked: [...unreadState, ...describeFailedChecks(findings.filter(({ causedBy }) => !causedBy))],
     backupProblems: [...backups.problems],
     ...(backups.drills && { drills: lastDrillsSchema.parse(backups.drills) }),
   };
@@ -164,23 +173,8 @@ async function collectForDoctor(session: Session, readLedger: () => Promise<Ledg
     ),
     collectProfiles(session, initial.world, addressesOf(settings.masters)),
     collectCertificateReport(session, initial.world),
-    examineHosts(session, initial),
+    examineHosts(session, initial, "all"),
   ]);
   const { world, change } = await session.collectFacts(current, undefined, ["sdn", "allNodes"]);
   return { retirements, profiles, certificates, cutOffHosts, world: { ...world, ...examination }, change };
-}
-
-/** During and after a recovery, the hosts may describe different clusters, so no other cause can be trusted. */
-function withUrgentCauses(
-  refusals: readonly Refusal[],
-  uncheckedHosts: readonly string[],
-  otherCauses: () => DiagnosedCause[],
-): DiagnosedCause[] {
-  const unchecked = uncheckedHosts.map((summary) => ({ code: "gone-host-revived" as const, explanation: { summary } }));
-  const urgent = [...refusals, ...unchecked].map((refusal): DiagnosedCause => ({
-    ...causeOfRefusal(refusal, [], []),
-    isOutage: true,
-    effects: [],
-  }));
-  return refusals.length > 0 ? urgent : [...urgent, ...otherCauses()];
 }

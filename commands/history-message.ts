@@ -3,13 +3,8 @@ import { resolve } from "node:path";
 import { z } from "zod";
 import { backupSetTime } from "../providers/backup/sets.ts";
 import { Catalogue } from "../providers/backup/store/catalogue.ts";
-import {
-  type Ledger,
-  type ListedOperation,
-  isReturn,
-  isUnfinished,
-  listOperations,
-} from "../providers/engine/ledger/ledger.ts";
+import { type OperationKind, operationKind } from "../providers/engine/ledger/kinds.ts";
+import { type Ledger, isUnfinished, listOperations } from "../providers/engine/ledger/ledger.ts";
 import { parseLedger } from "../providers/engine/ledger/parse.ts";
 import { type RequestedOperation, requestsOf } from "../providers/engine/ledger/requests.ts";
 import { addressesOfInput } from "../providers/engine/model/inputs.ts";
@@ -95,12 +90,17 @@ function ledgerOf(type: string, state: unknown): Ledger | undefined {
   });
 }
 
-function kindOf({ role, operation }: ListedOperation): RequestedOperation["kind"] {
-  if (role === "node") return "retire node";
-  if (role === "etcd") return operation.direction === "out" ? "remove member" : "rejoin";
-  if (operation.direction === "out") return "retire";
-  return !isReturn(operation) ? "adopt" : operation.source === "archive" ? "replace" : "return";
-}
+const requestedKinds: Readonly<Record<OperationKind, RequestedOperation["kind"]>> = {
+  retirement: "retire",
+  "member removal": "remove member",
+  "node retirement": "retire node",
+  return: "return",
+  reversal: "return",
+  replacement: "replace",
+  rejoin: "rejoin",
+  "late rejoin": "rejoin",
+  completion: "adopt",
+};
 
 const phrases: Readonly<Record<RequestedOperation["kind"], (names: readonly string[]) => string>> = {
   adopt: (names) => `adopt ${names.join(", ")}`,
@@ -131,7 +131,7 @@ export function describeRequests(first: Ledger | undefined, last: Ledger | undef
       ({ name, role }) =>
         !requests.some((request) => request.name === name) && !(role === "node" && name in settings.nodes),
     )
-    .map((listed): RequestedOperation => ({ name: listed.name, kind: kindOf(listed) }));
+    .map((listed): RequestedOperation => ({ name: listed.name, kind: requestedKinds[operationKind(listed)] }));
   const parts = Object.entries(phrases).flatMap(([kind, phrase]) => {
     const names = [...requests, ...resumed].flatMap((request) => (request.kind === kind ? [request.name] : []));
     return names.length === 0 ? [] : phrase(names.toSorted());

@@ -2,7 +2,8 @@
 import * as pulumi from "@pulumi/pulumi";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { refuseOtherMachine } from "../providers/resources/machine-guard/refusals.ts";
-import { isReleased, machineGuardType } from "../providers/resources/machine-guard/resource.ts";
+import { isReleased } from "../providers/resources/machine-guard/collect.ts";
+import { machineGuardType } from "../providers/resources/machine-guard/resource.ts";
 import { DynamicResource } from "./chain-resource.ts";
 import { ControlPlane, providerOptionOf } from "./control-plane.ts";
 import { asRunError } from "./stack-settings.ts";

@@ -1,7 +1,8 @@
 /** Captures a run's plans, refusals, notes and printed pages, so that a test can inspect them. */
 import { type EngineCommand, type RunLog, engineCommand } from "../providers/engine/lifecycle/engine-log.ts";
 import { RunPages } from "../providers/engine/lifecycle/run-pages.ts";
-import { type PreflightResult, formatFault } from "../providers/engine/model/check-result.ts";
+import type { PreflightResult } from "../providers/engine/model/check-result.ts";
+import { describeCauses } from "../providers/engine/model/health/findings.ts";
 import type { Step } from "../providers/engine/model/step.ts";
 import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
 import type { Refusal } from "../providers/formats/text/refusal.ts";
@@ -55,7 +56,7 @@ export class CapturedPages extends RunPages {
   override addPreflightResult(label: string, result: PreflightResult): void {
     const { refusals, notes, left = [], room = [], dependents = [], degraded = [] } = result;
     this.refusals.push(...refusals);
-    this.notes.push(...notes, ...left, ...room, ...dependents, ...degraded.map(formatFault));
+    this.notes.push(...notes, ...left, ...room, ...dependents, ...describeCauses(degraded));
     super.addPreflightResult(label, result);
   }
 

@@ -1,6 +1,6 @@
 /** A Pulumi stack on a simulated cluster. A scenario edits its configuration, changes the cluster, and runs `up`. */
 import { diagnose } from "../commands/doctor.ts";
-import type { Diagnosis } from "../commands/documents/diagnosis.ts";
+import type { Diagnosis } from "../commands/doctor/diagnosis.ts";
 import { checkRetiredHosts } from "../commands/report.ts";
 import { retirementsInState } from "../commands/stack-state.ts";
 import { surveyCluster } from "../providers/actions/recovery/collect.ts";
@@ -203,16 +203,16 @@ export class Stack {
 
   doctor(probes?: UpOptions["probes"]): Promise<Diagnosis> {
     const readLedger = () => Promise.resolve(storedRetirementsOf(this.state).ledger);
-    return this.#runCommand((session) => diagnose(session, readLedger), probes);
+    return this.runCommand((session) => diagnose(session, readLedger), probes);
   }
 
   report(hosts: readonly string[] = [], probes?: UpOptions["probes"]): Promise<FollowUpReport> {
-    return this.#runCommand((session) => checkRetiredHosts(session, storedRetirementsOf(this.state), hosts), probes);
+    return this.runCommand((session) => checkRetiredHosts(session, storedRetirementsOf(this.state), hosts), probes);
   }
 
   /** Simulates `recover` without options. */
   survey(): Promise<RecoverySurvey> {
-    return this.#runCommand(surveyCluster, undefined);
+    return this.runCommand(surveyCluster);
   }
 
   /** Simulates a `recover` that the user confirms. @throws Error if it violates one of its invariants */
@@ -221,7 +221,7 @@ export class Stack {
   }
 
   /** Runs a command that changes nothing. */
-  #runCommand<T>(command: (session: Session) => Promise<T>, probes: UpOptions["probes"]): Promise<T> {
+  runCommand<T>(command: (session: Session) => Promise<T>, probes?: UpOptions["probes"]): Promise<T> {
     const simulated = simulatedDriver(this.cluster, new Interrupter(undefined, failOnEffect));
     const driver = { ...simulated, probes: { ...simulated.probes, ...probes?.(simulated.probes) } };
     const session = new Session(retirementChain, checkSettings({ ...this.config }), driver);

@@ -23,7 +23,7 @@ import {
   linesOfParagraphs,
   verbatim,
 } from "../../providers/formats/text/explained-error.ts";
-import { cliCommand, pulumiCli } from "../../providers/formats/text/own-command.ts";
+import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 import { combinedError } from "../../providers/remote/machine/concurrently.ts";
 import type { RecoveryPlan } from "./run.ts";
@@ -144,7 +144,7 @@ export function recoveryFailure(error: unknown, command: string): unknown {
   ];
   return combinedError(
     explanationsOf(error).map(({ fix, ...rest }, at, all) => {
-      const advice = linesOfParagraphs(fix).map((line) => line.replaceAll(`\`${pulumiCli("up")}\``, "the recovery"));
+      const advice = linesOfParagraphs(fix);
       return new ExplainedError({ ...rest, fix: [...advice, ...(at === all.length - 1 ? howToContinue : [])] });
     }),
   );

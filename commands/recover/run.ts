@@ -16,7 +16,7 @@ import {
 import { apiPod } from "../../providers/cluster/paths.ts";
 import { applyPlannedSteps, newStepProgress, type StepProgress } from "../../providers/engine/lifecycle/apply-steps.ts";
 import { RefusedCheck } from "../../providers/engine/lifecycle/check.ts";
-import type { Session } from "../../providers/engine/lifecycle/session.ts";
+import type { Session, StepContext } from "../../providers/engine/lifecycle/session.ts";
 import { stayingAs } from "../../providers/engine/model/change-hosts.ts";
 import { stayingEtcd } from "../../providers/engine/model/members.ts";
 import { lastRecovery } from "../../providers/engine/model/recovered-cluster.ts";
@@ -118,7 +118,7 @@ async function applySteps(
   };
   try {
     // Of the steps' own progress, only the long waits are worth a line during an outage.
-    const logWaits = (text: string): void => (/^ *(?:waiting|postponed) /.test(text) ? log(text) : undefined);
+    const logWaits: StepContext["log"] = (text, kind) => (kind === "wait" ? log(text) : undefined);
     await applyPlannedSteps({ session, change, sharedFacts: session.sharedFacts, log: logWaits }, planned, progress);
     session.record.ended(planned.resource);
     return progress;

@@ -22,7 +22,7 @@ const redrawMs = 200;
 export class ProgressDisplay {
   readonly #screen: Screen & { readonly rows?: number };
   readonly #hasColours: boolean;
-  readonly #rows = new PlanRows();
+  readonly rows = new PlanRows();
   readonly #folder = mkdtempSync(join(tmpdir(), "openshift-masters-"));
   readonly #file = join(this.#folder, "progress.jsonl");
   readonly #descriptor = openSync(this.#file, "a+", 0o600);
@@ -43,12 +43,8 @@ export class ProgressDisplay {
     return { [progressFileVariable]: this.#file };
   }
 
-  get planId(): string | undefined {
-    return this.#rows.planId;
-  }
-
   get hasBegun(): boolean {
-    return this.#rows.planId !== undefined || this.#rows.hasStarted;
+    return this.rows.planId !== undefined || this.rows.hasStarted;
   }
 
   /** Prints a text above the rows. */
@@ -58,7 +54,7 @@ export class ProgressDisplay {
 
   /** Says what Ctrl-C does, unless the provider has said so with more detail. */
   showInterruption(): void {
-    this.#rows.interruption ??= `Interrupted. No further step will start. Run \`${pulumiCli("up")}\` to continue.`;
+    this.rows.interruption ??= `Interrupted. No further step will start. Run \`${pulumiCli("up")}\` to continue.`;
     this.#draw();
   }
 
@@ -66,9 +62,9 @@ export class ProgressDisplay {
   finish(hasSucceeded: boolean): void {
     clearInterval(this.#timer);
     this.#readEvents();
-    this.#rows.finish(hasSucceeded, Date.now());
-    const lines = this.#rows.hasStarted ? this.#unprintedRows(() => true) : [];
-    this.#replaceWith([], this.#render(lines) + (this.#rows.hasStarted ? "\n" : ""));
+    this.rows.finish(hasSucceeded, Date.now());
+    const lines = this.rows.hasStarted ? this.#unprintedRows(() => true) : [];
+    this.#replaceWith([], this.#render(lines) + (this.rows.hasStarted ? "\n" : ""));
     closeSync(this.#descriptor);
     process.removeListener("exit", this.#removeFile);
     this.#removeFile();
@@ -87,12 +83,12 @@ export class ProgressDisplay {
     this.#unread = bytes.subarray(end);
     for (const line of bytes.toString("utf8", 0, end).split("\n")) {
       const event = parseEvent(line);
-      if (event !== undefined) this.#rows.take(event);
+      if (event !== undefined) this.rows.take(event);
     }
   }
 
   #unprintedRows(isDue: (state: RowState | undefined) => boolean): ScreenLine[] {
-    const lines = this.#rows.rowLines(this.#width, Date.now());
+    const lines = this.rows.rowLines(this.#width, Date.now());
     return lines.filter(
       ({ text, state }) => isDue(state) && !this.#printedRows.has(text) && this.#printedRows.add(text),
     );
@@ -103,7 +99,7 @@ export class ProgressDisplay {
     const printed = this.#screen.isTTY ? [] : this.#unprintedRows((state) => state === "done");
     const idleText = `checking the cluster (${formatDuration((Date.now() - this.#startedAt) / 1000)} since the start)`;
     const live = this.#screen.isTTY
-      ? this.#rows.liveLines(this.#width, (this.#screen.rows || 24) - 1, Date.now(), idleText)
+      ? this.rows.liveLines(this.#width, (this.#screen.rows || 24) - 1, Date.now(), idleText)
       : [];
     this.#replaceWith(live, this.#render(printed));
   }

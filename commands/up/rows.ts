@@ -44,6 +44,8 @@ export class PlanRows {
   planId: string | undefined;
   /** What happens after Ctrl-C. */
   interruption: string | undefined;
+  /** Set once a provider has failed because of Ctrl-C, which its error says. */
+  hasStopped = false;
   #wait = "";
   readonly #rows: Row[] = [];
   readonly #activities = new Map<string, Activity>();
@@ -74,6 +76,9 @@ export class PlanRows {
         return;
       case "end":
         this.#leaveRow(event.resource, event.at, event.hasFailed);
+        return;
+      case "stopped":
+        this.hasStopped = true;
         return;
       case "interrupted":
         this.interruption = event.text;
@@ -136,7 +141,7 @@ export class PlanRows {
     const detailsOf = (row: Row): ScreenLine[] =>
       activities
         .filter((activity) => activity.row === row)
-        .flatMap(({ step = "", status = "" }) => [step, /^[\d/]+ done in /.test(status) ? "" : status])
+        .flatMap(({ step = "", status = "" }) => [step, status])
         .flatMap((text) => wrapIndented(text, indent, width, 3));
     const rowLines = this.hasStarted ? this.rowLines(width, now) : [];
     const blocks = this.#rows.flatMap((row, at) => (rowLines[at] ? [[rowLines[at], ...detailsOf(row)]] : []));

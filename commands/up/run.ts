@@ -89,7 +89,7 @@ async function runDisplayed({ program, argsFor, env }: PulumiCall, isPlanShown =
     return { code, planId: undefined, isInterrupted, startError: output };
   display.print(output);
   // A provider says this itself if it was about to start a step.
-  if (isInterrupted && code !== 0 && !output.includes("The run was interrupted."))
+  if (isInterrupted && code !== 0 && !display.rows.hasStopped)
     display.print(`The run was interrupted.\nRun \`${pulumiCli("up")}\` to continue.`);
-  return { code, planId: display.planId, isInterrupted, startError: undefined };
+  return { code, planId: display.rows.planId, isInterrupted, startError: undefined };
 }

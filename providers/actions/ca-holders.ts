@@ -258,12 +258,18 @@ export function findCaConflict({ name, liveCopies }: CaHolders): { summary: stri
 }
 
 /** Reports CA problems that `pulumi up` cannot repair: a host has lost the CA that it held, or hosts' CAs differ. */
-export function caDriftNotes(world: World, change: Change, storedHolders: unknown): string[] {
+export function caDriftNotes(
+  world: World,
+  change: Change,
+  storedHolders: unknown,
+  skipped: readonly string[] = [],
+): string[] {
   const recordedHosts = (storedHolders ?? {}) as Readonly<Partial<Record<CaName, string>>>;
   return (["openshift", "etcd"] as const).flatMap((name) => {
     const holders = findCaHolders(world, withLeaving(change, {}), name);
     const host = recordedHosts[name] ?? "";
-    const wasQueried = host in eligibleCaHosts(change, name) && isReachable(world.hosts[host]);
+    const wasQueried =
+      !skipped.includes(host) && host in eligibleCaHosts(change, name) && isReachable(world.hosts[host]);
     const isLost = wasQueried && !holders.liveCopies.some((copy) => copy.host === host && hasCertificateAndKey(copy));
     const incompleteCopy = holders.liveCopies.find((copy) => copy.host === host);
     const lostFile = incompleteCopy && `the ${incompleteCopy.key ? "ca.crt" : "ca.key"} of ${caTitles[name]}`;

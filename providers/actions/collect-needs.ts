@@ -7,7 +7,6 @@ import type { Need, NeedVerdict } from "../engine/model/need.ts";
 import { requireBalancerFacts } from "../engine/model/planner.ts";
 import { filterKeys } from "../formats/collections.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
-import { pulumiCli } from "../formats/text/own-command.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 import { etcdRetrySeconds, observeEtcd } from "./etcd/apply-view.ts";
 import { guaranteeRefusals } from "./etcd/guarantees.ts";
@@ -51,7 +50,7 @@ async function checkStop(context: StepContext, { host, member }: Need<"quorum wh
       `Only ${healthyOthers} of ${memberCount} members would be healthy, but quorum needs ${needed}.`,
       ...(unhealthyNames.length === 0 ? [] : [`etcd is unhealthy on ${unhealthyNames.join(", ")}.`]),
     ],
-    fix: `Repair the unhealthy members, then run \`${pulumiCli("up")}\` again.`,
+    fix: "Repair the unhealthy members, then try again.",
   };
   return {
     reasons: healthyOthers < needed ? [new Refusal("quorum-lost", quorumLoss)] : [],
@@ -80,7 +79,7 @@ async function checkOtherApis(context: StepContext, { host }: Need<"other API se
     return new Refusal("api-not-ready", {
       summary: isReachable(facts) ? `The API server on ${name} is not ready.` : `Could not query ${name}.`,
       details: `Last status: ${isReachable(facts) ? facts.readiness.seen : facts.unreachable}`,
-      fix: `Repair ${name}, then run \`${pulumiCli("up")}\` again. The API server on ${host} is restarted only while all others are ready.`,
+      fix: `Repair ${name}, then try again. The API server on ${host} is restarted only while all others are ready.`,
     });
   });
   return { reasons, waitSeconds: apiRestartSeconds };

@@ -1,4 +1,4 @@
-/** Finds the remaining hosts that are broken, so that each causes one error instead of one error for every symptom. */
+/** Finds the remaining hosts that are broken, and the ways to continue without repairing them. */
 import { saveHostCommand } from "../backup/plan.ts";
 import { etcdPodName, etcdctlCommand } from "../cluster/etcd/command.ts";
 import { type ObservedMember, decideRemovals, quorumState } from "../cluster/etcd/quorum.ts";
@@ -21,33 +21,13 @@ import { hasSeparateEtcd } from "../formats/roles.ts";
 import { cliCommand, pulumiCli } from "../formats/text/own-command.ts";
 import { type Remedy, missingRisks } from "../formats/text/refusal.ts";
 
-export interface BrokenHosts {
-  readonly unreachable: ReadonlySet<string>;
-  /** Hosts that are unreachable, or whose etcd member does not respond or cannot commit. */
-  readonly withEtcdDown: ReadonlySet<string>;
-  /** Masters that are unreachable, or whose API is not ready. */
-  readonly withApiDown: ReadonlySet<string>;
-}
+/** Lists the remaining hosts that are unreachable, or whose etcd member does not respond or cannot commit. */
+export const hostsWithEtcdDown = ({ hosts }: World, change: Change): string[] =>
+  Object.keys(stayingAs(change, "etcd")).filter((name) => ifReachable(hosts[name])?.etcd?.healthy !== true);
 
-export function findBrokenHosts(world: World, change: Change): BrokenHosts {
-  const namesOfBroken = (hosts: HostAddresses, isBroken: (facts: World["hosts"][string] | undefined) => boolean) =>
-    new Set(Object.keys(hosts).filter((name) => isBroken(world.hosts[name])));
-  return {
-    unreachable: namesOfBroken(stayingAs(change, "master", "etcd"), (facts) => !isReachable(facts)),
-    withEtcdDown: namesOfBroken(
-      stayingAs(change, "etcd"),
-      (facts) => !isReachable(facts) || facts.etcd?.healthy !== true,
-    ),
-    withApiDown: namesOfBroken(stayingAs(change, "master"), (facts) => !isReachable(facts) || !facts.readiness.ready),
-  };
-}
-
-/** Treats etcd members as healthy if their fault is already reported, so that the quorum check does not repeat it. */
-export const assumeReportedHealthy = (
-  members: readonly ObservedMember[],
-  isReported: (member: ObservedMember) => boolean,
-): ObservedMember[] =>
-  members.map((member) => (isReported(member) ? { ...member, started: true, healthy: true } : member));
+/** Lists the remaining masters that are unreachable, or whose API is not ready. */
+export const mastersWithApiDown = ({ hosts }: World, change: Change): string[] =>
+  stayingMasters(change).filter((name) => ifReachable(hosts[name])?.readiness.ready !== true);
 
 export type Advice = Readonly<{ text: string; remedies: readonly Remedy[]; risks?: readonly string[] }>;
 export const noAdvice: Advice = { text: "", remedies: [] };
@@ -56,8 +36,7 @@ export const memberCountRisks = ["below-three-masters", "even-members"];
 
 /** Returns the advice to retire the broken masters instead of repairing them. Empty if they cannot be retired. */
 export function retireInsteadAdvice(world: World, change: Change, previousMasters: HostAddresses | undefined): Advice {
-  const brokenHosts = findBrokenHosts(world, change);
-  const brokenNames = [...brokenHosts.withEtcdDown];
+  const brokenNames = hostsWithEtcdDown(world, change);
   const members = currentEtcdMembers(world, change);
   if (
     members === undefined ||
@@ -68,9 +47,7 @@ export function retireInsteadAdvice(world: World, change: Change, previousMaster
   const removalRefusals = (acceptedRisks: readonly string[]) =>
     decideRemovals({ members, leaving: brokenNames, acknowledge: acceptedRisks }).reasons;
   if (brokenNames.length === 0 || removalRefusals(memberCountRisks).length > 0) return noAdvice;
-  const hostGoneRisks = brokenNames
-    .filter((name) => brokenHosts.unreachable.has(name))
-    .map((name) => `host-gone:${name}`);
+  const hostGoneRisks = brokenNames.flatMap((name) => (isReachable(world.hosts[name]) ? [] : `host-gone:${name}`));
   const risks = [...missingRisks(removalRefusals([])), ...hostGoneRisks].map((risk) => `\`${risk}\``);
   const riskHint =
     risks.length === 0

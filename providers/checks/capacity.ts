@@ -6,10 +6,12 @@ import { type UnplacedPod, formatCpu, formatMemory } from "../actions/drain/plac
 import type { ResourceAmounts } from "../cluster/api/capacity-facts.ts";
 import { type PreflightCheck, capitalizeReason } from "../engine/model/check-result.ts";
 import { leavingNodeNames } from "../engine/model/nodes.ts";
+import { cannotBeDrained } from "../engine/model/world.ts";
 import { pluralize } from "../engine/pages/layout.ts";
 import { groupBy, sumOf } from "../formats/collections.ts";
 import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
+import { hostsLeavingCluster } from "./dependents/dependents.ts";
 
 export const checkCapacity: PreflightCheck = (world, change) => {
   const { room: facts } = world;
@@ -31,8 +33,9 @@ export const checkCapacity: PreflightCheck = (world, change) => {
     ({ down, evicted }) =>
       `This change evicts the pod ${namespacedName(evicted)}, but another pod of the same application is not ready. To avoid a possible outage, repair ${namespacedName(down)} first.`,
   );
+  const isDrained = hostsLeavingCluster(change).some((name) => !cannotBeDrained(name, world, change));
   return {
-    room: [describeCapacity(prediction), ...describePending(prediction.pendingPods)],
+    room: [...(isDrained ? [describeCapacity(prediction)] : []), ...describePending(prediction.pendingPods)],
     notes: [...degradedNotes, ...pendingNotes],
     routine: pendingNotes,
   };

@@ -3,6 +3,7 @@ import type { CertificateList, PendingRequest, StoredCertificate } from "../clus
 import { allConfiguredFiles, findConfiguredFiles } from "../cluster/master/configured-files.ts";
 import { type FactSource, apiFailure } from "../engine/lifecycle/fact-access.ts";
 import { capitalizeReason } from "../engine/model/check-result.ts";
+import type { Finding } from "../engine/model/health/findings.ts";
 import type { World } from "../engine/model/world.ts";
 import { type Unknown, ifReachable } from "../formats/facts.ts";
 import { addressesOf } from "../formats/roles.ts";
@@ -10,6 +11,7 @@ import { joinSentences } from "../formats/text/explained-error.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
+import { uncheckedFinding } from "./not-checked.ts";
 
 export const expiryWarningDays = 90;
 
@@ -24,8 +26,8 @@ export interface CertificateReport {
   /** The certificates that expire soon or have already expired, earliest first. */
   readonly expiringCerts: readonly ExpiringCertificate[];
   readonly requests: readonly PendingRequest[];
-  /** One message for each host or query whose certificates could not be checked, with the reason. */
-  readonly failedChecks: readonly string[];
+  /** The hosts and queries whose certificates could not be checked. */
+  readonly failedChecks: readonly Finding[];
 }
 
 async function listCertificatesOf(
@@ -43,8 +45,8 @@ async function listCertificatesOf(
   return session.driver.probes.hostCertificates(host, configuredPaths);
 }
 
-const describeFailure = (what: string, { unknown }: Unknown): string =>
-  joinSentences([`Could not check ${what}.`, capitalizeReason(escapeAsOneLine(unknown))]);
+const failure = (host: string, what: string, { unknown }: Unknown, hint = ""): Finding =>
+  uncheckedFinding(host, joinSentences([`Could not check ${what}.`, capitalizeReason(escapeAsOneLine(unknown)), hint]));
 
 /** Collects the certificate report. It never throws: failed queries are listed in `failedChecks`. */
 export async function collectCertificateReport(session: FactSource, world: World): Promise<CertificateReport> {
@@ -74,9 +76,11 @@ export async function collectCertificateReport(session: FactSource, world: World
       .toSorted((a, b) => a.expires - b.expires),
     requests: "unknown" in pending ? [] : pending.requests,
     failedChecks: [
-      ...sources.flatMap(({ what, list }) => ("unknown" in list ? describeFailure(what, list) : [])),
+      ...sources.flatMap(({ what, place, list }) =>
+        "unknown" in list ? failure("host" in place ? place.host : "", what, list) : [],
+      ),
       ...("unknown" in pending
-        ? [`${describeFailure("for pending certificate requests", pending)} To check manually, run \`oc get csr\`.`]
+        ? [failure("", "for pending certificate requests", pending, "To check manually, run `oc get csr`.")]
         : []),
     ],
   };

@@ -2,44 +2,36 @@
 import { uncordonCommand } from "../cluster/commands.ts";
 import { controllersPod } from "../cluster/paths.ts";
 import { adoptedMasters, leavingAs, rejoiningMasters, stayingMasters } from "../engine/model/change-hosts.ts";
-import {
-  type MasterFault,
-  type PreflightCheck,
-  type PreflightResult,
-  formatFault,
-} from "../engine/model/check-result.ts";
-import { cordonedMasters, findMasterFaults } from "../engine/model/health/health.ts";
+import type { PreflightCheck, PreflightResult } from "../engine/model/check-result.ts";
+import { type Finding, componentOf, describeCauses } from "../engine/model/health/findings.ts";
+import { cordonedMasters, faultsOfMasters } from "../engine/model/health/health.ts";
 import { nodeNameOf } from "../engine/model/identity.ts";
-import type { Change, World } from "../engine/model/world.ts";
+import type { Observation } from "../engine/model/world.ts";
 import { ifReachable } from "../formats/facts.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
-export const checkDegradedMasters: PreflightCheck = (world, change) => {
-  const isFixedByChange = ({ master, part }: MasterFault): boolean =>
-    (part === "member" && rejoiningMasters(change).includes(master)) ||
-    (part === "pool" && adoptedMasters(change).includes(master));
-  const faults = findMasterFaults(world, change);
+export const checkDegradedMasters: PreflightCheck = (world, change, _before, _plans, findings) => {
+  const isFixedByChange = (fault: Finding): boolean =>
+    (componentOf(fault) === "member" && rejoiningMasters(change).includes(fault.host)) ||
+    (fault.part === "pool" && adoptedMasters(change).includes(fault.host));
+  const faults = faultsOfMasters(findings, change);
   return {
-    ...checkRemainingControllers(faults, world, change),
+    ...checkRemainingControllers(faults, { world, change }),
     degraded: faults.filter((fault) => !isFixedByChange(fault)),
   };
 };
 
 /** Refuses to retire a master or node if no remaining master runs the controllers, which replace evicted pods. */
-function checkRemainingControllers(
-  allFaults: readonly MasterFault[],
-  world: World,
-  change: Change,
-): Partial<PreflightResult> {
+function checkRemainingControllers(all: readonly Finding[], { world, change }: Observation): Partial<PreflightResult> {
   if (Object.keys(leavingAs(change, "master", "node")).length === 0) return {};
   const masters = stayingMasters(change);
-  const faults = allFaults.filter(({ part }) => part === "controllers");
+  const faults = all.filter(({ part }) => part === "controllers");
   if (masters.length === 0 || faults.length < masters.length) return {};
   const refusals = [
     new Refusal("no-controllers", {
       summary: "The controllers are not running on any remaining master.",
       details: "Without the controllers, nothing would schedule pods after this change.",
-      fix: ["Start the controllers on at least one master:", ...faults.map((fault) => `- ${formatFault(fault)}`)],
+      fix: ["Start the controllers on at least one master:", ...describeCauses(faults).map((line) => `- ${line}`)],
     }),
   ];
   // The failure may be temporary: controllers exit when their API restarts, and the kubelet starts them again.

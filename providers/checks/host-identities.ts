@@ -1,8 +1,10 @@
 /** Tracks the identity of each host (machine id, etcd member id and Node) from one `up` to the next. */
 import type { DecisionInput } from "../engine/ledger/decision.ts";
+import { operationKind } from "../engine/ledger/kinds.ts";
 import {
   type Identity,
   type Ledger,
+  type Operation,
   fieldByHost,
   identitySchema,
   isReturn,
@@ -219,10 +221,13 @@ function machineToStore(
   return { ...(describeMachineChange(seen, stored) === undefined && stored), ...(hasTwin ? seen : ids) };
 }
 
+const isReplacement = (name: string, operation: Operation<"master">): boolean =>
+  operationKind({ name, role: "master", operation }) === "replacement";
+
 /** Returns a leaving master's identity. If its machine was being replaced, the machine id is taken from its Node. */
 export function retiringIdentity(name: string, ledger: Ledger, { cluster }: World): Identity {
   const { identity = {}, operations: { master } = {} } = ledger.hosts[name] ?? {};
-  if (!isReturn(master) || !isUnfinished(master) || master.source !== "archive") return identity;
+  if (!master || !isUnfinished(master) || !isReplacement(name, master)) return identity;
   const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
   return validIdentity({ ...identity, machine: node?.machine ?? identity.machine });
 }
@@ -241,7 +246,7 @@ export const clearReplacedIdentities = (
     const { master, etcd } = newLedger.hosts[name]?.operations ?? {};
     if (master?.direction === "out") return retiringIdentity(name, before, world);
     if (isReturn(master) && master.state === "open" && master.followUp !== true)
-      return validIdentity({ machine: master.source === "archive" ? master.machine : identity.machine });
+      return validIdentity({ machine: isReplacement(name, master) ? master.machine : identity.machine });
     const wasMemberRemoved = before.hosts[name]?.operations?.etcd?.direction === "out";
     if (etcd?.direction === "in" && (wasMemberRemoved || etcd.state === "open"))
       return validIdentity({ ...identity, member: undefined });

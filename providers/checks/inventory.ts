@@ -125,7 +125,7 @@ function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Ch
     "files or folders in host_vars belong to hosts being retired, and are left in place.",
   );
   yield* limitNotes(
-    named
+    (noHostLeaves(change) ? [] : named)
       .filter(({ path }) => !isLeavingHostVars(path))
       .map(
         ({ path, lines }) =>

@@ -1,5 +1,5 @@
 /** Reports references to the leaving hosts, and refuses those that a kubelet, the controllers or `oc` depend on. */
-import type { ApiClientKind, Finding } from "../cluster/leftovers/finding.ts";
+import type { ApiClientKind, Leftover } from "../cluster/leftovers/finding.ts";
 import { leavingHostNames } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
 import { noHostLeaves } from "../engine/model/planner.ts";
@@ -36,10 +36,10 @@ const refusalByClient: Readonly<
   },
 };
 
-const describeWithAdvice = (findings: readonly Finding[]): string[] =>
+const describeWithAdvice = (findings: readonly Leftover[]): string[] =>
   describeFindings(findings, (outcome) => (needsManualFix(outcome) ? outcome.left : ""));
 
-const refuseClients = (allFindings: readonly Finding[]): Refusal[] =>
+const refuseClients = (allFindings: readonly Leftover[]): Refusal[] =>
   Object.entries(refusalByClient).flatMap(([client, { code, summary, effect }]) => {
     const findings = allFindings.filter(({ asks }) => asks === client);
     const masters = [...new Set(findings.map(({ leaving }) => leaving))];
@@ -81,7 +81,7 @@ export const checkLeftovers: PreflightCheck = (world, change, _before, plans) =>
   };
 };
 
-function describeManualFixes(allFindings: readonly Finding[]): string[] {
+function describeManualFixes(allFindings: readonly Leftover[]): string[] {
   const manualFixes = allFindings.filter(({ outcome, isHarmless }) => needsManualFix(outcome) && !isHarmless);
   return [...groupBy(manualFixes, ({ what }) => what)].map(([what, group]) => {
     const hosts = [...new Set(group.map(({ on }) => on))];
@@ -92,7 +92,7 @@ function describeManualFixes(allFindings: readonly Finding[]): string[] {
   });
 }
 
-function describeRemovals(leaving: string, allFindings: readonly Finding[]): string[] {
+function describeRemovals(leaving: string, allFindings: readonly Leftover[]): string[] {
   const ownFindings = allFindings.filter((finding) => finding.leaving === leaving);
   const types = [...new Set(ownFindings.flatMap(({ outcome }) => (needsManualFix(outcome) ? [] : [outcome.fixedBy])))];
   const fixSummaries = types.map((type) => {
@@ -108,7 +108,7 @@ function describeRemovals(leaving: string, allFindings: readonly Finding[]): str
     : [`This change removes the references to ${leaving} from these places: ${fixSummaries.join("; ")}.`];
 }
 
-function describeRemainingFindings(allFindings: readonly Finding[]): string[] {
+function describeRemainingFindings(allFindings: readonly Leftover[]): string[] {
   const manualFixes = allFindings.filter(({ outcome }) => needsManualFix(outcome));
   const names = [...new Set(manualFixes.map(({ leaving }) => leaving))];
   return describeWithAdvice(manualFixes).map(

@@ -31,21 +31,31 @@ import { manualPathInProject } from "../formats/text/own-command.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
-import { findBrokenHosts } from "./broken-hosts.ts";
+import { mastersWithApiDown } from "./broken-hosts.ts";
 
 /** haproxy's TCP check keeps such a master UP, so a request through a sound load balancer may fail. */
 export const isFailingServer = (facts: World["hosts"][string]): boolean =>
   isReachable(facts) && !facts.readiness.ready && facts.listeners.some(({ port }) => port === facts.apiPort);
 
 export const checkLoadBalancers = (world: World, change: Change): Partial<PreflightResult> => {
-  const { withApiDown } = findBrokenHosts(world, change);
+  const withApiDown = new Set(mastersWithApiDown(world, change));
   const hasFailingServer = Object.values(world.hosts).some(isFailingServer);
   const results = Object.entries(world.balancers).map(([name, facts]) => {
-    if (isReachable(facts)) return checkLoadBalancer(name, facts, change, withApiDown, hasFailingServer);
-    return { refusals: [refuseUnreachableBalancer(name, facts, world, change)] };
+    const failure = refuseFailedBalancer(name, world, change);
+    if (failure) return { refusals: [failure] };
+    return isReachable(facts) ? checkLoadBalancer(name, facts, change, withApiDown, hasFailingServer) : {};
   });
   return mergeCheckResults([...results, { notes: commandPoolNotes(change) }]);
 };
+
+export function refuseFailedBalancer(name: string, world: World, change: Change): Refusal | undefined {
+  const [facts, entry] = [world.balancers[name], change.settings.loadBalancers[name]];
+  if (!isReachable(facts)) return facts && refuseUnreachableBalancer(name, facts, world, change);
+  if (facts.active || entry?.kind !== "haproxy") return undefined;
+  const summary = `haproxy is not running on the load balancer ${name}.`;
+  const fix = `Start the service ${entry.service} on ${name}, then try again.`;
+  return new Refusal("balancer-stopped", { summary, fix }, { about: name });
+}
 
 /** A change can go on without a load balancer only if its clients, which include the kubelets, have another one. */
 function refuseUnreachableBalancer(name: string, facts: Unreachable, world: World, { settings }: Change): Refusal {
@@ -114,11 +124,6 @@ function checkLoadBalancer(
   const refusal = (code: RefusalCode, explanation: Explanation) => ({
     refusals: [new Refusal(code, explanation, { about: name })],
   });
-  if (!facts.active)
-    return refusal("balancer-stopped", {
-      summary: `haproxy is not running on the load balancer ${name}.`,
-      fix: `Start the service ${service} on ${name}, then try again.`,
-    });
   if (!/(?:^|\/)haproxy$/.test(facts.program))
     return refusal("not-haproxy", {
       summary: `The service ${service} on the load balancer ${name} does not run haproxy directly.`,

@@ -4,6 +4,7 @@
  */
 import { isFreshInstall } from "../cluster/master/facts.ts";
 import { type DecisionInput, settleOperation } from "../engine/ledger/decision.ts";
+import { type OperationKind, operationKind } from "../engine/ledger/kinds.ts";
 import {
   type Ledger,
   type ListedOperation,
@@ -14,7 +15,6 @@ import {
 } from "../engine/ledger/ledger.ts";
 import { stayingMasters } from "../engine/model/change-hosts.ts";
 import { balancerWarning } from "../engine/model/declared-hosts.ts";
-import { clusterTraceOf } from "../engine/model/foreign-machines.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import { hasMember } from "../engine/model/members.ts";
 import { groupBy } from "../formats/collections.ts";
@@ -27,13 +27,6 @@ import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { type Remedy, Refusal } from "../formats/text/refusal.ts";
 import { listsEtcdHost } from "./etcd/members.ts";
 import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns.ts";
-
-/**
- * The kinds of operation. A `reversal` puts a half-retired master back into service. A `completion` adds a working
- * master to the lists and pools that lack it. A `late rejoin` is a rejoin whose etcd member has already been added.
- */
-type OperationKind = "retirement" | "member removal" | "node retirement" | ArrivalKind;
-type ArrivalKind = "return" | "reversal" | "replacement" | "rejoin" | "late rejoin" | "completion";
 
 const returnKinds = ["return", "reversal", "replacement"] as const;
 const rejoinKinds = ["rejoin", "late rejoin"] as const;
@@ -128,7 +121,7 @@ const isListedAsMember = (name: string, { world, change }: DecisionInput): boole
 
 function asRunOperation(entry: ListedOperation, input: DecisionInput): RunOperation {
   const { name, role, operation } = entry;
-  const kind = kindOf(entry, input);
+  const kind = operationKind(entry, input);
   const storedOperation = input.ledger.hosts[name]?.operations?.[role];
   const hasStarted = storedOperation?.state === "open" || storedOperation?.id === operation.id;
   // In the first run, any retirement was begun by an earlier run whose Pulumi state is lost, so it is not new.
@@ -143,16 +136,6 @@ function asRunOperation(entry: ListedOperation, input: DecisionInput): RunOperat
     facts.etcd?.healthy !== true &&
     hasMember(name, input.world, input.change) === true;
   return { ...entry, kind, isNew: isNew && !isLost && !isSick && kind !== "replacement" && kind !== "completion" };
-}
-
-function kindOf({ name, role, operation }: ListedOperation, { world, change }: DecisionInput): OperationKind {
-  if (operation.direction === "out")
-    return ({ master: "retirement", etcd: "member removal", node: "node retirement" } as const)[role];
-  if (role === "etcd") return hasMember(name, world, change) === false ? "rejoin" : "late rejoin";
-  if (!isReturn(operation) || clusterTraceOf(name, world, change).node?.returned === operation.left)
-    return "completion";
-  if (operation.source === "archive") return "replacement";
-  return operation.wasOut ? "return" : "reversal";
 }
 
 const kindTitles: Readonly<Record<OperationKind, string>> = {

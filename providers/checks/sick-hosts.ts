@@ -1,6 +1,6 @@
 /** Refuses a plan that a host cannot carry out, and says how to continue without repairing that host. */
 import {
-  type HostProblem,
+  type RefusableFinding,
   findHostProblems,
   forcedClusterProblem,
   willForceNewCluster,
@@ -15,9 +15,10 @@ import type { HostNeed } from "../engine/model/need.ts";
 import { isApiOlderThanConfig } from "../engine/model/restart-reasons.ts";
 import type { Change, HostFitness, Observation, World } from "../engine/model/world.ts";
 import { type HostAddresses, ifKnown, ifReachable } from "../formats/facts.ts";
+import { explanationText } from "../formats/text/explained-error.ts";
 import { escapeAsOneLine, truncatedList } from "../formats/text/quote.ts";
-import { Refusal } from "../formats/text/refusal.ts";
 import { type Advice, noAdvice, powerOffAdvice, retireEtcdHostAdvice, retireMasterAdvice } from "./broken-hosts.ts";
+import { refusalOf } from "./diagnosis/refusals.ts";
 
 export const checkSickHosts: PreflightCheck = (world, change, before) =>
   mergeCheckResults([
@@ -40,7 +41,7 @@ function checkHost(
   // During an alarm, no kubelet can update its Node.
   const hasAlarm = (stayingEtcd(world, change)?.etcd.alarms.length ?? 0) > 0;
   const isNotReady = !isHalfway && !hasAlarm && cluster?.nodes.find((node) => node.name === name)?.ready === false;
-  const problemsWith = (needs: readonly HostNeed[]): HostProblem[] =>
+  const problemsWith = (needs: readonly HostNeed[]): RefusableFinding[] =>
     findHostProblems(name, { ...fitness, needs }, host, { isNotReady, pods: cluster?.pods[name] ?? [] });
   const problems = problemsWith(fitness.needs);
   const isRestarted = fitness.steps.some((step) => step.do === "restart-master");
@@ -53,13 +54,14 @@ function checkHost(
     problemsWith(fitness.needs.filter((need) => need.is !== "pod can start" || need.manifest !== apiPod.manifest))
       .length === 0;
   const ways = [...(canWait ? [restartLaterAdvice] : []), adviceWithoutRepair(name, observed, before)];
-  const remedies = ["repair" as const, ...ways.flatMap((way) => way.remedies)];
+  const remedies = [{ do: "repair", hosts: [name] } as const, ...ways.flatMap((way) => way.remedies)];
   // The other ways solve all of a host's problems, so they are printed once.
-  const refusals = problems.map(({ code, summary, details, fix }, at) => {
-    const others = at === problems.length - 1 ? ways.map(({ text }) => text) : [];
-    return new Refusal(code, { summary, details, fix: [fix, ...others] }, { about: name, remedies });
-  });
-  return problems.every(({ isTransient }) => isTransient) ? { transient: refusals } : { refusals };
+  const textAt = (at: number): string => (at === problems.length - 1 ? ways.map(({ text }) => text).join("\n") : "");
+  const refusals = problems.map((each, at) =>
+    refusalOf(each, { code: each.code, ways: [{ text: textAt(at), remedies }] }),
+  );
+  // A Node may become Ready within a minute.
+  return problems.every(({ part }) => part === "node") ? { transient: refusals } : { refusals };
 }
 
 const restartLaterAdvice: Advice = {
@@ -98,6 +100,5 @@ const reportForcedClusters = (world: World, change: Change): string[] =>
   Object.keys(stayingEtcdHosts(change)).flatMap((name) => {
     const host = ifReachable(world.hosts[name]);
     if (host === undefined || !willForceNewCluster(host, world.fitness?.[name])) return [];
-    const { summary, details, fix } = forcedClusterProblem(name);
-    return [`${summary} ${details} ${fix}`];
+    return [explanationText(forcedClusterProblem(name))];
   });

@@ -22,6 +22,8 @@ export interface FileFacts {
 /** A host that could not be queried. `unreachable` holds the reason. */
 export interface Unreachable {
   readonly unreachable: string;
+  /** The last lines that the host printed. `unreachable` ends with them too. */
+  readonly output?: readonly string[];
   /** Set if the host accepted the login, so it is not gone. `machine` is set if that much could be read. */
   readonly answered?: { readonly machine?: MachineIdentity };
   /** Set if a different machine responds at the address, as its SSH host key or its identity shows. */

@@ -2,10 +2,11 @@
 import { collectCapacity, collectEgress, collectPdbs, collectSdn } from "../actions/collect-cluster.ts";
 import { needRules } from "../actions/collect-needs.ts";
 import { surveyMembers } from "../actions/etcd/collect.ts";
-import { collectFitness } from "../actions/fitness/collect.ts";
+import { collectFitness, examineHosts } from "../actions/fitness/collect.ts";
 import { recoveryActions } from "../actions/recovery/apply.ts";
 import { collectStorage } from "../checks/dependents/collect.ts";
 import { collectHostsCleanup, collectRestorableFiles } from "../checks/hosts-file/collect.ts";
+import { diagnoseCluster } from "../checks/diagnosis/diagnose.ts";
 import { collectLeftovers } from "../checks/leftovers/collect.ts";
 import { collectUndeclared } from "../checks/list-of-masters/undeclared/collect.ts";
 import { collectReturnProfiles, collectSiteFiles } from "../checks/master-comparison/collect.ts";
@@ -86,6 +87,7 @@ const collectors: FactCollectors = {
   profiles: collectReturnProfiles,
   siteFiles: collectSiteFiles,
   fitness: (...args): Promise<Partial<World>> => collectFitness(retirementChain, ...args),
+  examined: (session, world, change) => examineHosts(session, { world, change }, "with faults"),
   holderArchives: collectCaHolderArchives,
   // These two collectors return nothing. Requesting them tells the fact cache which nodes to query, and how often.
   nodes: () => Promise.resolve({}),
@@ -107,6 +109,7 @@ export const retirementChain = {
     ...resourceChain.map((kind) => kind.actions),
   ) as StepActions,
   collectors,
+  diagnose: diagnoseCluster,
   needRules,
   plans: resourceChain,
   endBlockedDrains,

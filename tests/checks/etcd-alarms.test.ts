@@ -1,7 +1,7 @@
 /** Tests on which host `doctor` says to run the commands that clear an etcd alarm. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { findCauses } from "../../providers/checks/causes/in-cluster.ts";
+import { diagnoseCluster } from "../../providers/checks/diagnosis/diagnose.ts";
 import { linesOfParagraphs } from "../../providers/formats/text/explained-error.ts";
 import { master, masterAddress, memberIdOf, removalPlanOf, withEtcd } from "../support/world.ts";
 
@@ -11,9 +11,9 @@ function fixOf(alarm: string, alarmed: readonly number[], unhealthy: readonly nu
     (current, n) => withEtcd(current, { healthy: false }, master(n)),
     withEtcd(healthy, { alarms: alarmed.map((n) => ({ memberId: memberIdOf(n), alarm })) }),
   );
-  const cause = findCauses({ world, change }).find(({ code }) => code === "etcd-alarm");
+  const cause = diagnoseCluster({ world, change }).find(({ code }) => code === "etcd-alarm");
   assert.ok(cause);
-  return linesOfParagraphs(cause.fix).join("\n");
+  return linesOfParagraphs(cause.explanation.fix).join("\n");
 }
 
 function assertRunsOn(fix: string, n: number): void {

@@ -17,7 +17,7 @@ const withPool = (name: string, ...lines: readonly string[]): World =>
     (text) => `${text}\nlisten ${name}\n    bind *:18443\n${lines.join("")}`,
   );
 const refusals = (world: World, change: Change): readonly string[] =>
-  withRefusalMessages(checkLoneServers(world, change, mastersOf(4), [])).refusals ?? [];
+  withRefusalMessages(checkLoneServers(world, change, mastersOf(4), [], [])).refusals ?? [];
 
 describe("a pool that only one remaining master would serve", () => {
   const { change } = removalPlanOf(4, [3]);
@@ -40,7 +40,7 @@ describe("a pool that only one remaining master would serve", () => {
     const world = withPool("site-a", line(0), line(3));
     const accepting = changeWithout(4, [3], ["lone-server:site-a"]);
     assert.deepEqual(refusals(world, accepting), []);
-    assert.deepEqual(checkLoneServers(world, accepting, mastersOf(4), []).notes, [
+    assert.deepEqual(checkLoneServers(world, accepting, mastersOf(4), [], []).notes, [
       "As you acknowledged, listen site-a on lb-1.example.com cannot serve requests while the API server of master-0.example.com, its only server, restarts.",
     ]);
     const restart = planMasterConfig(world, accepting).find(

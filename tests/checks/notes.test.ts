@@ -20,7 +20,7 @@ import {
 
 const [serialPath, etcdPath] = ["/etc/origin/master/ca.serial.txt", "/etc/etcd/ca/serial"];
 const notesOf = (check: typeof checkGoneHosts, world: World, change: Change, before = mastersOf(4)): string[] => [
-  ...(check(world, change, before, []).notes ?? []),
+  ...(check(world, change, before, [], []).notes ?? []),
 ];
 
 describe("the note about a host that is gone", () => {

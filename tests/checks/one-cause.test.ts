@@ -49,17 +49,17 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
   [
     "an unhealthy etcd member",
     (world) => surveyed(withEtcd(world, { healthy: false, detail: "refused" }, master(1)), [1]),
-    /^The etcd member on master-1.* must run a healthy etcd member\. Repair etcd on master-1\.example\.com\. If you cannot, .*:\n- You can retire master-1\.example\.com/,
+    /^The etcd member on master-1.* must run a healthy etcd member\. Read the log .* You can retire master-1\.example\.com/,
   ],
   [
     "a stopped etcd member",
     (world) => surveyed(withMaster(world, master(1), noEtcd), [1]),
-    /^Could not query etcd on master-1\.example\.com\. .* Make sure that etcd on master-1\.example\.com runs and can be queried\. If you cannot, .*:\n- You can retire master-1\.example\.com/,
+    /^The etcd member on master-1.* nothing listens on port 2379\. .* Read the log .* You can retire master-1\.example\.com/,
   ],
   [
     "a master whose containers are all stopped",
     (world) => withoutApi(surveyed(withMaster(world, master(1), { ...noEtcd, readiness: notReady }), [1]), 1),
-    /^Could not query etcd on master-1.* The API server on master-1\.example\.com is not ready either: \/healthz\/ready: HTTP 500\. By default, every remaining master/,
+    /^The etcd member on master-1.* nothing listens on port 2379\. By default, every remaining master/,
   ],
   [
     "a dead master",

@@ -1,7 +1,7 @@
 /** Tests the HTML pages in a real browser: on a phone, in print, and with a screen reader. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { diagnosisHtml } from "../../commands/documents/diagnosis-page.ts";
+import { diagnosisHtml } from "../../commands/doctor/page.ts";
 import { planHtml } from "../../commands/documents/plan-html.ts";
 import { planDocument } from "../../providers/engine/pages/document.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";

@@ -2,21 +2,21 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planDifferences } from "../../commands/approved.ts";
-import { diagnosisHtml, diagnosisText } from "../../commands/documents/diagnosis-page.ts";
+import { diagnosisHtml, diagnosisText } from "../../commands/doctor/page.ts";
 import {
   checkRetirement,
   diagnosisSchema,
   hostStates,
   noChangeOf,
-  problemOf,
+  listProblems,
   retirementOf,
-} from "../../commands/documents/diagnosis.ts";
-import { driftAndCertificates } from "../../commands/documents/findings.ts";
+} from "../../commands/doctor/diagnosis.ts";
+import { driftAndCertificates } from "../../commands/doctor/drift.ts";
 import { html } from "../../commands/documents/html.ts";
 import { planHtml } from "../../commands/documents/plan-html.ts";
 import { planMarkdown } from "../../commands/documents/plan-markdown.ts";
 import { recordHtml } from "../../commands/documents/record-html.ts";
-import { findCauses } from "../../providers/checks/causes/in-cluster.ts";
+import { diagnoseCluster } from "../../providers/checks/diagnosis/diagnose.ts";
 import { changedFiles } from "../../providers/engine/lifecycle/approval.ts";
 import { leavingHostNames, leavingNodes } from "../../providers/engine/model/change-hosts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
@@ -208,17 +208,19 @@ describe("the doctor command", () => {
   const found = (count: number, seen = healthyWorld(count)) => {
     const settings = checkSettings(settingsWith(mastersOf(count)));
     const asked = Object.keys(settings.masters).map((name) => ({ name, change: retirementOf(name, settings) }));
-    const causes = findCauses({ world: seen, change: noChangeOf(settings) });
+    const causes = diagnoseCluster({ world: seen, change: noChangeOf(settings) });
     const answers = asked.map(({ name, change }) => checkRetirement(name, { world: seen, change }, () => 5, causes));
     const [unchanged, made] = [noChangeOf(settings), new Date(probedAt * 1000)];
     return {
       format: 1 as const,
       made: made.toISOString(),
       stack: "prod",
-      problems: causes.map(problemOf),
+      problems: listProblems(causes, unchanged),
       pending: [],
       standing: describeCurrentStatus(seen, unchanged),
-      hosts: hostStates(seen, unchanged, { "master-1.example.com": (probedAt - 3 * 86_400) * 1000 }),
+      hosts: hostStates({ world: seen, change: unchanged }, causes, {
+        "master-1.example.com": (probedAt - 3 * 86_400) * 1000,
+      }),
       masters: answers,
       ...driftAndCertificates({}, { expiringCerts: [], requests: [], failedChecks: [] }, made),
     };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
+import { diagnosisText } from "../../commands/doctor/page.ts";
 import { drillHtml, drillProblems, drillText } from "../../commands/documents/drill-page.ts";
 import { drillOptions } from "../../commands/drill.ts";
 import { evidenceOf } from "../../commands/evidence.ts";

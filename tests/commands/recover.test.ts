@@ -6,7 +6,6 @@ import { recoverOptions } from "../../commands/recover.ts";
 import { recoveryFailure } from "../../commands/recover/pages.ts";
 import { recoverCommandLine } from "../../providers/formats/recovery-record.ts";
 import { ExplainedError } from "../../providers/formats/text/explained-error.ts";
-import { pulumiCli } from "../../providers/formats/text/own-command.ts";
 import { combinedError } from "../../providers/remote/machine/concurrently.ts";
 
 const set = "20261123-101500-abc123";
@@ -33,9 +32,7 @@ it("an ambiguous or incomplete request is refused", () => {
 });
 
 it("shows each of several steps that failed together, and then how to continue", async (t) => {
-  const failures = ["a", "b"].map(
-    (host) => new ExplainedError({ summary: `${host} failed.`, fix: `Run \`${pulumiCli("up")}\` again.` }),
-  );
+  const failures = ["a", "b"].map((host) => new ExplainedError({ summary: `${host} failed.`, fix: "Repair it." }));
   const write = t.mock.method(process.stderr, "write", () => true);
   const code = await withErrorPage("recover", () => {
     throw recoveryFailure(combinedError(failures), "recover --from set");
@@ -43,6 +40,6 @@ it("shows each of several steps that failed together, and then how to continue",
   assert.equal(code, 1);
   assert.match(
     String(write.mock.calls[0]?.arguments[0]).replaceAll(/\s+/g, " "),
-    /^Error: a failed\. Run the recovery again\. Error: b failed\..* To continue, run: recover --from set /,
+    /^Error: a failed\. Repair it\. Error: b failed\..* To continue, run: recover --from set /,
   );
 });

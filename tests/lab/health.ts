@@ -1,7 +1,7 @@
 /** A return after `redeploy-certificates.yml`, on a cluster that has a degraded master. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { type Diagnosis, diagnosisSchema } from "../../commands/documents/diagnosis.ts";
+import { type Diagnosis, diagnosisSchema } from "../../commands/doctor/diagnosis.ts";
 import { qualifiedName } from "../../lab/cluster.ts";
 import { commandLog } from "../../lab/stack.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
@@ -86,7 +86,8 @@ export async function assertReturnWithDegradedMaster(host: string, stack: TestSt
   await assertShIsBash([host, "lb-0", "node-0"]);
   const masters = (await stack.outputs())["masters"] as string[];
   const config = readFileSync(stack.config, "utf8");
-  const fault = /degraded The controllers on master-1\S+ are disabled\. To start them, move /;
+  const fault =
+    /degraded The controllers on master-1\S+ are disabled\. If nobody disabled that pod on purpose, run `mv /;
   const [secretHash] = await Promise.all([
     mustRun(
       degraded,

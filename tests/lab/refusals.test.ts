@@ -82,7 +82,7 @@ test("a remaining master with a stopped etcd is refused, even with `up --skip-pr
     );
     await refusedBy(
       () => stack.up(),
-      /Could not query etcd on master-1\.example\.com\.\s+The health check failed: nothing listens on port 2379[^]*Make sure that etcd on master-1\.example\.com runs and can be queried/,
+      /etcd does not run on master-1\.example\.com\.[^]*The health check failed: nothing listens on port 2379[^]*Read its log with `master-logs etcd etcd`/,
     );
   } finally {
     await runScriptOn("master-1", "mv /root/etcd.yaml /etc/origin/node/pods/etcd.yaml");
@@ -113,8 +113,8 @@ test("an unreachable master, a wrong host key and a missing inventory are report
         text.replace(stackFiles.knownHosts, other).replace(/inventory: \{ ?path: /, "inventory: { path: /nowhere"),
       () =>
         refused(
-          /master-2\.example\.com is unreachable\.\s+Every remaining master must be reachable.*\s+.*no SSH connection to \S+@192\.168\.55\.13/,
-          /master-1\.example\.com is unreachable\.\s+Every remaining master must be reachable.*\s+.*master-1\.example\.com.*host key/,
+          /master-2\.example\.com is unreachable\.\s+.*no SSH connection to \S+@192\.168\.55\.13/,
+          /master-1\.example\.com is unreachable\.\s+.*master-1\.example\.com.*host key/,
           /Could not read the inventory \/nowhere/,
         ),
     );

@@ -1,8 +1,8 @@
 /** What the lab's hosts answered to each probe, and the read-only commands that record and replay those answers. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { join } from "node:path";
-import { noChangeOf } from "../../commands/documents/diagnosis.ts";
-import { driftAndCertificates } from "../../commands/documents/findings.ts";
+import { noChangeOf } from "../../commands/doctor/diagnosis.ts";
+import { driftAndCertificates } from "../../commands/doctor/drift.ts";
 import { checkRetiredHosts } from "../../commands/report.ts";
 import { collectCertificateReport } from "../../providers/checks/collect-certificates.ts";
 import { collectProfiles } from "../../providers/checks/master-comparison/collect.ts";
@@ -149,14 +149,18 @@ async function recoverOutcome(session: Session): Promise<SceneOutcome> {
   const host = session.host(...(masters[0] ?? ["", ""]));
   const endpoints = [2379, 2381].map((port) => `${masters.at(-1)?.[1] ?? ""}:${port}`);
   const { probes } = session.driver;
+  const disk = await probes.memberDisk(host, defaultEtcdFolders);
+  const copies = await probes.otherCopies(host, defaultEtcdFolders, session.settings.backup.directory, []);
   const answers = [
-    await probes.memberDisk(host, defaultEtcdFolders),
+    disk,
+    ...("unknown" in copies ? [copies] : Object.values(copies.byPath)),
     await probes.openPorts(host, endpoints),
     await probes.apiRead(host),
   ];
   return {
     refusal: answers.map((answer) => ("unknown" in answer ? String(answer.unknown) : "")).join(""),
     work: answers.map((answer) => JSON.stringify(answer)),
-    notes: [],
+    // The ranking then says that the copy cannot be compared.
+    notes: "unknown" in disk || disk.clusterId ? [] : ["Could not read the cluster ID."],
   };
 }

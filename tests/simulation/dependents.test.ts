@@ -1,7 +1,7 @@
 /** Tests the checks for what depends on a host that is being retired: data, egress IPs and workloads. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { checkRetirement, retirementOf } from "../../commands/documents/diagnosis.ts";
+import { checkRetirement, retirementOf } from "../../commands/doctor/diagnosis.ts";
 import { isStorageServer } from "../../providers/checks/dependents/data.ts";
 import type { CapacityPod } from "../../providers/cluster/api/capacity-facts.ts";
 import type { HostEgress } from "../../providers/cluster/api/egress.ts";

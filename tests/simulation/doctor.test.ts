@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { doctorExitStatus } from "../../commands/doctor.ts";
-import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
-import { diagnosisSchema } from "../../commands/documents/diagnosis.ts";
+import { diagnosisText } from "../../commands/doctor/page.ts";
+import { diagnosisSchema } from "../../commands/doctor/diagnosis.ts";
 import { type Sickness, sicknesses } from "../../lab/sicknesses.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { explanationText } from "../../providers/formats/text/explained-error.ts";
@@ -73,10 +73,10 @@ for (const sickness of sicknesses)
   });
 
 describe("without a quorum", () => {
-  it("doctor says so, and shows the SSH error once", async () => {
+  it("doctor says so, and shows each host's SSH error once", async () => {
     const { page, text, hosts, statuses } = await examine(powerOff(powerOff(await threeMasters(), m1), m2));
     assertDiagnosed(page, "lost quorum");
-    assert.equal(text.match(/Timed out/g)?.length, 1);
+    assert.equal(text.match(/Timed out/g)?.length, 2);
     assert.match(text, /master-1\S+ is unreachable\. The same applies to master-2/);
     assert.doesNotMatch(text, /no member|remove-an-etcd-member/);
     assert.deepEqual(
@@ -215,7 +215,7 @@ it("[slow] --strict fails for what does not block a retirement", async () => {
   const { text, statuses } = await examine(withoutBackups);
   assert.match(text, /^The cluster is healthy, but check the backups below\. Run `[^`]*backup`/);
   assert.deepEqual(statuses, [0, 1]);
-  assert.match((await examine(withDeadNode)).text, /^The cluster is degraded: the Node node-0\S+ is NotReady/);
+  assert.match((await examine(withDeadNode)).text, /^The cluster is degraded: the Node of node-0\S+ is NotReady/);
 });
 
 it("blames a partition for the API servers that still wait for the silent member", async () => {
@@ -235,7 +235,7 @@ it("[slow] quotes a host's own error in the first five lines, and keeps what dep
     await adoptedStack()
   ).doctor((simulated) => ({
     master: (host, folder) =>
-      host.name === m1 ? Promise.resolve({ unreachable, answered: {} }) : simulated.master(host, folder),
+      host.name === m1 ? Promise.resolve({ unreachable, output, answered: {} }) : simulated.master(host, folder),
   }));
   const dependents = [`${m1} stores the data of the volume db.`];
   const page = diagnosisText({ ...diagnosis, masters: diagnosis.masters.map((answer) => ({ ...answer, dependents })) });

@@ -1,10 +1,10 @@
 /** Tests that the preview, the summary and `doctor` agree on which master is degraded, and in which component. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
-import { diagnosisSchema } from "../../commands/documents/diagnosis.ts";
+import { diagnosisText } from "../../commands/doctor/page.ts";
+import { diagnosisSchema } from "../../commands/doctor/diagnosis.ts";
 import type { Probes } from "../../providers/engine/lifecycle/probes.ts";
-import type { HealthComponent } from "../../providers/engine/model/check-result.ts";
+import type { HealthComponent } from "../../providers/engine/model/health/findings.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import { editHaproxies, site } from "../../simulator/model/install.ts";
@@ -46,22 +46,22 @@ const states: Readonly<Record<string, DegradedState>> = {
   "controllers that are disabled": {
     part: "controllers",
     change: ({ cluster }) => disableControllers(cluster, m1),
-    text: /The controllers on master-1\S+ are disabled\. To start them, move \S+disabled\/controller\.yaml to /,
+    text: /The controllers on master-1\S+ are disabled\. If nobody .* run `mv \S+disabled\/controller\.yaml /,
   },
   "controllers that crash": {
     part: "controllers",
     probes: withoutControllersPort((name) => name === m1),
-    text: /The controllers on master-1\S+ are not running\. Check the logs with `master-logs controllers controllers`/,
+    text: /The controllers on master-1\S+ are not running\. Read the log with `master-logs controllers controllers`/,
   },
   "a member that is down": {
     part: "member",
     change: (stack) => (stack.acknowledge(`member-down:${m1}`).cluster.machine(m1).etcdFault = "unhealthy"),
-    text: /The etcd member on master-1\S+ is not healthy\. Check the logs with `master-logs etcd etcd`/,
+    text: /The etcd member on master-1\S+ is not healthy\. Read the log with `master-logs etcd etcd`/,
   },
   "a stopped node service": {
     part: "node",
     change: ({ cluster }) => cluster.stopService(cluster.machine(m1), nodeUnit),
-    text: /The Node of master-1\S+ is NotReady\. To start its node service, run `systemctl enable --now origin-node`/,
+    text: /The node service is not running on master-1\S+ Run `systemctl start origin-node`/,
   },
   "a deleted Node": {
     part: "node",
@@ -135,12 +135,12 @@ describe("`doctor` also reports a fault for which every run is refused", () => {
   it("a disabled API is reported without its side effects", async () => {
     const stack = await sdnStack();
     stack.cluster.setManifest(stack.cluster.machine(m1), "apiserver.yaml", "disabled");
-    assert.match(await refusalOfUp(stack), /The API server on master-1\S+ is not ready/);
-    assert.deepEqual(await faultsOf(stack), [`the API server on ${m1} is disabled`]);
+    assert.match(await refusalOfUp(stack), /The API server on master-1\S+ is disabled/);
+    assert.deepEqual(await faultsOf(stack), [`The API server on ${m1} is disabled.`]);
   });
 
   it("a host that is powered off is reported", async () => {
-    assert.deepEqual(await faultsOf(powerOff(await sdnStack(), m1)), [`${m1} is unreachable`]);
+    assert.deepEqual(await faultsOf(powerOff(await sdnStack(), m1)), [`${m1} is unreachable.`]);
   });
 });
 
@@ -164,7 +164,7 @@ it("a component that cannot be checked does not count as healthy", async () => {
     await sdnStack()
   ).doctor(() => ({ sdn: () => Promise.resolve({ unknown: "denied" }) }));
   assert.match(standing, /^0 of 4 masters ready/);
-  assert.equal(hosts[0]?.faults[0]?.problem, `the sdn pod of ${m0} could not be checked`);
+  assert.equal(hosts[0]?.faults[0]?.problem, `The sdn pod of ${m0} could not be checked.`);
 });
 
 it("[slow] SDN pods are not queried without OpenShift SDN, and a master with `etcd: false` needs no member", async () => {
@@ -222,10 +222,7 @@ describe("a change that would leave no controllers running", () => {
   it("[slow] is refused until one remaining master runs them", async () => {
     const stack = (await sdnStack()).deleteLine(m3);
     disableControllers(stack.cluster, m0, m1, m2);
-    assert.match(
-      await refusalOfUp(stack),
-      /The controllers are not running on any remaining master.* To start them, move /,
-    );
+    assert.match(await refusalOfUp(stack), /The controllers are not running on any remaining master.* run `mv /);
     stack.cluster.setManifest(stack.cluster.machine(m2), "controller.yaml", "enabled");
     assert.match((await stack.mustUp()).summary, /1 of 3 masters ready/);
   });

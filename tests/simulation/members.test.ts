@@ -474,7 +474,10 @@ describe("a member that was removed manually", () => {
   it("[slow] is refused while it is declared, and deleting its line removes the rest", async () => {
     const stack = await adoptedStack(fourEtcdHosts);
     removeMemberOf(stack.cluster, stack.cluster.machine(e3));
-    assert.match(await refusalOfUp(stack), /If the member was removed on purpose, delete the entry of etcd-3/);
+    assert.match(
+      await refusalOfUp(stack),
+      /etcd-3.* If it was removed on purpose, delete its entry from `openshift-masters:etcd.hosts`/,
+    );
     assert.ok((await quickUp(stack.deleteLine(e3))).actions.includes("stop-etcd-service etcd-3"));
     assert.deepEqual(filesWith(stack.cluster, e3), []);
   });

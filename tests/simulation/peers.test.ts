@@ -1,8 +1,8 @@
 /** Tests how a master is compared with its peers before it returns or is replaced, and by `doctor`. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
-import { diagnosisSchema } from "../../commands/documents/diagnosis.ts";
+import { diagnosisText } from "../../commands/doctor/page.ts";
+import { diagnosisSchema } from "../../commands/doctor/diagnosis.ts";
 import { kubeletCertificatePaths } from "../../providers/cluster/master/certificate-summary.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";

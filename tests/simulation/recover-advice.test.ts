@@ -1,7 +1,7 @@
 /** What `recover` advises, and where following it leads. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
+import { diagnosisText } from "../../commands/doctor/page.ts";
 import { surveyPage } from "../../commands/recover/survey-page.ts";
 import { recoveryChoices } from "../../providers/actions/recovery/choices.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";

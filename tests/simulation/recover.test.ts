@@ -1,9 +1,9 @@
 /** `recover` on the simulated cluster. Every run is also checked against the invariants of a recovery. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
+import { diagnosisText } from "../../commands/doctor/page.ts";
 import { surveyPage } from "../../commands/recover/survey-page.ts";
-import { recommendedRequest } from "../../providers/actions/recovery/choices.ts";
+import { recoveryChoices } from "../../providers/actions/recovery/choices.ts";
 import type { Sickness } from "../../lab/sicknesses.ts";
 import { planCutOff } from "../../providers/actions/recovery/plan-cut-off.ts";
 import { decideScope } from "../../providers/actions/recovery/scope.ts";
@@ -243,7 +243,7 @@ describe("the survey", () => {
     const stack = await adoptedStack({ masters: 4 });
     const fallBehind = (name: string, lag: number) =>
       Object.assign(stack.cluster.machine(name).etcdData ?? {}, { lag });
-    assert.equal(recommendedRequest(await stack.survey()), undefined);
+    assert.deepEqual(recoveryChoices(await stack.survey()), []);
     powerOff(powerOff(stack, first), masterName(3));
     fallBehind(second, 5000);
     assert.deepEqual((await recommended(stack)).source, { member: third });

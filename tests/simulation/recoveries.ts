@@ -1,6 +1,6 @@
 /** Helpers for the tests of `recover`. */
 import assert from "node:assert/strict";
-import { recommendedRequest } from "../../providers/actions/recovery/choices.ts";
+import { recoveryChoices } from "../../providers/actions/recovery/choices.ts";
 import type { RecoveryRequest } from "../../providers/formats/recovery-record.ts";
 import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
 import { refusalTexts } from "../../providers/formats/text/refusal.ts";
@@ -19,7 +19,7 @@ export const fromSet = ({ cluster }: Stack, more: Partial<RecoveryRequest> = {})
 });
 
 export const recommended = async (stack: Stack): Promise<RecoveryRequest> =>
-  recommendedRequest(await stack.survey()) ?? assert.fail("no recovery is recommended");
+  recoveryChoices(await stack.survey())[0]?.request ?? assert.fail("no recovery is recommended");
 
 export async function recovered(stack: Stack, request: RecoveryRequest): Promise<RecoveryRun> {
   const run = await stack.recover(request);

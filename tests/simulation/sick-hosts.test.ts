@@ -155,8 +155,8 @@ it("[slow] a full disk on the last load balancer refuses the change before the f
 });
 
 for (const [sickness, cause] of [
-  ["etcd-damaged", /crash-looping.*master-logs etcd etcd/],
-  ["etcd-cert-expired", /These certificates have expired: \/etc\/etcd/],
+  ["etcd-damaged", /does not start.*master-logs etcd etcd/],
+  ["etcd-cert-expired", /these have expired: \/etc\/etcd/],
   ["partitioned", /sees no leader.*port 2380/],
 ] as const)
   it(`the refusal for an unhealthy member tells ${sickness} from other causes`, async () =>
@@ -198,7 +198,7 @@ it("[slow] a master that is cut off is not restored, even without a member", asy
 it("a disabled API server is refused with the command that starts it", async () => {
   const stack = await adoptedStack();
   stack.cluster.setManifest(stack.cluster.machine(m1), "apiserver.yaml", "disabled");
-  assert.match(await refusalOfUp(stack), /It is disabled; `mv \S+\/disabled\/apiserver\.yaml/);
+  assert.match(await refusalOfUp(stack), /is disabled.* `mv \S+\/disabled\/apiserver\.yaml/);
 });
 
 it("after a query of the cluster has failed, the other masters are asked at the same time", async () => {

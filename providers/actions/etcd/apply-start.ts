@@ -4,7 +4,6 @@ import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
 import { moveManifestBack } from "../static-pods/apply.ts";
 import { queryMember } from "./apply-view.ts";
 import { startEtcdServiceCommand } from "./stopped-members.ts";
@@ -21,7 +20,7 @@ export async function startMember(context: StepContext, { host, isService }: Ste
 
 export async function awaitStartedMember(context: StepContext, host: string, isService: boolean): Promise<void> {
   const logs = etcdLogsCommand(isService);
-  const fix = `Run \`${logs}\` on ${host}, and check etcd on the other hosts. Then run \`${pulumiCli("up")}\` again.`;
+  const fix = `Run \`${logs}\` on ${host}, and check etcd on the other hosts. Then try again.`;
   await pollUntilDone(context, { what: `the etcd member on ${host} is healthy`, fix }, quorumSeconds, async () => {
     const { etcd, seen } = await queryMember(context, host);
     return etcd?.healthy === true ? { done: true } : { seen: etcd?.detail ?? seen };

@@ -44,7 +44,7 @@ export async function removeMember(context: StepContext, step: RemovalStep): Pro
     context,
     {
       what: `etcd member ${step.member} is removed`,
-      fix: `Check that etcd is healthy on the remaining hosts, then run \`${pulumiCli("up")}\` again.`,
+      fix: "Check that etcd is healthy on the remaining hosts, then try again.",
     },
     etcdRetrySeconds,
     async (isRetry) => {
@@ -86,7 +86,7 @@ export async function removeMember(context: StepContext, step: RemovalStep): Pro
         throw new ExplainedError({
           summary: `Could not remove the etcd member of ${step.of} (${step.member}).`,
           details: `\`etcdctl member remove\` on ${step.host} reported: ${output}`,
-          fix: `Fix the problem that etcdctl reported, then run \`${pulumiCli("up")}\` again.`,
+          fix: "Fix the problem that etcdctl reported, then try again.",
         });
       return { seen: output };
     },
@@ -124,7 +124,7 @@ export async function waitForStableEtcd(context: StepContext, memberIds: readonl
     context,
     {
       what: `etcd is stable, with a member count of ${memberIds.length} and every member healthy`,
-      fix: `Check that etcd is healthy on every etcd host, then run \`${pulumiCli("up")}\` again.`,
+      fix: "Check that etcd is healthy on every etcd host, then try again.",
     },
     etcdRetrySeconds,
     async () => {
@@ -174,7 +174,7 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
           `This run must first verify that ${host} is no longer an etcd member. ${peer} did not return the member list.`,
           `Cause: ${seen}`,
         ],
-        fix: `Check etcd on ${peer}, then run \`${pulumiCli("up")}\` again.`,
+        fix: `Check etcd on ${peer}, then try again.`,
       });
     const member = memberOfHost(host, change, etcd.members);
     if (member !== undefined)

@@ -6,7 +6,7 @@ import {
   hasSurveyResult,
 } from "../../cluster/etcd/member-survey.ts";
 import { type ObservedMember, decideRemovals, hasMixedVersions } from "../../cluster/etcd/quorum.ts";
-import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
+import { etcdCertificatePaths, renewalAdvice } from "../../cluster/master/certificates.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { isLeaving, leavingMembers, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
@@ -81,32 +81,25 @@ interface CertificateExpiry {
 const certificateNote = ({ text, days }: CertificateExpiry): string =>
   `${text} ${days === undefined ? "Check this manually." : "Renew the certificate with openshift-ansible."}`;
 
-export const renewalAdvice = (role: "etcd" | "master"): string =>
-  `Renew the ${role} certificates with openshift-ansible: \`ansible-playbook playbooks/openshift-${role}/redeploy-certificates.yml\`.`;
-
-const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal => {
-  const about = `${host} ${path}`;
-  const remedies = [{ do: "repair", hosts: [host] }, { do: "manual" }] as const;
-  return path.startsWith(`${masterPaths.etcdFolder}/`)
-    ? new Refusal(
-        "etcd-certificate-expiry",
-        {
-          summary: text,
-          details: `With an expired certificate, etcd on ${host} stops working.`,
-          fix: renewalAdvice("etcd"),
-        },
-        { about, remedies },
-      )
-    : new Refusal(
-        "api-certificate-expiry",
-        {
-          summary: text,
-          details: `With an expired certificate, the API server on ${host} would not start again after a restart.`,
-          fix: renewalAdvice("master"),
-        },
-        { about, remedies },
-      );
-};
+/** @param all the host's other expiring certificates decide which playbook comes first */
+function certificateRefusal(
+  { text, host, path }: CertificateExpiry,
+  _at: number,
+  all: readonly CertificateExpiry[],
+): Refusal {
+  const isOfEtcd = (file: string): boolean => etcdCertificatePaths.includes(file);
+  const paths = all.flatMap((other) =>
+    other.host === host && isOfEtcd(other.path) === isOfEtcd(path) ? other.path : [],
+  );
+  const [code, effect] = isOfEtcd(path)
+    ? (["etcd-certificate-expiry", `etcd on ${host} stops working`] as const)
+    : (["api-certificate-expiry", `the API server on ${host} would not start again after a restart`] as const);
+  return new Refusal(
+    code,
+    { summary: text, details: `With an expired certificate, ${effect}.`, fix: renewalAdvice(paths) },
+    { about: `${host} ${path}`, host, remedies: [{ do: "repair", hosts: [host] }, { do: "manual" }] },
+  );
+}
 
 /** Refuses expired or soon expiring certificates. The two flags select those of etcd, and of the API and controllers. */
 export const refuseExpiringCerts = (name: string, facts: MasterFacts, ofEtcd = true, ofApi = false): Refusal[] =>

@@ -4,6 +4,7 @@ import type { FactCollector, FactSource } from "../../engine/lifecycle/fact-acce
 import { type Chain, type StepContext, actionOf } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
+import { faultsOfHost } from "../../engine/model/health/health.ts";
 import { stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { type HostNeed, type Need, type NeedVerdict, isHostNeed, writeNeeds } from "../../engine/model/need.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -61,20 +62,24 @@ export async function collectFitnessForSteps(
   return { fitness };
 }
 
-/** Asks each remaining master and etcd host for everything that its roles need, whatever the plan. */
-export async function examineHosts(session: FactSource, { world, change }: Observation): Promise<Partial<World>> {
+/** Asks remaining masters and etcd hosts for everything that their roles need, whatever the plan. */
+export async function examineHosts(
+  session: FactSource,
+  { world, change }: Observation,
+  which: "all" | "with faults",
+): Promise<Partial<World>> {
   const hosts = mapValues({ ...stayingAs(change, "master"), ...stayingEtcdHosts(change) }, (address, name) => {
     const host = ifReachable(world.hosts[name]);
-    return host && { address, host };
+    return host && (which === "all" || faultsOfHost(name, world, change).length > 0) ? { address, host } : undefined;
   });
-  const fitness = await mapValuesAsync(hosts, async ({ address, host }, name) => {
+  const examined = await mapValuesAsync(hosts, async ({ address, host }, name) => {
     const work = { needs: needsOfRoles(name, host, { world, change }), steps: [] };
     return {
       ...work,
       facts: await session.driver.probes.fitness(session.host(name, address), fitnessQuery(work, host)),
     };
   });
-  return { fitness };
+  return { examined };
 }
 
 /** Repeats Preflight's check of one pod, because a pod that does not start leaves the cluster worse off. */
@@ -87,5 +92,5 @@ export async function checkPodStart(context: StepContext, need: Need<"pod can st
     ? await session.driver.probes.fitness(host, fitnessQuery(work, found))
     : { unknown: found?.unreachable ?? "no response" };
   const problems = findHostProblems(host.name, { ...work, facts }, ifReachable(found));
-  return { reasons: problems.map(({ code, ...explanation }) => new Refusal(code, explanation)), waitSeconds: 60 };
+  return { reasons: problems.map(({ code, explanation }) => new Refusal(code, explanation)), waitSeconds: 60 };
 }

@@ -15,6 +15,7 @@ import {
   masterPaths,
   unitLinksFolder,
 } from "../../cluster/paths.ts";
+import type { Finding } from "../../engine/model/health/findings.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { HostFitness } from "../../engine/model/world.ts";
 import { editsOfStep } from "../../engine/pages/steps.ts";
@@ -22,6 +23,7 @@ import { groupBy, sumOf } from "../../formats/collections.ts";
 import { filesNeededByEtcd, forcesNewCluster, parseInitialCluster } from "../../formats/etcd/conf.ts";
 import type { FileFacts } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
+import type { Explanation } from "../../formats/text/explained-error.ts";
 import { escapeAsOneLine, sh, truncatedList } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -29,15 +31,10 @@ import { namespacedName } from "../drain/dry-run.ts";
 
 type HostWork = Omit<HostFitness, "facts">;
 
-/** `fix` is the repair. The ways to continue without one depend on the host's part in the change. */
-export interface HostProblem {
-  readonly code: RefusalCode;
-  readonly summary: string;
-  readonly details: string;
-  readonly fix: string;
-  /** Set if the problem may clear within a minute. */
-  readonly isTransient?: true;
-}
+/** A finding without its host. `fix` is the repair; the ways around it depend on the host's part in the change. */
+type Obstacle = Explanation & Pick<Finding, "part" | "variant"> & { readonly code: RefusalCode };
+
+export type RefusableFinding = Finding & { readonly code: RefusalCode };
 
 const staticPodNames: Readonly<Record<string, string>> = {
   [apiPod.manifest]: "kube-system/master-api",
@@ -114,12 +111,26 @@ interface NodeView {
   readonly pods?: readonly PodFacts[];
 }
 
-export function findHostProblems(
+export const findHostProblems = (
+  name: string,
+  fitness: HostFitness,
+  host: MasterFacts | undefined,
+  node: NodeView = {},
+): RefusableFinding[] =>
+  findObstacles(name, fitness, host, node).map(({ part, variant = "", code, ...explanation }) => ({
+    code,
+    host: name,
+    part,
+    variant,
+    explanation,
+  }));
+
+function findObstacles(
   name: string,
   { facts, ...work }: HostFitness,
   host: MasterFacts | undefined,
-  node: NodeView = {},
-): HostProblem[] {
+  node: NodeView,
+): Obstacle[] {
   if ("unknown" in facts)
     return [
       {
@@ -159,7 +170,7 @@ function* diskProblems(
   name: string,
   writes: ReturnType<typeof plannedWrites>,
   { space }: FitnessFacts,
-): Generator<HostProblem> {
+): Generator<Obstacle> {
   const neededBytes = minFreeBytes + sumOf(writes, ({ bytes = 0 }) => bytes);
   const faultAt = (path: string) => {
     const free = space[path];
@@ -181,6 +192,7 @@ function* diskProblems(
     else if (fault === "hung")
       yield {
         code: "mount-hung",
+        part: "disk",
         summary: `A file system on ${name} does not respond.`,
         details,
         fix: `Find that mount with \`findmnt\` on ${name}, and repair it.`,
@@ -188,6 +200,7 @@ function* diskProblems(
     else if (fault !== undefined)
       yield {
         code: "disk-full",
+        variant: fault,
         summary: `A disk of ${name} has no free ${fault}.`,
         details,
         fix: `Run \`df ${fault === "space" ? "-h" : "-i"}\` on ${name}, and free some space, such as that of old logs. Delete nothing in /etc or in etcd's data folder.`,
@@ -204,7 +217,7 @@ const needsKubelet = ({ work, host }: CheckedHost): boolean =>
   });
 
 /** Reports only the deepest cause: a failed runtime stops the kubelet, which makes the Node NotReady. */
-function kubeletProblem({ name, work, facts: { runtimeError }, host, node }: CheckedHost): HostProblem | undefined {
+function kubeletProblem({ name, work, facts: { runtimeError }, host, node }: CheckedHost): Obstacle | undefined {
   const { unit = "atomic-openshift-node", active = true, isStarting = false } = host.nodeService ?? {};
   // The node service starts a stopped runtime with it.
   const willStart = !active && hasStep(work, "start-node-service");
@@ -229,12 +242,16 @@ function kubeletProblem({ name, work, facts: { runtimeError }, host, node }: Che
       fix: `Run \`systemctl start ${unit}\` on ${name}.`,
     };
   if (isStarting)
-    return { ...problem, summary: `The node service on ${name} is crash-looping, or has not finished starting.` };
-  return node.isNotReady ? { ...problem, summary: `The Node of ${name} is NotReady.`, isTransient: true } : undefined;
+    return {
+      ...problem,
+      variant: "starting",
+      summary: `The node service on ${name} is crash-looping, or has not finished starting.`,
+    };
+  return node.isNotReady ? { ...problem, summary: `The Node of ${name} is NotReady.`, part: "node" } : undefined;
 }
 
 /** The path of a pod's volume contains the pod's UID. */
-function* mountProblems({ name, work, facts, node: { pods = [] } }: CheckedHost): Generator<HostProblem> {
+function* mountProblems({ name, work, facts, node: { pods = [] } }: CheckedHost): Generator<Obstacle> {
   const evicted = new Set(work.needs.flatMap((need) => ("pods" in need ? need.pods : [])));
   const stuck = facts.hungMounts.flatMap((path) =>
     pods
@@ -250,7 +267,7 @@ function* mountProblems({ name, work, facts, node: { pods = [] } }: CheckedHost)
     };
 }
 
-function* networkProblems({ name, work, facts, host }: CheckedHost): Generator<HostProblem> {
+function* networkProblems({ name, work, facts, host }: CheckedHost): Generator<Obstacle> {
   if (facts.isCutOff)
     yield {
       code: "host-cut-off",
@@ -260,7 +277,7 @@ function* networkProblems({ name, work, facts, host }: CheckedHost): Generator<H
     };
 }
 
-export const forcedClusterProblem = (name: string): HostProblem => ({
+export const forcedClusterProblem = (name: string): Obstacle => ({
   code: "force-new-cluster",
   summary: `ETCD_FORCE_NEW_CLUSTER is set on ${name}.`,
   details:
@@ -271,18 +288,14 @@ export const forcedClusterProblem = (name: string): HostProblem => ({
 export const willForceNewCluster = (host: MasterFacts, work: HostWork = { needs: [], steps: [] }): boolean =>
   forcesNewCluster(plannedText(work, host.files.etcdConf), etcdConfReader(host));
 
-function* configProblems({
-  name,
-  work,
-  facts: { manifests, missingFiles },
-  host,
-}: CheckedHost): Generator<HostProblem> {
+function* configProblems({ name, work, facts: { manifests, missingFiles }, host }: CheckedHost): Generator<Obstacle> {
   const copies = Object.keys(manifests).filter((file) =>
     changedPods(work, host).some((own) => file !== own && manifests[file] === (manifests[own] ?? staticPodNames[own])),
   );
   if (copies.length > 0)
     yield {
       code: "manifest-duplicate",
+      variant: copies.join(),
       summary: `${name} has a second manifest for a control plane pod: ${listPaths(copies)}.`,
       details: `The kubelet loads every file in ${masterPaths.pods}, whatever its extension. It would run the pod from the copy.`,
       fix: `On ${name}, run \`${escapeAsOneLine(sh`mv -b ${copies.map((file) => `${masterPaths.pods}/${file}`)} /root/`)}\`. The pod may then restart.`,
@@ -293,6 +306,7 @@ function* configProblems({
     const command = isServing ? `mv -b ${etcdManifest} /root/` : unitCommand("disable --now", etcdUnit);
     yield {
       code: "etcd-twice",
+      variant: command,
       summary: `etcd on ${name} is enabled both as a service and as the static pod ${etcdPod.manifest}.`,
       details: "If one of them stops, the other takes over its ports and its data.",
       fix: `Remove the ${isServing ? "pod" : "service"}, which is not the one that runs. On ${name}, run \`${command}\`.`,

@@ -1,12 +1,13 @@
 /** Plans to add healthy masters that are missing from the inventory, using their lines in its backup copies. */
+import { withOnlyStaying } from "../../engine/model/change-edits.ts";
 import { caHostsAfterReturn } from "./leaving.ts";
 import { type InventoryFacts, hostVarsOf, originalHostVarsPath } from "../../cluster/inventory/facts.ts";
-import { returningMasters, staysAs } from "../../engine/model/change-hosts.ts";
+import { returningMasters, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type MissingEntry, tryMissingEntries, namesOfEntries } from "../../engine/model/inventory.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
-import { groupBy } from "../../formats/collections.ts";
+import { filterKeys, groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type PlannedEdit, refuseDirtyFiles } from "./plan-commit.ts";
@@ -104,7 +105,9 @@ export function withMastersInInventory(world: World, change: Change): World {
 }
 
 /** Returns the reasons why missing masters cannot be restored in the inventory. A Pulumi refresh reports them. */
-export function inventoryReturnNotes(world: World, change: Change): string[] {
+export function inventoryReturnNotes(world: World, whole: Change, skipped: readonly string[] = []): string[] {
+  const others = filterKeys(stayingHosts(whole), (name) => !skipped.includes(name));
+  const change = skipped.length === 0 ? whole : withOnlyStaying(whole, others);
   const { inventory } = world;
   if (!isReachable(inventory) || tryMissingEntries(inventory, change).length === 0) return [];
   const pendingEdits = findUncommittedEdits(inventory, world, change);

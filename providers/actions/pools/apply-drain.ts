@@ -56,7 +56,7 @@ export async function drainServers(
     throw new ExplainedError({
       summary: `Could not drain the connections to ${what} on the load balancer ${name}.`,
       details: formatHaproxyOutput(lines.join("\n")),
-      fix: `Check haproxy on ${name}, then run \`${pulumiCli("up")}\` again.`,
+      fix: `Check haproxy on ${name}, then try again.`,
     });
   if (openCount !== "0")
     context.log(

@@ -20,7 +20,6 @@ import type { Need } from "../../engine/model/need.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { ExplainedError, type Explanation, explanationText, messageOf } from "../../formats/text/explained-error.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
 import { readFile } from "../../remote/host/files.ts";
 import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 import { drainServers, undrainServers } from "./apply-drain.ts";
@@ -126,7 +125,7 @@ export async function loadAndVerify(
   throw new HaproxyError({
     summary: describeFailure(name, code),
     details: formatHaproxyOutput(stdout),
-    fix: `Check haproxy on ${name} and fix the cause, then run \`${pulumiCli("up")}\` again.`,
+    fix: `Check haproxy on ${name} and fix the cause, then try again.`,
   });
 }
 
@@ -157,7 +156,7 @@ async function restoreOldFiles(
         details: [
           `Someone else changed ${path} after this run edited it. The rollback would have overwritten their change.`,
         ],
-        fix: `Review ${path} on ${name}, then run \`${pulumiCli("up")}\` again.`,
+        fix: `Review ${path} on ${name}, then try again.`,
       };
     }
     // The old file needs no validation, because haproxy was running with it.
@@ -172,7 +171,7 @@ async function restoreOldFiles(
     return {
       summary: `The haproxy change on ${name} failed, and was rolled back.`,
       details: ["haproxy is running with the old configuration again, and passed its verification."],
-      fix: `Fix the error that occurred during the change, then run \`${pulumiCli("up")}\` again.`,
+      fix: "Fix the error that occurred during the change, then try again.",
     };
   } catch (error) {
     const reason = reasonOf(error);
@@ -188,7 +187,7 @@ async function restoreOldFiles(
         ...(checkError === undefined ? [] : [`Error during the final check of haproxy: ${checkError}`]),
         `Error while reloading the old configuration: ${reason}`,
       ],
-      fix: `Check haproxy on ${name}, then run \`${pulumiCli("up")}\` again.`,
+      fix: `Check haproxy on ${name}, then try again.`,
     };
   }
 }

@@ -6,7 +6,6 @@ import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { probeBalancerApi } from "../../engine/model/api-ports.ts";
 import { balancerProbeOptions } from "../../engine/model/pools.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
 import { queryOrThrow } from "../../remote/host/host.ts";
 
 /** The time, in seconds, within which a load balancer must reach the expected state. */
@@ -38,7 +37,7 @@ export async function queryBalancer(context: StepContext, name: string): Promise
     throw new ExplainedError({
       summary: `Could not read the haproxy configuration on ${name}.`,
       details: `Cause: ${facts.filesOutput}`,
-      fix: `Check the haproxy configuration files on ${name}, and their path in \`openshift-masters:loadBalancers.${name}.config\`. Then run \`${pulumiCli("up")}\` again.`,
+      fix: `Check the haproxy configuration files on ${name}, and their path in \`openshift-masters:loadBalancers.${name}.config\`. Then try again.`,
     });
   return facts;
 }

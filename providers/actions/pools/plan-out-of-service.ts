@@ -21,7 +21,6 @@ import { ifReachable } from "../../formats/facts.ts";
 import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 
 export const putBackStep = (master: string, balancer: string, change: Change): Step => ({
@@ -55,7 +54,7 @@ export function lastServerRefusals(balancer: string, facts: BalancerFacts, leavi
     if (facts.stats === undefined || isDown || servedSections.includes(target.section)) return [];
     return new Refusal("server-down", {
       summary: `On ${balancer}, no server other than ${target.server} is UP in ${target.section}.`,
-      fix: `Find out why haproxy on ${balancer} does not report the other servers of the backend as UP. Fix that, then run \`${pulumiCli("up")}\` again.`,
+      fix: `Find out why haproxy on ${balancer} does not report the other servers of the backend as UP. Fix that, then try again.`,
     });
   });
 }

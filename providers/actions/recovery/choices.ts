@@ -61,6 +61,3 @@ export const isOutvoted = ({ kind, isCurrent, position }: DataCopy, { copies }: 
   copies.some(
     (other) => other.isCurrent && other.source && (kind === "set" || other.position?.recovery === position?.recovery),
   );
-
-export const recommendedRequest = (survey: RecoverySurvey): RecoveryRequest | undefined =>
-  recoveryChoices(survey)[0]?.request;

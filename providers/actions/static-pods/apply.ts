@@ -9,7 +9,6 @@ import { fastPollSeconds, pollUntilDone, queryInStep, remoteHostOf } from "../..
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import { withDeclaredNames } from "../../engine/model/host-names.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { withdrawEndpoint } from "../apply-withdraw-endpoint.ts";
 import { endBackOff } from "./apply-new-pod.ts";
@@ -66,8 +65,8 @@ export async function waitForPort(
   };
   const fix =
     state === "closed"
-      ? `Run \`ss -ltnp\` on ${name} to see which process listens on port ${port}. Also check that the node service is running: it is needed to stop static pods. Then run \`${pulumiCli("up")}\` again.`
-      : `Check the node service and the logs of the static pods on ${name}, then run \`${pulumiCli("up")}\` again.`;
+      ? `Run \`ss -ltnp\` on ${name} to see which process listens on port ${port}. Also check that the node service is running: it is needed to stop static pods. Then try again.`
+      : `Check the node service and the logs of the static pods on ${name}, then try again.`;
   await pollUntilDone(context, { what: `port ${port} on ${name} is ${state}`, fix }, 120, check, fastPollSeconds);
 }
 
@@ -82,7 +81,7 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
     context,
     {
       what: "the remaining masters hold the controllers' leader leases",
-      fix: `Check the controllers on the remaining masters with \`${masterLogsCommand("controllers")}\`, then run \`${pulumiCli("up")}\` again.`,
+      fix: `Check the controllers on the remaining masters with \`${masterLogsCommand("controllers")}\`, then try again.`,
     },
     120,
     async () => {

@@ -40,7 +40,7 @@ export const lostArchiveNotes = ({ permanentLosses }: LostArchives): { notes?: s
 
 /** Drops the records of archives that were already reported as lost, so that a refresh does not report them again. */
 export const omitLostArchives = (records: ArchiveRecords, lossMessages: readonly string[] = []): ArchiveRecords =>
-  filterKeys(records, (_host, { archive }) => !lossMessages.some((line) => line.startsWith(`${archive} is `)));
+  filterKeys(records, (_host, { archive }) => !lossMessages.some((line) => line.includes(archive)));
 
 /** Returns the archives that this run's backup steps created, by host. */
 export const archiveRecordsOf = (records: readonly StepRecord[]): ArchiveRecords =>

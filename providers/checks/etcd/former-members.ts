@@ -29,8 +29,9 @@ export const formerMembers = (world: World, change: Change): ClusterHosts =>
   );
 
 /** Returns the notes that `pulumi refresh` shows about etcd members that were removed manually. */
-export const formerMemberNotes = (world: World, change: Change): string[] =>
-  findFormerMembers(world, change).map(({ name, host }) => {
+export const formerMemberNotes = (world: World, change: Change, skipped: readonly string[] = []): string[] =>
+  findFormerMembers(world, change).flatMap(({ name, host }) => {
+    if (skipped.includes(name)) return [];
     const places = host.sightings.filter(({ place }) => ["client-url", "initial-cluster", "etcd"].includes(place));
     return `${name} is no longer an etcd member. Run \`${pulumiCli("up")}\` to remove it from the places that still list it as a member: in ${describeSightings(places)}.`;
   });

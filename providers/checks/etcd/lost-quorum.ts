@@ -7,11 +7,12 @@ import { faultTolerance, quorum } from "../../cluster/etcd/quorum.ts";
 import { listensForEtcd, runsEtcd, seesLeader } from "../../cluster/master/facts.ts";
 import type { PreliminaryRun } from "../../engine/ledger/decision.ts";
 import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
+import { operationKind } from "../../engine/ledger/kinds.ts";
 import {
   type Ledger,
-  type Operation,
-  isReturn,
+  type ListedOperation,
   isUnfinished,
+  listOperations,
   mustNotStartServices,
   updateOperations,
 } from "../../engine/ledger/ledger.ts";
@@ -29,8 +30,9 @@ import { describeMachineChange } from "../../formats/machines.ts";
 import { asEtcdMembers } from "../../formats/roles.ts";
 import { cliCommand, pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { refusalOf } from "../diagnosis/refusals.ts";
 
-export const hasReadyApi = ({ hosts }: World): boolean =>
+const hasReadyApi = ({ hosts }: World): boolean =>
   Object.values(hosts).some((facts) => ifReachable(facts)?.readiness.ready);
 
 /** Returns one sentence if the hosts show that etcd has no quorum. */
@@ -56,17 +58,19 @@ export const recoverAdvice = (): string =>
   `Run \`${cliCommand("recover")}\`, which shows what has survived and changes nothing. If you can repair enough members instead, no data is lost.`;
 
 /** True for an unfinished removal that began while the member ran, and for the unfinished reversal of one. */
-function mayHaveStoppedMember(operation: Operation | undefined): boolean {
-  if (!operation || !isUnfinished(operation) || mustNotStartServices(operation)) return false;
+function mayHaveStoppedMember(listed: ListedOperation): boolean {
+  const { operation } = listed;
+  if (!isUnfinished(operation) || mustNotStartServices(operation)) return false;
   if (operation.wasEtcdOff === true || operation.listsOnly === true) return false;
-  return operation.direction === "out" || (isReturn(operation) ? !operation.wasOut : operation.source === "disk");
+  return ["retirement", "member removal", "reversal", "rejoin"].includes(operationKind(listed));
 }
 
 function wasStoppedByRun(name: string, oldLedger: Ledger, world: World, change: Change): boolean {
-  const { operations = {}, identity = {} } = closeFinishedOperations(oldLedger, world, change).hosts[name] ?? {};
+  const ledger = closeFinishedOperations(oldLedger, world, change);
+  const { identity = {} } = ledger.hosts[name] ?? {};
   const members = memberLists(world, change).flatMap((list) => matchingMembers(name, change, list));
   return (
-    [operations.master, operations.etcd].some(mayHaveStoppedMember) &&
+    listOperations(ledger).some((listed) => listed.name === name && mayHaveStoppedMember(listed)) &&
     !ifReachable(world.hosts[name])?.isEtcdPodMoved &&
     members.every(({ id }) => id === (identity.member ?? id)) &&
     describeMachineChange(ifReachable(world.hosts[name])?.identity, identity.machine) === undefined
@@ -97,14 +101,8 @@ function isOneMemberShort(world: World, change: Change): boolean {
 function refuseFailingStart(name: string, { fitness, hosts }: World): Refusal[] {
   const problems = fitness?.[name] ? findHostProblems(name, fitness[name], ifReachable(hosts[name])) : [];
   const reason = `etcd has no quorum until the stopped member on ${name} starts, or you repair a failed member.`;
-  return problems.map(
-    ({ code, summary, details, fix }) =>
-      new Refusal(
-        code,
-        { summary, details, fix: [fix, reason] },
-        { about: name, remedies: ["repair", { do: "manual" }] },
-      ),
-  );
+  const ways = [{ text: reason, remedies: [{ do: "repair", hosts: [name] }, { do: "manual" }] }] as const;
+  return problems.map((problem) => refusalOf(problem, { code: problem.code, ways }));
 }
 
 export function findMemberStart(world: World, change: Change, oldLedger: Ledger): PreliminaryRun | undefined {

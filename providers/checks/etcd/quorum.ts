@@ -19,45 +19,32 @@ import {
 } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
-import { currentEtcdMembers, memberRemovalInput, stayingEtcd } from "../../engine/model/members.ts";
+import { currentEtcdMembers, memberRemovalInput } from "../../engine/model/members.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
-import type { Change, Observation, World } from "../../engine/model/world.ts";
+import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { assumeReportedHealthy, noAdvice, powerOffAdvice } from "../broken-hosts.ts";
-import { refusedMemberIds, unreachableMemberIds } from "../list-of-masters/undeclared-masters.ts";
+import { powerOffAdvice } from "../broken-hosts.ts";
+import { refusalOf } from "../diagnosis/refusals.ts";
+import { unreachableMemberIds } from "../list-of-masters/undeclared-masters.ts";
 
 export const checkQuorum: PreflightCheck = (world, change, before) => {
-  const etcdSource = stayingEtcd(world, change);
   const allMembers = currentEtcdMembers(world, change);
-  if (etcdSource === undefined || allMembers === undefined) return {};
-  const alarmRefusals = etcdSource.etcd.alarms.map(({ alarm, memberId }) => {
-    const explanation = {
-      summary: `etcd has an active ${alarm} alarm on member ${memberId}.`,
-      fix: "Fix the cause of the alarm and clear it with `etcdctl alarm disarm`, then try again.",
-    };
-    return new Refusal("etcd-alarm", explanation, { about: `${memberId} ${alarm}` });
-  });
-  const withAdvice = (refusal: Refusal): Refusal =>
-    withAlarmAdvice(withUndoAdvice(refusal), allMembers, { world, change });
+  if (allMembers === undefined) return {};
   const hostGoneRefusals = refuseCountIfGone(allMembers, unreachableMemberIds(world, change, before), change);
   if (noHostLeaves(change)) {
     const notes = [describeTolerance(quorumState(allMembers))];
-    return { refusals: [...alarmRefusals, ...hostGoneRefusals].map(withAdvice), notes, routine: notes };
+    return { refusals: hostGoneRefusals.map(withUndoAdvice), notes, routine: notes };
   }
-  const refusedIds = refusedMemberIds(world, change, before);
-  // Other checks report problems with remaining hosts and undeclared members.
-  const isReported = ({ id, name, down }: ObservedMember): boolean =>
-    staysAs(name, change, "etcd") || !(isLeaving(name, change) || refusedIds.has(id) || down === true);
   const currentQuorum = quorumState(allMembers);
-  const decision = decideRemovals(memberRemovalInput(assumeReportedHealthy(allMembers, isReported), change));
+  const { reasons, removals } = decideRemovals(memberRemovalInput(allMembers, change));
   const quorumAfter = quorumState(allMembers.filter((member) => !isLeaving(member.name, change)));
   // An interrupted run may have removed the member already, but a low or even member count must still be acknowledged.
-  const isCountChecked = decision.reasons.length > 0 || allMembers.some((member) => isLeaving(member.name, change));
+  const isCountChecked = allMembers.some((member) => isLeaving(member.name, change));
   const left = [
     ...(isCountChecked || !leavingMasters(change).some((name) => hadMember(world, change, name))
       ? []
@@ -71,44 +58,32 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
     fix: "Repair the unhealthy etcd members first.",
   };
   const quorumRefusals = isQuorumLost ? [new Refusal("quorum-lost", quorumLost)] : [];
-  const { removals } = decideRemovals(memberRemovalInput(allMembers, change));
   const routineNotes = [describeTolerance(currentQuorum, quorumAfter), ...removals.map(describeMemberRemoval)];
   return {
     refusals: [
       ...quorumRefusals,
-      ...(decision.reasons.length > 0 ? [] : alarmRefusals),
-      ...decision.reasons,
+      // `checkAlarms` explains an alarm.
+      ...reasons.filter(({ code }) => code !== "member-alarm" && !(isQuorumLost && code === "quorum-lost-by-removal")),
       ...left,
       ...hostGoneRefusals,
-    ].map(withAdvice),
+    ].map(withUndoAdvice),
     routine: routineNotes,
     notes: routineNotes,
   };
 };
 
-/** A member raises its alarm again until it is repaired or powered off. Removing it does not clear the alarm. */
-function withAlarmAdvice(
-  refusal: Refusal,
-  members: readonly ObservedMember[],
-  { world, change }: Observation,
-): Refusal {
-  const { code, explanation, about } = refusal;
-  if (code !== "etcd-alarm" && code !== "member-alarm") return refusal;
-  const member = members.find(({ id }) => id === about.split(" ")[0]);
-  if (member === undefined || !isReachable(world.hosts[member.name]))
-    return new Refusal(code, explanation, { about, remedies: [{ do: "disarm" }] });
-  const { name, alarms } = member;
-  const { text, remedies } = retiringHosts(change).includes(name) ? powerOffAdvice(name, world, change) : noAdvice;
-  const cause = alarms.includes("NOSPACE")
-    ? `The database on ${name} has reached its quota, so etcd accepts no writes. \`etcdctl defrag\` frees unused space; the other members may need it too.`
-    : `The member runs on ${name}.`;
-  const fix = [...linesOfParagraphs(explanation.fix), cause, text];
-  return new Refusal(
-    code,
-    { ...explanation, fix },
-    { about, remedies: [{ do: "repair", hosts: [name] }, ...remedies] },
-  );
-}
+export const checkAlarms: PreflightCheck = (world, change, _before, _plans, findings) => {
+  const isRemoving = currentEtcdMembers(world, change)?.some(({ name }) => isLeaving(name, change)) === true;
+  const refusals = findings
+    .filter(({ code }) => code === "etcd-alarm")
+    .map((alarm) => {
+      const canPowerOff = retiringHosts(change).includes(alarm.host) && isReachable(world.hosts[alarm.host]);
+      const ways = canPowerOff ? [powerOffAdvice(alarm.host, world, change)] : [];
+      const code = isRemoving && alarm.host !== "" ? "member-alarm" : "etcd-alarm";
+      return refusalOf(alarm, { code, ways, about: `${alarm.host} ${alarm.variant ?? ""}` });
+    });
+  return { refusals };
+};
 
 /** Too few masters often means that the wrong entry was deleted, so that refusal first advises putting it back. */
 function withUndoAdvice(refusal: Refusal): Refusal {

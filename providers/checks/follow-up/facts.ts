@@ -1,7 +1,7 @@
 /** Defines the facts that the `report` command collects about retired hosts. */
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import type { RetiredRole } from "../../cluster/credentials/table.ts";
-import type { Finding } from "../../cluster/leftovers/finding.ts";
+import type { Leftover } from "../../cluster/leftovers/finding.ts";
 import type { Ledger, Removal } from "../../engine/ledger/ledger.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { Unreachable } from "../../formats/facts.ts";
@@ -47,7 +47,7 @@ export interface FormerHost {
 }
 
 export interface ReferenceSearch {
-  readonly findings: readonly Finding[];
+  readonly findings: readonly Leftover[];
   /** For each retired host, the reason why its /etc/hosts entries cannot be deleted yet. */
   readonly keepReasons: Readonly<Record<string, string>>;
   readonly hostsFiles: Readonly<Record<string, FileVerdicts>>;

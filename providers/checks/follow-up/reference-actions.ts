@@ -1,5 +1,5 @@
 /** Lists the follow-up actions for files and cluster objects that still refer to retired hosts. */
-import type { Finding } from "../../cluster/leftovers/finding.ts";
+import type { Leftover } from "../../cluster/leftovers/finding.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type HostsEntry, hostsFilePath } from "../../formats/hosts-file.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -35,10 +35,10 @@ export function referenceActions(search: ReferenceSearch, context: ReferenceCont
   ];
 }
 
-const formatLineNumbers = ({ lines }: Pick<Finding, "lines">): string =>
+const formatLineNumbers = ({ lines }: Pick<Leftover, "lines">): string =>
   `${lines.length === 1 ? "line" : "lines"} ${truncatedList(lines.map(String), 5)}`;
 
-function adviceAction(finding: Finding): FollowUpAction {
+function adviceAction(finding: Leftover): FollowUpAction {
   const { leaving, on, what, lines, outcome } = finding;
   if (!needsManualFix(outcome))
     return finishRetirementAction(leaving, [`The retirement has not yet updated ${what} on ${on}.`]);
@@ -81,7 +81,7 @@ function deletionActions(host: string, search: ReferenceSearch, context: Referen
   );
 }
 
-function keptEntryActions(finding: Finding, { keepReasons: held, hostsFiles }: ReferenceSearch): FollowUpAction[] {
+function keptEntryActions(finding: Leftover, { keepReasons: held, hostsFiles }: ReferenceSearch): FollowUpAction[] {
   const scope = { retired: [finding.leaving], on: [finding.on] };
   const keepReason = held[finding.leaving];
   if (keepReason !== undefined)

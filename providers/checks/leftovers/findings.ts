@@ -3,7 +3,7 @@ import { deleteNodeCommand } from "../../cluster/commands.ts";
 import { keepalivedFolder } from "../../cluster/host/keepalived.ts";
 import { type HostPatterns, findMatchingLines } from "../../cluster/host/patterns.ts";
 import type { ObjectMention } from "../../cluster/leftovers/cluster.ts";
-import type { ApiClientKind, Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
+import type { ApiClientKind, Leftover, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { FileMention, HostLeftovers, Leftovers } from "../../cluster/leftovers/host-files.ts";
 import { type AdviceContext, adviceFor, isKubeconfig } from "../../cluster/leftovers/known-files.ts";
 import { objectAdvice, objectArgs } from "../../cluster/leftovers/object-advice.ts";
@@ -23,7 +23,7 @@ import { classifyHostsEntries, deletableLines } from "../hosts-file/verdicts.ts"
 import { apiUrlChooser } from "./api-url.ts";
 
 /** Returns everything that still refers to a leaving host. The list is empty if no search for leftovers was run. */
-export function leftoverFindings(world: World, change: Change, plans: ResourcePlans): Finding[] {
+export function leftoverFindings(world: World, change: Change, plans: ResourcePlans): Leftover[] {
   const { leftovers } = world;
   if (leftovers === undefined) return [];
   const patterns = new Map(leavingPatterns(world, change).map((host) => [host.name, host.words]));
@@ -35,7 +35,7 @@ export function leftoverFindings(world: World, change: Change, plans: ResourcePl
     if (!isReachable(facts)) return [];
     const adviceContext = { api: apiUrlFor(hostName), unit: nodeUnit };
     const serverFindings = kubeconfigFindings(hostName, facts, patterns, change, adviceContext);
-    const others = facts.named.flatMap((mention): Finding[] => {
+    const others = facts.named.flatMap((mention): Leftover[] => {
       const { leaving, path, lines } = mention;
       // References in the leaving host's own etcd.conf and manifest are kept, in case the host returns.
       if (leaving === hostName || isRemainingPeer(mention, hostName, world, change)) return [];
@@ -121,9 +121,9 @@ function kubeconfigFindings(
   patterns: ReadonlyMap<string, HostPatterns>,
   change: Change,
   adviceContext: Pick<AdviceContext, "api" | "unit">,
-): Finding[] {
+): Leftover[] {
   return kubeconfigs.flatMap(({ path, cluster, server, lines }) =>
-    [...patterns].flatMap(([leaving, { short }]): Finding[] => {
+    [...patterns].flatMap(([leaving, { short }]): Leftover[] => {
       if (findMatchingLines(server, short).length === 0 || pointsToHaproxy(server, leaving, change)) return [];
       const left = adviceFor({ path, leaving, ...adviceContext, kubeconfig: { cluster, isCurrent: true } });
       const asks = clientOf(path, hostName, change);
@@ -133,14 +133,18 @@ function kubeconfigFindings(
 }
 
 /** Finds the API's DNS names that resolve to a leaving host, as they do in a cluster without a load balancer. */
-function apiNameFindings({ hosts }: Leftovers, change: Change, patterns: ReadonlyMap<string, HostPatterns>): Finding[] {
+function apiNameFindings(
+  { hosts }: Leftovers,
+  change: Change,
+  patterns: ReadonlyMap<string, HostPatterns>,
+): Leftover[] {
   const leaving = leavingHostNames(change).map((name) => ({
     name,
     own: new Set([name, ...identityOf(name, change).addresses].map(canonicalAddress)),
   }));
   return Object.entries(hosts).flatMap(([hostName, facts]) =>
-    (isReachable(facts) ? (facts.api ?? []) : []).flatMap(({ name, addresses }): Finding[] =>
-      leaving.flatMap((host): Finding[] => {
+    (isReachable(facts) ? (facts.api ?? []) : []).flatMap(({ name, addresses }): Leftover[] =>
+      leaving.flatMap((host): Leftover[] => {
         const leavingIps = addresses.filter((address) => host.own.has(canonicalAddress(address)));
         const isOwnName = findMatchingLines(name, patterns.get(host.name)?.short ?? "$^").length > 0;
         if (leavingIps.length === 0 || isOwnName || host.own.has(canonicalAddress(name))) return [];
@@ -176,7 +180,7 @@ function clientUsingName(
 const hasStep = (removals: RemovalSteps, type: string, matches: (step: Step) => boolean): boolean =>
   removals.some((plan) => plan.type === type && plan.steps.some(matches));
 
-function objectFinding(mention: ObjectMention, removals: RemovalSteps): Finding {
+function objectFinding(mention: ObjectMention, removals: RemovalSteps): Leftover {
   const { leaving, kind, namespace, name, key } = mention;
   const outcome = ((): FindingOutcome => {
     if (namespace === "default" && name === "kubernetes" && key === "addresses")
@@ -197,7 +201,7 @@ function objectFinding(mention: ObjectMention, removals: RemovalSteps): Finding 
   return { leaving, on: "the cluster", what: `${kind} ${objectName} (${key})`, lines: [], outcome };
 }
 
-function nodeFindings(world: World, change: Change, removals: RemovalSteps): Finding[] {
+function nodeFindings(world: World, change: Change, removals: RemovalSteps): Leftover[] {
   const nodeNamesInCluster = isReachable(world.cluster) ? world.cluster.nodes.map(({ name }) => name) : [];
   return leavingPatterns(world, change)
     .filter(({ name }) => nodeNamesInCluster.includes(name))

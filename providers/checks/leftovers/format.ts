@@ -1,5 +1,5 @@
 /** Formats the references to leaving hosts as a short list. The same file on many hosts is reported only once. */
-import type { Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
+import type { Leftover, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { groupBy } from "../../formats/collections.ts";
@@ -31,14 +31,14 @@ const maxSentences = 20;
 const limitList = (items: string[], maxItems: number): string[] =>
   items.length <= maxItems ? items : [...items.slice(0, maxItems), pluralize(items.length - maxItems, "more place")];
 
-const mergeByPlace = (findings: readonly Finding[], describe: (outcome: FindingOutcome) => string): Finding[] =>
+const mergeByPlace = (findings: readonly Leftover[], describe: (outcome: FindingOutcome) => string): Leftover[] =>
   [...groupBy(findings, ({ on, what, outcome }) => `${on}\0${what}\0${describe(outcome)}`).values()].map((group) => ({
     ...group[0],
     lines: [...new Set(group.flatMap(({ lines }) => lines))].toSorted((a, b) => a - b),
   }));
 
 /** Returns the text that follows a place to name its hosts. A DNS name is used by hosts, but is not stored on them. */
-export function describeHostsOf({ isDnsName = false }: Finding, hosts: readonly string[], maxHosts: number): string {
+export function describeHostsOf({ isDnsName = false }: Leftover, hosts: readonly string[], maxHosts: number): string {
   if (hosts[0] === "the cluster") return "";
   const names = truncatedList(hosts, maxHosts);
   return isDnsName ? ` (used by ${names})` : ` on ${names}`;
@@ -46,10 +46,10 @@ export function describeHostsOf({ isDnsName = false }: Finding, hosts: readonly 
 
 /** Returns one line for each place, such as `/etc/hosts (line 7) on master-0, master-1: <advice>`. */
 export function describeFindings(
-  findings: readonly Finding[],
+  findings: readonly Leftover[],
   describe: (outcome: FindingOutcome) => string,
 ): string[] {
-  const placeOf = ({ what, lines }: Finding): string =>
+  const placeOf = ({ what, lines }: Leftover): string =>
     lines.length === 0 ? what : `${what} (line ${truncatedList(lines.map(String), 5)})`;
   const groups = groupBy(
     mergeByPlace(findings, describe),

@@ -12,11 +12,12 @@ import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
 import { type ResourcePlans, planRestoreStages } from "../../engine/model/resource-plans.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
-import { ifReachable } from "../../formats/facts.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { findBrokenHosts } from "../broken-hosts.ts";
-import { checkQuorum } from "../etcd/quorum.ts";
+import { hostsWithEtcdDown, mastersWithApiDown } from "../broken-hosts.ts";
+import { diagnoseCluster } from "../diagnosis/diagnose.ts";
+import { checkAlarms } from "../etcd/quorum.ts";
 import { checkLoadBalancers, isFailingServer } from "../load-balancers.ts";
 import { checkChangedHosts } from "../reaching-the-hosts/changed-hosts.ts";
 import { refuseMixedUpAddresses } from "../reaching-the-hosts/wrong-addresses.ts";
@@ -53,12 +54,13 @@ export function findEarlyReversal(
   });
   const names = Object.keys(masters).join(", ");
   if (names === "" || decision.refusals.some(({ code }) => code !== "restore-not-alone")) return undefined;
-  const { unreachable, withEtcdDown, withApiDown } = findBrokenHosts(world, change);
-  const broken = [...new Set([...unreachable, ...withEtcdDown])];
+  const unreachable = stayingMasters(change).filter((name) => !isReachable(world.hosts[name]));
+  const broken = [...new Set([...unreachable, ...hostsWithEtcdDown(world, change)])];
+  const withApiDown = mastersWithApiDown(world, change);
   const urgent = leavingHostNames(change).filter((name) => !canRemovalWait(name, world, change, decision));
   const obstacles = [...broken, ...urgent];
   // The steps rely on every host of the reversal, and expect its server to be UP in haproxy.
-  const working = filterKeys(stayingHosts(change), (name) => !obstacles.includes(name) && !withApiDown.has(name));
+  const working = filterKeys(stayingHosts(change), (name) => !obstacles.includes(name) && !withApiDown.includes(name));
   const reversal = withReturning(withOnlyStaying(change, working), masters);
   if (obstacles.length === 0 || stayingMasters(reversal).length === 0 || !stayingEtcd(world, reversal))
     return undefined;
@@ -86,11 +88,10 @@ export function findEarlyReversal(
     check: (...facts) => {
       const refusals = [...refuseWrongReturnHost(...facts), ...refuseMixedUpAddresses(...facts)];
       if (refusals.length > 0) return { refusals };
-      const results = [checkReturns, ...(editsPools ? [checkLoadBalancers] : []), checkSickHosts].map((check) =>
-        check(...facts, lastUp.before, plans),
-      );
-      const alarms = checkQuorum(...facts, lastUp.before, plans).refusals?.filter(({ code }) => code === "etcd-alarm");
-      return mergeCheckResults([checkChangedHosts(...facts, lastUp), { refusals: alarms ?? [] }, ...results]);
+      const findings = diagnoseCluster({ world: facts[0], change: facts[1] });
+      const checks = [checkAlarms, checkReturns, ...(editsPools ? [checkLoadBalancers] : []), checkSickHosts];
+      const results = checks.map((check) => check(...facts, lastUp.before, plans, findings));
+      return mergeCheckResults([checkChangedHosts(...facts, lastUp), ...results]);
     },
     // Restoring the Node marks the reversal as done, so that step comes last.
     plan: (...facts) =>

@@ -16,7 +16,7 @@ import { verbatim } from "../../formats/text/explained-error.ts";
 import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { findBrokenHosts } from "../broken-hosts.ts";
+import { hostsWithEtcdDown } from "../broken-hosts.ts";
 import { identityRiskOf } from "../host-identities.ts";
 import { checkMachineAdvice, scaleUpAdvice } from "./advice.ts";
 
@@ -135,7 +135,7 @@ export function refuseWrongHostName(name: string, world: World, change: Change, 
 export function checkNewMachine(name: string, world: World, change: Change): Partial<PreflightResult> {
   // Other checks report problems with the remaining members.
   const shouldCheckMember =
-    lostMemberOf(name, world, change) !== undefined && findBrokenHosts(world, change).withEtcdDown.size === 0;
+    lostMemberOf(name, world, change) !== undefined && hostsWithEtcdDown(world, change).length === 0;
   const memberResult = { refusals: shouldCheckMember ? etcdRefusals(world, lostMemberRemoval(name, change)) : [] };
   const archive = pendingArchive(name, world);
   if (archive === undefined) return memberResult;

@@ -22,12 +22,12 @@ import { clientUrls, masterCountOf } from "../../formats/master-config.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { findBrokenHosts } from "../broken-hosts.ts";
+import { mastersWithApiDown } from "../broken-hosts.ts";
 
 /** Checks the masters that were added since the last `up`. The Pulumi resources report drift on the other masters. */
 export const checkAdoption: PreflightCheck = (world, change, before) => {
   // If no API is ready, another check reports that.
-  const isEveryApiDown = stayingMasters(change).every((name) => findBrokenHosts(world, change).withApiDown.has(name));
+  const isEveryApiDown = mastersWithApiDown(world, change).length === stayingMasters(change).length;
   const failedQueries = isReachable(world.cluster) ? world.cluster.unknown : [world.cluster.unreachable];
   const queryRefusals = (isEveryApiDown ? [] : failedQueries).map(
     (what) =>

@@ -8,6 +8,7 @@ import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/path
 import { hasOperation, returningHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, catchRefusals, mergeCheckResults } from "../../engine/model/check-result.ts";
 import { keepsControllersOff } from "../../engine/model/deviations.ts";
+import { unhealthyMemberFault } from "../../engine/model/health/health.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
@@ -24,13 +25,12 @@ import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { describeMachineChange, isCloneOf, machineConfirmation } from "../../formats/machines.ts";
 import { differingSettings } from "../../formats/master-config.ts";
 import { hasRole } from "../../formats/roles.ts";
-import { type Explanation, linesOfParagraphs } from "../../formats/text/explained-error.ts";
+import { type Explanation, explanationText, linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { keptGapNotes, keptStateNotes } from "../deviations.ts";
-import { likelyCauses } from "../etcd/members.ts";
 import { identityRiskOf } from "../host-identities.ts";
 import { checkMachineAdvice, noFactsReason, scaleUpAdvice, scaleUpAlternative } from "./advice.ts";
 import { checkNewMachine } from "./new-machines.ts";
@@ -132,7 +132,7 @@ function refuseFailingMember({ name, facts }: HostAndPeer): Refusal[] {
   if (!runsEtcd(facts) || !facts.etcdData || !facts.nodeService?.active || facts.etcd?.healthy) return [];
   const explanation = {
     summary: `${name} cannot be restored while its etcd member is not healthy.`,
-    details: [`The health check failed: ${facts.etcd?.detail ?? facts.etcdOutput}`, ...likelyCauses(name, facts)],
+    details: explanationText(unhealthyMemberFault(name, facts).explanation),
     fix: `Repair etcd on ${name}. Or delete its entry, and finish its retirement. A later restore gives it a new member.`,
   };
   return [new Refusal("member-unhealthy", explanation, { about: name, remedies: ["repair-etcd", "delete-entry"] })];

@@ -1,8 +1,6 @@
 /** Remaining hosts must be reachable and healthy. A leaving host must be reachable, unless it is acknowledged as gone. */
 import { refuseGoneButRunning } from "../../actions/etcd/guarantees.ts";
-import { enableManifestCommand, masterLogsCommand } from "../../cluster/commands.ts";
-import { isManifestDisabled } from "../../cluster/master/facts.ts";
-import { apiPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
+import { etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { withLeaving } from "../../engine/model/change-edits.ts";
 import {
   leavesAs,
@@ -10,11 +8,13 @@ import {
   leavingMasters,
   retiringHosts,
   stayingAs,
+  stayingHosts,
   stayingMasters,
   staysAs,
 } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
 import { movedHostAdvice } from "../../engine/model/foreign-machines.ts";
+import { type Finding, type HealthComponent, componentOf } from "../../engine/model/health/findings.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isStillReferenced } from "../../engine/model/resource-plans.ts";
 import { type Change, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
@@ -28,72 +28,73 @@ import {
   isReachable,
 } from "../../formats/facts.ts";
 import { isSameMachine } from "../../formats/machines.ts";
-import { asMasters } from "../../formats/roles.ts";
+import { asMasters, hasSeparateEtcd } from "../../formats/roles.ts";
 import { type Explanation, joinSentences } from "../../formats/text/explained-error.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import {
-  findBrokenHosts,
   memberDownAdvice,
   noAdvice,
   powerOffAdvice,
   retireInsteadAdvice,
   retireMasterAdvice,
 } from "../broken-hosts.ts";
-import { describeReadiness, refuseUnhealthyMember } from "../etcd/members.ts";
-import { noFactsReason } from "../list-of-masters/advice.ts";
+import { refusalOf } from "../diagnosis/refusals.ts";
 
-export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
-  refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [
-    ...refuseBrokenHost(name, world, change, before),
-  ]),
-  transient: stayingMasters(change).flatMap((name) => {
-    const facts = world.hosts[name];
-    // A master with an unhealthy etcd member is already refused for that reason.
-    if (!isReachable(facts) || facts.readiness.ready || findBrokenHosts(world, change).withEtcdDown.has(name))
-      return [];
-    const retirement = retireMasterAdvice(name, change, before);
-    const command = enableManifestCommand(apiPod.manifest);
-    const [hint, repair] = isManifestDisabled(facts, apiPod.manifest)
-      ? ([`It is disabled; \`${command}\` starts it.`, { do: "run", host: name, command }] as const)
-      : ([`\`${masterLogsCommand("api")}\` on that host shows its log.`, "repair"] as const);
-    return new Refusal(
-      "api-not-ready",
-      {
-        summary: `The API server on ${name} is not ready.`,
-        details: [
-          "The API server must be ready on every remaining master.",
-          `The readiness check failed at ${describeReadiness(facts)}`,
-        ],
-        fix: [`Repair the API server on ${name} first. ${hint}`, retirement.text],
-      },
-      { about: name, remedies: [repair, ...retirement.remedies] },
-    );
-  }),
-});
+export const checkStayingHosts: PreflightCheck = (world, change, before, _plans, findings) => {
+  const faultsAt = (name: string, ...components: HealthComponent[]): Finding[] =>
+    findings.filter((each) => each.host === name && components.some((part) => part === componentOf(each)));
+  return {
+    refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [
+      ...faultsAt(name, "host", "member").flatMap((fault) => refuseFault(fault, world, change, before)),
+      ...refuseWrongFiles(name, world, change),
+    ]),
+    transient: stayingMasters(change).flatMap((name) =>
+      faultsAt(name, "api").map((fault) =>
+        refusalOf(fault, {
+          code: "api-not-ready",
+          rule: "The API server must be ready on every remaining master.",
+          ways: [retireMasterAdvice(name, change, before)],
+        }),
+      ),
+    ),
+  };
+};
 
-function* refuseBrokenHost(name: string, world: World, change: Change, before?: HostAddresses): Generator<Refusal> {
-  const facts = world.hosts[name];
-  const isMaster = staysAs(name, change, "master");
-  if (!isReachable(facts)) {
-    const retirement = retireInsteadAdvice(world, change, before);
-    const { text, risks = [], remedies } = isMaster ? noAdvice : memberDownAdvice(name, world, change);
-    yield new Refusal(
-      "host-unreachable",
-      {
-        summary: `${name} ${describeUnreachable(facts)}.`,
-        details: [
-          `Every remaining ${isMaster ? "master" : "etcd host"} must be reachable over SSH.`,
-          facts?.unreachable ?? noFactsReason,
-        ],
-        fix: [`${adviceToReach(name, facts)} and try again.`, retirement.text, text],
-      },
-      { about: name, risks, remedies: ["repair", ...retirement.remedies, ...remedies] },
-    );
-    return;
+function refuseFault(fault: Finding, world: World, change: Change, before?: HostAddresses): Refusal | [] {
+  const { code, host } = fault;
+  const [isMaster, facts] = [staysAs(host, change, "master"), ifReachable(world.hosts[host])];
+  const [kind, retirement] = [isMaster ? "master" : "etcd host", retireInsteadAdvice(world, change, before)];
+  if (code === "host-unreachable") {
+    const ways =
+      fault.part === "lost-host" ? [] : [retirement, isMaster ? noAdvice : memberDownAdvice(host, world, change)];
+    return refusalOf(fault, { code, rule: `Every remaining ${kind} must be reachable over SSH.`, ways });
   }
-  if (staysAs(name, change, "etcd")) yield* refuseUnhealthyMember(name, world, change, before);
+  if (code !== "member-unhealthy" || !staysAs(host, change, "etcd")) return [];
+  const rule = `By default, every remaining ${kind} must run a healthy etcd member.`;
+  const ways = [retirement, facts?.files.etcdConf ? memberDownAdvice(host, world, change) : noAdvice];
+  return refusalOf(fault, { code, rule, ways });
+}
+
+function* refuseWrongFiles(name: string, world: World, change: Change): Generator<Refusal> {
+  const facts = world.hosts[name];
+  if (!isReachable(facts)) return;
+  const isMaster = staysAs(name, change, "master");
+  if (staysAs(name, change, "etcd") && facts.files.etcdConf === undefined)
+    yield new Refusal(
+      "etcd-conf-missing",
+      {
+        summary: `${masterPaths.etcdConf} does not exist on ${name}.`,
+        fix: [
+          `Check that ${name} really is ${isMaster ? "an OpenShift 3.11 master" : "an etcd host"}, and that its address in the stack configuration is correct.`,
+          hasSeparateEtcd(stayingHosts(change))
+            ? ""
+            : `If ${name} is not meant to run etcd, list the hosts that do in \`openshift-masters:etcd.hosts\` instead.`,
+        ],
+      },
+      { about: name },
+    );
   for (const reason of facts.unreadable)
     yield new Refusal(
       "file-unreadable",

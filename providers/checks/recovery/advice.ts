@@ -14,6 +14,7 @@ import {
   type RecoverySurvey,
 } from "../../actions/recovery/survey.ts";
 import { etcdLogsCommand } from "../../cluster/commands.ts";
+import { renewalAdvice } from "../../cluster/master/certificates.ts";
 import { hasEtcdManifest, hasEtcdService, listensForEtcd, runsEtcd } from "../../cluster/master/facts.ts";
 import { apiPod, etcdPod } from "../../cluster/paths.ts";
 import { forgottenBalancerRisk } from "../../engine/ledger/shared-balancers.ts";
@@ -41,7 +42,8 @@ export function smallerRepairs(survey: RecoverySurvey): string[] {
   if (quorumStatus(survey) === "present" || unfinishedRecovery(world) || hosts.length < majorityOf(survey)) return [];
   const repairs = hosts.flatMap(([name, facts]) => {
     if (!runsEtcd(facts)) return startEtcdAdvice(name, facts);
-    if (expiredEtcdCertificates(facts).length > 0) return `Renew the expired etcd certificates of ${name}.`;
+    const expired = expiredEtcdCertificates(facts);
+    if (expired.length > 0) return `The etcd certificates of ${name} have expired. ${renewalAdvice(expired)[0] ?? ""}`;
     if (listensForEtcd(facts)) return [];
     if (hasEtcdManifest(facts) && facts.nodeService?.active === false) return `Start the node service on ${name}.`;
     const logs = etcdLogsCommand(hasEtcdService(facts));

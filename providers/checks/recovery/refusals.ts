@@ -1,5 +1,5 @@
 /** The reasons not to begin or continue a recovery. */
-import { findHostProblems, type HostProblem } from "../../actions/fitness/problems.ts";
+import { findHostProblems, type RefusableFinding } from "../../actions/fitness/problems.ts";
 import { isOutvoted } from "../../actions/recovery/choices.ts";
 import type { DataCopy } from "../../actions/recovery/copies.ts";
 import type { RecoveryInput } from "../../actions/recovery/plan.ts";
@@ -17,6 +17,7 @@ import {
   type RecoverySurvey,
 } from "../../actions/recovery/survey.ts";
 import { etcdFoldersOf } from "../../cluster/etcd/folders.ts";
+import { renewalAdvice } from "../../cluster/master/certificates.ts";
 import { etcdConfReader, runsEtcd } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
@@ -31,6 +32,7 @@ import { cliCommand, manualPathInProject } from "../../formats/text/own-command.
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import { describeSpace } from "../backups.ts";
+import { refusalOf } from "../diagnosis/refusals.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
 import { fileEntries } from "../master-comparison/compare.ts";
 import { refuseRevivedHosts } from "./later-runs.ts";
@@ -282,13 +284,9 @@ export function refuseFullArchive({ world, change, buildFrom, data }: RecoveryIn
 export function refuseUnfitHosts(input: RecoveryInput, fitness: NonNullable<World["fitness"]>): Refusal[] {
   const { world, record } = input;
   return Object.entries(fitness).flatMap(([name, host]) => {
-    const refuse =
-      (alternative: string) =>
-      ({ code, summary, details, fix }: HostProblem): Refusal => {
-        const isNeeded =
-          record.members[0] === name && (record.members.length === 1 || "member" in record.request.source);
-        return new Refusal(code, { summary, details, fix: [fix, isNeeded ? "" : alternative] }, { about: name });
-      };
+    const isNeeded = record.members[0] === name && (record.members.length === 1 || "member" in record.request.source);
+    const refuse = (text: string) => (problem: RefusableFinding) =>
+      refusalOf(problem, { code: problem.code, ways: isNeeded ? [] : [{ text }] });
     return [
       ...findHostProblems(name, host, requireMasterFacts(world, name))
         // No member is expected to answer yet.
@@ -305,7 +303,7 @@ function* memberProblems(
   name: string,
   fitness: HostFitness,
   { world, record, data, buildFrom }: RecoveryInput,
-): Generator<HostProblem> {
+): Generator<RefusableFinding> {
   const facts = requireMasterFacts(world, name);
   const folder = etcdFoldersOf(facts).data;
   const free = ifKnown(fitness.facts)?.space[folder];
@@ -314,15 +312,15 @@ function* memberProblems(
   if (buildFrom !== undefined && typeof free === "object" && free.bytes < needed)
     yield {
       code: "disk-full",
-      summary: `${name} has too little space for a second copy of etcd's data.`,
-      details: describeSpace(folder, free.bytes, needed),
-      fix: "Free space on that disk.",
+      host: name,
+      explanation: {
+        summary: `${name} has too little space for a second copy of etcd's data.`,
+        details: describeSpace(folder, free.bytes, needed),
+        fix: "Free space on that disk.",
+      },
     };
-  if (expiredEtcdCertificates(facts).length > 0)
-    yield {
-      code: "member-unhealthy",
-      summary: `The etcd certificates of ${name} have expired.`,
-      details: expiredEtcdCertificates(facts).join(", "),
-      fix: "Renew them first.",
-    };
+  const expired = expiredEtcdCertificates(facts);
+  const summary = `The etcd certificates of ${name} have expired.`;
+  const explanation = { summary, details: expired.join(", "), fix: renewalAdvice(expired) };
+  if (expired.length > 0) yield { code: "member-unhealthy", host: name, explanation };
 }

@@ -2,7 +2,7 @@
 
 export type FindingOutcome = { readonly fixedBy: string } | { readonly left: string };
 
-export interface Finding {
+export interface Leftover {
   /** The name of the leaving host that the file or object refers to. */
   readonly leaving: string;
   /** The host on which the reference was found, or `the cluster` for an API object. */

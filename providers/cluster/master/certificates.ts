@@ -30,6 +30,23 @@ const masterCertificatePaths = [
 
 export const certificatePaths = [...etcdCertificatePaths, ...masterCertificatePaths];
 
+/** The playbooks that renew certificates sign with the existing CA, so a CA is renewed first. */
+export function renewalAdvice(paths: readonly string[]): string[] {
+  const has = (pattern: RegExp): boolean => paths.some((path) => pattern.test(path));
+  const hasOpenshiftCa = has(/\/master\/ca\.crt$/);
+  const playbooks = Object.entries({
+    "openshift-etcd/redeploy-ca.yml": has(/\/etcd\/ca\.crt$/),
+    "openshift-etcd/redeploy-certificates.yml": has(/etcd/),
+    "openshift-master/redeploy-openshift-ca.yml": hasOpenshiftCa,
+    "redeploy-certificates.yml -e openshift_redeploy_openshift_ca=true": hasOpenshiftCa,
+    "openshift-master/redeploy-certificates.yml": !hasOpenshiftCa && has(/^(?!.*etcd)/),
+  }).flatMap(([playbook, isNeeded]) => (isNeeded ? `\`playbooks/${playbook}\`` : []));
+  return [
+    `To renew, run openshift-ansible's ${playbooks.join(", and then ")}.`,
+    "Add `-e openshift_certificate_expiry_fail_on_warn=false`. A playbook covers every host of its role, and restarts their services.",
+  ];
+}
+
 const maxCertsPerFile = 20;
 
 /**

@@ -99,9 +99,9 @@ async function applyAndReportStep(
 ): Promise<void> {
   const position = `${plan.steps.indexOf(step) + 1}/${plan.steps.length}`;
   plan.begin(`${position} ${stepLabel(step)} …`, step, position);
-  const log = (text: string) => context.log(`     ${text}`);
+  const log: StepContext["log"] = (text, kind) => context.log(`     ${text}`, kind);
   const duration = await applyAndTimeStep({ ...context, log }, plan, progress, step);
-  context.log(`${position} done in ${duration}`);
+  context.log(`${position} done in ${duration}`, "done");
 }
 
 async function applyAndTimeStep(
@@ -147,7 +147,8 @@ async function applyPerHost(
         await throwIfFatal(context, error);
         progress.postponed.set(host, messageOf(error));
       }
-      if (progress.postponed.has(host)) context.log(`     postponed ${host}: ${progress.postponed.get(host) ?? ""}`);
+      if (progress.postponed.has(host))
+        context.log(`     postponed ${host}: ${progress.postponed.get(host) ?? ""}`, "wait");
       countHost();
     });
   } finally {

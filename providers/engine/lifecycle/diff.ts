@@ -24,7 +24,9 @@ export function hasChanges(call: ResourceCall): boolean {
   // If the user reversed an operation (such as a retirement), its pending steps will never run, so hide them.
   const isReversed = openReturnsIn(current).length > 0 || hasReplacedOperation(before, current);
   if (pending.length > 0) call.session.pages.markPending(call.label, isReversed ? [] : pending);
-  showNotes(call, notes, current);
+  // The stored notes about drift do not say which host they are about. `showDriftNotes` finds them again.
+  if (call.kind.notes === undefined || changingMasters(current).length === 0)
+    for (const note of notes) call.session.pages.addNote(note);
   return call.hasNewInputs || pending.length > 0 || due.length > 0;
 }
 
@@ -85,15 +87,15 @@ async function showDriftNotes(call: ResourceCall, { olds: oldInputs }: ResourceC
   const before = hasNoOperations(change)
     ? change
     : withObservedNames(world, call.changeOf(withoutOpenOperations(storedLedger(kind, last)), last));
-  showNotes(call, undefinedIfRefused(() => kind.notes?.(world, before, olds)) ?? [], current);
+  for (const note of undefinedIfRefused(() => kind.notes?.(world, before, changingMasters(current), olds)) ?? [])
+    call.session.pages.addNote(note);
 }
 
-/** Shows notes about drift, except for a master that is being retired, or whose missing files are about to be restored. */
-function showNotes({ session }: ResourceCall, notes: readonly string[], ledger: Ledger): void {
-  const leavingNames = Object.keys(filterKeys(removalsOn(ledger, "master"), (_name, { state }) => state === "open"));
-  const names = [...leavingNames, ...openReturnsIn(ledger)];
-  for (const note of notes) if (!names.some((name) => note.startsWith(`${name} `))) session.pages.addNote(note);
-}
+/** Drift is expected on a master that is being retired, or whose missing files are about to be restored. */
+const changingMasters = (ledger: Ledger): string[] => [
+  ...Object.keys(filterKeys(removalsOn(ledger, "master"), (_name, { state }) => state === "open")),
+  ...openReturnsIn(ledger),
+];
 
 const openReturnsIn = (ledger: Ledger): string[] =>
   listOperations(ledger).flatMap(({ name, operation }) =>

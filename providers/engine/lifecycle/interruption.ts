@@ -3,6 +3,7 @@ import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { onCancelRequest } from "../../remote/library-internals.ts";
 import { engineAddress } from "../../remote/machine/engine.ts";
+import { sendProgress } from "./progress-events.ts";
 
 export class Interrupted extends ExplainedError {
   override readonly name = "Interrupted";
@@ -30,6 +31,7 @@ export class Interruption {
   throwIfCancelled(): void {
     if (!this.#isCancelled) return;
     this.#onStop();
+    sendProgress({ is: "stopped" });
     throw new Interrupted({
       summary: "The run was interrupted.",
       details: "The step that was running has finished, and no further step was started.",

@@ -28,7 +28,7 @@ export async function awaitNeeds(context: StepContext, step: Step): Promise<void
     const outcome = whenRefused?.(step) ?? `The step on ${step.host} was not started`;
     if (secondsLeft <= 0) throw Refusal.ofAll(code, reasons, `${outcome}, because a safety check failed.`);
     const problems = reasons.map(({ explanation }) => explanationText({ ...explanation, fix: undefined }));
-    context.log(`waiting up to ${Math.ceil(secondsLeft)} s for this problem to clear: ${problems.join(" ")}`);
+    context.log(`waiting up to ${Math.ceil(secondsLeft)} s for this problem to clear: ${problems.join(" ")}`, "wait");
     await clock.sleep(Math.min(backoffSeconds(attempt), secondsLeft));
     session.interruption.throwIfCancelled();
     await requireEngineAlive();

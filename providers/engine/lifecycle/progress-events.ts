@@ -16,6 +16,7 @@ export type ProgressEvent = Readonly<
   | { is: "wait"; text: string }
   | { is: "end"; resource: string; hasFailed: boolean }
   | { is: "interrupted"; text: string }
+  | { is: "stopped" }
 >;
 
 /** `at` is in milliseconds since the epoch. */

@@ -41,7 +41,7 @@ export async function readResource(call: ResourceCall, extras = call.kind.extraF
   const neededExtras = extras.filter((extra) => !planOnlyFacts.includes(extra));
   const { world, change } = await session.collectFacts(idleChange, undefined, neededExtras);
   const steps = kind.always === true ? [] : call.plan({ world, change });
-  const notes = kind.notes?.(world, change, olds) ?? [];
+  const notes = kind.notes?.(world, change, [], olds) ?? [];
   const report = (text: string): void => session.pages.addDrift(label, text);
   for (const drift of [...lostFiles, ...steps.map(describeStepDrift), ...notes]) report(`drift: ${drift}`);
   for (const [host, reason] of Object.entries(work.left))

@@ -37,7 +37,7 @@ export interface ResourceDefinition<I = object, O = object> extends ResourceDecl
   /** Computes outputs from the results of the steps. @param returned the masters that were brought back */
   outputsFromSteps?(records: readonly StepRecord[], before: Partial<O>, returned?: readonly string[]): Partial<O>;
   /** Describes drift that a refresh should report, but that no update repairs. */
-  notes?(world: World, change: Change, stored: I & Partial<O>): string[];
+  notes?(world: World, change: Change, skippedHosts: readonly string[], stored: I & Partial<O>): string[];
 }
 
 /** Implemented by Preflight, which decides for all resources which hosts a run retires, brings back or adopts. */

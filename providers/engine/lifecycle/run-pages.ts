@@ -12,7 +12,8 @@ import {
   stayingMasters,
   staysAs,
 } from "../model/change-hosts.ts";
-import { type MasterFault, type PreflightResult, formatFault } from "../model/check-result.ts";
+import type { PreflightResult } from "../model/check-result.ts";
+import { type Finding, componentOf, describeCauses } from "../model/health/findings.ts";
 import { findMasterFaults } from "../model/health/health.ts";
 import { leavingNodeNames } from "../model/nodes.ts";
 import { afterReturn } from "../model/returns.ts";
@@ -65,7 +66,7 @@ export class RunPages {
   readonly #notes = new Set<string>();
   readonly #manualTasks = new Set<string>();
   #capacityNotes: readonly string[] = [];
-  #initialFaults: readonly MasterFault[] = [];
+  #initialFaults: readonly Finding[] = [];
   readonly #doneSteps: { label: string; step: Step }[] = [];
   readonly #postponedHosts: Record<string, string> = {};
   readonly #findings = new Set<string>();
@@ -81,7 +82,7 @@ export class RunPages {
     label: string,
     { notes, routine = [], left = [], room = [], dependents = [], degraded = [] }: PreflightResult,
   ): void {
-    for (const fault of degraded) this.addDetail(label, `degraded: ${formatFault(fault)}`);
+    for (const line of describeCauses(degraded)) this.addDetail(label, `degraded: ${line}`);
     if (degraded.length > 0) this.#initialFaults = degraded;
     for (const line of dependents) this.addDetail(label, `dependent: ${line}`);
     if (room.length > 0) this.#capacityNotes = room;
@@ -148,7 +149,7 @@ export class RunPages {
       notes: [...describeOldLeftovers({ change, before, parts }), ...this.#notes],
       left: [...this.#manualTasks],
       room: this.#capacityNotes,
-      degraded: this.#initialFaults.map(formatFault),
+      degraded: describeCauses(this.#initialFaults),
       secondsOf: await loadStepEstimator(this.#backupFolder),
     };
   }
@@ -204,16 +205,17 @@ export class RunPages {
     return this.log.hasEngine && this.#resourcePlans.some(({ due, steps }) => due && steps.length > 0);
   }
 
-  /** Returns the faults that the masters did not have before the first step. */
-  newFaults(world: World, change: Change): MasterFault[] {
-    return findMasterFaults(world, afterReturn(change)).filter(
-      (fault) => !this.#initialFaults.some(({ master, part }) => master === fault.master && part === fault.part),
+  /** Returns a fault that the masters did not have before the first step. */
+  newFault({ world, change }: Observation): Finding | undefined {
+    return findMasterFaults(world, afterReturn(change)).find(
+      (fault) => !this.#initialFaults.some((old) => old.host === fault.host && componentOf(old) === componentOf(fault)),
     );
   }
 
   /** Shows the final summary after the last resource of an update. Call it only if `hasSummary` is true. */
   async showSummary(
     { world, change }: Observation,
+    faults: readonly Finding[],
     before: Plan["before"],
     records: readonly StepRecord[],
     now: Date,
@@ -236,7 +238,7 @@ export class RunPages {
       stepCount: this.#doneSteps.length,
       seconds: (Date.now() - this.#startedAt) / 1000,
       status: describeCurrentStatus(world, afterReturn(change)),
-      degraded: findMasterFaults(world, afterReturn(change)).map(formatFault),
+      degraded: describeCauses(faults),
       backupDir: this.#doneSteps.some(({ step }) => step.do === "backup") ? this.#backupFolder : undefined,
       troubles: records.flatMap(({ step, record }) =>
         step.do === "prove-cluster" ? (record as ClusterVerification).troubles : [],

@@ -6,9 +6,12 @@ import type { HostAddresses } from "../../formats/facts.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { withRecordedNames } from "../ledger/change.ts";
 import { type Decision, noDecision } from "../ledger/decision.ts";
+import { operationKind } from "../ledger/kinds.ts";
 import { type Ledger, fieldByHost, listOperations, mustNotStartServices } from "../ledger/ledger.ts";
 import { type PreflightResult, mergeCheckResults } from "../model/check-result.ts";
+import { faultsOfMasters } from "../model/health/health.ts";
 import { type Outputs, withoutHosts } from "../model/inputs.ts";
+import { afterReturn } from "../model/returns.ts";
 import type { StepRecord } from "../model/step.ts";
 import type { Observation } from "../model/world.ts";
 import { outdatedApprovalRefusals, requireApproval } from "./approval.ts";
@@ -173,8 +176,8 @@ const hasJoiningHost = (ledger: Ledger): boolean =>
 
 /** Returns the hosts at the end of the last run, plus masters whose retirement has not been reported yet. */
 function previousHosts({ oldHosts, newOperations }: ResourceCall): HostAddresses | undefined {
-  const retiredEntries = newOperations.flatMap(({ name, role, operation }) =>
-    role === "master" && operation.direction === "out" ? [[name, operation.address] as const] : [],
+  const retiredEntries = newOperations.flatMap((listed) =>
+    operationKind(listed) === "retirement" ? [[listed.name, listed.operation.address] as const] : [],
   );
   return oldHosts && { ...Object.fromEntries(retiredEntries), ...oldHosts };
 }
@@ -187,11 +190,15 @@ async function summarize(call: ResourceCall, ledger: Ledger, records: readonly S
   for (;;) {
     // Drop all cached facts, because a step on one master may have stopped the controllers of another.
     call.session.forget();
-    const { world, change } = await call.observe(ledger, ["sdn"]);
-    const [fault] = pages.newFaults(world, change);
-    if (fault === undefined || driver.clock.now() >= deadline)
-      return pages.showSummary({ world, change }, previousHosts(call), records, new Date(driver.clock.now()));
-    call.showProgress(`waiting up to ${maxWaitSeconds} s for this problem to clear: ${fault.problem}`);
+    const fault = pages.newFault(await call.observe(ledger, ["sdn"]));
+    if (fault === undefined || driver.clock.now() >= deadline) break;
+    call.showProgress(`waiting up to ${maxWaitSeconds} s for this problem to clear: ${fault.explanation.summary}`);
     await driver.clock.sleep(3);
   }
+  const { world, change } = await call.observe(ledger, ["sdn", "examined"]);
+  const faults = faultsOfMasters(
+    call.session.chain.diagnose({ world, change: afterReturn(change) }),
+    afterReturn(change),
+  );
+  await pages.showSummary({ world, change }, faults, previousHosts(call), records, new Date(driver.clock.now()));
 }

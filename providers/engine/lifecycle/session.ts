@@ -31,6 +31,7 @@ import {
   returningHosts,
   stayingAs,
 } from "../model/change-hosts.ts";
+import type { Finding } from "../model/health/findings.ts";
 import type { Need, NeedVerdict, Needs, RecheckedNeed } from "../model/need.ts";
 import type { ResourcePlans } from "../model/resource-plans.ts";
 import { type SharedFacts, noSharedFacts } from "../model/shared-facts.ts";
@@ -67,6 +68,7 @@ export interface Chain extends StackResourceKinds {
   readonly plans: ResourcePlans;
   /** Returns the steps of all resources. A plan that is refused has none here, because a check reports the reason. */
   planAll(world: World, change: Change): Step[];
+  diagnose(observed: Observation): Finding[];
   /** Cleans up after failed node drains, and returns the error message. `blocked` maps each node to its failure. */
   endBlockedDrains(
     context: StepContext,
@@ -118,8 +120,8 @@ export interface StepContext {
   readonly session: Session;
   readonly change: Change;
   readonly sharedFacts: SharedFacts;
-  /** Shows one line of progress under the resource's name. */
-  readonly log: (text: string) => void;
+  /** Shows one line of progress under the resource's name. `kind` marks a long wait, or the end of the step. */
+  readonly log: (text: string, kind?: "wait" | "done") => void;
   /** Shows what the step is waiting for, but only in the progress display, which has no lines to scroll. */
   readonly showWait?: (text: string) => void;
   /** Copied from the running step. */

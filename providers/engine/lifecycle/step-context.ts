@@ -70,7 +70,7 @@ export async function pollUntilDone<T>(
     const status = `waiting until ${what} (${Math.round(elapsed)} s of at most ${timeoutSeconds} s); status: ${result.seen}`;
     if (Date.now() - reportedAt > 15_000) {
       reportedAt = Date.now();
-      context.log(status);
+      context.log(status, "wait");
     } else context.showWait?.(status);
     await waitSeconds(typeof interval === "number" ? interval : interval(pauseCount));
   }

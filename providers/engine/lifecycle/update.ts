@@ -27,6 +27,7 @@ import {
 import { displayRowOf, sendProgress } from "./progress-events.ts";
 import type { ResourceCall, StoredWork } from "./resource-call.ts";
 import { ledgerWithoutDecision, mustBeRetried, storedLedger } from "./resource-ledger.ts";
+import type { StepContext } from "./session.ts";
 
 interface UpdateHooks {
   /** Collects the facts to plan from. It may refuse the update. */
@@ -133,11 +134,13 @@ export class ResourceUpdate {
   };
 
   /** Shows progress within a step. Pulumi gets it only on a terminal or with `--diff`. */
-  readonly #showDetail = (text: string): void => {
+  readonly #showDetail: StepContext["log"] = (text, kind) => {
     const { log } = this.#call.session.pages;
     if (log.isVerbose) this.#call.showProgress(text);
     else if (log.command.isTty) this.#call.showProgress(`${this.#position} ${text.trim()}`.trim());
-    else sendProgress({ is: "status", resource: this.#call.label, text });
+    else if (kind !== "done") sendProgress({ is: "status", resource: this.#call.label, text });
+    // The row itself shows the time.
+    if (kind === "done") sendProgress({ is: "status", resource: this.#call.label, text: "" });
   };
 
   /** Plans again. @returns the steps that are still needed @throws ExplainedError unless they can be postponed */

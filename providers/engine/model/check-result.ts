@@ -1,7 +1,7 @@
-/** The result of a Preflight check, helpers that catch refusals, and the faults that a master can have. */
+/** The result of a Preflight check, and helpers that catch refusals. */
 import type { HostAddresses } from "../../formats/facts.ts";
-import { joinSentences } from "../../formats/text/explained-error.ts";
 import { FactsUnavailable, Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import type { Finding } from "./health/findings.ts";
 import type { ResourcePlans } from "./resource-plans.ts";
 import type { Change, World } from "./world.ts";
 
@@ -18,7 +18,8 @@ export interface PreflightResult {
   readonly room?: readonly string[];
   /** Messages about what depends on the retiring hosts (such as volumes), and about checks that could not be made. */
   readonly dependents?: readonly string[];
-  readonly degraded?: readonly MasterFault[];
+  /** The faults of the remaining masters. */
+  readonly degraded?: readonly Finding[];
 }
 
 export type PreflightCheck = (
@@ -26,6 +27,7 @@ export type PreflightCheck = (
   change: Change,
   before: HostAddresses | undefined,
   plans: ResourcePlans,
+  findings: readonly Finding[],
 ) => Partial<PreflightResult>;
 
 export const mergeCheckResults = (parts: readonly Partial<PreflightResult>[]): Required<PreflightResult> => ({
@@ -52,22 +54,6 @@ export function catchRefusals(check: () => unknown): Refusal[] {
   }
 }
 
-export const healthComponents = ["host", "api", "controllers", "member", "node", "pool", "endpoints", "sdn"] as const;
-export type HealthComponent = (typeof healthComponents)[number];
-
-export interface MasterFault {
-  readonly master: string;
-  readonly part: HealthComponent;
-  readonly problem: string;
-  readonly fix: string;
-}
-
-export type ComponentFault = Pick<MasterFault, "problem" | "fix">;
-
 /** Starts a reason with a capital letter. A reason that starts with a name, such as a host's, keeps its case. */
 export const capitalizeReason = (reason: string): string =>
   reason.replace(/^(?=(?:the|an?|its|no|line|listing|could) )./, (letter) => letter.toUpperCase());
-
-/** Formats a fault as two sentences. */
-export const formatFault = ({ problem, fix }: ComponentFault): string =>
-  joinSentences([capitalizeReason(problem), fix.replace(/^./, (letter) => letter.toUpperCase())]);

@@ -65,6 +65,8 @@ export interface World {
   readonly siteFiles?: Readonly<Record<string, MasterProfile | Unknown>>;
   /** For each host that the plan needs something of, whether the host can do it. */
   readonly fitness?: Readonly<Record<string, HostFitness>>;
+  /** For each examined master or etcd host, whether it has everything that its roles need. */
+  readonly examined?: Readonly<Record<string, HostFitness>>;
   readonly local: LocalFacts;
 }
 
@@ -104,7 +106,8 @@ export type ExtraFacts =
   | "returnFacts"
   | "profiles"
   | "siteFiles"
-  | "fitness";
+  | "fitness"
+  | "examined";
 
 /** Lets one collector request the optional facts of another collector. The result may come from the cache. */
 export type CollectFacts = (extra: ExtraFacts) => Promise<Partial<World>>;

@@ -78,7 +78,7 @@ export function describeCurrentStatus(world: World, change: Change): string {
   const masters = stayingMasters(change);
   // A load balancer that is down is counted on its own, because the masters may all be serving.
   const balancers = workingBalancers(world);
-  const degradedCount = new Set(findMasterFaults({ ...world, balancers }, change).map(({ master }) => master)).size;
+  const degradedCount = new Set(findMasterFaults({ ...world, balancers }, change).map(({ host }) => host)).size;
   const cordonedNames = cordonedMasters(world, change);
   const cordonedText = cordonedNames.length === masters.length ? "all" : shortNames(cordonedNames, masters).join(", ");
   const cordonSuffix = cordonedNames.length === 0 ? "" : ` (${cordonedText} cordoned)`;

@@ -1,12 +1,12 @@
 /** The stored record of a retired host, and a short summary of the manual follow-up that it needs. */
 import type { CredentialHandling, RetiredRole, RotationTarget } from "../../cluster/credentials/table.ts";
-import type { Finding } from "../../cluster/leftovers/finding.ts";
+import type { Leftover } from "../../cluster/leftovers/finding.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { pluralize } from "./layout.ts";
 
 export interface HostReport {
-  readonly findings: readonly Finding[];
+  readonly findings: readonly Leftover[];
   readonly record: RetirementRecord;
 }
 

@@ -28,6 +28,8 @@ export type Remedy = { readonly and?: Remedy } & Readonly<
 export interface RefusalOptions {
   /** The host, member, pool or line that distinguishes this refusal from others with the same code. */
   readonly about?: string;
+  /** The host that the refusal is about, if `about` is not its name. */
+  readonly host?: string;
   /** The risks that the user can add to `openshift-masters:acknowledge` to override the refusal. */
   readonly risks?: readonly string[];
   /** The remedies besides `risks`. A bare action applies to the host in `about`. */
@@ -40,14 +42,16 @@ export class Refusal extends ExplainedError {
   override readonly name = "Refusal";
   readonly code: RefusalCode;
   readonly about: string;
+  readonly host: string;
   readonly risks: readonly string[];
   readonly remedies: readonly Remedy[];
 
   constructor(code: RefusalCode, explanation: Explanation, options: RefusalOptions = {}) {
-    const { about = "", risks = [], remedies = [], cause } = options;
+    const { about = "", host = about, risks = [], remedies = [], cause } = options;
     super(explanation, { cause });
     this.code = code;
     this.about = about;
+    this.host = host;
     const others = remedies.map((remedy) => (typeof remedy === "string" ? { do: remedy, hosts: [about] } : remedy));
     this.remedies = [...risks.map((risk): Remedy => ({ do: "acknowledge", risk })), ...others];
     this.risks = this.remedies.flatMap((remedy) => (remedy.do === "acknowledge" ? remedy.risk : []));

@@ -112,6 +112,7 @@ export async function queryOrThrow<T>(
 
 export const asUnreachable = (error: unknown): Unreachable => ({
   unreachable: messageOf(error),
+  ...(error instanceof RemoteError && error.explanation.output?.length && { output: error.explanation.output }),
   ...(error instanceof RemoteError && error.hostAnswered && { answered: {} }),
   ...(error instanceof Error && error.cause instanceof HostKeyMismatch && { isOtherMachine: true }),
 });

@@ -1,6 +1,5 @@
 /** Writes the audit lines of one run. A failed write is reported at once, and no further step may start after it. */
 import { ExplainedError, messageOf } from "../../formats/text/explained-error.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
 import { type EntryContent, type RecordEntry, auditLineHash, formatJournalLine, formatRecordLine } from "./entries.ts";
 import type { Journal } from "./journal.ts";
 import { Transcript, transcriptPathIn } from "./transcript.ts";
@@ -79,7 +78,7 @@ export class RecordWriter {
     throw new ExplainedError({
       summary: "Could not write the audit record, so no further step was started.",
       details: `Writing to ${this.path} failed: ${this.#lastError}`,
-      fix: `Make sure that the path is a regular, writable file, and that its disk has free space. Then run \`${pulumiCli("up")}\` again.`,
+      fix: "Make sure that the path is a regular, writable file, and that its disk has free space. Then try again.",
     });
   }
 

@@ -49,7 +49,7 @@ export const certificateAuthority = {
   renewsOutputs: "until a return",
   liveOutputs: (world, change, _inputs, before) => caOutputs(world, change, before.certificateAuthorities?.etcd),
   outputsAfterReturn: (world, change) => caOutputs(withMastersInInventory(world, change), afterReturn(change)),
-  notes: (world, change, outputs) => caDriftNotes(world, change, outputs.certificateAuthorities),
+  notes: (world, change, skipped, outputs) => caDriftNotes(world, change, outputs.certificateAuthorities, skipped),
 } satisfies ResourceDefinition<object, Pick<OutputsAfterReturn, "certificateAuthorities">>;
 
 function caOutputs(world: World, change: Change, oldHolder = ""): Pick<OutputsAfterReturn, "certificateAuthorities"> {

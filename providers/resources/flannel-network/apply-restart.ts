@@ -13,7 +13,6 @@ import { staysAs } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
 import { FatalHostError } from "../../remote/host/errors.ts";
 import { queryHost } from "../../remote/host/host.ts";
 
@@ -58,7 +57,7 @@ ${etcdShell(host.address)}
 value via $via
 ${etcdQueries}`);
   const what = `${hasEtcdMember ? "etcd and the API server are" : "the API server is"} healthy on ${name} after the flanneld restart`;
-  const fix = `Repair ${name}, then run \`${pulumiCli("up")}\` again to continue with the other hosts.`;
+  const fix = `Repair ${name}, then try again to continue with the other hosts.`;
   await pollUntilDone(context, { what, fix }, 120, async () => {
     const options = { what: "checking etcd and the API server", deadline: 90 };
     const facts = await queryHost(host, script, options, (stdout) => {

@@ -89,7 +89,8 @@ export const loadBalancerPool = {
   sharedFacts: ({ loadBalancer, lines = {} }, sharedFacts) => ({
     serverLines: { ...sharedFacts.serverLines, [loadBalancer]: lines },
   }),
-  notes: (world, change, { loadBalancer, lines = {} }) => describeLostServerLines(world, change, loadBalancer, lines),
+  notes: (world, change, _skipped, { loadBalancer, lines = {} }) =>
+    describeLostServerLines(world, change, loadBalancer, lines),
   renewsOutputs: "until a return",
   outputsAfterReturn: (world) => ({ pools: mapValues(world.balancers, (_facts, name) => poolsOutputOf(world, name)) }),
   liveOutputs: (world, _change, { loadBalancer }) => {

@@ -10,18 +10,10 @@ import { filterKeys } from "../../formats/collections.ts";
 import { declaredHosts } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
-import {
-  isListedForRelease,
-  refuseOtherMachine,
-  refuseUndeclaredHost,
-  refuseUnlessUnused,
-  refuseWithoutRetirement,
-  releaseVariable,
-} from "./refusals.ts";
+import { isReleased } from "./collect.ts";
+import { refuseOtherMachine, refuseUndeclaredHost, refuseUnlessUnused, refuseWithoutRetirement } from "./refusals.ts";
 
 export const machineGuardType = "MachineGuard";
-
-export const isReleased = (host: string): boolean => isListedForRelease(host, process.env[releaseVariable]);
 
 export async function findReasonToKeep(session: Session, host: string): Promise<Refusal | undefined> {
   if (isReleased(host)) return undefined;

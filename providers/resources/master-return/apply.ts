@@ -12,7 +12,6 @@ import { pollUntilDone, queryNodes, remoteHostOf, requireChangeAllowed } from ".
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
-import { pulumiCli } from "../../formats/text/own-command.ts";
 import { awaitNetwork, awaitNetworkBeforeApi, pollCluster, removeStaleCniFile } from "./apply-network.ts";
 import { checkPortsAndDns, prepareFirstStart } from "./new-machine/apply-first-start.ts";
 
@@ -40,7 +39,7 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
   }
   await moveManifestBack(context, host, manifest);
   const isApi = manifest === apiPod.manifest;
-  const fix = `To find the cause, run \`${masterLogsCommand(isApi ? "api" : "controllers")}\` on ${host}. Fix the problem, then run \`${pulumiCli("up")}\` again.`;
+  const fix = `To find the cause, run \`${masterLogsCommand(isApi ? "api" : "controllers")}\` on ${host}. Fix the problem, then try again.`;
   await pollUntilDone(
     context,
     { what: `${isApi ? "the API server is ready" : "the controllers are running"} on ${host}`, fix },
@@ -96,7 +95,7 @@ const awaitNode = (
 function awaitSubnet(context: StepContext, host: string, node: string): Promise<EgressFacts> {
   const condition = {
     what: `the controllers have created a HostSubnet for the Node ${node}`,
-    fix: `To find the cause, run \`${masterLogsCommand("controllers")}\` on each master, and look for SDN errors. Fix the problem, then run \`${pulumiCli("up")}\` again.`,
+    fix: `To find the cause, run \`${masterLogsCommand("controllers")}\` on each master, and look for SDN errors. Fix the problem, then try again.`,
   };
   return pollCluster(context, condition, nodeReadySeconds, async () => {
     const facts = await probeEgress(remoteHostOf(context, host));

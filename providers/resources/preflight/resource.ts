@@ -61,6 +61,7 @@ export const preflight = {
     "profiles",
     "siteFiles",
     "fitness",
+    "examined",
   ],
   plan: () => [],
   decide: async (session, oldInputs, oldLedger) => {

@@ -5,15 +5,16 @@
 import { checkEtcdHealth } from "../../actions/etcd/health.ts";
 import { checkBackupSpace } from "../../checks/backups.ts";
 import { checkCapacity } from "../../checks/capacity.ts";
-import { withoutSymptoms } from "../../checks/causes/refusals.ts";
 import { checkCaHandOver } from "../../checks/certificate-authorities.ts";
 import { checkCordonedMasters, checkDegradedMasters } from "../../checks/degraded-masters.ts";
 import { checkReturningKeepalived } from "../../checks/dependents/addresses.ts";
 import { checkDependents, checkReturningEgress } from "../../checks/dependents/check.ts";
+import { refusalsOfCauses } from "../../checks/diagnosis/refusals.ts";
+import { diagnoseCluster } from "../../checks/diagnosis/diagnose.ts";
 import { checkDrains } from "../../checks/drain.ts";
 import { checkEtcdRejoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";
 import { checkEtcdEndpoints, checkMembers, refuseNoRemainingEtcd } from "../../checks/etcd/members.ts";
-import { checkQuorum } from "../../checks/etcd/quorum.ts";
+import { checkAlarms, checkQuorum } from "../../checks/etcd/quorum.ts";
 import { checkHostsFiles } from "../../checks/hosts-file/notes.ts";
 import { checkInventory } from "../../checks/inventory.ts";
 import { checkLeftovers, refuseOcOnLeavingMaster } from "../../checks/kubeconfigs.ts";
@@ -68,6 +69,7 @@ const checks: readonly (readonly [PreflightCheck, RetiredRoles])[] = [
   [checkClocks, controlPlaneRoles],
   [checkMembers, controlPlaneRoles],
   [checkUndeclaredMasters, controlPlaneRoles],
+  [checkAlarms, controlPlaneRoles],
   [checkQuorum, controlPlaneRoles],
   [checkEtcdHealth, controlPlaneRoles],
   [checkEtcdRejoins, controlPlaneRoles],
@@ -129,7 +131,7 @@ export function runPreflightChecks(
   const addressRefusals = refuseUnknownAddresses(world, change);
   const wrongHostRefusals = [
     // An unknown address may be a typo, so also report any problems with the other edits to the list of masters.
-    ...(addressRefusals.length > 0 ? (checkListChange(world, change, before, plans).refusals ?? []) : []),
+    ...(addressRefusals.length > 0 ? (checkListChange(world, change, before, plans, []).refusals ?? []) : []),
     ...addressRefusals,
     ...refuseNameClash(change),
     ...refuseMixedUpAddresses(world, change),
@@ -140,15 +142,20 @@ export function runPreflightChecks(
   ];
   if (wrongHostRefusals.length > 0) return { refusals: wrongHostRefusals, transient: [], notes: [] };
   const lastUp = { identities, before, acknowledgedRisks: acceptedRisks };
+  const findings = runCheck("diagnoseCluster", () =>
+    diagnoseCluster({ world, change: forRoles(controlPlaneRoles, change) }),
+  );
   const mergedResult = mergeCheckResults([
-    ...checks.map(([check, roles]) => runCheck(check.name, () => check(world, forRoles(roles, change), before, plans))),
+    ...checks.map(([check, roles]) =>
+      runCheck(check.name, () => check(world, forRoles(roles, change), before, plans, findings)),
+    ),
     runCheck("checkDependents", () => checkDependents(world, forRoles(everyRole, change), resumedHosts)),
     runCheck("sameHosts", () => checkChangedHosts(world, forRoles(controlPlaneRoles, change), lastUp)),
   ]);
-  const { refusals, transient } = withoutSymptoms({
-    refusals: dedupeRefusals(mergedResult.refusals),
-    transient: dedupeRefusals(mergedResult.transient),
-  });
+  const { refusals, transient } = refusalsOfCauses(
+    { refusals: dedupeRefusals(mergedResult.refusals), transient: dedupeRefusals(mergedResult.transient) },
+    findings,
+  );
   const isTemporary = isElectingLeader(world, change);
   return {
     ...mergedResult,
@@ -168,7 +175,7 @@ const isElectingLeader = ({ hosts }: World, change: Change): boolean =>
   }) && Object.keys(stayingAs(change, "etcd")).some((name) => ifReachable(hosts[name])?.etcd?.healthy === false);
 
 /** @throws Error if the check crashes, because the change is then not known to be safe */
-function runCheck(name: string, check: () => Partial<PreflightResult>): Partial<PreflightResult> {
+function runCheck<T>(name: string, check: () => T): T {
   try {
     return check();
   } catch (error) {

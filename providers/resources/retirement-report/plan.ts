@@ -4,7 +4,7 @@ import { leftoverFindings } from "../../checks/leftovers/findings.ts";
 import { unsearchedPlaces } from "../../checks/leftovers/format.ts";
 import { plannedShredCommands } from "../../cluster/credentials/destroy-script.ts";
 import { type RetiredRole, destroyableCredentials } from "../../cluster/credentials/table.ts";
-import type { Finding } from "../../cluster/leftovers/finding.ts";
+import type { Leftover } from "../../cluster/leftovers/finding.ts";
 import { leavingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { hasNoOperations } from "../../engine/model/planner.ts";
 import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
@@ -17,7 +17,7 @@ declare module "../../engine/model/step.ts" {
   interface Steps {
     report: {
       /** The places that still refer to the retired host. */
-      readonly findings: readonly Finding[];
+      readonly findings: readonly Leftover[];
       readonly notSwept: readonly string[];
       /** If the host is unreachable, the reason why. The host is then not inspected. */
       readonly gone: string | undefined;

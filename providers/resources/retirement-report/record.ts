@@ -10,7 +10,7 @@ import {
   credentialsOf,
   rotationAdvice,
 } from "../../cluster/credentials/table.ts";
-import type { Finding } from "../../cluster/leftovers/finding.ts";
+import type { Leftover } from "../../cluster/leftovers/finding.ts";
 import type { RetirementRecord, StoredCredential } from "../../engine/pages/follow-up.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
@@ -21,7 +21,7 @@ export interface RetiredHost {
   readonly name: string;
   /** The time of the report, in ISO 8601 format. */
   readonly reportedAt: string;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly Leftover[];
   readonly notSwept: readonly string[];
   readonly credentialFacts: CredentialFacts | Unreachable;
   readonly backupDirectory: string;
@@ -34,7 +34,7 @@ export interface RetiredHost {
 
 export function retirementRecord(host: RetiredHost): RetirementRecord {
   const { name, reportedAt, findings, notSwept, credentialFacts: seen, backupDirectory, destroyed, as } = host;
-  const describeOutcome = (outcome: Finding["outcome"]) =>
+  const describeOutcome = (outcome: Leftover["outcome"]) =>
     needsManualFix(outcome)
       ? outcome.left
       : `The ${outcome.fixedBy} step of this run should have removed this reference. Run \`${cliCommand("report")}\` to see what to do.`;

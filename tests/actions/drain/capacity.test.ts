@@ -237,7 +237,7 @@ describe("routers and the registry", () => {
       ...healthyWorld(4),
       room: { ...noObjects, nodes: [capacityNodeOf("infra-0"), capacityNodeOf(master(3))], pods },
     };
-    const { room } = checkCapacity(world, changeWithout(4, [3]), undefined, []);
+    const { room } = checkCapacity(world, changeWithout(4, [3]), undefined, [], []);
     assert.deepEqual(room, [
       "1 evicted pod requests 0.5 CPU, 1 GiB. 1 remaining node has 3.5 CPU, 7 GiB free. Requested memory goes from 13 % to 25 %.",
       `default/router-1-${master(3)} would stay Pending, because a required host port (80/TCP, 443/TCP) is already in use on every eligible node.`,

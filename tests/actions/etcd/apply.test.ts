@@ -220,7 +220,7 @@ for (const version of versions)
       const begun = Date.now();
       assert.equal(
         await failureWithFakeClock(() => etcd.up()),
-        `Could not remove the etcd member of ${master(3)} (${memberIdOf(3)}). \`etcdctl member remove\` on ${master(0)} reported: Error: etcdserver: permission denied\\x1b[2J. Fix the problem that etcdctl reported, then run \`pulumi up\` again.`,
+        `Could not remove the etcd member of ${master(3)} (${memberIdOf(3)}). \`etcdctl member remove\` on ${master(0)} reported: Error: etcdserver: permission denied\\x1b[2J. Fix the problem that etcdctl reported, then try again.`,
       );
       assert.ok(Date.now() - begun < 5000);
       assert.equal(countCommands(etcd, removalTask(3)), 1);

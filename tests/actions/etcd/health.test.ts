@@ -73,8 +73,7 @@ function assertMessages(found: readonly string[] = [], sentences: readonly RegEx
   for (const [n, sentence] of sentences.entries()) assert.match(found[n] ?? "", sentence);
 }
 
-const renew =
-  "Renew the etcd certificates with openshift-ansible: `ansible-playbook playbooks/openshift-etcd/redeploy-certificates\\.yml`\\.$";
+const renew = "To renew, run openshift-ansible's .*`playbooks/openshift-etcd/redeploy-certificates\\.yml`\\. ";
 const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[], notes: RegExp[]][] = [
   ["a healthy cluster whose members were not surveyed", world, [], [], []],
   ["a healthy cluster", withSurvey(), [], [], []],
@@ -178,7 +177,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
       certificates: [...certificates, { path: "/etc/origin/master/master.server.crt", ends: probedAt - day }],
     })),
     [
-      /^The certificate \/etc\/origin\/master\/master\.server\.crt on master-1\.example\.com expired on .* API server .* would not start again after a restart\. Renew/,
+      /^The certificate \/etc\/origin\/master\/master\.server\.crt on master-1\.example\.com expired on .* API server .* would not start again after a restart\. To renew, /,
     ],
     [],
     [],

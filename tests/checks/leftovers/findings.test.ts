@@ -5,7 +5,7 @@ import { leftoverFindings, needsManualFix } from "../../../providers/checks/left
 import { describeFindings, unsearchedPlaces } from "../../../providers/checks/leftovers/format.ts";
 import { findMatchingLines } from "../../../providers/cluster/host/patterns.ts";
 import type { ObjectMention } from "../../../providers/cluster/leftovers/cluster.ts";
-import type { Finding } from "../../../providers/cluster/leftovers/finding.ts";
+import type { Leftover } from "../../../providers/cluster/leftovers/finding.ts";
 import type { FileMention, HostLeftovers, Leftovers } from "../../../providers/cluster/leftovers/host-files.ts";
 import { adviceFor, knownGlobs } from "../../../providers/cluster/leftovers/known-files.ts";
 import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
@@ -83,9 +83,9 @@ const object = (kind: string, namespace: string, name: string, key: string): Obj
   name,
   key,
 });
-const summarize = ({ on, what, lines, outcome }: Finding): string =>
+const summarize = ({ on, what, lines, outcome }: Leftover): string =>
   `${on.split(".")[0] ?? ""} ${what}${lines.length === 0 ? "" : `:${lines.join()}`} → ${needsManualFix(outcome) ? "left" : outcome.fixedBy}`;
-const adviceOf = (found: readonly Finding[], what: string): string => {
+const adviceOf = (found: readonly Leftover[], what: string): string => {
   const finding = found.find((finding) => finding.what === what && needsManualFix(finding.outcome));
   return finding !== undefined && needsManualFix(finding.outcome)
     ? finding.outcome.left
@@ -122,7 +122,7 @@ describe("a retired master that remains a load balancer", () => {
     hosts: { ...plain.hosts, [m3]: { ...plain.hosts[m3], sharedRoles: ["balancer"] } },
   };
   const path = "/etc/origin/node/node.kubeconfig";
-  const findingsOf = (facts: Partial<HostLeftovers>): Finding[] =>
+  const findingsOf = (facts: Partial<HostLeftovers>): Leftover[] =>
     leftoverFindings(
       { ...world, leftovers: { hosts: { [node0]: { ...none, ...facts } }, cluster: { named: [], unknown: [] } } },
       change,
@@ -402,14 +402,14 @@ describe("the advice for each file", () => {
 });
 
 describe("formatting the findings", () => {
-  const left = (on: string, what: string, ...lines: number[]): Finding => ({
+  const left = (on: string, what: string, ...lines: number[]): Leftover => ({
     leaving: m3,
     on,
     what,
     lines,
     outcome: { left: "fix it" },
   });
-  const words = (items: Finding[]) =>
+  const words = (items: Leftover[]) =>
     describeFindings(items, (outcome) => (needsManualFix(outcome) ? outcome.left : ""));
   it("the same file and line on several hosts become one sentence", () =>
     assert.deepEqual(

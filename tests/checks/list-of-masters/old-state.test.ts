@@ -74,11 +74,8 @@ describe("a master that was retired after the state was written", () => {
     assert.ok(
       refusals.includes(
         `${m3} is in the stack configuration, but is not an etcd member. ` +
-          `${m3} looks like a retired master, because its API server manifest is in /etc/origin/node/pods/disabled. If the master was retired on purpose, delete its entry from the stack configuration. ` +
-          `Otherwise, add ${m3} to etcd with these steps (see docs/how-to/replace-a-master.md):\n` +
-          "- Make a copy of your inventory without the [lb] group. This protects haproxy.cfg from being overwritten.\n" +
-          "- Run openshift-ansible's playbooks/openshift-etcd/scaleup.yml with that copy.\n" +
-          "- Run `pulumi up` again.",
+          "It looks like a retired master, because its API server manifest is in /etc/origin/node/pods/disabled. If it was removed on purpose, delete its entry from `openshift-masters:masters`. " +
+          "Otherwise, add it to etcd with openshift-ansible's playbooks/openshift-etcd/scaleup.yml. Use a copy of the inventory without the [lb] group, to protect haproxy.cfg. See docs/how-to/replace-a-master.md.",
       ),
       refusals.join("\n"),
     );

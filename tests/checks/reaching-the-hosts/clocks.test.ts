@@ -37,7 +37,7 @@ function withClocks(state: World, hosts: Readonly<Record<number, number | ClockD
   }, state);
 }
 const refused = (hosts: Parameters<typeof withClocks>[1]) =>
-  withRefusalMessages(checkClocks(withClocks(world, hosts), change, undefined, [])).refusals ?? [];
+  withRefusalMessages(checkClocks(withClocks(world, hosts), change, undefined, [], [])).refusals ?? [];
 
 describe("the masters' clocks", () => {
   it("a removal is refused once if a clock is ten minutes ahead of this machine's", () => {
@@ -59,7 +59,7 @@ describe("the masters' clocks", () => {
       /^The clock on master-1\.example\.com is 80 seconds ahead of the clock on master-0\.example\.com\./,
     ));
   it("a wrong clock is only a note if no host leaves", () => {
-    const found = checkClocks(withClocks(world, { 1: 600 }), noRemoval, undefined, []);
+    const found = checkClocks(withClocks(world, { 1: 600 }), noRemoval, undefined, [], []);
     assert.deepEqual(found, {
       notes: [
         "The clock on master-1.example.com is 10 minutes ahead of the local machine's clock. Synchronize the clocks with chronyd or ntpd.",

@@ -146,7 +146,10 @@ it("[slow] after a lost state, the plan reports the controllers that a killed re
   const stack = await adoptedStack();
   await quickUp(stack.deleteLine(m3), killAt("disable-manifest", "after"));
   const run = await stack.restoreState().putLine(m3).mustUp();
-  assert.match(oneLineOf(run.plan), /The controllers on master-3\S+ are disabled\. To start them, move /);
+  assert.match(
+    oneLineOf(run.plan),
+    /The controllers on master-3\S+ are disabled\. If nobody disabled that pod on purpose, run `mv /,
+  );
   assert.deepEqual(run.actions, []);
 });
 

@@ -128,7 +128,7 @@ describe("etcd on dedicated hosts", () => {
     const masters = { ...world.hosts, [etcdHost(1)]: unhealthy };
     assert.match(
       refusalMessages({ ...world, hosts: masters }, change, mastersOf(count)).join("\n"),
-      /The etcd member on etcd-1\.example\.com is not healthy\. .*: context deadline exceeded\. .* Repair etcd on etcd-1/,
+      /The etcd member on etcd-1\.example\.com is not healthy\. .*: context deadline exceeded\. .* Read the log with `journalctl -u etcd`/,
     );
   });
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { CredentialFacts, FoundCredential } from "../../../providers/cluster/credentials/facts.ts";
 import { credentialTable } from "../../../providers/cluster/credentials/table.ts";
-import type { Finding } from "../../../providers/cluster/leftovers/finding.ts";
+import type { Leftover } from "../../../providers/cluster/leftovers/finding.ts";
 import {
   type RetiredHost,
   renderReport,
@@ -33,7 +33,7 @@ const seen: CredentialFacts = {
   openssl: true,
   whole: true,
 };
-const finding = (what: string, outcome: Finding["outcome"]): Finding => ({
+const finding = (what: string, outcome: Leftover["outcome"]): Leftover => ({
   leaving: name,
   on: "master-0",
   what,

@@ -16,7 +16,7 @@ const withoutNode = inventoryText(3).replace(/^node-0.*\n/m, "");
 const textAfter = (steps: readonly Step[]): string | undefined =>
   steps.find((step) => step.do === "edit-inventory")?.edit.after;
 const notesOf = (seen: World, change: Change): readonly string[] =>
-  checkInventory(seen, change, mastersOf(3), []).notes ?? [];
+  checkInventory(seen, change, mastersOf(3), [], []).notes ?? [];
 
 it("a node is removed from every group, and the CA holder is moved to the top only if a master leaves too", () => {
   const text = (inventory: string): string =>

@@ -217,7 +217,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "an API that is not ready",
       withMaster(world, master(1), { readiness: { ready: false, asked: "/readyz", seen: "HTTP 500" } }),
-      /^The API server on master-1\.example\.com is not ready\. .* failed at \/readyz: HTTP 500\. Repair the API server on master-1\.example\.com first\. .* Or retire master-1/,
+      /^The API server on master-1\.example\.com is not ready\. .* failed at \/readyz: HTTP 500\. .* Read the log .* Or retire master-1/,
     ],
     [
       "a file that is too large",
@@ -347,7 +347,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "an alarm",
       withEtcd(world, { alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }] }),
-      /^etcd member master-1\.example\.com \(91bc3c398fb3c146\) has an active alarm: NOSPACE\. etcd members cannot be added or removed/,
+      /^etcd accepts no writes: the database on master-1\S+ has reached its quota/,
     ],
     [
       "an etcd.conf that needs shell expansion",
@@ -376,17 +376,17 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "a member that is not healthy",
       withEtcd(world, { healthy: false, detail: "refused" }, master(1)),
-      /^The etcd member on master-1\.example\.com is not healthy\. .* failed: refused\. .* Repair etcd on master-1\.example\.com\. If you cannot, .*:\n- You can retire master-1\.example\.com .*\n- .* acknowledge `member-down:master-1\.example\.com`\.\n- To keep the master but remove its etcd member, add `etcd: false`/,
+      /^The etcd member on master-1\.example\.com is not healthy\. .* failed: refused\. .* Read the log .* You can retire master-1\.example\.com .* acknowledge `member-down:master-1\.example\.com`\. To keep the master but remove its etcd member, add `etcd: false`/,
     ],
     [
       "an etcd that cannot be queried",
       withMaster(world, master(1), { etcd: undefined, etcdOutput: "nothing listens on port 2379" }),
-      /^Could not query etcd on master-1\.example\.com\. .* failed: nothing listens on port 2379\./,
+      /^The etcd member on master-1\.example\.com is not healthy\. .* failed: nothing listens on port 2379\./,
     ],
     [
       "a remaining master that cannot be reached",
       unreachable(world, master(2)),
-      /^master-2\.example\.com is unreachable\. Every remaining master must be reachable .*handshake\. Make .* If the machine is permanently lost, retire master-2\.example\.com .* accept the risk `host-gone:master-2\.example\.com`\.$/,
+      /^master-2\.example\.com is unreachable\. .*handshake\. Every remaining master must be reachable .* Check that the machine .* If the machine is permanently lost, retire master-2\.example\.com .* accept the risk `host-gone:master-2\.example\.com`\.$/,
     ],
     [
       "a remaining member that never started",
@@ -576,11 +576,10 @@ describe("all reasons are reported together", () => {
     state = withMaster({ ...state, inventory: { unreachable: "ENOENT" } }, master(0), { authority: [] });
     const found = refusals(state, change, mastersOf(3));
     assertRefusals(found, [
-      /API server on master-0\S+ is not ready/,
       /enough disk space for the snapshot/,
       /lb-0\S+ is unreachable/,
       /not running on the load balancer lb-1/,
-      /has an active alarm/,
+      /alarm NOSPACE/,
       /Could not query the cluster.*:\n- nodes/,
       /flanneld is not a readable file/,
       ...badSerials(2),
@@ -715,7 +714,7 @@ describe("adoption", () => {
     ));
   it("etcd has an alarm, although no host leaves", () =>
     assertRefusals(adopt(withEtcd(world, { alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }] })), [
-      /^etcd has an active NOSPACE alarm on member 91bc3c398fb3c146\. Fix the cause of the alarm/,
+      /^etcd accepts no writes: the database on master-1\S+ has reached its quota/,
     ]));
   it("an added master has no etcd member, no Node, no server line and no service address", () => {
     const bare = healthyWorld(4);
@@ -725,8 +724,7 @@ describe("adoption", () => {
       fifth,
     );
     assertRefusals(found, [
-      /^master-4\.example\.com is in the stack configuration, but is not an etcd member\. If the member was removed on purpose, add `etcd: false` .* docs\/how-to\/replace-a-master\.md\):\n- Make a copy of your inventory without the \[lb\] group\. .*\n- Run openshift-ansible's playbooks\/openshift-etcd\/scaleup\.yml with that copy\.\n- Run `pulumi up` again/,
-      /^Could not query etcd on master-4\.example\.com/,
+      /^master-4\.example\.com is in the stack configuration, but is not an etcd member\. Add `etcd: false` .* A second run without that setting adds a new member/,
       /master-4.*has no Node object/,
       /is not an endpoint of the kubernetes service\. Its configured address is 192\.168\.55\.22,/,
       /lb-0.*no server line for 192\.168\.55\.22/,
@@ -999,7 +997,7 @@ describe("only problems that may clear by themselves are temporary refusals", ()
   const silent: World = { ...world, cluster: { unreachable: "connection refused" } };
   const unknown = withCluster(world, { nodes: [], pods: {}, unknown: ["nodes: timeout", "endpoints: timeout"] });
   const sentences = {
-    slow: /^The API server on master-1\.example\.com is not ready\. .* failed at \/readyz: HTTP 500\. Repair the API server /,
+    slow: /^The API server on master-1\.example\.com is not ready\. .* failed at \/readyz: HTTP 500\. .* Read the log /,
     down: /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN\. .* Try again when haproxy shows master1 as UP\.$/,
     silent: /^Could not query the cluster\. .*:\n- connection refused\n/,
   };
@@ -1094,7 +1092,9 @@ describe("the leaving host is gone", () => {
     ]));
   it("a remaining master cannot be acknowledged as gone", () => {
     const found = refusals(unreachable(whole, master(2)), changeWithout(4, [3], [`host-gone:${master(2)}`]));
-    assert.ok(found.some((message) => /^master-2\.example\.com is unreachable\. Every remaining master/.test(message)));
+    assert.ok(
+      found.some((message) => /^master-2\.example\.com is unreachable\. .* Every remaining master/.test(message)),
+    );
   });
 });
 
@@ -1131,8 +1131,8 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
       ],
     }));
     assertRefusals(refusals(half, change, mastersOf(3)), [
-      /^etcd has an active NOSPACE alarm on member 91bc3c398fb3c146\./,
-      /^etcd has an active CORRUPT alarm on member fd422379fda50e48\./,
+      /^etcd accepts no writes: the database on master-1\S+ has reached its quota/,
+      /^etcd accepts no writes: the removed member fd422379fda50e48 raised the alarm CORRUPT\..* alarm disarm/,
       /^Only 2 etcd members would remain\. .* acknowledge `below-three-masters`\.$/,
       /^etcd would have an even number of members \(2\)\. .* acknowledge `even-members`\.$/,
     ]);
@@ -1142,7 +1142,7 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
     const half = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
     const state = withEtcd(half, { healthy: false, detail: "Error: context deadline exceeded" }, master(1));
     assertRefusals(refusals(state, change), [
-      /^The etcd member on master-1\.example\.com is not healthy\. .*: Error: context deadline exceeded\. .* Repair etcd on master-1\.example\.com\. If you cannot, .*:\n- You can retire/,
+      /^The etcd member on master-1\.example\.com is not healthy\. .*: Error: context deadline exceeded\. .* Read the log .* You can retire/,
     ]);
   });
   it("an alarm is still refused", () => {
@@ -1156,7 +1156,7 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
       withMaster(half, master(3), { etcd: undefined, etcdOutput: "nothing listens on port 2379" }),
     ])
       assertRefusals(refusals(state, change), [
-        /^etcd has an active NOSPACE alarm on member 91bc3c398fb3c146\. Fix the cause of the alarm/,
+        /^etcd accepts no writes: the database on master-1\S+ has reached its quota/,
       ]);
   });
 });

@@ -12,7 +12,6 @@ import type { StepContext } from "../../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../../engine/lifecycle/step-context.ts";
 import { addressInChange } from "../../../engine/model/change-hosts.ts";
 import { messageOf } from "../../../formats/text/explained-error.ts";
-import { pulumiCli } from "../../../formats/text/own-command.ts";
 import { escapeControls, sh } from "../../../formats/text/quote.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
 import { parseUnitProperties } from "../../../formats/unit-properties.ts";
@@ -112,14 +111,14 @@ async function requireFreePorts(
     throw new Refusal("restore-occupied", {
       summary: `Another machine seems to be using the address of ${name}.`,
       details: `Something at ${address} accepts connections from ${sourceHost} on ${formatPorts(openPorts)}. The new machine has not started its OpenShift services yet. The old machine is probably still running.`,
-      fix: `Power off the old machine of ${name}, then run \`${pulumiCli("up")}\` again.`,
+      fix: `Power off the old machine of ${name}, then try again.`,
     });
   const blockedPorts = ports.filter((port) => !portStates.includes(`${port} free`));
   if (blockedPorts.length > 0)
     throw new Refusal("restore-firewall", {
       summary: `${sourceHost} cannot reach ${name} on ${formatPorts(blockedPorts)}.`,
       details: `A firewall probably blocks the connection to ${address}.`,
-      fix: `Open ${formatPorts(blockedPorts)} permanently in the firewall of ${name}, then run \`${pulumiCli("up")}\` again.`,
+      fix: `Open ${formatPorts(blockedPorts)} permanently in the firewall of ${name}, then try again.`,
     });
 }
 

@@ -1,18 +1,27 @@
 /** The result of `doctor`: the state of each master, and whether it could be retired now. */
 import { z } from "zod";
 import { lastDrillsSchema } from "../../providers/backup/drill/collect-last-drills.ts";
-import type { Cause } from "../../providers/checks/causes/cause.ts";
-import type { DiagnosedCause } from "../../providers/checks/causes/in-cluster.ts";
-import { followsFromCauses } from "../../providers/checks/causes/refusals.ts";
 import { memberCountRisks } from "../../providers/checks/broken-hosts.ts";
+import { findDependents } from "../../providers/checks/dependents/dependents.ts";
+import { isFailedCheck } from "../../providers/checks/not-checked.ts";
 import { isServerUp, toggleableApiLines } from "../../providers/cluster/haproxy/server-state.ts";
 import { changeOf, withRetirements } from "../../providers/engine/ledger/change.ts";
 import { type Ledger, emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { withSharedBalancers } from "../../providers/engine/ledger/shared-balancers.ts";
 import { declaredResources } from "../../providers/engine/lifecycle/declared-resources.ts";
 import { aliasesByHost, allWithRole, leavesAs } from "../../providers/engine/model/change-hosts.ts";
-import { formatFault, healthComponents } from "../../providers/engine/model/check-result.ts";
-import { cordonedMasters, findMasterFaults } from "../../providers/engine/model/health/health.ts";
+import {
+  type Finding,
+  componentOf,
+  describeCauses,
+  explainGroup,
+  explains,
+  groupCauses,
+  healthComponents,
+  partOf,
+  rootOf,
+} from "../../providers/engine/model/health/findings.ts";
+import { cordonedMasters, faultsOfMasters } from "../../providers/engine/model/health/health.ts";
 import { allEtcdHosts } from "../../providers/engine/model/identity.ts";
 import { currentEtcdMembers } from "../../providers/engine/model/members.ts";
 import { identityAtBalancer } from "../../providers/engine/model/pools.ts";
@@ -23,8 +32,12 @@ import { filterKeys } from "../../providers/formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../providers/formats/facts.ts";
 import { addressesOf } from "../../providers/formats/roles.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
-import { linesOfParagraphs } from "../../providers/formats/text/explained-error.ts";
+import { joinSentences, linesOfParagraphs } from "../../providers/formats/text/explained-error.ts";
+import { pulumiCli } from "../../providers/formats/text/own-command.ts";
+import { escapeAsOneLine } from "../../providers/formats/text/quote.ts";
+import { type RefusalCode, manualLocationByCode } from "../../providers/formats/text/refusal-codes.ts";
 import {
+  Refusal,
   acknowledgeLine,
   missingRisks,
   refusalTexts,
@@ -32,7 +45,7 @@ import {
 } from "../../providers/formats/text/refusal.ts";
 import { resourceChain, retirementChain } from "../../providers/resources/chain.ts";
 import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
-import { findingsSchema } from "./findings.ts";
+import { driftSchema } from "./drift.ts";
 
 const textSchema = z.string();
 const textsSchema = z.array(textSchema);
@@ -68,6 +81,7 @@ const answerSchema = z.object({
   dependents: textsSchema
     .optional()
     .describe("The data, egress IPs and workloads that depend on the master. Absent if they were not checked"),
+  uncheckedDependents: textsSchema.optional().describe("The lines of `dependents` that report a failed check"),
   leftToYou: textsSchema,
   toKnow: textsSchema,
 });
@@ -96,7 +110,8 @@ export const diagnosisSchema = z
     standing: textSchema,
     hosts: z.array(hostSchema),
     masters: z.array(answerSchema),
-    ...findingsSchema.shape,
+    ...driftSchema.shape,
+    notChecked: textsSchema.optional().describe("Every check that could not run, unless that follows from `problems`"),
     backupProblems: textsSchema
       .optional()
       .describe("What `backup check --quick` reports: missing, old or damaged backups"),
@@ -109,25 +124,46 @@ export type Problem = z.infer<typeof problemSchema>;
 export type HostState = z.infer<typeof hostSchema>;
 export type RetirementAnswer = z.infer<typeof answerSchema>;
 
-export const problemOf = ({
-  code,
-  hosts,
-  isOutage,
-  summary,
-  details,
-  fix,
-  effects,
-  manual,
-}: DiagnosedCause): Problem => ({
-  code,
-  hosts: [...hosts],
-  outage: isOutage === true,
-  summary,
-  details: linesOfParagraphs(details),
-  fix: linesOfParagraphs(fix),
-  affects: healthComponents.filter((part) => effects.some((effect) => effect.part === part)),
-  manual,
-});
+/** Lists each cause once. A failed check is a problem only if it leaves a part of a master unknown. */
+export const listProblems = (findings: readonly Finding[], change: Change): Problem[] =>
+  groupCauses(findings.filter((each) => !isFailedCheck(each))).map((group) => {
+    const [first] = group;
+    const { summary, details, fix } = explainGroup(group);
+    const part = componentOf(first);
+    // These faults were released with their part as their code.
+    const isPart = part !== undefined && [part, "api-not-ready", "not-checked"].includes(first.code);
+    const effects = faultsOfMasters(findings, change).filter(
+      (each) => group.includes(rootOf(each)) && each.code !== "not-checked" && (each.causedBy !== undefined || !isPart),
+    );
+    return {
+      code: isPart ? part : first.code,
+      hosts: [...new Set(group.flatMap(({ host }) => host || []))],
+      outage: partOf(first) === "cluster" || partOf(first) === "alarm",
+      summary,
+      details: linesOfParagraphs(details),
+      fix: first.code === "member-undeclared" ? undeclaredMemberAdvice() : linesOfParagraphs(fix),
+      affects: healthComponents.filter((each) => effects.some((effect) => componentOf(effect) === each)),
+      manual: isPart
+        ? "docs/how-to/check-the-masters.md#degraded-masters"
+        : manualLocationByCode[first.code as RefusalCode],
+    };
+  });
+
+/** `doctor` may have no state, and then cannot tell a pending retirement. */
+const undeclaredMemberAdvice = (): string[] => [
+  `If you deleted its host's entry in order to retire it, run \`${pulumiCli("preview")}\`.`,
+  "Otherwise, add the host to `openshift-masters:masters` or `openshift-masters:etcd.hosts`.",
+];
+
+const findingCodes: Partial<Record<RefusalCode, RefusalCode>> = {
+  "member-alarm": "etcd-alarm",
+  "leaving-unreachable": "host-unreachable",
+};
+
+/** Checks whether a refusal only repeats a finding, or follows from one. */
+const followsFrom = (refusal: Refusal, finding: Finding): boolean =>
+  explains(finding, refusal) ||
+  (finding.host === refusal.host && finding.code === (findingCodes[refusal.code] ?? refusal.code));
 
 /** Returns a Change in which no host is added or removed, except for the `pending` removals. */
 export const noChangeOf = (settings: Settings, pending = emptyLedger): Change => changeOf(pending, settings);
@@ -147,7 +183,7 @@ export function checkRetirement(
   name: string,
   { world, change }: Observation,
   secondsOf: (step: Step) => number,
-  causes: readonly Cause[] = [],
+  findings: readonly Finding[] = [],
 ): RetirementAnswer {
   const before = allWithRole(change, "master");
   const result = runPreflightChecks(world, change, before, resourceChain);
@@ -169,10 +205,13 @@ export function checkRetirement(
     faults.length > 0 ? undefined : undefinedIfRefused(() => retirementSeconds(world, accepted, before, secondsOf));
   const reasons = faults.length > 0 ? faults : against;
   // A failure that may clear within a minute is not worth a look while its likely cause is known.
+  const causes = findings.filter((each) => !isFailedCheck(each));
   const symptoms = causes.length > 0 ? withRisks.transient : [];
   const obstacles = reasons.filter(
     (reason) =>
-      !memberCountRisks.includes(reason.code) && !symptoms.includes(reason) && !followsFromCauses(reason, causes),
+      !memberCountRisks.includes(reason.code) &&
+      !symptoms.includes(reason) &&
+      !causes.some((cause) => followsFrom(reason, cause)),
   );
   return {
     name,
@@ -183,7 +222,8 @@ export function checkRetirement(
     ...(faults.length > 0 || risks.length === 0 ? {} : { accept: acknowledgeLine(acknowledge, risks) }),
     ...(seconds === undefined ? {} : { seconds: Math.round(seconds) }),
     ...(dependents && world.storage && { dependents: [...dependents] }),
-    leftToYou: [...degraded.map(formatFault), ...left],
+    uncheckedDependents: findDependents(name, world, change).unchecked.map(({ text }) => escapeAsOneLine(text)),
+    leftToYou: [...describeCauses(degraded), ...left],
     toKnow: notes.filter((note) => !routine.includes(note)),
   };
 }
@@ -203,14 +243,21 @@ function retirementSeconds(
 }
 
 /** @param backups the time of each host's newest complete backup on this machine, in ms since the epoch */
-export function hostStates(world: World, change: Change, backups: Readonly<Record<string, number>>): HostState[] {
+export function hostStates(
+  { world, change }: Observation,
+  findings: readonly Finding[],
+  backups: Readonly<Record<string, number>>,
+): HostState[] {
   const members = currentEtcdMembers(world, change);
-  const [allFaults, cordoned] = [findMasterFaults(world, change), cordonedMasters(world, change)];
+  const [allFaults, cordoned] = [faultsOfMasters(findings, change), cordonedMasters(world, change)];
   return Object.entries(allWithRole(change, "master")).map(([name, address]) => {
     const facts = world.hosts[name];
     const { node, others = [] } = aliasesByHost(change)[name] ?? {};
     const member = members?.find((candidate) => candidate.name === name);
-    const faults = allFaults.flatMap(({ master, ...fault }) => (master === name ? fault : []));
+    const faults = allFaults.flatMap((fault) => {
+      const [part, fix] = [componentOf(fault), joinSentences(rootOf(fault).explanation.fix ?? [])];
+      return fault.host === name && part ? { part, problem: fault.explanation.summary, fix } : [];
+    });
     const common = {
       name,
       address,

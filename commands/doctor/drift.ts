@@ -6,16 +6,19 @@ import {
   formatDifference,
   formatDifferenceFix,
 } from "../../providers/checks/master-comparison/compare.ts";
+import { describeFailedChecks, uncheckedFinding } from "../../providers/checks/not-checked.ts";
 import { kubeletCertificatePaths } from "../../providers/cluster/master/certificate-summary.ts";
 import { type ComparedItemName, comparedItems } from "../../providers/cluster/master/configured-files.ts";
-import { formatFault } from "../../providers/engine/model/check-result.ts";
+import { capitalizeReason } from "../../providers/engine/model/check-result.ts";
+import type { Finding } from "../../providers/engine/model/health/findings.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { daysBetween, pluralize, truncateItems } from "../../providers/engine/pages/layout.ts";
 import { groupBy, mapValues } from "../../providers/formats/collections.ts";
 import { ifKnown } from "../../providers/formats/facts.ts";
+import { joinSentences } from "../../providers/formats/text/explained-error.ts";
 import { escapeAsOneLine, truncatedList } from "../../providers/formats/text/quote.ts";
 
-export const findingsSchema = z.object({
+export const driftSchema = z.object({
   differences: z
     .array(
       z.object({
@@ -42,18 +45,20 @@ export const findingsSchema = z.object({
   unchecked: z.array(z.string()).describe("The checks for drift and certificates that could not run, with the reasons"),
 });
 
-export type DriftAndCertificates = z.infer<typeof findingsSchema>;
+export type DriftAndCertificates = z.infer<typeof driftSchema>;
+
+export const failedComparisons = (profiles: NonNullable<World["profiles"]>): Finding[] =>
+  Object.entries(profiles).flatMap(([name, profile]) =>
+    "unknown" in profile
+      ? uncheckedFinding(name, `Could not compare ${name} with the other masters: ${escapeAsOneLine(profile.unknown)}`)
+      : (profile.notChecked ?? []).map((what) => uncheckedFinding(name, `Not checked for ${name}: ${what}.`)),
+  );
 
 export function driftAndCertificates(
   profiles: NonNullable<World["profiles"]>,
-  { expiringCerts, requests, failedChecks: unchecked }: CertificateReport,
+  { expiringCerts, requests, failedChecks }: CertificateReport,
   made: Date,
 ): DriftAndCertificates {
-  const uncompared = Object.entries(profiles).flatMap(([name, profile]) =>
-    "unknown" in profile
-      ? `Could not compare ${name} with the other masters: ${escapeAsOneLine(profile.unknown)}`
-      : (profile.notChecked ?? []).map((what) => `Not checked for ${name}: ${what}.`),
-  );
   return {
     differences: findDifferences(mapValues(profiles, ifKnown), made.getTime() / 1000).map((difference) => ({
       item: difference.item,
@@ -70,12 +75,12 @@ export function driftAndCertificates(
       expires: new Date(expires * 1000).toISOString(),
     })),
     pendingCertificateRequests: [...requests],
-    unchecked: [...uncompared, ...unchecked],
+    unchecked: describeFailedChecks([...failedComparisons(profiles), ...failedChecks]),
   };
 }
 
 /** Truncates a list, because a cluster may have hundreds of kubelets. */
-const limitLines = (lines: readonly string[]): string[] => truncateItems(lines, 20, "add --json to list all");
+export const limitLines = (lines: readonly string[]): string[] => truncateItems(lines, 20, "add --json to list all");
 
 /** Returns one line for each certificate, even if several files or hosts have it. */
 function expiryLines({ expiringCertificates }: DriftAndCertificates, made: string): string[] {
@@ -105,15 +110,16 @@ function requestLines({ pendingCertificateRequests: requests }: DriftAndCertific
   return lines.length === 0 ? [] : [...limitLines(lines), advice];
 }
 
-export const findingSections = (
-  findings: DriftAndCertificates,
+export const driftSections = (
+  drift: DriftAndCertificates,
   made: string,
 ): { title: string; lines: readonly string[] }[] => [
   {
     title: "Differences between the masters",
-    lines: findings.differences.map(formatFault),
+    lines: drift.differences.map(({ problem, fix }) =>
+      joinSentences([capitalizeReason(problem), fix.replace(/^./, (letter) => letter.toUpperCase())]),
+    ),
   },
-  { title: `Certificates that expire within ${expiryWarningDays} days`, lines: expiryLines(findings, made) },
-  { title: "Pending certificate signing requests (CSRs)", lines: requestLines(findings) },
-  { title: "Not checked", lines: limitLines(findings.unchecked) },
+  { title: `Certificates that expire within ${expiryWarningDays} days`, lines: expiryLines(drift, made) },
+  { title: "Pending certificate signing requests (CSRs)", lines: requestLines(drift) },
 ];

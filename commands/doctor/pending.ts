@@ -1,7 +1,7 @@
 /** Finds the removals that the stack configuration requests, and that no `up` has finished. */
-import { undeclaredHosts } from "../providers/checks/list-of-masters/undeclared/verdicts.ts";
-import { withRetirements } from "../providers/engine/ledger/change.ts";
-import { closeFinishedOperations } from "../providers/engine/ledger/finished-operations.ts";
+import { undeclaredHosts } from "../../providers/checks/list-of-masters/undeclared/verdicts.ts";
+import { withRetirements } from "../../providers/engine/ledger/change.ts";
+import { closeFinishedOperations } from "../../providers/engine/ledger/finished-operations.ts";
 import {
   type Ledger,
   type Operation,
@@ -11,14 +11,14 @@ import {
   removalsOn,
   withField,
   withOperations,
-} from "../providers/engine/ledger/ledger.ts";
-import { deletedEtcdHosts, deletedMasters, startedRetirements } from "../providers/engine/ledger/requests.ts";
-import { stayingAs } from "../providers/engine/model/change-hosts.ts";
-import { hasMember } from "../providers/engine/model/members.ts";
-import type { Observation } from "../providers/engine/model/world.ts";
-import { filterKeys, mapValues } from "../providers/formats/collections.ts";
-import { addressesOf } from "../providers/formats/roles.ts";
-import { mastersWithoutEtcd } from "../providers/formats/settings.ts";
+} from "../../providers/engine/ledger/ledger.ts";
+import { deletedEtcdHosts, deletedMasters, startedRetirements } from "../../providers/engine/ledger/requests.ts";
+import { stayingAs } from "../../providers/engine/model/change-hosts.ts";
+import { hasMember } from "../../providers/engine/model/members.ts";
+import type { Observation } from "../../providers/engine/model/world.ts";
+import { filterKeys, mapValues } from "../../providers/formats/collections.ts";
+import { addressesOf } from "../../providers/formats/roles.ts";
+import { mastersWithoutEtcd } from "../../providers/formats/settings.ts";
 
 /**
  * @param readLedger is called only if the cluster has a host without an entry. Otherwise `doctor` needs no Pulumi.

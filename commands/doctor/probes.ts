@@ -1,11 +1,11 @@
 /** `doctor` checks the retirement of every master. These probes ask once for all masters, and filter the answer. */
-import type { MemberSurvey } from "../providers/cluster/etcd/member-survey.ts";
-import type { SearchTarget } from "../providers/cluster/leftovers/host-files.ts";
-import type { Probes } from "../providers/engine/lifecycle/probes.ts";
-import type { Session } from "../providers/engine/lifecycle/session.ts";
-import { nodeNamesByHost } from "../providers/engine/model/identity.ts";
-import { filterKeys } from "../providers/formats/collections.ts";
-import { isReachable } from "../providers/formats/facts.ts";
+import type { MemberSurvey } from "../../providers/cluster/etcd/member-survey.ts";
+import type { SearchTarget } from "../../providers/cluster/leftovers/host-files.ts";
+import type { Probes } from "../../providers/engine/lifecycle/probes.ts";
+import type { Session } from "../../providers/engine/lifecycle/session.ts";
+import { nodeNamesByHost } from "../../providers/engine/model/identity.ts";
+import { filterKeys } from "../../providers/formats/collections.ts";
+import { isReachable } from "../../providers/formats/facts.ts";
 
 /** True if a query failed fully or partly, so that another master may return a better result. */
 function isIncomplete(result: object): boolean {

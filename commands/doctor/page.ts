@@ -1,8 +1,8 @@
 /** Renders the result of `doctor` as text for a terminal, and as a self-contained HTML page. */
 import type { DrillSummary } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
-import { sickMasterGuide } from "../../providers/checks/causes/cause.ts";
-import { type HealthComponent, capitalizeReason } from "../../providers/engine/model/check-result.ts";
+import { capitalizeReason } from "../../providers/engine/model/check-result.ts";
+import type { HealthComponent } from "../../providers/engine/model/health/findings.ts";
 import { renderParagraphs } from "../../providers/engine/pages/error-page.ts";
 import {
   daysBetween,
@@ -23,8 +23,8 @@ import {
 import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
 import { alignColumns } from "../../providers/remote/record/show.ts";
 import type { Diagnosis, HostState, Problem, RetirementAnswer } from "./diagnosis.ts";
-import { findingSections } from "./findings.ts";
-import { html, htmlList, htmlPage, htmlTable, prose } from "./html.ts";
+import { driftSections, limitLines } from "./drift.ts";
+import { html, htmlList, htmlPage, htmlTable, prose } from "../documents/html.ts";
 import { describePendingRemovals, hasOneMaster, verdictOf } from "./verdict.ts";
 
 const columnTitles = ["", "can retire?", "API", "etcd", "pools", "cert expiry", "last backup"] as const;
@@ -114,13 +114,11 @@ interface PageSection {
   readonly verbatim?: true;
 }
 
-const partNames: Readonly<Record<HealthComponent, string | undefined>> = {
-  host: undefined,
+const partNames: Partial<Record<HealthComponent, string>> = {
   api: "API server",
   controllers: "controllers",
   member: "etcd member",
   node: "Node",
-  pool: undefined,
   endpoints: "Endpoints",
   sdn: "sdn pod",
 };
@@ -144,7 +142,7 @@ function firstProblemParagraphs(diagnosis: Diagnosis): string[] {
   // `doctor` does not read the state, but an adoption leaves a backup.
   const adoption =
     host.backup === undefined
-      ? ` If the cluster is not adopted yet, first see ${manualPathInProject(sickMasterGuide)}`
+      ? ` If the cluster is not adopted yet, first see ${manualPathInProject("docs/how-to/retire-a-sick-master.md")}`
       : "";
   return [
     ...paragraphsOf(problem),
@@ -155,36 +153,22 @@ function firstProblemParagraphs(diagnosis: Diagnosis): string[] {
 const manualOf = ({ problems: [problem] }: Diagnosis): string[] =>
   problem === undefined ? [] : [`See ${manualPathInProject(problem.manual as ManualLocation)}`];
 
-/** Omits the certificates that a problem names, and the checks that failed because of a problem. */
-function withoutRepeats(diagnosis: Diagnosis): Diagnosis {
-  const { problems, unchecked, expiringCertificates, masters, made } = diagnosis;
-  const isApiFailing = problems.some(
-    ({ outage, code, affects }) => outage || code === "host-cut-off" || affects.includes("api"),
-  );
-  const sickHosts = problems.flatMap(({ hosts }) => hosts);
+function sectionsOf(diagnosis: Diagnosis): PageSection[] {
+  const { problems, pending, notChecked = diagnosis.unchecked, made, stack = "<stack>" } = diagnosis;
   const withExpired = problems.flatMap(({ code, hosts }) => (code.endsWith("-certificate-expiry") ? hosts : []));
-  const isNews = (text: string): boolean =>
-    !/Not checked|Could not/.test(text) || !(isApiFailing || sickHosts.some((name) => text.includes(name)));
-  return {
-    ...diagnosis,
-    unchecked: unchecked.filter(isNews),
-    expiringCertificates: expiringCertificates.filter(
-      ({ host = "", expires }) => expires > made || !withExpired.includes(host),
-    ),
-    masters: masters.map(({ toKnow, dependents = [], ...answer }) => ({
-      ...answer,
-      toKnow: toKnow.filter(isNews),
-      dependents: dependents.filter(isNews),
-    })),
-  };
-}
-
-function sectionsOf(whole: Diagnosis): PageSection[] {
-  const diagnosis = withoutRepeats(whole);
-  const { problems, pending, stack = "<stack>" } = diagnosis;
+  const expiringCertificates = diagnosis.expiringCertificates.filter(
+    ({ host = "", expires }) => expires > made || !withExpired.includes(host),
+  );
   // What it would take to retire the only master is of no use.
   const masters = hasOneMaster(diagnosis) ? [] : diagnosis.masters;
-  const notes = masters[0]?.toKnow.filter((text) => masters.every(({ toKnow }) => toKnow.includes(text))) ?? [];
+  // The checks of a retirement that a problem blocks fail for the same reason.
+  const isBlocked = problems.length > 0 && masters.some(({ answer }) => answer === "no");
+  const dependents = masters.flatMap(({ dependents: lines = [], uncheckedDependents = [] }) =>
+    lines.filter((line) => !isBlocked || !uncheckedDependents.includes(line)),
+  );
+  const notes = (isBlocked ? [] : (masters[0]?.toKnow ?? [])).filter(
+    (text) => masters.every(({ toKnow }) => toKnow.includes(text)) && !notChecked.includes(text),
+  );
   // While a retirement is pending, the other answers are about retiring a second master with it.
   const asked = masters.some(({ name }) => pending.includes(name))
     ? masters.filter(({ name }) => pending.includes(name))
@@ -211,8 +195,9 @@ function sectionsOf(whole: Diagnosis): PageSection[] {
     ),
     ...accept.map((section) => ({ ...section, verbatim: true as const })),
     { title: `Backups need attention (run \`${cliCommand("backup")}\`)`, lines: diagnosis.backupProblems ?? [] },
-    ...findingSections(diagnosis, diagnosis.made),
-    { title: "What depends on the masters", lines: [...new Set(masters.flatMap(({ dependents = [] }) => dependents))] },
+    ...driftSections({ ...diagnosis, expiringCertificates }, made),
+    { title: "Not checked", lines: limitLines(notChecked) },
+    { title: "What depends on the masters", lines: [...new Set(dependents)] },
     { title: "Last drill (test boot of a backup)", lines: drillLines(diagnosis) },
     { title: "Notes", lines: notes },
   ].filter(({ lines }) => lines.length > 0);

@@ -32,7 +32,8 @@ export async function probeOtherCopies(
   backupDirectory: string,
   knownSets: readonly string[],
 ): Promise<OtherCopies | Unknown> {
-  const list = await queryOrUnknown(host, copyListProbe(folders, backupDirectory), readOptions, parseCopyList);
+  const listOptions = { ...readOptions, what: "listing the copies of etcd's data" };
+  const list = await queryOrUnknown(host, copyListProbe(folders, backupDirectory), listOptions, parseCopyList);
   if ("unknown" in list) return list;
   const byPath: Record<string, MemberDisk | Unknown> = {};
   const paths = list.paths.filter((path) => !knownSets.includes(parseBackupSetId(path)));

@@ -1014,7 +1014,7 @@ describe("read", () => {
 
   it("reports drift that no update repairs, without marking it pending", async () => {
     const seen: unknown[] = [];
-    const notes: ResourceKind["notes"] = (world, change, outputs) => {
+    const notes: ResourceKind["notes"] = (world, change, _skipped, outputs) => {
       seen.push(world, stayingAs(change, "master"), outputs);
       return ["the CA is doubled"];
     };

@@ -216,7 +216,7 @@ describe("a transcript that cannot be written", () => {
     assert.match(candidate.told[0] ?? "", /^Warning: The audit record of this run is incomplete\..*EISDIR/);
     assert.throws(() => candidate.record.require(), /no further step was started/);
     const never = () => assert.fail("it was begun");
-    await assert.rejects(candidate.step("node-1", "second", never), /no further step was started.*pulumi up/);
+    await assert.rejects(candidate.step("node-1", "second", never), /no further step was started.*try again/);
     rmSync(candidate.path, { recursive: true });
     writeFileSync(candidate.path, before);
     await candidate.step("node-1", "third", () => Promise.resolve());

@@ -78,11 +78,14 @@ async function neededKeys(context: ProbeContext, set: string, names: readonly st
   const { settings } = context;
   const { store } = await offSiteOf(context);
   const offSite = store?.setNamed(set)?.files.filter(({ kind }) => kind === "master") ?? [];
-  if (store) await fetchFiles(store, offSite, decryptionOptionsFor(settings.backup.identity)).catch(() => undefined);
+  const fetches = await Promise.allSettled(
+    store ? [fetchFiles(store, offSite, decryptionOptionsFor(settings.backup.identity))] : [],
+  );
   const archives = (await localFilesOfSet(context, set)).filter(({ kind }) => kind === "master");
   const results = await Promise.allSettled(archives.map(({ archive }) => keysInArchive(archive, settings)));
   const saved = results.flatMap((result) => (result.status === "fulfilled" ? result.value : []));
-  const isRead = archives.length > 0 && results.every(({ status }) => status === "fulfilled");
+  // An archive that could not be fetched may be the only one with a key.
+  const isRead = archives.length > 0 && [...fetches, ...results].every(({ status }) => status === "fulfilled");
   return names.flatMap((name) => {
     const keys = saved.filter((key) => key.name === name);
     return keys.length > 0 || isRead ? keys : { name };

@@ -95,15 +95,16 @@ export function describeLosses(survey: RecoverySurvey, { record, data, backup }:
   const { source, rollBack } = record.request;
   const ranking = rankSources(survey);
   const copy = ranking.copyOf(record.isRestored ? { member: record.members[0] ?? "" } : source);
+  const newer = copy && !rollBack ? describeNewerCopies(copy, ranking) : [];
   if (record.isRestored)
     return [
       "Nothing more. The data is already restored, and is not restored again.",
       ...describeMissedRecoveries(ranking),
-      ...(copy && !rollBack ? describeNewerCopies(copy, ranking) : []),
+      ...newer,
     ];
   const remarks = [
     ...(copy?.excluded === undefined ? [] : [`This source is not recommended, because ${copy.excluded}.`]),
-    ...(copy && !rollBack ? describeNewerCopies(copy, ranking) : []),
+    ...newer,
   ];
   if ("member" in source)
     return [

@@ -177,9 +177,16 @@ describe("the archive", () => {
       JSON.stringify({ ...snapshot, sha256: sha256OfText(pages), bytes: pages.length }),
     );
     const context = { archive: top, settings, once: (_name, work) => work() } as ProbeContext;
-    const needed = async () =>
-      (await verifySnapshotSet(context, set)).keys.map(({ name, saved }) => [name, saved?.archive]);
+    const needed = async (where = context) =>
+      (await verifySnapshotSet(where, set)).keys.map(({ name, saved }) => [name, saved?.archive]);
     assert.deepEqual(await needed(), [["used", archive]]);
+    // Another master's archive is only off-site, and cannot be fetched from this store.
+    const store = { setNamed: () => ({ files: [{ kind: "master", host: "other" }] }) };
+    const once = (name: string, work: () => unknown) => Promise.resolve(name === "off-site" ? { store } : work());
+    assert.deepEqual(await needed({ ...context, once } as ProbeContext), [
+      ["retired", undefined],
+      ["used", archive],
+    ]);
     appendFileSync(archive, "altered");
     assert.deepEqual(await needed(), [
       ["retired", undefined],

@@ -82,7 +82,7 @@ test("a remaining master with a stopped etcd is refused, even with `up --skip-pr
     );
     await refusedBy(
       () => stack.up(),
-      /etcd does not run on master-1\.example\.com\.[^]*The health check failed: nothing listens on port 2379[^]*Read its log with `master-logs etcd etcd`/,
+      /etcd is disabled on master-1\.example\.com\.[^]*The health check failed: nothing listens on port 2379[^]*etcd\.yaml is missing from \S+ If etcd ran as a static pod there, put that file back/,
     );
   } finally {
     await runScriptOn("master-1", "mv /root/etcd.yaml /etc/origin/node/pods/etcd.yaml");

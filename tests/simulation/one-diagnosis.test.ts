@@ -58,6 +58,16 @@ describe("doctor and the refusal give the same cause and the same first remedy",
     });
 });
 
+it("does not advise the unused etcd service of a master whose manifest is missing", async () => {
+  const stack = await adoptedStack();
+  const machine = stack.cluster.machine(m1);
+  delete machine.manifests["etcd.yaml"];
+  delete machine.running["etcd.yaml"];
+  machine.services.etcd = { enabled: false, since: undefined };
+  const [problem] = (await stack.doctor()).problems;
+  assert.match(problem?.fix[0] ?? "", /etcd\.yaml is missing .* put that file back\. Only if it ran as a service, /);
+});
+
 describe("with a token for every explanation, nothing else changes", () => {
   let count = 0;
   const token = (): string => `t${((count += 1) * 2_654_435_761) % 2 ** 32}.`;

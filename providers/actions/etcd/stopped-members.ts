@@ -2,7 +2,13 @@
 import { enableManifestCommand, unitCommand } from "../../cluster/commands.ts";
 import { newPodComment } from "../../cluster/master/restart-annotation.ts";
 import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
-import { type MasterFacts, canStartEtcd, hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
+import {
+  type MasterFacts,
+  canStartEtcd,
+  etcdConfReader,
+  hasEtcdManifest,
+  runsEtcd,
+} from "../../cluster/master/facts.ts";
 import { etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { allEtcdHosts, identityOf } from "../../engine/model/identity.ts";
 import { matchingMembers, reachableEtcdHosts } from "../../engine/model/members.ts";
@@ -31,8 +37,17 @@ export function startEtcdCommand(facts: MasterFacts): string {
   return hasEtcdManifest(facts) ? enableManifestCommand(etcdPod.manifest) : startEtcdServiceCommand;
 }
 
+const missing = `${etcdPod.manifest} is missing from ${masterPaths.pods}`;
+
+/** A master that has the etcd package has an unused service. Enabling that beside the pod would run etcd twice. */
+export const lostManifestAdvice = (facts: MasterFacts): string | undefined =>
+  facts.files.masterConfig !== undefined && etcdConfReader(facts) === "systemd"
+    ? `${missing}. If etcd ran as a static pod there, put that file back. Only if it ran as a service, run \`${startEtcdServiceCommand}\`.`
+    : undefined;
+
 export function startEtcdAdvice(name: string, facts: MasterFacts): string {
-  const missing = `${etcdPod.manifest} is missing from ${masterPaths.pods}`;
+  const lost = lostManifestAdvice(facts);
+  if (lost !== undefined) return `If ${name} is still a member, start its etcd: ${lost}`;
   if (!canStartEtcd(facts)) return `If ${name} is still a member, put its manifests back: ${missing}.`;
   return `If ${name} is still a member, start its etcd${facts.isEtcdPodMoved ? ` (${missing})` : ""}: \`${startEtcdCommand(facts)}\`.`;
 }

@@ -1,5 +1,5 @@
 /** Finds the causes that may lie behind the faults of one master or etcd host, the deepest first. */
-import { startEtcdCommand } from "../../actions/etcd/stopped-members.ts";
+import { lostManifestAdvice, startEtcdCommand } from "../../actions/etcd/stopped-members.ts";
 import { findHostProblems } from "../../actions/fitness/problems.ts";
 import { etcdLogsCommand } from "../../cluster/commands.ts";
 import { etcdCertificatePaths, renewalAdvice } from "../../cluster/master/certificates.ts";
@@ -87,7 +87,8 @@ function stoppedEtcd(host: string, facts: MasterFacts, { world, change }: Observ
   if (listensForEtcd(facts)) return [];
   const common = { code: "member-unhealthy", host, part: "etcd" } as const;
   if (!runsEtcd(facts) && canStartEtcd(facts)) {
-    const fix = `If nobody stopped it on purpose, run \`${startEtcdCommand(facts)}\` on that host.`;
+    const lost = lostManifestAdvice(facts);
+    const fix = `If nobody stopped it on purpose, ${lost === undefined ? `run \`${startEtcdCommand(facts)}\` on that host.` : `start it: ${lost}`}`;
     return [{ ...common, variant: "disabled", explanation: { summary: `etcd is disabled on ${host}.`, fix } }];
   }
   const canRebuild = staysAs(host, change, "master") && hasMember(host, world, change) === true;

@@ -455,6 +455,7 @@ DEBUG_LOGLEVEL=1
 NO_PROXY=.cluster.local,.svc,localhost,$(list '%s%s%.0s' "${masters[@]}"),172.30.0.1
 X
   "$here/master-config.sh" "$f" "$i" "lb-0.$domain" "${members[@]/%/.$domain}" | sed "s/:8443/:$api/" >"$o/master-config.yaml"
+  ! has own-address || sed -i "s/bindAddress: 0.0.0.0:$api/bindAddress: $i:$api/" "$o/master-config.yaml"
   {
     pod master-api api
     printf '  containers:\n  - name: api\n'

@@ -9,6 +9,7 @@ export const labShapes = [
   "etcd-mixed",
   "no-balancer",
   "two-networks",
+  "own-address",
   "aged",
 ] as const;
 export type Shape = (typeof labShapes)[number];

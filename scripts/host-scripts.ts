@@ -256,7 +256,7 @@ export const hostScripts = (): Record<string, string> => ({
   inspectLockScript,
   etcdBinariesScript,
   statFilesScript: statFilesScript(""),
-  masterProbe: masterProbe({ address: "192.0.2.1", backupDirectory: "/backup" }),
+  masterProbe: masterProbe({ address: "192.0.2.1", backupFolder: "/backup" }),
   fitnessProbe: fitnessProbe({
     paths: ["/etc/hosts"],
     pods: true,

@@ -1,5 +1,6 @@
 import { type ConfiguredContent, configuredContentOf, otherEtcdFiles } from "../cluster/archive/configured-content.ts";
 import { type ArchiveMode, masterArchiveContent, excludeVolumesOption } from "../cluster/archive/script.ts";
+import { rootSquashProblem } from "../cluster/archive/shell.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import { type EtcdFolders, etcdFoldersOf } from "../cluster/etcd/folders.ts";
 import type { MasterFacts } from "../cluster/master/facts.ts";
@@ -77,10 +78,9 @@ export const canStoreSnapshot = (facts: MasterFacts): boolean =>
   (facts.freeForBackup ?? Infinity) >= bytesForSnapshot(facts);
 
 function archiveModeOf(host: string, world: World, { settings }: Change): ArchiveMode {
-  const { freeForBackup = Infinity, backupBytes = 0 } = ifReachable(world.hosts[host]) ?? {};
-  return freeForBackup > 2 * backupBytes
-    ? {}
-    : { noHostCopy: `${settings.backup.directory} is full, read-only or not responding` };
+  const { freeForBackup = Infinity, backupBytes = 0, isRootSquashed } = ifReachable(world.hosts[host]) ?? {};
+  const problem = isRootSquashed ? rootSquashProblem : "is full, read-only or not responding";
+  return freeForBackup > 2 * backupBytes ? {} : { noHostCopy: `${settings.backup.directory} ${problem}` };
 }
 
 export const singleCopyNote = (host: string, reason: string): string =>

@@ -1,5 +1,6 @@
 /** Checks what a backup needs: disk space, a usable encryption key, and Linux namespaces to test-boot the backup. */
 import { bytesForSnapshot, canStoreSnapshot, changesMembers } from "../backup/plan.ts";
+import { rootSquashFix, rootSquashProblem } from "../cluster/archive/shell.ts";
 import { allWithRole, staysAs } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
 import type { Change, World } from "../engine/model/world.ts";
@@ -23,13 +24,16 @@ function refuseFullDisks(world: World, change: Change): Refusal[] {
   const [first] = sources;
   const refusals: Refusal[] = [];
   if (first !== undefined && !sources.some(({ facts }) => canStoreSnapshot(facts))) {
+    const isSquashed = sources.every(({ facts }) => facts.isRootSquashed);
     const explanation = {
-      summary: "No remaining etcd member has enough disk space for the snapshot.",
+      summary: `No remaining etcd member has ${isSquashed ? "a private folder" : "enough disk space"} for the snapshot.`,
       details: sources.map(
         ({ name, facts }) =>
-          `- ${name}: ${describeSpace(directory, facts.freeForBackup ?? 0, bytesForSnapshot(facts))}`,
+          `- ${name}: ${facts.isRootSquashed ? `${directory} ${rootSquashProblem}.` : describeSpace(directory, facts.freeForBackup ?? 0, bytesForSnapshot(facts))}`,
       ),
-      fix: "Free up disk space on one of these hosts, or set `openshift-masters:backup.directory` to a writable folder on another disk.",
+      fix: isSquashed
+        ? rootSquashFix
+        : "Free up disk space on one of these hosts, or set `openshift-masters:backup.directory` to a writable folder on another disk.",
     };
     refusals.push(new Refusal("disk-space", explanation, { about: first.name, remedies: ["repair"] }));
   }

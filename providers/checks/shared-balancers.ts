@@ -5,10 +5,11 @@ import { allWithRole, leavesAs, returningMasters } from "../engine/model/change-
 import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import type { Change, World } from "../engine/model/world.ts";
-import { hostApiPort, isAddressOf } from "../formats/addresses.ts";
+import { hostApiPort, isAddressOf, isIpLiteral } from "../formats/addresses.ts";
 import { ifReachable } from "../formats/facts.ts";
-import { allBinds, describeBind } from "../formats/haproxy/binds.ts";
+import { type Bind, allBinds, bindsEveryAddress, describeBind, isBoundAt } from "../formats/haproxy/binds.ts";
 import { type ServerLine, addressPart, lineLocation, portPart } from "../formats/haproxy/servers.ts";
+import { bindAddressOf } from "../formats/master-config.ts";
 import type { HaproxySettings } from "../formats/settings.ts";
 import type { Explanation } from "../formats/text/explained-error.ts";
 import { escapeControls } from "../formats/text/quote.ts";
@@ -24,7 +25,7 @@ function checkSharedBalancer(name: string, world: World, change: Change): Partia
   if (!isMaster && !leavesAs(name, change, "node")) return {};
   const apiPort = isMaster ? hostApiPort(identityOf(name, change)) : undefined;
   const problems = [
-    ...(isMaster ? apiPortProblems(name, entry, facts, change) : []),
+    ...(isMaster ? apiPortProblems(name, entry, facts, world, change) : []),
     ...loopbackServers(facts, apiPort).map(({ line, address }): Explanation => ({
       summary: `haproxy on ${name} refers to its own host by a loopback address.`,
       details: `The server line at ${lineLocation(line)} uses ${escapeControls(address)}. When ${name} is retired, this program would not recognize that line, and would leave it in place.`,
@@ -38,17 +39,29 @@ function checkSharedBalancer(name: string, world: World, change: Change): Partia
   };
 }
 
-/** Checks that haproxy does not use the port of the API on the same host, since probes find the API by its port. */
-function apiPortProblems(name: string, { api }: HaproxySettings, facts: BalancerFacts, change: Change): Explanation[] {
+/** Checks that haproxy shares the port of the API on the same host only if each of them has its own address. */
+function apiPortProblems(
+  name: string,
+  { api }: HaproxySettings,
+  facts: BalancerFacts,
+  world: World,
+  change: Change,
+): Explanation[] {
   const identity = identityOf(name, change);
   const port = hostApiPort(identity);
-  const bind = undefinedIfRefused(() => allBinds(facts.config))?.find((candidate) => candidate.port === port);
+  const masterConfig = ifReachable(world.hosts[name])?.files.masterConfig;
+  const own = bindAddressOf(masterConfig?.text ?? "");
+  const hasOwnAddress = isIpLiteral(addressPart(own)) && !bindsEveryAddress({ address: addressPart(own) });
+  // A master that is yet to be restored has no file, and another check reports one that could not be read.
+  const isInTheWay = (bind: Bind): boolean =>
+    bindsEveryAddress(bind) || (masterConfig !== undefined && (!hasOwnAddress || isBoundAt(bind, own)));
+  const bind = undefinedIfRefused(() => allBinds(facts.config))?.find((each) => each.port === port && isInTheWay(each));
   if (bind !== undefined)
     return [
       {
         summary: `haproxy and the API server on ${name} use the same port.`,
-        details: `haproxy binds ${describeBind(bind)}. This program finds the API server by its port alone. It cannot tell the API server from haproxy, even if haproxy binds another address.`,
-        fix: "Configure haproxy to listen on another port.",
+        details: `haproxy binds ${describeBind(bind)}. The API server has no other address of its own, so this program cannot tell the two apart.`,
+        fix: "Configure haproxy to listen on another port. Or give each its own IP address, with `bind` in haproxy.cfg and `servingInfo.bindAddress` in master-config.yaml.",
       },
     ];
   const isOwnApi = api !== undefined && Number(portOfApi(api)) === port && isAddressOf(identity, addressPart(api));

@@ -379,7 +379,11 @@ function parseMapping(text: string): Record<string, unknown> | undefined {
   }
 }
 
-export function servingPortOf(text: string): number | undefined {
+/** Returns the `address:port` on which the API listens, or "" if it is not set. */
+export function bindAddressOf(text: string): string {
   const { bindAddress } = (parseMasterSettings(text)?.["servingInfo"] ?? {}) as { bindAddress?: unknown };
-  return (typeof bindAddress === "string" && Number(/:(\d{1,5})$/.exec(bindAddress)?.[1])) || undefined;
+  return typeof bindAddress === "string" ? bindAddress : "";
 }
+
+export const servingPortOf = (text: string): number | undefined =>
+  Number(/:(\d{1,5})$/.exec(bindAddressOf(text))?.[1]) || undefined;

@@ -179,6 +179,17 @@ describe("an archive", () => {
     assert.deepEqual(fields["serials"], {});
   });
 
+  test("is saved only on this machine if the file system gives root's folders away, but not if somebody else made them", async () => {
+    const directory = join(root, "nfs");
+    const squash = `mkdir() { command mkdir "$@" && chown -R nobody ${directory}; }\n`;
+    for (const run of ["first", "second"]) {
+      const record = await takeArchive(tamperedHost({ run: (script) => squash + script }), order(run, { directory }));
+      assert.match(record.noHostCopy ?? "", /root_squash does\. Set openshift-masters:backup\.directory to a/);
+      assert.deepEqual([existsSync(record.archive), readdirSync(directory, { recursive: true })], [true, [name]]);
+    }
+    await assert.rejects(takeArchive(host, order("third", { directory })), /belongs to another user/);
+  });
+
   test("includes both a link to a folder and the contents of that folder", async () => {
     const options = order("behind", { content: { paths: [join(tree, "link")], notedIfMissing: [], packages: false } });
     const entries = manifest((await takeArchive(host, options)).archive).entries.map((entry) => entry.path);

@@ -64,7 +64,7 @@ export async function rejoinWithFaults(
     assert.match((await runScriptOn("master-0", "cat /var/lib/etcd/member.removed-*/wal/*.wal")).output, /^damaged/);
     assert.deepEqual(await apiProcessesOn(threeMasters), apis);
     const facts = parseMasterFacts(
-      (await runScriptOn("master-1", masterProbe({ address: "", backupDirectory: "/" }))).output,
+      (await runScriptOn("master-1", masterProbe({ address: "", backupFolder: "/" }))).output,
     );
     assert.equal(facts.apiEtcdUrls?.length, 2, "the probe finds the members that the running API has read");
   });

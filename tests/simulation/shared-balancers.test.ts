@@ -1,6 +1,7 @@
 /** Tests a haproxy that runs on a master or a node. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import { type Ledger, emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { requestsOf } from "../../providers/engine/ledger/requests.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
@@ -178,6 +179,16 @@ describe("haproxy on a master", () => {
       installHaproxy(stack.cluster, machine, textOf(machine, haproxyPath).replace(from, to));
       assert.match(await refusalOfUp(stack), refusal);
     });
+
+  it("may share the API's port if each has its own address", async () => {
+    const stack = installed();
+    const machine = stack.cluster.machine(shared);
+    installHaproxy(stack.cluster, machine, textOf(machine, haproxyPath).replace("*:9443", "192.168.55.7:8443"));
+    const file = machine.files[masterPaths.masterConfig] ?? assert.fail();
+    const text = `${file.text.replace(/^servingInfo:\n(?: .*\n)*/m, "")}servingInfo:\n  bindAddress: 192.168.55.21:8443\n`;
+    machine.files[masterPaths.masterConfig] = { ...file, text };
+    assert.deepEqual((await stack.preflight()).reasons, []);
+  });
 
   it("is refused if `api` is the master's own API", async () => {
     const stack = installed();

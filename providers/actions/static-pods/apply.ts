@@ -3,6 +3,7 @@ import { parseClusterFacts } from "../../cluster/api/facts.ts";
 import { type Leases, leaseHolders } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
 import { masterLogsCommand } from "../../cluster/commands.ts";
+import { apiSocketShell } from "../../cluster/host/probe.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { fastPollSeconds, pollUntilDone, queryInStep, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
@@ -56,7 +57,7 @@ export async function waitForPort(
 ): Promise<void> {
   const host = remoteHostOf(context, name);
   const check = async (): Promise<{ done: true } | { seen: string }> => {
-    const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
+    const script = apiSocketShell + sh`listeners ${`sport = :${port}`}`;
     const { stdout } = await host.ask(script, { what: `checking port ${port}`, deadline: 20 });
     const isOpen = stdout.trim() !== "";
     return isOpen === (state === "open")

@@ -1,5 +1,5 @@
 /** The scripts that restore files on a host. File names are passed NUL-terminated on stdin, never inside a script. */
-import { tarAttributesShell } from "../../cluster/archive/shell.ts";
+import { claimFolderShell, tarAttributesShell } from "../../cluster/archive/shell.ts";
 import { parseMachineLine } from "../../cluster/host/facts.ts";
 import { machineLineShell } from "../../cluster/host/probe.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
@@ -160,9 +160,9 @@ const restorePreamble = (options: RestoreLocation): string =>
 die() { printf '%s\\n' "$*" >&2; exit 1; }
 root=${options.root}; folder=${options.folder}; run=${options.run}; work=$folder/.restore-$run.work; renaming=; ended=
 export root work run renaming
-names=${fileNamesLoop}; check=${checkLoop}; stage=${stageLoop}; rename=${renameLoop}; drop=${cleanupLoop}
-mkdir -p -- "$folder" && [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "The backup folder $folder is a symbolic link, is not a folder, or belongs to another user. Find out who created it, and move it away."
-chmod 700 -- "$folder" && exec 9>>"$folder/.restore.lock" && flock -w 30 9 || die "Another restore is running on this host, and has locked $folder/.restore.lock. Wait until that restore has finished, then try again."`,
+names=${fileNamesLoop}; check=${checkLoop}; stage=${stageLoop}; rename=${renameLoop}; drop=${cleanupLoop}`,
+    claimFolderShell,
+    sh`chmod 700 -- "$folder" && exec 9>>"$folder/.restore.lock" && flock -w 30 9 || die "Another restore is running on this host, and has locked $folder/.restore.lock. Wait until that restore has finished, then try again."`,
     String.raw`${shellHelpers}
 find "$folder" -xdev -mindepth 1 -maxdepth 1 -name '.restore-*.work' | while IFS= read -r old; do
   [ ! -f "$old/list" ] || ( run=${"${old##*/.restore-}"}; run=${"${run%.work}"}; renaming=yes; ${xargsLoop(fieldsPerEntry, "drop")} <"$old/list" )

@@ -19,6 +19,21 @@ landed=`;
 /** The exit status if the backup folder may be under another user's control. */
 export const unsafeFolderStatus = 77;
 
+export const rootSquashProblem =
+  "is on a file system that gives root's files to another user, as NFS with root_squash does";
+export const rootSquashFix = "Set openshift-masters:backup.directory to a folder on a local disk.";
+
+/**
+ * Creates $folder, or exits unless it is this user's own. A second folder tells a file system that changes the owner
+ * from somebody who was there first.
+ */
+export const claimFolderShell = String.raw`mkdir -p -- "$folder" || die "could not create the backup folder $folder"
+is_own() { [ -d "$1" ] && [ ! -L "$1" ] && [ "$(stat -c %u -- "$1")" = "$(id -u)" ]; }
+is_own "$folder" || { squashed=
+  ! mkdir -- "$folder.$$" 2>/dev/null || { is_own "$folder.$$" || squashed=yes; rmdir -- "$folder.$$"; }
+  [ -z "$squashed" ] || die "$folder ${rootSquashProblem}. ${rootSquashFix}"
+  echo "$folder is a symbolic link, is not a folder, or belongs to another user. Find out who created it, and move it away." >&2; exit ${unsafeFolderStatus}; }`;
+
 /** Holds the temporary lists of a backup that writes nothing to the host's disks. /run is in memory. */
 export const memoryDirectory = "/run/openshift-masters";
 
@@ -32,8 +47,7 @@ export function beginBackupShell(place: BackupLocation, tempPaths: readonly stri
     sh`folder=${place.folder}; part=${place.part}; work=${place.work}
 clean() { rm -rf -- ${tempPaths}; [ -n "$landed" ] || rm -rf -- "$work" "$part"; }
 stamp=${place.stamp}`,
-    String.raw`mkdir -p -- "$folder" || die "could not create the backup folder $folder"
-[ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || { echo "$folder is a symbolic link, is not a folder, or belongs to another user. Find out who created it, and move it away." >&2; exit ${unsafeFolderStatus}; }
+    String.raw`${claimFolderShell}
 ${cleanupOnExit("clean")}
 sweep() { for old; do case $old in *-"$stamp".*) ;; *) rm -rf -- "$old" || return ;; esac; done; }
 chmod 700 -- "$folder" && sweep ${unfinishedFileGlobs.join(" ")} && clean && mkdir -- "$work" || die "could not write to $folder"

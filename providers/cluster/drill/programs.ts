@@ -1,6 +1,6 @@
 /** Copies the cluster's own binaries to this machine, so that they can be used to test a backup. */
 import { Refusal } from "../../formats/text/refusal.ts";
-import { apiPortShell } from "../host/probe.ts";
+import { apiSocketShell, listenerPidCommand } from "../host/probe.ts";
 import { etcdUnit } from "../paths.ts";
 
 /** The programs that are needed to test a backup. Each value is the role of the host to copy the program from. */
@@ -23,11 +23,11 @@ function findProgramShell(name: DrillProgram): string {
   if (name === "oc") return `path=$(command -v oc) || ${failShell("oc is not installed")}`;
   const setupShell =
     name === "openshift"
-      ? `${apiPortShell}\nport=$(api_port); path=`
+      ? "port=$(api_port); path="
       : `port=2379; path=$(systemctl is-active --quiet ${etcdUnit}.service && command -v ${name})`;
-  return String.raw`${setupShell}
+  return String.raw`${apiSocketShell}${setupShell}
 if [ -z "$path" ]; then
-  pid=$(ss -ltnp "sport = :$port" | sed -n 's/.*pid=\([0-9]*\).*/\1/p' | head -n 1)
+  pid=$(${listenerPidCommand("$port")})
   [ -n "$pid" ] || ${failShell("found no process that listens on port $port")}
   for folder in $(tr '\0' '\n' <"/proc/$pid/environ" | sed -n 's/^PATH=//p' | tr : ' '); do
     file=/proc/$pid/root$folder/${name}

@@ -1,7 +1,6 @@
 /** Builds etcdctl command lines for a master, whether etcdctl is on the host or only in the etcd container. */
 import { quote } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { listenerPidCommand } from "../host/hanging-parts.ts";
 import { etcdPod, masterPaths } from "../paths.ts";
 
 /** How etcdctl is run: on the host, or in the etcd container through `master-exec`, `oc exec` or `nsenter`. */
@@ -9,7 +8,7 @@ export const etcdctlMethods = ["host", "master-exec", "oc-exec", "nsenter"] as c
 export type EtcdctlVia = (typeof etcdctlMethods)[number];
 
 /** Runs a program with the files and the PATH of etcd's container, without asking the container runtime. */
-export const enterEtcdCommand = String.raw`sh -c 'exec nsenter -m -t "$0" env "$(tr "\0" "\n" <"/proc/$0/environ" | grep ^PATH=)" "$@"' "$(${listenerPidCommand(etcdPod.port)})"`;
+export const enterEtcdCommand = String.raw`sh -c 'exec nsenter -m -t "$0" env "$(tr "\0" "\n" <"/proc/$0/environ" | grep ^PATH=)" "$@"' "$(ss -ltnp 'sport = :${etcdPod.port}' | sed -n 's/.*pid=\([0-9]*\).*/\1/p' | tail -n 1)"`;
 
 export interface EtcdctlTarget {
   /** Comma-separated URLs such as `https://ip:2379`. Undefined for a command that contacts no member. */

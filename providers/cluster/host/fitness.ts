@@ -5,7 +5,8 @@ import type { PartlyKnown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { masterPaths, volumeFolderName } from "../paths.ts";
 import { withFramedOutput } from "./framed-output.ts";
-import { askRuntimeShell, listenerPidCommand, noClientStatus, unlessHungShell } from "./hanging-parts.ts";
+import { askRuntimeShell, noClientStatus, unlessHungShell } from "./hanging-parts.ts";
+import { apiSocketShell, listenerPidCommand } from "./probe.ts";
 import { Sections, parseFramedOutput } from "./sections.ts";
 
 export interface FitnessQuery {
@@ -83,7 +84,10 @@ export const fitnessProbe = ({ paths, pods, mounts, files, peers }: FitnessQuery
       ...(mounts ? [mountsShell] : []),
       ...(peers.length > 0 ? [reachShell, sh`part peers reach ${peers}`] : []),
       missingShell,
-      ...files.map((pod) => `part files:${pod.port} missing "$(${listenerPidCommand(pod.port)})" ${sh`${pod.paths}`}`),
+      apiSocketShell,
+      ...files.map(
+        (pod) => `part files:${pod.port} missing "$(${listenerPidCommand(String(pod.port))})" ${sh`${pod.paths}`}`,
+      ),
     ].join("\n"),
   );
 

@@ -32,7 +32,3 @@ export const askRuntimeShell = `ask_runtime() { client=docker filter=--filter=la
   ! grep -qs '^[^#]*crio[.]sock' ${masterPaths.nodeFolder}/node-config.yaml || client=crictl filter=--label=
   command -v $client >/dev/null || { echo "$client is not installed" >&2; return ${noClientStatus}; }
   timeout -k 2 "$1" sh -c '${tryContainerScript}' $client $filter </dev/null; }`;
-
-/** Prints the id of the process that listens on the port, if there is one. */
-export const listenerPidCommand = (port: number): string =>
-  String.raw`ss -ltnp 'sport = :${port}' | sed -n 's/.*pid=\([0-9]*\).*/\1/p' | tail -n 1`;

@@ -11,22 +11,24 @@ export interface GitFacts {
   readonly head?: Uint8Array;
 }
 
-const gitCommandPrefix = "git --literal-pathspecs -C";
+/** `git_in FOLDER ARGUMENT…` is `git -C`, which RHEL 7's git lacks. */
+const gitShell = `git_in() ( cd -- "$1" || exit 128; shift; exec git --literal-pathspecs "$@" )`;
 
 /** Queries the git state of each file. `home` is the folder that contains the user's git configuration. */
 export const gitProbe = (paths: readonly string[], home: string): string =>
-  withFramedOutput(`${sh`export HOME=${home} GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0`}
-answers() { said=$(${gitCommandPrefix} "$dir" "$@" 2>&1); case $? in 0) return 0 ;; 1) return 1 ;; esac; printf '%s\\n' "$said" >&2; exit 1; }
+  withFramedOutput(`${gitShell}
+${sh`export HOME=${home} GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0`}
+answers() { said=$(git_in "$dir" "$@" 2>&1); case $? in 0) return 0 ;; 1) return 1 ;; esac; printf '%s\\n' "$said" >&2; exit 1; }
 look() { # n path
   dir=$(dirname -- "$2")
-  top=$(except '^warning:|[Nn]ot a git repository|^Stopping at|must be run in a work tree' ${gitCommandPrefix} "$dir" rev-parse --show-toplevel)
+  top=$(except '^warning:|[Nn]ot a git repository|^Stopping at|must be run in a work tree' git_in "$dir" rev-parse --show-toplevel)
   [ -n "$top" ] || { frame "state:$1" absent; return; }
   value "top:$1" "$top"
   if ! answers ls-files --error-unmatch -- "$2"; then value "state:$1" untracked
   elif answers rev-parse -q --verify HEAD && answers diff --quiet HEAD -- "$2"; then value "state:$1" clean
   else
     value "state:$1" changed
-    checked "head:$1" ${gitCommandPrefix} "$dir" show "HEAD:./$(basename -- "$2")"
+    checked "head:$1" git_in "$dir" show "HEAD:./$(basename -- "$2")"
   fi
 }
 ${paths.map((path, index) => sh`look ${index} ${path}`).join("\n")}`);
@@ -50,8 +52,10 @@ export interface InventoryCommit {
 }
 
 /** Commits the files with the user's git settings (author, hooks, signing). Succeeds if there is nothing to commit. */
-export const commitScript = ({ top, paths, message }: InventoryCommit, home: string): string => sh`
+export const commitScript = ({ top, paths, message }: InventoryCommit, home: string): string =>
+  gitShell +
+  sh`
 export HOME=${home} GIT_TERMINAL_PROMPT=0 GIT_EDITOR=:
-so() { git --literal-pathspecs -C ${top} diff --quiet HEAD -- ${paths}; }
+so() { git_in ${top} diff --quiet HEAD -- ${paths}; }
 ! so || exit 0
-git --literal-pathspecs -C ${top} commit -q -m ${message} -o -- ${paths} >&2 && so`;
+git_in ${top} commit -q -m ${message} -o -- ${paths} >&2 && so`;

@@ -17,7 +17,7 @@ export async function probeMaster(
   onUnknown?: OnUnknown,
 ): Promise<MasterFacts | Unreachable> {
   let output = "";
-  const script = masterProbe({ address: host.address, backupDirectory });
+  const script = masterProbe({ address: host.address, backupFolder: `${backupDirectory}/${host.name}` });
   const facts = await queryHost(host, script, factQueryOptions, (stdout) =>
     parseMasterFacts((output = stdout), onUnknown),
   );

@@ -110,6 +110,8 @@ export interface MasterFacts extends PartlyKnown {
   readonly flanneld: ServiceFacts | undefined;
   /** The free space in the backup folder, in bytes; 0 if it is read-only, hangs or has no inodes. Undefined if unknown. */
   readonly freeForBackup: number | undefined;
+  /** Set if the backup folder is on NFS, and the server maps root to another user. */
+  readonly isRootSquashed?: true;
   readonly backupBytes: number;
   /** The CAs on this host. */
   readonly authority: readonly CaFacts[];
@@ -189,7 +191,8 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
   };
   const dfLine = parts.optional("free", "the free space for its backup") ?? "";
   // The free space is the number before the percentage. The line is not split, as a device name may have spaces.
-  const [, freeKiB = dfLine.trim() === "unusable" ? "0" : undefined] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(dfLine) ?? [];
+  const [, freeKiB = /^(?:unusable|squashed)$/m.test(dfLine) ? "0" : undefined] =
+    /^\S.*?\s(\d+)\s+\d+%\s/.exec(dfLine) ?? [];
   const configFiles = {
     etcdConf: file("etcd.conf"),
     masterConfig: file("master-config"),
@@ -239,6 +242,7 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     ...(keepalived && { keepalived }),
     flanneld: parseServiceFacts(parts, "flanneld"),
     freeForBackup: freeKiB === undefined ? undefined : Number(freeKiB) * 1024,
+    ...(dfLine.trim() === "squashed" && { isRootSquashed: true }),
     authority: parts.lines("authority").flatMap(parseCaLine),
     signers: extraCaFolders.filter((folder) => parts.lines("signers").includes(folder)),
     trust: {

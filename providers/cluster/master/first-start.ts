@@ -77,6 +77,10 @@ const excludersCommand = noteOnFailure(
   "the package excluder failed, so `yum update` may upgrade OpenShift or docker",
 );
 
+/** The package cri-o brings networks of its own. The first file by name wins, which would put pods outside the SDN. */
+const disableCrioNetworksCommand =
+  "for file in /etc/cni/net.d/100-crio-bridge.conf /etc/cni/net.d/200-loopback.conf; do [ ! -f $file ] || mv -f $file $file.disabled; done";
+
 /** These are only reported. They depend on the machine's disks, and a site may have changed them on purpose. */
 const systemSettingChecks = [
   noteOnFailure(
@@ -102,6 +106,7 @@ export const firstStartCommands = (hasFlannel: boolean): string[] => [
   "! systemctl -q is-active firewalld.service || firewall-cmd --reload",
   ...["iptables.service", "dnsmasq.service"].map(restartIfRunning),
   ...(hasFlannel ? ["systemctl enable flanneld.service", "systemctl restart flanneld.service"] : []),
+  disableCrioNetworksCommand,
   ...restartRuntimeCommands,
 ];
 

@@ -4,7 +4,7 @@ import { etcdQueries, etcdShell } from "../etcd/shell.ts";
 import { inParallelShell, maxFileBytes, withFramedOutput } from "../host/framed-output.ts";
 import { unlessHungShell } from "../host/hanging-parts.ts";
 import { keepalivedShell } from "../host/keepalived.ts";
-import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
+import { apiSocketShell, identityProbe, readinessShell } from "../host/probe.ts";
 import { etcdUnit, extraCaFolders, masterPaths, nodeServiceUnits, staticPodManifests } from "../paths.ts";
 import { caFactsShell } from "./ca-shell.ts";
 import { certificatesShell } from "./certificates.ts";
@@ -22,7 +22,7 @@ part stale:flanneld stale
 
 /** `started PORT…` prints `port pid start-time` for each listening port, or `port 0 0` if ss shows no process. */
 const listenersShell = String.raw`
-started() { now=$(date +%s); timed 20 ss -ltnp | awk -v ports="$*" 'BEGIN { n = split(ports, port, " ") }
+started() { now=$(date +%s); { listeners -p || echo "ss failed with status $?" >&2; } | awk -v ports="$*" 'BEGIN { n = split(ports, port, " ") }
   { at = $4; sub(/.*:/, "", at); for (i = 1; i <= n; i++) if (at == port[i]) {
       listens[i] = 1; if (!(i in pid) && match($0, /pid=[0-9]+/)) pid[i] = substr($0, RSTART + 4, RLENGTH - 4) } }
   END { for (i = 1; i <= n; i++) if (i in listens) print port[i], (i in pid) ? pid[i] : 0 }' | while read -r port pid; do
@@ -41,11 +41,12 @@ since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3
     awk -v since="$since" -v modified="$(stat -Lc %.9Y $config)" '$1 >= since && ($2 "") == modified { print $3; exit }')
   [ -z "$copy" ] || head -c ${maxFileBytes + 1} -- "$copy"; }; }`;
 
-/** `free FOLDER` prints the folder's line of `df`, or `unusable`. */
+/** `free FOLDER` prints the folder's line of `df`, `unusable`, or `squashed` if NFS has given it to another user. */
 const freeSpaceShell = String.raw`free() { answer=$(unless_hung 'd=$1; while [ ! -d "$d" ]; do d=$(dirname "$d") || exit; done
     inodes=$(stat -fc %c:%d "$d") || exit
     case $inodes in [1-9]*:[0-9]) echo unusable; exit ;; esac
-    if [ -w "$d" ]; then df -Pk "$d"; else echo unusable; fi' "$1")
+    if [ "$d" = "$1" ] && [ ! -O "$d" ] && [ "$(stat -fc %T "$d")" = nfs ]; then echo squashed
+    elif [ -w "$d" ]; then df -Pk "$d"; else echo unusable; fi' "$1")
   case $? in 0) printf '%s\n' "$answer" | tail -n 1 ;; 124) echo unusable ;; *) printf '%s\n' "$answer" >&2; return 1 ;; esac; }`;
 
 /** Queries the host's etcd member. `$listening` must hold the output of `started`. */
@@ -62,8 +63,8 @@ fi`;
 export const maxFinishedOperations = 1000;
 
 /** Reads a master's files, static pods, etcd member, API health and services. */
-export function masterProbe(options: { address: string; backupDirectory: string }): string {
-  return withFramedOutput(`${identityProbe}${apiPortShell}${listenersShell}
+export function masterProbe(options: { address: string; backupFolder: string }): string {
+  return withFramedOutput(`${identityProbe}${apiSocketShell}${listenersShell}
 # a name server that is away must not hold up everything else
 part full-name timeout 2 hostname -f
 part addresses hostname -I
@@ -92,7 +93,7 @@ part config-at-start loaded_config
 ${[...nodeServiceUnits, etcdUnit].map((unit) => `part service:${unit} systemctl show -p LoadState -p ActiveState -p UnitFileState ${unit}.service`).join("\n")}
 ${unlessHungShell}
 ${freeSpaceShell}
-part free free ${quote(options.backupDirectory)}
+part free free ${quote(options.backupFolder)}
 ${caFactsShell}
 part authority authority
 part trust trust

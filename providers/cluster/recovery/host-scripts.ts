@@ -2,6 +2,7 @@
 import { quote } from "../../formats/text/quote.ts";
 import { flushShell } from "../../formats/text/shell-cleanup.ts";
 import { ocAsAdmin, unitCommand } from "../commands.ts";
+import { apiSocketShell } from "../host/probe.ts";
 import { etcdUnit, masterPaths, nodeServiceUnits } from "../paths.ts";
 
 /** Replaces the record with stdin, unless the transfer was cut off. */
@@ -17,9 +18,11 @@ export const stopPodsSeconds = 120;
  * Waits until the pods whose manifests were moved have closed these ports. A kubelet that has not reached an API server
  * since it started stops no pod. So the processes get a signal once the kubelet must have seen the change.
  */
-export const awaitStopScript = (ports: readonly number[]): string => String.raw`begun=$(date +%s); signal=TERM; due=25
+export const awaitStopScript = (
+  ports: readonly number[],
+): string => String.raw`${apiSocketShell}begun=$(date +%s); signal=TERM; due=25
 while :; do
-  open=$(ss -ltnp ${quote(`( ${ports.map((port) => `sport = :${port}`).join(" or ")} )`)}) || exit 1
+  open=$(listeners -p ${quote(`( ${ports.map((port) => `sport = :${port}`).join(" or ")} )`)}) || exit 1
   case $open in *LISTEN*) ;; *) exit 0 ;; esac
   waited=$(($(date +%s) - begun))
   [ $waited -lt ${stopPodsSeconds} ] || { printf 'These ports are still open:\n%s\n' "$open" >&2; exit 1; }

@@ -27,7 +27,7 @@ export const bindsReachingHosts = (config: HaproxyConfig, hosts: readonly HostId
 
 export const allBinds = ({ lines }: HaproxyConfig): Bind[] => lines.flatMap(parseBinds);
 
-export const bindsEveryAddress = ({ address }: Bind): boolean => /^(?:\*|[0.:]*)$/.test(address);
+export const bindsEveryAddress = ({ address }: Pick<Bind, "address">): boolean => /^(?:\*|[0.:]*)$/.test(address);
 
 /** Checks whether a request to the endpoint (`host:port`) arrives at this bind address. DNS is not consulted. */
 export const isBoundAt = (bind: Bind, endpoint: string): boolean =>

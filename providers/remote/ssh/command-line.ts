@@ -29,8 +29,11 @@ const variablesToUnset = [
   "TMOUT",
 ];
 
-/** Sets up a script's environment. PATH gets all standard directories, because sudo's PATH omits /usr/local/bin. */
-const envSetupShell = `unset ${variablesToUnset.join(" ")}; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; LC_ALL=C; export PATH LC_ALL; `;
+/**
+ * Sets up a script's environment. PATH gets all standard directories, because sudo's PATH omits /usr/local/bin. If the
+ * home folder is on NFS, root may be locked out of it, and find and other programs would fail there.
+ */
+const envSetupShell = `unset ${variablesToUnset.join(" ")}; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; LC_ALL=C; export PATH LC_ALL; [ -r . ] && [ -x . ] || cd /; `;
 
 /**
  * Builds the command line for a POSIX sh script. The user's login shell parses it first, and can be any shell: csh

@@ -4,7 +4,7 @@ import { etcdQueries, etcdShell } from "../../cluster/etcd/shell.ts";
 import { evaluateFlannelRestart, flannelRestartScript, flannelRestartTimeout } from "../../cluster/flannel-restart.ts";
 import { parseReadiness } from "../../cluster/host/facts.ts";
 import { withFramedOutput } from "../../cluster/host/framed-output.ts";
-import { apiPortShell, readinessShell } from "../../cluster/host/probe.ts";
+import { apiSocketShell, readinessShell } from "../../cluster/host/probe.ts";
 import { parseFramedOutput } from "../../cluster/host/sections.ts";
 import { parseEtcdFacts } from "../../cluster/master/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
@@ -51,7 +51,7 @@ async function restartWithSystemctl(context: StepContext, name: string): Promise
 async function awaitMasterHealth(context: StepContext, name: string): Promise<void> {
   const hasEtcdMember = staysAs(name, context.change, "etcd");
   const host = remoteHostOf(context, name);
-  const script = withFramedOutput(`${apiPortShell}${readinessShell("ready")}
+  const script = withFramedOutput(`${apiSocketShell}${readinessShell("ready")}
 part ready ready
 ${etcdShell(host.address)}
 value via $via

@@ -90,7 +90,7 @@ async function restartApi(
         const logText = logLines === "" ? "" : `last API server log: ${logLines}`;
         return { seen: joinClauses(`nothing listens on port ${port}`, restartNote, logText) };
       }
-      const answer = await queryReadiness(context, name, port);
+      const answer = await queryReadiness(context, name);
       isAnswering = answer.isAnswering;
       return answer.ready ? { done: answer.seen } : { seen: `the API server is not ready (${answer.seen})` };
     },

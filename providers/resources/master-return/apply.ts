@@ -46,7 +46,7 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
     apiRestartSeconds,
     async () => {
       if ((await findListeningPid(context, host, port)) === "") return { seen: `nothing listens on port ${port}` };
-      const answer = isApi ? await queryReadiness(context, host, port) : { ready: true, seen: "" };
+      const answer = isApi ? await queryReadiness(context, host) : { ready: true, seen: "" };
       return answer.ready ? { done: true } : { seen: answer.seen };
     },
   );

@@ -1,21 +1,21 @@
-/** Tests reading the API's port from master-config.yaml, in each YAML style that users and OpenShift write. */
+/** Tests reading the API's address and port from master-config.yaml, in each YAML style that users and OpenShift write. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { apiPortShell } from "../../../providers/cluster/host/probe.ts";
+import { apiSocketShell } from "../../../providers/cluster/host/probe.ts";
 import { masterPaths } from "../../../providers/cluster/paths.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "api-port-"));
 after(() => rmSync(folder, { recursive: true }));
 const path = join(folder, "master-config.yaml");
 
-function portIn(shell: string, text?: string): string {
+function portIn(shell: string, text?: string, command = "api_port"): string {
   rmSync(path, { force: true });
   if (text !== undefined) writeFileSync(path, text);
-  return execFileSync(shell, ["-c", `${apiPortShell.replaceAll(masterPaths.masterConfig, path)}api_port`], {
+  return execFileSync(shell, ["-c", `${apiSocketShell.replaceAll(masterPaths.masterConfig, path)}${command}`], {
     encoding: "utf8",
   });
 }
@@ -34,5 +34,19 @@ for (const shell of ["dash", "bash"])
   describe(shell, () => {
     for (const [what, [text, port]] of Object.entries(configurations))
       it(what, () => assert.equal(portIn(shell, text), `${port}\n`));
+    for (const [bound, asked, found] of [
+      ["0.0.0.0:8443", "127.0.0.1:8443", "192.0.2.1:8443 192.0.2.9:8443 [fd00::1]:8443 192.0.2.9:2379"],
+      ["'192.0.2.1:8443'", "192.0.2.1:8443", "192.0.2.1:8443 192.0.2.9:2379"],
+      ['"[FD00::1]:8443"', "[FD00::1]:8443", "[fd00::1]:8443 192.0.2.9:2379"],
+    ])
+      it(`asks ${asked}, and takes no other program for an API on ${bound}`, () => {
+        const sockets = "192.0.2.1:8443 192.0.2.9:8443 [fd00::1]:8443 192.0.2.9:2379 *:8443";
+        const command = `set -f; timeout() { echo State; printf 'LISTEN 0 9 %s\\n' ${sockets}; }
+          echo $(api_endpoint 127.0.0.1; listeners | cut -d ' ' -f 4)`;
+        assert.equal(
+          portIn(shell, `${dns}servingInfo:\n  bindAddress: ${bound}\n`, command),
+          `${asked} ${found} *:8443\n`,
+        );
+      });
     it("uses 8443 if the file is missing", () => assert.equal(portIn(shell), "8443\n"));
   });

@@ -12,6 +12,8 @@ import {
 import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { masterProbe } from "../../../providers/cluster/master/probe.ts";
 import { masterPaths, volumeFolderName } from "../../../providers/cluster/paths.ts";
+import { sh } from "../../../providers/formats/text/quote.ts";
+import { sshCommandLine } from "../../../providers/remote/ssh/command-line.ts";
 
 /** `hang` mounts a FUSE file system whose server never answers. `pod` listens on a port, and has its own /mnt/private. */
 const prelude = String.raw`set -e; mount -t tmpfs none /mnt; cd /mnt; mkdir bin private; cp -a /etc etc; mount --bind etc /etc
@@ -48,12 +50,28 @@ describe("the probes on a sick host", { concurrency: true }, () => {
 
   for (const folder of ["ro", "full", "few", "nfs"])
     it(`find no space for a backup on the disk "${folder}"`, async () => {
-      const script = masterProbe({ address: "127.0.0.1", backupDirectory: `/mnt/${folder}/backup` });
+      const script = masterProbe({ address: "127.0.0.1", backupFolder: `/mnt/${folder}/backup` });
       assert.equal(parseMasterFacts(await runInNamespace(disks, script), () => undefined).freeForBackup, 0);
     });
 
+  it("find that NFS gave the backup folder to another user, and ask the API at its own address", async () => {
+    const setup = `mkdir backup; chown nobody backup
+fake bin/stat '[ "$2" != %T ] || exec echo nfs; exec /usr/bin/stat "$@"'
+fake bin/curl 'case $* in *//127.0.0.11:8443/*) printf "ok\\n200" ;; *) printf "\\n000" ;; esac'
+echo 'servingInfo: { bindAddress: 127.0.0.11:8443 }' >${masterPaths.masterConfig}`;
+    const script = masterProbe({ address: "127.0.0.1", backupFolder: "/mnt/backup" });
+    const facts = parseMasterFacts(await runInNamespace(setup, script), () => undefined);
+    assert.deepEqual([facts.freeForBackup, facts.isRootSquashed, facts.readiness.ready], [0, true, true]);
+  });
+
+  it("start in / if the home folder is closed to them, as it is to root on NFS", async () => {
+    const line = sshCommandLine("find /mnt -maxdepth 0 2>&1; pwd", { become: false, stdin: false });
+    const script = sh`cd /mnt/private && chmod 700 . && exec setpriv --reuid 65534 sh -c ${line}`;
+    assert.equal(await runInNamespace(":", script), "/mnt\n/\n");
+  });
+
   it("report the space for a backup as unknown if df fails", async () => {
-    const script = masterProbe({ address: "127.0.0.1", backupDirectory: "/mnt/few" });
+    const script = masterProbe({ address: "127.0.0.1", backupFolder: "/mnt/few" });
     const factsAfter = async (setup: string) => parseMasterFacts(await runInNamespace(setup, script), () => undefined);
     assert.equal((await factsAfter("disk few size=1m")).freeForBackup, 2 ** 20);
     assert.match((await factsAfter("fake bin/df 'echo no df >&2; exit 1'")).notChecked?.join() ?? "", /no df/);
@@ -129,7 +147,7 @@ echo '{"metadata": {"name": "other"}}' >other.json; echo '{ notes' >README; : >e
     const setup = `fake bin/docker 'exec sleep 600'; fake bin/oc 'exec sleep 600'
 [ ! -e /usr/bin/etcdctl ] || mount --bind /dev/null /usr/bin/etcdctl
 pod 2379 "PATH=/mnt/private:$PATH; fake private/etcdctl 'echo asked >>/mnt/log; echo context deadline exceeded; exit 1'"`;
-    const probe = masterProbe({ address: "127.0.0.1", backupDirectory: "/mnt" });
+    const probe = masterProbe({ address: "127.0.0.1", backupFolder: "/mnt" });
     const output = await runInNamespace(setup, `${probe}\ncat /mnt/log`);
     assert.equal(parseMasterFacts(output, () => undefined).etcdOutput, "context deadline exceeded");
     assert.deepEqual(output.match(/^asked$/gm), ["asked"]);

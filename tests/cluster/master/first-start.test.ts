@@ -32,3 +32,13 @@ for (const shell of shells)
     host.file("etc/systemd/journald.conf", "[Journal]\nRateLimitBurst=10000\n");
     assert.deepEqual([await notes(), host.read("called")], [null, "exclude\n"]);
   });
+
+it("disables the networks of the package cri-o before the runtime restarts, and keeps the SDN's", async (t) => {
+  const host = new FakeShellHost([]);
+  t.after(() => host.remove());
+  for (const name of ["100-crio-bridge.conf", "80-openshift-network.conf"]) host.file(`etc/cni/net.d/${name}`, "");
+  host.fake("systemctl", 'ls "$HERE/etc/cni/net.d" >"$HERE/seen"');
+  const commands = firstStartCommands(false).filter((command) => /crio/.test(command));
+  assert.equal((await host.run(firstStartScript(commands).replaceAll(" /etc/", ` ${host.folder}/etc/`))).code, 0);
+  assert.equal(host.read("seen"), "100-crio-bridge.conf.disabled\n80-openshift-network.conf\n");
+});

@@ -165,7 +165,7 @@ describe("a host that returns arbitrary output", () => {
     it(`${what}: gives a short error, no facts, and no terminal control characters`, async () => {
       const host = openHost(await forced(script));
       const asked = { what: "asking for the state of things", deadline: 60, limit: 8 * maxFileBytes };
-      const probe = masterProbe({ address: "127.0.0.1", backupDirectory: "/backup" });
+      const probe = masterProbe({ address: "127.0.0.1", backupFolder: "/backup" });
       const facts = await queryHost(host, probe, asked, parseMasterFacts);
       assert.ok("unreachable" in facts);
       assert.match(facts.unreachable, seen);

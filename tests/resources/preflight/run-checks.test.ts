@@ -316,6 +316,11 @@ describe("each single problem causes one refusal when one of four masters is ret
       /^\/h: Cannot safely remove master-3\.example\.com from the inventory\. .*: node-9 would get a different value for x\. Edit the inventory manually\.$/,
     ],
     [
+      "a backup folder on NFS with root_squash on every remaining member",
+      [0, 1, 2].reduce((state, n) => withMaster(state, master(n), { freeForBackup: 0, isRootSquashed: true }), world),
+      /^No remaining etcd member has a private folder[^]*\/backup is on .* root_squash[^]*backup\.directory to a folder on a local disk/,
+    ],
+    [
       "too little disk space on every remaining member",
       [0, 1, 2].reduce(
         (state, n) => withMaster(state, master(n), { freeForBackup: 50 * 2 ** 20, backupBytes: 3 * 2 ** 20 }),

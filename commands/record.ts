@@ -3,14 +3,15 @@ import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { pluralize } from "../providers/engine/pages/layout.ts";
+import { foldLine, pluralize } from "../providers/engine/pages/layout.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
+import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { type RecordedRun, type RunSummary, summarizeRecord } from "../providers/remote/record/read.ts";
-import { formatRunDetails, formatRunTable } from "../providers/remote/record/show.ts";
+import { formatRunDetails, formatRunList } from "../providers/remote/record/show.ts";
 import { transcriptPathIn } from "../providers/remote/record/transcript.ts";
 import {
   flagOption,
@@ -115,15 +116,21 @@ export async function showRecordCommand(args: readonly string[]): Promise<number
     return writeRunPage(sources, chosen ?? newest, options.output);
   }
   if (all.length === 0 && journals === undefined) {
-    console.log(`The audit record (${path}) is empty: no run has changed anything yet.`);
+    printFolded([`The audit record (${path}) is empty: no run has changed anything yet.`]);
     return 0;
   }
   const runLines = chosen === undefined ? [] : linesOfRuns(sources.lines, [chosen]);
   const shown = chosen === undefined ? newestRuns(all, options) : linesOfRun(withDetails(chosen, runLines), options);
-  for (const line of shown) console.log(line);
+  printFolded(shown);
   const verification = verifyRecord(chosen === undefined ? lines : chosen.fromJournals ? [] : runLines, journals);
-  for (const line of [...describeUnreadLines(invalidLineCount), ...verification.lines]) console.log(line);
+  printFolded([...describeUnreadLines(invalidLineCount), ...verification.lines]);
   return verification.good ? 0 : 1;
+}
+
+/** A line of a script stays whole. */
+function printFolded(lines: Iterable<string>): void {
+  const columns = terminalColumns();
+  for (const line of lines) console.log(/^ +\$ /.test(line) ? line : foldLine(line, columns));
 }
 
 const concatLines = (first: Iterable<string>, second: Iterable<string>): Iterable<string> => ({
@@ -150,7 +157,7 @@ function newestRuns(runs: readonly RunSummary[], { all }: RecordOptions): string
   const newest = all ? runs : runs.slice(-maxRuns);
   const more = runs.length - newest.length;
   const hidden = more === 0 ? [] : [`Not shown: ${pluralize(more, "earlier run")}. Add --all to list every run.`];
-  return [...hidden, ...formatRunTable(newest, isRunAlive)];
+  return [...hidden, ...formatRunList(newest, isRunAlive)];
 }
 
 /** Finds the newest run by a prefix of its id, or else of `<date>-<id>` as used in the names of backups. */

@@ -205,6 +205,15 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
 
 const textColumns = 79;
 
+/** Moves the columns that do not fit into a further table, which repeats the first column. */
+function fitTable(rows: readonly (readonly string[])[], count = rows[0]?.length ?? 0): string[] {
+  const lines = alignColumns(rows.map((row) => row.slice(0, count))).map((line) => `  ${line}`);
+  if (count > 2 && lines.some(({ length }) => length > textColumns + 1)) return fitTable(rows, count - 1);
+  return count === rows[0]?.length
+    ? lines
+    : [...lines, "", ...fitTable(rows.map((row) => row.toSpliced(1, count - 1)))];
+}
+
 export function diagnosisText(diagnosis: Diagnosis): string {
   const { summary, next } = verdictOf(diagnosis);
   const sections = sectionsOf(diagnosis).flatMap(({ title, lines, verbatim }) => [
@@ -219,7 +228,7 @@ export function diagnosisText(diagnosis: Diagnosis): string {
     ...explanation.map((line) => `  ${line}`.trimEnd()),
     ...(next === undefined ? [] : [""]),
     ...wrapText(diagnosis.standing, textColumns),
-    ...alignColumns([columnTitles, ...rowsOf(diagnosis)]).map((line) => `  ${line}`),
+    ...fitTable([columnTitles, ...rowsOf(diagnosis)]),
     ...sections,
   ];
   return `${lines.map((line) => escapeControls(line)).join("\n")}\n`;

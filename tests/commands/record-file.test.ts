@@ -7,7 +7,7 @@ import { recordHtml } from "../../commands/documents/record-html.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
 import { verifyRecord } from "../../commands/recorded-lines.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
-import { formatRunDetails, formatRunTable } from "../../providers/remote/record/show.ts";
+import { formatRunDetails, formatRunList } from "../../providers/remote/record/show.ts";
 import { type CliResult, writeProject, runCli, stackText } from "./cli.ts";
 import { nightlyRun, sealedRun } from "./sealed-run.ts";
 
@@ -29,7 +29,7 @@ test("[slow] a retirement is found behind more nightly backups than fit into mem
   };
   assert.match(record("120000"), /^user +ops@vm[^]*^to retire +m3$/m);
   assert.match(record("--html"), /<h1>Retirement of m3<\/h1>[^]*All checksums are valid/);
-  assert.match(record(), /^Not shown: 449 earlier runs[^]* 1 +35 +done\n$/);
+  assert.match(record(), /^Not shown: 449 earlier runs[^]*\(steps: 1, commands: 35\)\n.*\n$/);
 });
 
 test("[slow] two runs that got the same id on different days are two runs", () => {
@@ -128,7 +128,7 @@ test("a line with any field missing or replaced by a list still gives a table, a
         const lines = retirement.with(at, JSON.stringify({ ...(JSON.parse(line) as object), [key]: value }));
         const { runs } = parseRecord(lines);
         const run = runs[0] ?? assert.fail();
-        assert.equal(formatRunTable(runs, () => false).length, 2);
+        assert.equal(formatRunList(runs, () => false).length, 3);
         assert.match([...formatRunDetails(run, false, true)].join("\n"), /120000-aaaaaa/);
         const page = recordHtml(evidenceOf({ lines, runs, archive: "", journals: undefined }, run, () => false));
         // The last line has no seal after it.

@@ -6,7 +6,7 @@ import { evidenceOf } from "../../commands/evidence.ts";
 import { compareWithJournals } from "../../providers/remote/record/compare.ts";
 import { type RecordEntry, formatJournalLine, formatRecordLine } from "../../providers/remote/record/entries.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
-import { formatRunDetails, formatRunTable } from "../../providers/remote/record/show.ts";
+import { formatRunDetails, formatRunList } from "../../providers/remote/record/show.ts";
 
 const begin = (run: string, nodes?: readonly string[]): RecordEntry => ({
   ...{ at: "2026-12-20T10:00:00Z", run, kind: "run", state: "begin", user: "root", machine: "vm", pid: 1 },
@@ -24,7 +24,7 @@ function pageOf(lines: readonly string[]): string {
 it("the nodes appear in the table, the step list and the page, and a run without nodes mentions none", () => {
   const lines = [begin("old"), begin("new", ["n-1"])].map(formatRecordLine);
   const { runs } = parseRecord(lines);
-  assert.match(formatRunTable(runs, () => false).join("\n"), /^old .* – .*\nnew .* n-1 /m);
+  assert.match(formatRunList(runs, () => false).join("\n"), /^old .*\n +to adopt the cluster.*\n.*\nnew .*\n.* n-1 /m);
   const [old, story] = runs.map((run) => [...formatRunDetails(run, false, false)].join("\n"));
   assert.match(story ?? "", /^to retire +n-1\nnodes to retire +n-1$/m);
   assert.doesNotMatch(`${old ?? ""}${pageOf(lines.slice(0, 1))}`, /node/i);
@@ -56,7 +56,7 @@ it("every kind of change is listed in the table, the step list and the page", ()
     "to rejoin etcd: m-4",
     "to adopt: m-5",
   ];
-  assert.ok(formatRunTable(runs, () => false)[1]?.includes(changes.join("; ")));
+  assert.ok(formatRunList(runs, () => false)[1]?.includes(changes.join("; ")));
   const story = runs
     .flatMap((run) => [...formatRunDetails(run, false, false)])
     .map((line) => line.replace(/ {2,}/, ": "));

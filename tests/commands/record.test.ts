@@ -7,6 +7,7 @@ import { after, test } from "node:test";
 import { recordOptions } from "../../commands/record.ts";
 import { type RecordEntry, formatRecordLine } from "../../providers/remote/record/entries.ts";
 import { runCli, stackText, writeProject } from "./cli.ts";
+import { sealedRun } from "./sealed-run.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "record-tool-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -69,4 +70,13 @@ test("[slow] lists fifty runs unless --all is given, and counts truncated lines"
   assert.deepEqual([stdout.match(/^many-/gm)?.length, /^Not shown: 14 earlier runs/m.test(stdout)], [50, true]);
   assert.match(stdout, /^The audit record has 1 invalid line\. Invalid lines are ignored/m);
   assert.equal(runRecord("--archive", archive, "--all").stdout.match(/^many-/gm)?.length, 60);
+});
+
+test("the list and a run's steps fit 80 columns, and no name is split", () => {
+  const leaves = [1, 2, 3].map((n) => `openshift-master-${n}.example.com`);
+  const archive = writeProject({ "transcript.jsonl": `${sealedRun("wide", 1, { leaves }).join("\n")}\n` });
+  for (const more of [[], ["wide"]]) {
+    const { stdout } = runCli(["record", "--archive", archive, ...more], { COLUMNS: "80" });
+    assert.deepEqual([stdout.match(/^.{81,}$/gm), stdout.match(/openshift-\S+com/g)], [null, leaves]);
+  }
 });

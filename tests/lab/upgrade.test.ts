@@ -116,7 +116,7 @@ test("the old audit record is kept, is shown with the new runs, and matches the 
   const [adoption = "", killed = ""] = parseRecord(old.record.split("\n")).runs.map(({ run: id }) => id);
   const table = await run("record");
   assert.match(table, new RegExp(`^${adoption} .* done$`, "m"));
-  assert.match(table, new RegExp(`^${killed} .*master-3\\.example\\.com`, "m"));
+  assert.match(table, new RegExp(`^${killed} .*\\n.*master-3\\.example\\.com`, "m"));
   assert.match(await run(`record ${killed} --journals`), /remove etcd member[^]*No differences were found/);
   assert.match(await run("stack history"), /bring back master-3\.example\.com[^]*retire master-3\.example\.com/);
 });

@@ -188,3 +188,13 @@ describe("an expired certificate gets the playbook that renews it", () => {
       for (const text of texts) assert.equal(/playbooks\/([\w/-]+\.yml)/.exec(text ?? "")?.[1], playbook);
     });
 });
+
+it("doctor fits 80 columns with a pending retirement and long names, and loses no column", async () => {
+  const diagnosis = await (await adoptedStack()).deleteLine(m3).doctor();
+  const json = JSON.stringify(diagnosis);
+  for (const name of ["master-", "openshift-production-master-"]) {
+    const text = diagnosisText(JSON.parse(json.replaceAll("master-", name)) as Diagnosis);
+    assert.deepEqual(text.match(/^.{81,}$/gm), null);
+    assert.match(text, / can retire\?[^]* last backup$/m);
+  }
+});

@@ -17,6 +17,13 @@ export function wrapText(text: string, width: number): string[] {
   return lines;
 }
 
+/** Continues a line that is too long with a deeper indentation. A line that fits keeps its spacing. */
+export function foldLine(line: string, width: number): string {
+  if (line.length <= width) return line;
+  const indent = " ".repeat(line.search(/\S/));
+  return indent + wrapText(line, width - indent.length - 4).join(`\n${indent}    `);
+}
+
 /** Wraps text whose segments are separated by ` · `. A segment is split only if it does not fit on a line of its own. */
 export function wrapSegments(text: string, width: number): string[] {
   const lines: string[] = [];

@@ -1,4 +1,4 @@
-/** Formats the audit record for a terminal, truncated and escaped: a table of runs, or the details of one run. */
+/** Formats the audit record for a terminal, truncated and escaped: a list of runs, or the details of one run. */
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { type CommandBeginEntry, type CommandEndEntry, labelOfStatus } from "./entries.ts";
 import { type RecordedRun, type RunSummary, describeRunEnd } from "./read.ts";
@@ -41,26 +41,21 @@ export function changesOfRun({ begin }: Pick<RunSummary, "begin">): { what: stri
 }
 
 function summarizeChanges(run: RunSummary): string {
-  if (run.begin?.only === "backup") return "– (backup)";
+  if (run.begin?.only === "backup") return "to back up";
   if (run.begin?.only === "recover") return "to recover etcd";
   const changes = changesOfRun(run).map(({ what, hosts }) => `${what}: ${shortHostList(hosts)}`);
-  return changes.length === 0 ? "–" : changes.join("; ");
+  return changes.length === 0 ? "to adopt the cluster, back it up or repair it" : changes.join("; ");
 }
 
-export function formatRunTable(runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] {
-  const headers = ["run", "started (UTC)", "user", "program", "planned change", "steps", "commands", "result"];
-  const rows = runs.map((run) => [
-    run.run,
-    formatTime(run.begin?.at ?? run.lastLineAt),
-    describeRunUser(run),
-    shortenCommit(run.begin?.program ?? "unknown"),
-    summarizeChanges(run),
-    String(run.stepCount),
-    String(run.commandCount),
-    describeRunEnd(run, isAlive(run)),
-  ]);
-  return alignColumns([headers, ...rows].map((row) => row.map(sanitize)));
-}
+/** Each run has three lines, because one would need twice the width of a terminal. */
+export const formatRunList = (runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] =>
+  runs.flatMap((run) =>
+    [
+      `${run.run}  ${formatTime(run.begin?.at ?? run.lastLineAt)} UTC  ${describeRunEnd(run, isAlive(run))}`,
+      `    ${summarizeChanges(run)} (steps: ${run.stepCount}, commands: ${run.commandCount})`,
+      `    by ${describeRunUser(run)}, program ${shortenCommit(run.begin?.program ?? "unknown")}`,
+    ].map(sanitize),
+  );
 
 /** Formats the details of one run: a header, then each step with its commands and, optionally, their scripts. */
 export function* formatRunDetails(run: RecordedRun, isAlive: boolean, showsScripts: boolean): Iterable<string> {

@@ -11,7 +11,7 @@ import {
   formatRecordLine,
 } from "../../../providers/remote/record/entries.ts";
 import { parseRecord, describeRunEnd } from "../../../providers/remote/record/read.ts";
-import { formatRunDetails, formatRunTable } from "../../../providers/remote/record/show.ts";
+import { formatRunDetails, formatRunList } from "../../../providers/remote/record/show.ts";
 import { fc } from "../../support/fast-check.ts";
 
 const at = "2026-11-30T09:51:29.123Z";
@@ -165,14 +165,15 @@ describe("parsing the record", () => {
       ],
     );
   });
-  it("the table shows each run's user, machine, program version and result", () => {
-    const [heads = "", row = ""] = formatRunTable([only(begin, stepBegins(1), command(2, "x"), runEnds)], () => false);
-    assert.match(heads, /^run +started \(UTC\) +user +program +planned change +steps +commands +result$/);
-    assert.match(
-      row,
-      /^095129-a1b2c3 {2}2026-11-30 09:51:29 {2}alice as root@admin from 10\.0\.0\.9 {2}570ef02c33c9\+changes {2}to retire: master-3 +1 +1 +failed$/,
-    );
-  });
+  it("the list shows each run's user, machine, program version and result", () =>
+    assert.deepEqual(
+      formatRunList([only(begin, stepBegins(1), command(2, "x"), runEnds)], () => false),
+      [
+        "095129-a1b2c3  2026-11-30 09:51:29 UTC  failed",
+        "    to retire: master-3 (steps: 1, commands: 1)",
+        "    by alice as root@admin from 10.0.0.9, program 570ef02c33c9+changes",
+      ],
+    ));
   it("a run is shown step by step with its commands, without terminal control characters", () => {
     const run = only(
       begin,

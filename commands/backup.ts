@@ -16,7 +16,15 @@ import { backUpCluster } from "./backup/cluster.ts";
 import { parseHostToSave, saveHost, settingsForHost, type HostToSave } from "./backup/host.ts";
 import { ensureRemoteId } from "./backup/remote-id.ts";
 import { backupFolderOf, checkSets, fetchSet, listSets, printJson, type SetsOptions } from "./backup/sets.ts";
-import { flagOption, pathOption, stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
+import {
+  UnknownSubcommand,
+  flagOption,
+  pathOption,
+  stackOptions,
+  stackOptionsOf,
+  textOption,
+  withUsage,
+} from "./command-line.ts";
 import { inSession } from "./own-session.ts";
 import { openStack } from "./stack-settings.ts";
 
@@ -57,7 +65,7 @@ export const backupCommandOptions = (args: readonly string[]): BackupCommandOpti
     });
     const [name = "", ...operands] = positionals;
     const subcommand = ownValue(subcommands, name);
-    if (subcommand === undefined) throw new Error(`Unknown subcommand "${escapeControls(name)}".`);
+    if (subcommand === undefined) throw new UnknownSubcommand(name);
     if (operands.length !== (name === "fetch" ? 1 : 0))
       throw new Error(
         name === "fetch" ? "Specify one backup set." : `Unexpected argument "${escapeControls(operands[0] ?? "")}".`,

@@ -6,7 +6,7 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
 import { main } from "../tools/progress.ts";
 import { type OwnCommandName, isOwnCommand } from "./help-texts.ts";
-import { generalHelp, helpOf, refuseMistypedCommand, withErrorPage } from "./help.ts";
+import { generalHelp, helpOf, withErrorPage } from "./help.ts";
 import { beginCommand, requireRealHosts } from "./project.ts";
 import { wantsHelp } from "./pulumi-args.ts";
 
@@ -54,10 +54,7 @@ async function runCommandLine(): Promise<number> {
   const [topic = ""] = args;
   if (verb === "help" && isOwnCommand(topic)) return printText(helpOf(topic));
   if (verb === "completion") return printText((await import("./completion.ts")).completionScript(args));
-  if (!isOwnCommand(verb)) {
-    refuseMistypedCommand(verb);
-    return (await import("./pulumi.ts")).pulumiCommand(allArgs);
-  }
+  if (!isOwnCommand(verb)) return (await import("./pulumi.ts")).pulumiCommand(allArgs);
   if (wantsHelp(allArgs)) return printText(helpOf(verb));
   const run = await commands[verb]();
   return withErrorPage(verb, () => {

@@ -3,12 +3,14 @@ import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { explanationsOf, linesOfParagraphs, messageOf } from "../providers/formats/text/explained-error.ts";
 import { manualLink } from "../providers/formats/text/own-command.ts";
+import { escapeControls } from "../providers/formats/text/quote.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
 import type { OwnCommandName } from "./help-texts.ts";
 import { usageOf } from "./help.ts";
+import { suggestWord } from "./mistakes.ts";
 import type { StackOptions } from "./stack-settings.ts";
 
 export const textOption = { type: "string" } as const;
@@ -29,13 +31,29 @@ export const stackOptionsOf = (values: { stack?: string; "config-file"?: string;
   quiet: values.quiet,
 });
 
+export class UnknownSubcommand extends Error {
+  readonly typed: string;
+
+  constructor(typed: string, message = `Unknown subcommand "${escapeControls(typed)}".`) {
+    super(message);
+    this.typed = typed;
+  }
+}
+
 /** Runs an option parser. If it fails, throws a Refusal with its error and the command's usage. */
 export function withUsage<T>(command: OwnCommandName, parse: () => T): T {
   try {
     return parse();
   } catch (error) {
     const [explanation = { summary: messageOf(error) }] = explanationsOf(error);
-    throw new Refusal("usage", { ...explanation, fix: [...linesOfParagraphs(explanation.fix), usageOf(command)] });
+    const [, option] = errorCode(error) === "ERR_PARSE_ARGS_UNKNOWN_OPTION" ? explanation.summary.split("'") : [];
+    const typed = error instanceof UnknownSubcommand ? error.typed : option;
+    const suggestion = typed === undefined ? undefined : suggestWord(command, typed);
+    throw new Refusal("usage", {
+      ...explanation,
+      ...(option !== undefined && { summary: `Unknown option '${escapeControls(option)}'.` }),
+      fix: [...linesOfParagraphs(suggestion ?? explanation.fix), usageOf(command)],
+    });
   }
 }
 

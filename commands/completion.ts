@@ -1,18 +1,7 @@
 /** Generates the script for `source <(npx openshift-masters completion)`. It starts no program, so Tab answers at once. */
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
-import { helpByName } from "./help-texts.ts";
-import { commandVerbs } from "./help.ts";
-
-/** Returns a command's options and subcommands, such as `--json` and `show`. */
-function wordsAfter(verb: string): string[] {
-  const words = Object.entries(helpByName).flatMap(([name, { options }]) => {
-    const [first, ...subcommands] = name.split(" ");
-    const terms = Object.keys(options).flatMap((term) => term.match(/^[a-z]+|--[a-z-]+/g) ?? []);
-    return first === verb ? [...subcommands, ...terms] : [];
-  });
-  return [...new Set([...words, "--help"])];
-}
+import { commandVerbs, wordsOfCommand } from "./help.ts";
 
 export function completionScript([shell = "bash", ...more]: readonly string[]): string {
   if (!["bash", "zsh"].includes(shell) || more.length > 0)
@@ -20,7 +9,7 @@ export function completionScript([shell = "bash", ...more]: readonly string[]): 
       summary: `There is no completion for ${escapeControls([shell, ...more].join(" "))}.`,
       fix: "In bash or zsh, run: source <(npx openshift-masters completion)",
     });
-  const cases = commandVerbs().map((verb) => `      ${verb}) choices="${wordsAfter(verb).join(" ")}" ;;`);
+  const cases = commandVerbs().map((verb) => `      ${verb}) choices="${wordsOfCommand(verb).join(" ")}" ;;`);
   // The host names are the keys that have an address, on their own line or on the next.
   return String.raw`if [ -n "$ZSH_VERSION" ]; then
   command -v compdef >/dev/null || { autoload -U compinit && compinit; }

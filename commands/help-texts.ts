@@ -152,7 +152,8 @@ const ownCommandHelp = {
     usage:
       "[--inventory <path>] [--stack <name>]\n    [--user <name>] [--key <file>] [--yes] [--cwd <folder>]\n    [--from-backup <source> [--identity <file>] [--set <set>] [--approved <id>]]",
     options: {
-      "--inventory <path>": "The inventory file or folder. Defaults to the inventory that Ansible would use.",
+      "--inventory <path>":
+        "The inventory file or folder, or [user@]host:path if it is on another host. Defaults to the inventory that Ansible would use on this machine.",
       "-s, --stack <name>": "The name of the new stack. Defaults to prod.",
       "--user <name>": "Log in as this SSH user instead of Ansible's user.",
       "--key <file>": "Log in with this private key instead of Ansible's key.",

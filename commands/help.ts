@@ -3,9 +3,7 @@ import { renderError } from "../providers/engine/pages/error-page.ts";
 import { wrapText } from "../providers/engine/pages/layout.ts";
 import { ExplainedError } from "../providers/formats/text/explained-error.ts";
 import { cliCommand, manualLink } from "../providers/formats/text/own-command.ts";
-import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
-import { findSimilarWord } from "../providers/formats/text/similar-word.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { type CommandName, type HelpTable, helpByName, isOwnCommand } from "./help-texts.ts";
 
@@ -58,6 +56,7 @@ Usage:
 ${renderTable("Commands", Object.fromEntries(Object.entries(helpByName).map(([name, { what }]) => [name, what])))}
 
 Any other command is passed to Pulumi. To see a command's options, add --help.
+To see each remote command as it runs, add --show-commands.
 To enable completion in bash or zsh, run:
   source <(npx openshift-masters completion)
 
@@ -90,14 +89,12 @@ export const commandVerbs = (): string[] => [
   ...new Set(Object.keys(helpByName).map((name) => name.replace(/ .*/, ""))),
 ];
 
-/** Pulumi would call these unknown, and point to its own help. @throws Refusal for a typo, or a task that has no command */
-export function refuseMistypedCommand(verb: string): void {
-  const summary = `There is no command \`${escapeControls(verb)}\`.`;
-  if (["retire", "decommission", "remove", "delete", "replace", "apply"].includes(verb))
-    throw new Refusal("usage", {
-      summary,
-      fix: `Edit the stack configuration instead: to retire a host, delete its entry. Then run \`${cliCommand("pulumi", "preview")}\` and \`${cliCommand("pulumi", "up")}\`.`,
-    });
-  const meant = findSimilarWord(verb, commandVerbs());
-  if (meant !== undefined && meant !== verb) throw new Refusal("usage", { summary, fix: `Did you mean \`${meant}\`?` });
+/** Returns a command's options and subcommands, such as `--json` and `show`. */
+export function wordsOfCommand(verb: string): string[] {
+  const words = Object.entries(helpByName).flatMap(([name, { options }]) => {
+    const [first, ...subcommands] = name.split(" ");
+    const terms = Object.keys(options).flatMap((term) => term.match(/^[a-z]+|--[a-z-]+/g) ?? []);
+    return first === verb ? [...subcommands, ...terms] : [];
+  });
+  return [...new Set([...words, "--help", "--show-commands"])];
 }

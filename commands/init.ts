@@ -5,15 +5,18 @@ import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { defaultInventory, expandAnsiblePath } from "../providers/cluster/inventory/collect-default.ts";
+import { renderExplanation } from "../providers/engine/pages/error-page.ts";
 import { sh } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { backupKeyName, ignoreInGit, ignoreState } from "../providers/remote/machine/git-ignore.ts";
+import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { pulumiProgram } from "../tools/engine.ts";
 import { flagOption, pathOption, stackName, stackOption, textOption, withUsage } from "./command-line.ts";
+import { parseRemotePath } from "./init/ansible-machine.ts";
 import { configText, ignoreText, programText, projectText } from "./init/files.ts";
 import { unpackProject } from "./init/from-backup.ts";
 import { restoredPaths } from "./init/saved-settings.ts";
-import { findProjectSetup } from "./init/setup.ts";
+import { describeNoHostReached, findProjectSetup } from "./init/setup.ts";
 import { promptToConfirm } from "./prompts.ts";
 
 const initOptions = (args: readonly string[]) =>
@@ -29,8 +32,11 @@ const initOptions = (args: readonly string[]) =>
     if (source === undefined && stray !== undefined) throw new Error(`The option --${stray} needs --from-backup.`);
     const locate = (path: string): string => resolve(expandAnsiblePath(path));
     const common = { stack: stackName(values.stack) ?? "prod", user, key, yes };
+    const remote = parseRemotePath(inventory ?? "");
+    if (remote !== undefined && source !== undefined)
+      throw new Error("With --from-backup, --inventory must be a path on this machine.");
     return source === undefined
-      ? { ...common, source, inventory: locate(inventory ?? defaultInventory().path) }
+      ? { ...common, source, remote, inventory: remote ? process.cwd() : locate(inventory ?? defaultInventory().path) }
       : { ...common, source, inventory: inventory && locate(inventory), identity: pathOption(identity), set, approved };
   });
 
@@ -44,8 +50,11 @@ export async function initCommand(args: readonly string[]): Promise<number> {
       fix: "Choose another stack name with --stack, or run the command in another folder.",
     });
   if (options.source === undefined) {
-    await createProject(options.stack, config, configText(await findProjectSetup(options)));
-    console.log(`Created ${config}. Review it, then run \`npx openshift-masters preview\`.`);
+    const setup = await findProjectSetup(options);
+    await createProject(options.stack, config, configText(setup));
+    const warning = describeNoHostReached(setup, config);
+    if (warning === undefined) console.log(`Created ${config}. Review it, then run \`npx openshift-masters preview\`.`);
+    else console.error(`\n${renderExplanation(warning, { columns: terminalColumns(), label: "Warning" })}`);
     return 0;
   }
   const { text, secrets } = await unpackProject(options);

@@ -9,7 +9,7 @@ import { lockPath } from "../providers/remote/lock/script.ts";
 import { formatLock } from "../providers/remote/lock/status.ts";
 import { localMachineFacts } from "../providers/remote/machine/process.ts";
 import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
-import { stackOptions, stackOptionsOf, withUsage } from "./command-line.ts";
+import { UnknownSubcommand, stackOptions, stackOptionsOf, withUsage } from "./command-line.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 
 export const lockOptions = (args: readonly string[]): StackOptions & { verb: "show" | "clear" } =>
@@ -17,7 +17,7 @@ export const lockOptions = (args: readonly string[]): StackOptions & { verb: "sh
     const { values, positionals } = parseArgs({ args: [...args], options: stackOptions, allowPositionals: true });
     const [verb, ...more] = positionals;
     if (more.length > 0 || (verb !== "show" && verb !== "clear"))
-      throw new Error("Specify exactly one subcommand: `show` or `clear`.");
+      throw new UnknownSubcommand(verb ?? "", "Specify exactly one subcommand: `show` or `clear`.");
     return { verb, ...stackOptionsOf(values) };
   });
 

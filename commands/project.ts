@@ -15,15 +15,18 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 import { findProjectFolder } from "../providers/remote/machine/project-files.ts";
 import { takeOption } from "./pulumi-args.ts";
+import { showCommands } from "./show-commands.ts";
 
 /**
- * Applies `--cwd`, and makes messages show pulumi's commands as typed through our command line, in this process and its
+ * Applies `--cwd` and `--show-commands`, and makes messages show pulumi's commands as typed through our command line, in this process and its
  * children. @returns the other arguments @throws Refusal if the folder cannot be entered
  */
 export function beginCommand(args: readonly string[]): string[] {
   process.env[ownCliVariable] = "1";
   setOwnCli(true);
-  const { value: folder, rest } = takeOption(args, "cwd");
+  const { value: isShown, rest: others } = takeOption(args, "show-commands");
+  if (isShown === "true") showCommands();
+  const { value: folder, rest } = takeOption(others, "cwd");
   if (folder !== undefined) enterFolder(folder);
   if (hasOwnDriver()) suggestProject(quote(relative(programRoot, projectFolder())));
   return rest;
@@ -47,6 +50,15 @@ function enterFolder(folder: string): void {
 export const workingFolder = (): string => (isCheckout && !hasCwdOption ? programRoot : process.cwd());
 
 export const projectFolder = (): string => findProjectFolder(workingFolder());
+
+export const noProjectRefusal = (): Refusal =>
+  new Refusal("settings", {
+    summary: `There is no project in ${workingFolder()}.`,
+    fix: [
+      "To create one, run `npx openshift-masters init`.",
+      "If you have one, run the command in its folder, or pass that folder with --cwd.",
+    ],
+  });
 
 /** The demo's project has this file, as it has its own providers. It exports a driver that replaces SSH. */
 const driverFile = (): string => join(projectFolder(), "providers/driver.ts");

@@ -1,10 +1,12 @@
 // Implements `npm run pulumi -- <args>`, which runs the Pulumi engine on the user's own stack.
 import { spawn } from "node:child_process";
 import { join } from "node:path";
+import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
 import { pulumiProgram, queryPulumi } from "../tools/engine.ts";
 import { main } from "../tools/progress.ts";
 import { type CommandName, pulumiCommandHelp } from "./help-texts.ts";
 import { allOptionsFlag, helpOf, withErrorPage } from "./help.ts";
+import { refusePulumiMistakes } from "./mistakes.ts";
 import { beginCommand, projectFolder, workingFolder } from "./project.ts";
 import {
   argsFromCommand,
@@ -18,6 +20,7 @@ import {
   withOrigin,
 } from "./pulumi-args.ts";
 import { exitStatusOf } from "./pulumi-process.ts";
+import { showsCommands } from "./show-commands.ts";
 
 /** Replaces this process with pulumi. If that is not possible, runs pulumi as a child and returns its exit status. */
 export async function pulumiCommand(args: readonly string[]): Promise<number> {
@@ -27,6 +30,7 @@ export async function pulumiCommand(args: readonly string[]): Promise<number> {
     process.stdout.write(helpOf(helpTopic));
     return 0;
   }
+  refusePulumiMistakes(args);
   // Not parsed: if `$MESSAGE` is empty, `-m $MESSAGE --approved=ID` must be refused, not run without the approval.
   if (args.some((arg) => arg.startsWith("--approved")))
     return withErrorPage("up", async () => {
@@ -48,9 +52,12 @@ async function runInProject(typed: readonly string[], more?: Readonly<Record<str
     const code = await (await import("./up/run.ts")).upWithDisplay({ program, argsFor, env });
     if (code !== undefined) return code;
   }
-  const args = argsFor(env);
+  // Pulumi's table would be drawn over the commands.
+  const isPlain = showsCommands() && new PulumiArgs(typed).verb === "preview";
+  const args = [...argsFor(env), ...(isPlain ? ["--non-interactive"] : [])];
   // With `execve`, pulumi itself handles the terminal, the signals and the exit code.
-  if (more === undefined && process.execve !== undefined) return process.execve(program, ["pulumi", ...args], env);
+  if (more === undefined && !showsCommands() && process.execve !== undefined)
+    return process.execve(program, ["pulumi", ...args], env);
   return exitStatusOf(spawn(program, args, { stdio: "inherit", env }));
 }
 

@@ -6,6 +6,7 @@ import { isYamlMapping } from "../providers/formats/config-yaml.ts";
 import { Refusal, withRefusalContext } from "../providers/formats/text/refusal.ts";
 import { type PulumiProject, stackFileOf } from "../providers/remote/machine/project-files.ts";
 import { readYamlMapping } from "../providers/remote/machine/yaml-file.ts";
+import { noProjectRefusal } from "./project.ts";
 
 export interface StackChoice {
   /** The stack's name. */
@@ -29,6 +30,7 @@ export function chooseStack(
 ): { name: string | undefined; file: string } {
   const existing = (file: string): string => {
     if (existsSync(file)) return file;
+    if (project.file === undefined && configFile === undefined) throw noProjectRefusal();
     throw new Refusal("settings", {
       summary: `The stack configuration ${file} does not exist.`,
       fix: "Select an existing stack with --stack, or pass its configuration file with --config-file.",
@@ -39,15 +41,16 @@ export function chooseStack(
   return { name, file: existing(stackFileOf(project, name)) };
 }
 
-function onlyStack({ stackFolder, ending, exampleStack }: PulumiProject): string {
+function onlyStack({ file: projectFile, stackFolder, ending, exampleStack }: PulumiProject): string {
   const files = existsSync(stackFolder) ? readdirSync(stackFolder).filter((name) => name.endsWith(ending)) : [];
   const all = files.flatMap((file) => stackNameOf(file) ?? []).sort();
   const stacks = all.length > 1 ? all.filter((name) => name !== exampleStack) : all;
   const [stack, ...more] = stacks;
+  if (stack === undefined && projectFile === undefined) throw noProjectRefusal();
   if (stack === undefined)
     throw new Refusal("settings", {
       summary: `No stack configuration (Pulumi.<stack>${ending}) was found in ${stackFolder}.`,
-      fix: "Run the command in the project's folder, or pass that folder with --cwd.",
+      fix: "To create one, run `npx openshift-masters init`. Or pass another project's folder with --cwd.",
     });
   if (more.length > 0)
     throw new Refusal("settings", {

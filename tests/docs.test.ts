@@ -95,7 +95,7 @@ const snippetsIn = (language: string): { page: string; text: string }[] =>
 
 /** The file that `init` writes for the manual's cluster. */
 const exampleConfig = configText({
-  inventory: "/etc/ansible/hosts",
+  inventory: { path: "/etc/ansible/hosts" },
   ssh: { user: "root", become: false, privateKeyPath: "~/.ssh/id_ed25519" },
   comments: {},
   notes: [],
@@ -257,7 +257,9 @@ function keysOf({ properties, additionalProperties, anyOf }: JsonSchema, path: r
 
 /** The per-host login keys are documented once for all kinds of hosts. */
 const ofAnyHost = (key: string): string =>
-  key.replace(/^(?:\w+\.)+<name>\.(\w+).*$/, (whole, name: string) => (name in loginFields ? `<host>.${name}` : whole));
+  key.replace(/^(?:(?:\w+\.)+<name>|inventory)\.(\w+).*$/, (whole, name: string) =>
+    name in loginFields ? `<host>.${name}` : whole,
+  );
 
 test("the configuration page has every key, and no other", () => {
   const messages = firstCells(sectionOf(read("docs/reference/configuration.md"), "All keys")).flatMap(codeIn);

@@ -4,7 +4,9 @@ import { cpSync, existsSync, globSync, mkdirSync, readFileSync, readdirSync, wri
 import { join } from "node:path";
 import { before, describe, test } from "node:test";
 import { programText, projectText } from "../commands/init/files.ts";
+import { labEnvironment } from "../lab/lab.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
+import { condaTool } from "../tools/conda.ts";
 import { stackText } from "./commands/cli.ts";
 import {
   checkoutRoot,
@@ -14,7 +16,10 @@ import {
   runInFolder,
   shellIn,
   tarball,
+  tryCommand,
 } from "./lab/installed.ts";
+import { startSshd } from "./remote/sshd.ts";
+import { rhel7Node } from "./support/rhel7-node.ts";
 import { onlyWithAll } from "./support/samples.ts";
 
 const cli = "node_modules/.bin/openshift-masters";
@@ -78,6 +83,35 @@ test("a preview loads the exported program and its providers, and gets as far as
   await createStack(folder, { "index.js": programText });
   assert.match(await shellIn(folder).failed(`${cli} preview`), missingKey);
 });
+
+const conda = condaTool();
+test(
+  "on RHEL 7's glibc, a project is created and previewed, and a drill says what it needs",
+  { skip: conda === undefined && "needs conda" },
+  async (t) => {
+    const [where, sshd] = [await folderWithPackage("rhel7"), await startSshd()];
+    t.after(() => sshd.stop());
+    const path = `${await rhel7Node(conda ?? "")}:${(await labEnvironment())["PATH"] ?? ""}`;
+    // The kernel reports a version that is older than RHEL 7's.
+    const run = async (...words: string[]): Promise<string> => {
+      const { stdout, stderr } = await tryCommand(where, { PATH: path }, "setarch", "--uname-2.6", ...words);
+      return stdout + stderr;
+    };
+    assert.equal(await run("node", "-p", "process.report.getReport().header.glibcVersionRuntime"), "2.17\n");
+    writeFiles(where, { hosts: `[masters]\nm0 ansible_host=127.0.0.1 ansible_port=${sshd.port}\n` });
+    assert.match(
+      await run(cli, "init", "--inventory", "hosts", "--key", sshd.clientKey, "--yes"),
+      /Review it, then run/,
+    );
+    const preview = await run(cli, "preview", "--show-commands");
+    assert.match(preview, / m0 (#\d+) collecting facts\n[^]* m0 \1 exit code 0 [^]*Error code: /);
+    assert.match(await run(cli, "drill"), /needs Linux 4\.11 or later/);
+    const checkout = makeProjectFolder("rhel7-checkout");
+    for (const file of ["tools/run.mjs", "tools/install.mjs", "providers/remote/machine/process-lock.mjs"])
+      cpSync(join(checkoutRoot, file), join(checkout, file));
+    assert.match(await run("node", join(checkout, "tools/run.mjs"), "x"), /A checkout needs glibc 2\.28 or later/);
+  },
+);
 
 test("a preview gets as far with pnpm, when the package is the only dependency", async () => {
   const where = await folderFromPnpm("pnpm");

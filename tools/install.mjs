@@ -43,6 +43,12 @@ function lockFolder() {
 
 async function install() {
   if (isCurrent()) return; // Another process installed the packages while we were waiting.
+  const glibc = process.report.getReport().header.glibcVersionRuntime;
+  if (glibc !== undefined && !isAtLeast(glibc, [2, 28]))
+    throw new Missing(
+      `A checkout needs glibc 2.28 or later, but this machine has ${glibc}, as RHEL 7 does. Run \`npm pack\` on a newer ` +
+        "machine, and install that tarball here. See docs/how-to/install.md.",
+    );
   say("installing the npm packages");
   rmSync(marker, { force: true }); // Removed first, so that an interrupted install never looks complete.
   const started = Date.now();

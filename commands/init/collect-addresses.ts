@@ -5,8 +5,10 @@ import { type ClusterFacts, parseClusterFacts } from "../../providers/cluster/ap
 import { clusterProbe } from "../../providers/cluster/api/probe.ts";
 import { isIpLiteral } from "../../providers/formats/addresses.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
+import { joinSentences, messageOf } from "../../providers/formats/text/explained-error.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { NoConnection } from "../../providers/remote/host/errors.ts";
 import { queryHost } from "../../providers/remote/host/host.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
@@ -23,8 +25,12 @@ export interface RoutedHost extends InventoryHost {
   readonly ssh: string;
 }
 
-/** @throws Refusal if a name does not resolve */
-export async function findRoutes(hosts: readonly InventoryHost[], settings: SshSettings): Promise<RoutedHost[]> {
+/** @param resolveElsewhere gets the names that this machine cannot resolve @throws Refusal if a name does not resolve */
+export async function findRoutes(
+  hosts: readonly InventoryHost[],
+  settings: SshSettings,
+  resolveElsewhere?: (name: string) => Promise<string | undefined>,
+): Promise<RoutedHost[]> {
   const routes = new SshRoutes(settings);
   const routed = await runConcurrently(hosts, initConcurrency, async (host) => ({
     host,
@@ -34,26 +40,32 @@ export async function findRoutes(hosts: readonly InventoryHost[], settings: SshS
     routed.map(async ({ host, route }) => {
       if ((route.through ?? route.proxyCommand) !== undefined) return { ...host, route, ssh: route.address };
       if (host.isWayUnknown) return { ...host, route: undefined, ssh: route.address };
-      const ssh = await resolveHost(route.address, host.listedAs);
+      const local = await resolveHost(route.address);
+      const ssh = local ?? (await resolveElsewhere?.(route.address)) ?? refuseUnresolved(route.address, host);
       // Keep Ansible's name for the host, because the ssh configuration matches on that name.
-      if (settings.config !== undefined) return { ...host, route, ssh };
+      if (settings.config !== undefined && local !== undefined) return { ...host, route, ssh };
       const resolved = { ...host, reached: ssh, ssh };
       return { ...resolved, route: await routes.routeTo(ansibleSshTarget(resolved)) };
     }),
   );
 }
 
-async function resolveHost(address: string, name: string): Promise<string> {
-  if (isIpLiteral(address)) return address;
-  try {
-    return (await lookup(address)).address;
-  } catch {
-    throw new Refusal("usage", {
-      summary: `The host name ${escapeControls(address)} does not resolve on this machine.`,
-      fix: `Set ansible_host for ${escapeControls(name)} in the inventory to the host's IP address. Alternatively, add the host to /etc/hosts, or set its HostName in ~/.ssh/config.`,
-    });
-  }
+const resolveHost = async (name: string): Promise<string | undefined> =>
+  isIpLiteral(name) ? name : (await lookup(name).catch(() => undefined))?.address;
+
+function refuseUnresolved(name: string, { listedAs, kinds }: InventoryHost): never {
+  const inInventory = `Set ansible_host for ${escapeControls(listedAs)} in the inventory to the host's IP address.`;
+  throw new Refusal("usage", {
+    summary: `The host name ${escapeControls(name)} does not resolve on this machine.`,
+    fix: `${kinds.length > 0 ? inInventory : "Check the value of --inventory."} Alternatively, add the host to /etc/hosts, or set its HostName in ~/.ssh/config.`,
+  });
 }
+
+export const describeScanFailure = (error: unknown): string =>
+  joinSentences([
+    `Could not get the SSH host key: ${messageOf(error)}`,
+    (error instanceof NoConnection && error.remedy) || "",
+  ]);
 
 interface HostWithAddresses extends RoutedHost {
   readonly addresses: readonly string[];
@@ -61,11 +73,17 @@ interface HostWithAddresses extends RoutedHost {
 }
 
 /** Finds each host's cluster address. An unreachable host keeps the inventory's address, and gets a comment. */
-export async function collectHostAddresses(routed: readonly RoutedHost[], settings: SshSettings): Promise<HostLine[]> {
+export async function collectHostAddresses(
+  routed: readonly RoutedHost[],
+  settings: SshSettings,
+  failureOf: (route: SshRoute) => unknown,
+): Promise<HostLine[]> {
   const connections = new ConnectionPool(settings);
   const routes = new SshRoutes(settings);
   try {
-    const hosts = await runConcurrently(routed, initConcurrency, (host) => queryAddresses(host, connections));
+    const hosts = await runConcurrently(routed, initConcurrency, (host) =>
+      queryAddresses(host, connections, host.route && failureOf(host.route)),
+    );
     const masters = hosts.filter(({ kinds }) => kinds.includes("masters"));
     const cluster = await queryClusterFacts(masters, connections);
     const firstMasterIp = masters[0] && clusterAddress(masters[0], cluster, undefined).address;
@@ -80,10 +98,8 @@ export async function collectHostAddresses(routed: readonly RoutedHost[], settin
           address: address.toLowerCase(),
           logIn: { ...(!isSameRoute && { sshAddress: reached }), ...logIn },
         },
-        guess:
-          unreachable === undefined
-            ? guess
-            : `Verify the host's address in the stack configuration manually. This command could not read the IP addresses from the host. Cause: ${unreachable}`,
+        guess: unreachable === undefined ? guess : "Verify this address, because the host could not be reached.",
+        unreachable,
       }));
     });
     return lines.flat();
@@ -93,7 +109,7 @@ export async function collectHostAddresses(routed: readonly RoutedHost[], settin
 }
 
 /** Checks that the host's name and cluster address give the same route as Ansible's, so `sshAddress` is not needed. */
-async function hasSameRoute(host: RoutedHost, address: string, routes: SshRoutes): Promise<boolean> {
+export async function hasSameRoute(host: RoutedHost, address: string, routes: SshRoutes): Promise<boolean> {
   const plain = await routes.routeTo({ name: host.name, address, logIn: host.logIn });
   const ansibleRoute = await routes.routeTo(ansibleSshTarget(host));
   if (isDeepStrictEqual(plain, ansibleRoute)) return true;
@@ -103,7 +119,13 @@ async function hasSameRoute(host: RoutedHost, address: string, routes: SshRoutes
   );
 }
 
-async function queryAddresses(host: RoutedHost, connections: ConnectionPool): Promise<HostWithAddresses> {
+/** @param failure why the host's key could not be scanned. A login would then blame only the missing key. */
+async function queryAddresses(
+  host: RoutedHost,
+  connections: ConnectionPool,
+  failure: unknown,
+): Promise<HostWithAddresses> {
+  if (failure !== undefined) return { ...host, addresses: [], unreachable: describeScanFailure(failure) };
   if (host.route === undefined)
     return { ...host, addresses: [], unreachable: "The host's SSH proxy settings were not imported from Ansible." };
   const options = { what: "listing the IP addresses", deadline: 30, limit: 2 ** 22 };

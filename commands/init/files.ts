@@ -33,10 +33,12 @@ export interface HostLine {
   readonly logIn?: HostLogIn;
   /** A comment that explains why the address is only a guess. */
   readonly guess?: string | undefined;
+  /** Why the host could not be queried. */
+  readonly unreachable?: string | undefined;
 }
 
 export interface ProjectSetup {
-  readonly inventory: string;
+  readonly inventory: HostLogIn & { readonly path: string; readonly host?: string; readonly address?: string };
   readonly ssh: SshSettings;
   /** Comments to write next to the keys of `ssh`. */
   readonly comments: Readonly<Record<string, string>>;
@@ -90,7 +92,7 @@ ${sshLines.join("")}${group("openshift-masters:masters", masters)}${
     loadBalancers.length === 0
       ? "  openshift-masters:loadBalancers: {} # The inventory has no hosts in [lb]. If the masters are behind a load balancer, add it here.\n"
       : group("openshift-masters:loadBalancers", loadBalancers)
-  }${etcd.length === 0 ? "" : `  openshift-masters:etcd:\n${group("hosts", etcd, "      ")}`}${group("openshift-masters:nodes", nodes)}${nodes.length === 0 ? "" : retireNodesHint}  openshift-masters:inventory: { path: ${yamlScalar(inventory)} }
+  }${etcd.length === 0 ? "" : `  openshift-masters:etcd:\n${group("hosts", etcd, "      ")}`}${group("openshift-masters:nodes", nodes)}${nodes.length === 0 ? "" : retireNodesHint}  openshift-masters:inventory: ${yamlFlow(inventory)}
   # To delete retired hosts from /etc/hosts on the hosts above, uncomment the next line.
   # openshift-masters:etcHosts: clean
 `;

@@ -22,26 +22,26 @@ interface ScannedKey {
   readonly verdict: HostKeyVerdict;
 }
 
+interface ScanResult {
+  /** The known_hosts entries. */
+  readonly text: string;
+  /** Returns why the key of this host or of one of its bastions is still unknown, if it is. */
+  readonly failureOf: (route: SshRoute) => unknown;
+}
+
 /**
- * Returns known_hosts entries for the hosts and their bastions, or undefined if all keys are already known. A bastion's
+ * Returns known_hosts entries for the hosts and their bastions, or none if all keys are already known. A bastion's
  * key is confirmed before any connection goes through it. `yes` skips the prompt.
  * @param earlier the file with the keys that an earlier run confirmed
  * @throws Refusal if a host presents a key that differs from the known one, or the user does not confirm
  */
-export async function confirmedKeys(
-  routes: readonly SshRoute[],
-  earlier: string,
-  yes: boolean,
-): Promise<string | undefined> {
+export async function confirmedKeys(routes: readonly SshRoute[], earlier: string, yes: boolean): Promise<ScanResult> {
   const hops = distinctHops(routes);
-  const checks = await runConcurrently(hops, initConcurrency, (hop) => knownKeysOf(hop));
-  if (checks.every(({ keyTypes }) => keyTypes.length > 0)) return undefined;
-  return (
-    (await scanHops(
-      hops,
-      (hop) => knownKeysOf(hop, earlier),
-      (scanned) => confirm(scanned, yes),
-    )) || undefined
+  if (hops.every((hop) => knownKeysOf(hop).keyTypes.length > 0)) return { text: "", failureOf: () => undefined };
+  return scanHops(
+    hops,
+    (hop) => knownKeysOf(hop, earlier),
+    (scanned) => confirm(scanned, yes),
   );
 }
 
@@ -55,12 +55,17 @@ export async function renewedKeys(routes: readonly SshRoute[], savedFile: string
   for (const bastion of distinctHops(hops.flatMap(({ through }) => through ?? [])))
     await requireBastionKey(bastion, sshPassphrase);
   const asNew = (key: ScannedKey): ScannedKey => (key.verdict === "mismatch" ? { ...key, verdict: "unknown" } : key);
-  const current = await scanHops(
+  const { text: current, failureOf } = await scanHops(
     hops,
     (hop) => knownKeysOf(withKnownHostsFile(hop, savedFile)),
     (scanned) => confirm(scanned.map(asNew), yes),
     sshPassphrase,
   );
+  for (const hop of hops)
+    if (failureOf(hop) !== undefined)
+      console.log(
+        `Could not get the SSH host key of ${describeHop(hop)}: ${escapeAsOneLine(messageOf(failureOf(hop)))}`,
+      );
   const saved = readFileSync(savedFile, "utf8");
   const replaced = new Set(
     hops.flatMap(({ hostKey: { names, port } }) => findKnownKeys(saved, names, port).lineNumbers),
@@ -88,21 +93,33 @@ async function requireBastionKey(bastion: SshRoute, passphrase: string | undefin
   }
 }
 
+const hopId = (hop: SshRoute): string => hopsOf(hop).map(entryNames).join(" ");
 const distinctHops = (routes: readonly SshRoute[]): SshRoute[] => [
-  ...new Map(routes.flatMap(hopsOf).map((hop) => [hopsOf(hop).map(entryNames).join(" "), hop])).values(),
+  ...new Map(routes.flatMap(hopsOf).map((hop) => [hopId(hop), hop])).values(),
 ];
 
 async function scanHops(
   hops: readonly SshRoute[],
-  checkOf: (hop: SshRoute) => Promise<HostKeyCheck>,
+  checkOf: (hop: SshRoute) => HostKeyCheck,
   confirmLayer: (scanned: readonly ScannedKey[]) => Promise<void>,
   sshPassphrase?: string,
-): Promise<string> {
+): Promise<ScanResult> {
   const folder = mkdtempSync(join(tmpdir(), "openshift-masters-init-"));
   const confirmed = join(folder, "known_hosts");
   const connections = new ConnectionPool({ become: false, sshPassphrase });
-  const scan = async (hop: SshRoute) =>
-    scanHostKey(connections, withKnownHostsFile(hop, confirmed), await checkOf(hop));
+  const failures = new Map<string, unknown>();
+  const scan = (hop: SshRoute): Promise<ScannedKey[]> => {
+    const [route, check] = [withKnownHostsFile(hop, confirmed), checkOf(hop)];
+    return scanHostKey(connections, route, check).catch((error: unknown) => {
+      const known = check.knownKeys.filter((key) => check.accepts(key));
+      if (known.length === 0) failures.set(hopId(hop), error);
+      return known.map((key) => ({ route, key, verdict: "match" }));
+    });
+  };
+  const failureOf = (route: SshRoute) =>
+    hopsOf(route)
+      .map((hop) => failures.get(hopId(hop)))
+      .find(Boolean);
   try {
     writeFileSync(confirmed, "");
     for (const layer of groupBy(hops, (hop) => hopsOf(hop).length).values()) {
@@ -111,7 +128,7 @@ async function scanHops(
       for (const { route, key } of scanned)
         appendFileSync(confirmed, `${entryNames(route)} ${keyType(key) ?? ""} ${key.toString("base64")}\n`);
     }
-    return readFileSync(confirmed, "utf8");
+    return { text: readFileSync(confirmed, "utf8"), failureOf };
   } finally {
     await connections.close();
     rmSync(folder, { recursive: true });
@@ -124,7 +141,7 @@ const describeHop = ({ hostKey, address }: SshRoute): string =>
   escapeControls(`${hostKey.names[0] ?? ""} (${address})`);
 
 /** A known_hosts file that does not exist yet counts as empty. */
-const knownKeysOf = ({ hostKey }: SshRoute, ...more: string[]): Promise<HostKeyCheck> =>
+const knownKeysOf = ({ hostKey }: SshRoute, ...more: string[]): HostKeyCheck =>
   loadHostKeyCheck({ ...hostKey, files: [...hostKey.files, ...more, "/dev/null"] });
 
 /** Returns the route with all host keys, including those of its bastions, looked up in this file. */
@@ -135,14 +152,9 @@ const withKnownHostsFile = <Route extends SshRoute>(route: Route, file: string):
 });
 
 async function scanHostKey(connections: ConnectionPool, route: SshRoute, check: HostKeyCheck): Promise<ScannedKey[]> {
-  try {
-    const key = await connections.fetchHostKey(route, check);
-    if (!/^[\w@.-]+$/.test(keyType(key) ?? "")) throw new Error("The host sent an invalid key.");
-    return [{ route, key, verdict: check.accepts(key) ? "match" : (check.refused()?.verdict ?? "mismatch") }];
-  } catch (error) {
-    console.log(`Could not get the SSH host key of ${describeHop(route)}: ${escapeAsOneLine(messageOf(error))}`);
-    return check.knownKeys.filter((key) => check.accepts(key)).map((key) => ({ route, key, verdict: "match" }));
-  }
+  const key = await connections.fetchHostKey(route, check);
+  if (!/^[\w@.-]+$/.test(keyType(key) ?? "")) throw new Error("The host sent an invalid key.");
+  return [{ route, key, verdict: check.accepts(key) ? "match" : (check.refused()?.verdict ?? "mismatch") }];
 }
 
 async function confirm(scanned: readonly ScannedKey[], yes: boolean): Promise<void> {

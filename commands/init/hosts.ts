@@ -1,6 +1,7 @@
 /** Lists a cluster's hosts from its Ansible inventory. */
 import { dirname, resolve } from "node:path";
 import { groupBy } from "../../providers/formats/collections.ts";
+import type { Environment } from "../../providers/formats/inventory/ansible-cfg.ts";
 import type { Inventories } from "../../providers/formats/inventory/files.ts";
 import { ansibleHostValue, declarationsOfName } from "../../providers/formats/inventory/model/host-names.ts";
 import { variableOf } from "../../providers/formats/inventory/model/resolve.ts";
@@ -41,7 +42,7 @@ export const kindsToDeclare = (all: readonly InventoryGroup[]): InventoryGroup[]
     .filter((kind) => all.includes(kind) && !(all.includes("masters") && (kind === "etcd" || kind === "nodes")));
 
 /** Converts an inventory name to the closest name that the configuration accepts. */
-const declarableName = (name: string): string =>
+export const declarableName = (name: string): string =>
   name
     .toLowerCase()
     .split(".")
@@ -56,11 +57,11 @@ const declarableName = (name: string): string =>
 export function hostsOfInventory(
   { resolved, inventory, files }: Inventories,
   defaults: ReadonlyMap<string, string> = new Map(),
+  environment: Environment = envWithoutSecrets(),
 ): InventoryHost[] {
   const listings = groupOfKind.flatMap(([kind, group]) =>
     (resolved.groups.get(group)?.hosts ?? []).map((name) => ({ kind, name })),
   );
-  const environment = envWithoutSecrets();
   return [...groupBy(listings, ({ name }) => name)].flatMap(([name, entries]): InventoryHost[] => {
     const host = resolved.hosts.get(name);
     if (host === undefined) return [];

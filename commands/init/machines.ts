@@ -10,7 +10,7 @@ import type { HostLine } from "./files.ts";
 import { type InventoryHost, kindsToDeclare } from "./hosts.ts";
 
 /** Two names are the same machine if SSH reaches the same address and port by the same route. */
-function machineKey({ route, ssh, logIn }: RoutedHost): string {
+export function machineKey({ route, ssh, logIn }: RoutedHost): string {
   const hops = route && hopsOf(route).map((hop) => [hop === route ? "" : hop.address, hop.port, hop.proxyCommand]);
   return JSON.stringify([canonicalAddress(ssh), hops ?? logIn.port]);
 }

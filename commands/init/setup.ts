@@ -1,53 +1,169 @@
 /** Derives a stack's configuration from an inventory and its hosts, and reports what could not be imported. */
+import assert from "node:assert/strict";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { defaultLoginSettings } from "../../providers/cluster/inventory/collect-default.ts";
 import { probeInventory } from "../../providers/cluster/inventory/collect.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/cluster/inventory/variables/files.ts";
+import { isIpLiteral } from "../../providers/formats/addresses.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
-import { linesOfParagraphs, messageOf } from "../../providers/formats/text/explained-error.ts";
+import type { Environment } from "../../providers/formats/inventory/ansible-cfg.ts";
+import { type Explanation, linesOfParagraphs, messageOf } from "../../providers/formats/text/explained-error.ts";
 import { escapeAsOneLine, truncatedList } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
+import type { ScriptRunner } from "../../providers/remote/host/host.ts";
 import { localRunner } from "../../providers/remote/machine/local-host.ts";
-import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
+import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
+import { type SshRoute, SshRoutes, hopsOf } from "../../providers/remote/ssh/route.ts";
+import type { SshSettings } from "../../providers/remote/ssh/settings.ts";
 import { withProgress } from "../../tools/progress.ts";
 import { settingsFromConfig } from "../stack-settings.ts";
-import { collectHostAddresses, findRoutes } from "./collect-addresses.ts";
+import {
+  type RemotePath,
+  hostOfRemotePath,
+  probeAnsibleMachine,
+  resolveThere,
+  withLocalFiles,
+} from "./ansible-machine.ts";
+import {
+  type RoutedHost,
+  collectHostAddresses,
+  describeScanFailure,
+  findRoutes,
+  hasSameRoute,
+} from "./collect-addresses.ts";
 import { type ProjectSetup, configText, portablePath } from "./files.ts";
 import { confirmedKeys } from "./host-keys.ts";
-import { type InventoryHost, hostsOfInventory, scaleUpNotes } from "./hosts.ts";
-import { mergeAliases, renamingNotes, requireDeclarableNames } from "./machines.ts";
+import { type InventoryHost, ansibleSshTarget, declarableName, hostsOfInventory, scaleUpNotes } from "./hosts.ts";
+import { machineKey, mergeAliases, renamingNotes, requireDeclarableNames } from "./machines.ts";
 import { type LogInChoice, chooseSsh } from "./ssh-settings.ts";
 
+interface SetupOptions extends LogInChoice {
+  readonly yes: boolean;
+  /** Set if the inventory is on another host. */
+  readonly remote?: RemotePath | undefined;
+}
+
+type Report = (notes: readonly string[]) => void;
+
+/** The hosts in the inventory, and the host that has it, unless that is this machine. */
+interface InventorySource {
+  readonly hosts: readonly InventoryHost[];
+  readonly path: string;
+  readonly host?: InventoryHost;
+  readonly resolve?: (name: string) => Promise<string | undefined>;
+}
+
 /** Writes no file except known_hosts, which receives the confirmed host keys. May throw a Refusal. */
-export async function findProjectSetup(options: LogInChoice & { readonly yes: boolean }): Promise<ProjectSetup> {
+export async function findProjectSetup(options: SetupOptions): Promise<ProjectSetup> {
   const notes: string[] = [];
-  const report = (more: readonly string[]): void => {
+  const report: Report = (more) => {
     for (const note of more) console.log(escapeAsOneLine(note));
     notes.push(...more);
   };
-  const { settings, comments, hosts: listed } = await chooseSsh(await listHosts(options.inventory, report), options);
+  const { inventory: path, remote } = options;
+  const setup =
+    remote === undefined
+      ? await importHosts(
+          { path, hosts: await listHosts(localRunner, path, report, () => defaultLoginSettings(path)) },
+          options,
+          report,
+        )
+      : await withRemoteInventory(remote, options, report, (source) => importHosts(source, options, report));
+  requireValidConfig({ ...setup, notes });
+  return { ...setup, notes };
+}
+
+/** Has the user confirm the unknown host keys, and returns the settings with the file that has them. */
+async function withHostKeys(hosts: readonly RoutedHost[], settings: SshSettings, yes: boolean) {
+  const routes = hosts.flatMap(({ route }) => route ?? []);
+  const { text, failureOf } = await confirmedKeys(routes, ownKnownHosts, yes);
+  addKnownHosts(text);
+  return { ssh: { ...settings, ...(text !== "" && { knownHosts: ownKnownHosts }) }, failureOf };
+}
+
+async function importHosts(source: InventorySource, options: SetupOptions, report: Report) {
+  const {
+    settings,
+    comments,
+    hosts: listed,
+  } = await chooseSsh([...source.hosts, ...(source.host ? [source.host] : [])], options);
   report(notesOnHosts(listed, ({ notTaken }) => notTaken));
-  const withAliases = await findRoutes(listed, settings);
+  const all = await findRoutes(listed, settings, source.resolve);
+  const [withAliases, [admin]] = [all.slice(0, source.hosts.length), all.slice(source.hosts.length)];
   const routed = mergeAliases(withAliases);
   requireDeclarableNames(routed);
   report(notesOnHosts(routed, ({ route }) => (route === undefined ? [] : ignoredOnRoute(route))));
-  const keys = await confirmedKeys(
-    routed.flatMap(({ route }) => route ?? []),
-    ownKnownHosts,
+  const declared = admin && routed.find((host) => machineKey(host) === machineKey(admin) || host.name === admin.name);
+  const { ssh, failureOf } = await withHostKeys(
+    [...routed, ...(admin && !declared ? [admin] : [])],
+    settings,
     options.yes,
   );
-  if (keys !== undefined) addKnownHosts(keys);
-  const ssh = { ...settings, ...(keys !== undefined && { knownHosts: ownKnownHosts }) };
   const hosts = await withProgress("querying the hosts for their IP addresses", () =>
-    collectHostAddresses(routed, ssh),
+    collectHostAddresses(routed, ssh, failureOf),
   );
-  for (const note of notesOnHosts(hosts, ({ guess }) => (guess === undefined ? [] : [guess]))) console.log(note);
+  const isAnyReached = hosts.some(({ unreachable }) => unreachable === undefined);
+  for (const note of notesOnHosts(hosts, ({ guess = "", unreachable = "" }) =>
+    guess !== "" && isAnyReached ? [`${guess} ${unreachable}`.trim()] : [],
+  ))
+    console.log(escapeAsOneLine(note));
   report(renamingNotes(withAliases, hosts));
-  const setup = { inventory: portablePath(options.inventory), ssh, comments, hosts, notes };
-  requireValidConfig(setup);
-  return setup;
+  const line = hosts.find(({ name }) => name === declared?.name);
+  const location = line ? { host: line.name, address: line.address } : admin && (await locationOf(admin, ssh));
+  const inventory = { ...location, path: admin ? source.path : portablePath(source.path) };
+  return { inventory, ssh, comments, hosts };
+}
+
+/** Returns the settings for a host that has the inventory, and is not part of the cluster. */
+async function locationOf(host: RoutedHost, ssh: SshSettings) {
+  const address = declarableAddress(host.ssh);
+  const isSameRoute = await hasSameRoute(host, address, new SshRoutes(ssh));
+  return { host: host.name, address, ...(!isSameRoute && { sshAddress: host.reached }), ...host.logIn };
+}
+
+const declarableAddress = (address: string): string => (isIpLiteral(address) ? address : declarableName(address));
+
+/** Logs in to the inventory's host as `ssh` would, and keeps the connection while `use` runs. */
+async function withRemoteInventory<T>(
+  remote: RemotePath,
+  options: SetupOptions,
+  report: Report,
+  use: (source: InventorySource) => Promise<T>,
+): Promise<T> {
+  const host = await hostOfRemotePath(remote, options);
+  const { settings, hosts } = await chooseSsh([host], options);
+  const [routed = assert.fail()] = await findRoutes(hosts, settings);
+  const { ssh, failureOf } = await withHostKeys([routed], settings, options.yes);
+  const failure = routed.route && failureOf(routed.route);
+  if (failure !== undefined)
+    throw new Refusal("inventory-unreadable", {
+      summary: `Could not reach ${remote.host}, which has the inventory.`,
+      details: describeScanFailure(failure),
+      fix: `Run this command again when \`ssh ${remote.host}\` works.`,
+    });
+  const connections = new ConnectionPool(ssh);
+  const logIn = (become: boolean) =>
+    connections.host(ansibleSshTarget({ ...routed, logIn: { ...routed.logIn, become } }));
+  try {
+    const machine = await probeAnsibleMachine(logIn(false), remote.path);
+    const { path, home, access } = machine;
+    const become = access === "sudo";
+    if (access === "none")
+      report([
+        `Your login cannot edit ${path} on ${remote.host}, which a retirement must do. Allow it to run sudo without a password and set \`inventory.become\` to true, or set \`inventory.user\` to the file's owner.`,
+      ]);
+    const listed = await listHosts(logIn(become), path, report, machine.loginSettings, { HOME: home });
+    return await use({
+      path,
+      hosts: await withLocalFiles(listed, logIn(become), machine, options.key !== undefined),
+      host: { ...host, logIn: { ...host.logIn, become } },
+      resolve: (name) => resolveThere(logIn(false), name),
+    });
+  } finally {
+    await connections.close();
+  }
 }
 
 /** Parses the generated configuration as the next command will. Throws a Refusal that lists each problem. */
@@ -66,8 +182,14 @@ function requireValidConfig(setup: ProjectSetup): void {
 }
 
 /** @throws Refusal if the inventory cannot be read, or has no master */
-async function listHosts(path: string, report: (notes: readonly string[]) => void): Promise<InventoryHost[]> {
-  const facts = await probeInventory(localRunner, path);
+async function listHosts(
+  machine: ScriptRunner,
+  path: string,
+  report: Report,
+  loginSettings: () => ReadonlyMap<string, string>,
+  environment?: Environment,
+): Promise<InventoryHost[]> {
+  const facts = await probeInventory(machine, path);
   if (!isReachable(facts))
     throw new Refusal("inventory-unreadable", {
       summary: "Could not read the Ansible inventory.",
@@ -78,18 +200,28 @@ async function listHosts(path: string, report: (notes: readonly string[]) => voi
   report([...repeatedVariableNotes(all), ...unreadVariableNotes(all.varsFiles), ...scaleUpNotes(all)]);
   let defaults: ReadonlyMap<string, string> | undefined;
   try {
-    defaults = defaultLoginSettings(path);
+    defaults = loginSettings();
   } catch (error) {
     report([
       `Could not import the SSH settings from ansible.cfg. Review \`openshift-masters:ssh\` in the stack configuration. Cause: ${messageOf(error)}`,
     ]);
   }
-  const hosts = hostsOfInventory(all, defaults);
+  const hosts = hostsOfInventory(all, defaults, environment);
   if (hosts.some(({ kinds }) => kinds.includes("masters"))) return hosts;
   throw new Refusal("usage", {
     summary: `The Ansible inventory ${path} has no hosts in the group [masters].`,
     fix: "Pass the cluster's inventory with --inventory.",
   });
+}
+
+/** Returns a warning with the first two causes, if no host could be reached. */
+export function describeNoHostReached({ hosts }: ProjectSetup, config: string): Explanation | undefined {
+  if (hosts.some(({ unreachable }) => unreachable === undefined)) return undefined;
+  return {
+    summary: `Created ${config}, but no host could be reached.`,
+    details: notesOnHosts(hosts, ({ unreachable = "" }) => [unreachable]).slice(0, 2),
+    fix: `Fix that, or correct the login in the inventory, in ~/.ssh/config or with --user and --key. Then delete ${config}, and run this command again.`,
+  };
 }
 
 /** Returns each distinct note once, prefixed with the hosts that it concerns. */

@@ -35,7 +35,11 @@ export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInC
   const file = listed.find(({ sshConfig }) => sshConfig !== undefined)?.sshConfig;
   const given = listed.map((host) => ({
     ...host,
-    logIn: withCliOverrides(host.logIn, choice),
+    // The host that has the inventory is in no group, and may have another user.
+    logIn: withCliOverrides(
+      host.logIn,
+      host.kinds.length > 0 ? choice : { ...choice, user: undefined, key: host.logIn.privateKeyPath },
+    ),
     notTaken: [
       ...host.notTaken,
       ...((host.sshConfig ?? file) === file
@@ -116,10 +120,10 @@ async function needsSshKeyLookup(hosts: readonly InventoryHost[]): Promise<boole
   if (hosts.some(({ logIn: { bastion = false } }) => bastion !== false && bastion.privateKeyPath === undefined))
     return true;
   const hasAgent = (process.env["SSH_AUTH_SOCK"] ?? "") !== "";
-  const hasChoice = defaultKeyFiles().length + Number(hasAgent) > 1;
+  const files = [...new Set(hosts.flatMap(({ logIn }) => logIn.privateKeyPath ?? []))];
+  const hasChoice = new Set([...defaultKeyFiles(), ...files, ...(hasAgent ? ["agent"] : [])]).size > 1;
   if (hasChoice && hosts.some(({ logIn }) => logIn.privateKeyPath === undefined)) return true;
   if (!hasAgent) return false;
-  const files = [...new Set(hosts.flatMap(({ logIn }) => logIn.privateKeyPath ?? []))];
   const loaded = await Promise.allSettled(
     files.map((privateKeyPath) => loadIdentity({ privateKeyPath, agent: false }, undefined)),
   );
@@ -138,8 +142,8 @@ function withBastionUser(host: InventoryHost, user?: string): InventoryHost {
 const withoutSshConfig = (host: InventoryHost): InventoryHost =>
   withBastionUser({ ...host, logIn: { port: 22, bastion: false, ...host.logIn } });
 
-const defaultKeyFiles = (): string[] =>
-  ["~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"].filter((path) => existsSync(expandHome(path)));
+export const defaultKeyPaths = ["~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"];
+export const defaultKeyFiles = (): string[] => defaultKeyPaths.filter((path) => existsSync(expandHome(path)));
 
 function withGuessedKey({ port, ...rest }: SshSettings): Omit<ChosenSsh, "hosts"> {
   const settings = { ...rest, ...(port !== 22 && { port }) };

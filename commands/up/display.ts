@@ -7,6 +7,7 @@ import { type TimedProgressEvent, progressFileVariable } from "../../providers/e
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { pulumiCli } from "../../providers/formats/text/own-command.ts";
 import type { Screen } from "../../tools/progress.ts";
+import { printCommandsWith } from "../show-commands.ts";
 import { PlanRows, type RowState, type ScreenLine } from "./rows.ts";
 
 const colours: Partial<Record<RowState, Parameters<typeof styleText>[0]>> = {
@@ -36,6 +37,7 @@ export class ProgressDisplay {
   constructor(screen: Screen & { readonly rows?: number }, hasColours: boolean) {
     [this.#screen, this.#hasColours] = [screen, hasColours];
     process.once("exit", this.#removeFile);
+    printCommandsWith((text) => this.#replaceWith([], text));
   }
 
   /** The variables with which pulumi must be started. */
@@ -61,6 +63,7 @@ export class ProgressDisplay {
   /** Leaves the final state of the rows on the screen. */
   finish(hasSucceeded: boolean): void {
     clearInterval(this.#timer);
+    printCommandsWith();
     this.#readEvents();
     this.rows.finish(hasSucceeded, Date.now());
     const lines = this.rows.hasStarted ? this.#unprintedRows(() => true) : [];

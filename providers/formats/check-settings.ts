@@ -288,6 +288,9 @@ const inventoryErrors = ({ inventory: { host: remoteHost, ...inventory } }: Sett
   ...(["address", "path"] as const)
     .filter((key) => remoteHost !== undefined && inventory[key] === undefined)
     .map((key) => `openshift-masters:inventory.${key}: this key is required when inventory.host is set`),
+  ...Object.keys(loginFields)
+    .filter((key) => remoteHost === undefined && key in inventory)
+    .map((key) => `openshift-masters:inventory.${key}: this key needs inventory.host`),
   ...(remoteHost !== undefined && inventory.commit
     ? [
         "openshift-masters:inventory.commit: cannot be used with inventory.host, because only an inventory on this machine can be committed to git",

@@ -241,6 +241,7 @@ export const settingsSchema = z.strictObject({
           "The name of the host that has the inventory, if it is not this machine. Requires `address` and `path`.",
         ),
       address: address.optional().describe("The address of the host that has the inventory."),
+      ...loginFields,
       moveHostVars: z
         .boolean()
         .default(false)
@@ -447,10 +448,15 @@ export function declaredHosts(
 
 /** Returns the host's own SSH settings, or undefined if it has none or is not declared. */
 export function hostLoginSettings(
-  { masters, loadBalancers, nodes, etcd }: Settings,
+  { masters, loadBalancers, nodes, etcd, inventory }: Settings,
   name: string,
 ): LogInSettings | undefined {
-  const entry: object = masters[name] ?? loadBalancers[name] ?? nodes[name] ?? etcd.hosts[name] ?? {};
+  const entry: object =
+    masters[name] ??
+    loadBalancers[name] ??
+    nodes[name] ??
+    etcd.hosts[name] ??
+    (inventory.host === name ? inventory : {});
   const login = filterKeys({ ...entry }, (key) => key in loginFields);
   return Object.keys(login).length === 0 ? undefined : login;
 }

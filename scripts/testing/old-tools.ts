@@ -9,7 +9,7 @@ import { showProgress } from "../../tools/progress.ts";
 import { cacheFolder } from "../../tools/requirements.ts";
 import type { TestSelection } from "./selection.ts";
 
-const pin = (name: string, version: string, build: string, sha256: string): PinnedPackage => ({
+export const pin = (name: string, version: string, build: string, sha256: string): PinnedPackage => ({
   name,
   version,
   build,

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { helpByName, pulumiCommandHelp } from "../../commands/help-texts.ts";
+import { pulumiVerbs, refusePulumiMistakes } from "../../commands/mistakes.ts";
+import { queryPulumi } from "../../tools/engine.ts";
 import { assertHelpEnding, cliOutput } from "./help.ts";
 
 for (const [name, help] of Object.entries(helpByName).filter(([name]) => name in pulumiCommandHelp))
@@ -26,3 +28,18 @@ for (const name of ["constructor", "toString"])
     assert.doesNotMatch(lines.join("\n"), /^\s+at /m);
     assert.notEqual(status, 0);
   });
+
+test("every command and option of the real pulumi is passed on", async () => {
+  const completions = async (...words: string[]): Promise<string[]> =>
+    (await queryPulumi(["__complete", ...words])).match(/^[\w-]+/gm) ?? [];
+  assert.deepEqual(
+    (await completions("")).filter((verb) => !pulumiVerbs.includes(verb)),
+    [],
+  );
+  const subcommands = (await completions("stack", "")).map((name) => `stack ${name}`);
+  for (const command of [...Object.keys(pulumiCommandHelp), "config", ...subcommands]) {
+    const options = await completions(...command.split(" "), "--");
+    assert.ok(options.includes("--color"), command);
+    for (const option of options) refusePulumiMistakes([...command.split(" "), option]);
+  }
+});

@@ -1,13 +1,19 @@
 /** Tests that `init` logs in to real sshd processes as Ansible would, and that the generated configuration works. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { join, resolve } from "node:path";
-import { after, it, mock } from "node:test";
-import { configText } from "../../commands/init/files.ts";
-import { findProjectSetup } from "../../commands/init/setup.ts";
+import { type TestContext, after, it, mock } from "node:test";
+import { parseRemotePath } from "../../commands/init/ansible-machine.ts";
+import { type ProjectSetup, configText } from "../../commands/init/files.ts";
+import { describeNoHostReached, findProjectSetup } from "../../commands/init/setup.ts";
 import { readStackConfig } from "../../commands/stack-file.ts";
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
+import { locateInventory, probeInventory } from "../../providers/cluster/inventory/collect.ts";
 import { type Settings, hostLoginSettings } from "../../providers/formats/settings.ts";
+import { explanationText } from "../../providers/formats/text/explained-error.ts";
+import { sh } from "../../providers/formats/text/quote.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { putInHome, useEmptyHome } from "../remote/home.ts";
 import { keygen, startSshd, testUser } from "../remote/sshd.ts";
@@ -19,12 +25,18 @@ useEmptyHome();
 mock.method(console, "log", () => undefined);
 
 const setUp = (yes = true, inventory = "hosts") =>
-  findProjectSetup({ inventory: resolve(inventory), user: undefined, key: undefined, yes });
+  findProjectSetup({
+    inventory: resolve(inventory),
+    remote: parseRemotePath(inventory),
+    user: undefined,
+    key: undefined,
+    yes,
+  });
 
 /** Returns the generated settings, after logging in to every master with them. */
 async function workingSettings(connectionsNeeded: number, inventory?: string): Promise<Settings> {
   const text = configText(await setUp(true, inventory));
-  assert.doesNotMatch(text, /could not read the IP addresses from the host/);
+  assert.doesNotMatch(text, /could not be reached/);
   putInHome({ "stack.yaml": text });
   const settings = settingsFromConfig(readStackConfig("stack.yaml"), {});
   const connections = new ConnectionPool(settings.ssh);
@@ -115,7 +127,7 @@ it("guesses the default key if there is only one, and tries all if there are sev
 it("a known host that is down keeps its key", async () => {
   const line = `[127.0.0.3]:${sshd.port} ${bastion.hostKey("ed25519")}\n`;
   putInHome({ ...twoMasters, "host_vars/m2.yml": "ansible_host: 127.0.0.3", ".ssh/known_hosts": line });
-  assert.match((await setUp()).hosts[1]?.guess ?? "", /could not read the IP addresses from the host/);
+  assert.match((await setUp()).hosts[1]?.unreachable ?? "", /ECONNREFUSED/);
   assert.ok(readFileSync("known_hosts", "utf8").includes(line));
 });
 
@@ -123,7 +135,7 @@ it("does not connect to a host whose route is unknown", async () => {
   putInHome({ ...twoMasters, "group_vars/masters": "ansible_ssh_common_args: -o ProxyCommand='tunnel %h'" });
   const { notes, hosts } = await setUp();
   assert.match(notes.join("\n"), /^m1, m2: Could not import ProxyJump or ProxyCommand from Ansible/);
-  assert.match(hosts[0]?.guess ?? "", /The host's SSH proxy settings were not imported/);
+  assert.match(hosts[0]?.unreachable ?? "", /The host's SSH proxy settings were not imported/);
   assert.ok(!existsSync("known_hosts"));
 });
 
@@ -143,3 +155,91 @@ it("host keys are confirmed once, and a changed one behind the bastion stops eve
   putInHome({ ".ssh/known_hosts": readFileSync("known_hosts") });
   assert.equal((await setUp(false)).ssh.knownHosts, undefined);
 });
+
+/** Starts a host that alone has Ansible's files and the masters' names. Returns its block for ~/.ssh/config. */
+async function startAdminHost(context: TestContext): Promise<string> {
+  const config = `[defaults]\nremote_user = ${testUser}\nprivate_key_file = ../.ssh/cluster\n`;
+  const admin = await startSshd(
+    ["SetEnv HOME=/mnt"],
+    sshd,
+    sh`mount -t tmpfs none /mnt; cd /mnt; mkdir -p .ssh ocp/group_vars; cp ${sshd.clientKey} .ssh/cluster
+printf '[masters]\\nm1.invalid\\nm2.invalid\\n' >ocp/hosts; printf %s ${config} >ocp/ansible.cfg
+echo ${`ansible_port: ${sshd.port}`} >ocp/group_vars/all.yml
+printf '127.0.0.1 m1.invalid\\n127.0.0.2 m2.invalid\\n' >etc-hosts; mount --bind etc-hosts /etc/hosts`,
+  );
+  context.after(() => admin.stop());
+  const key = join(admin.folder, "own");
+  keygen(key, "ed25519");
+  writeFileSync(join(admin.folder, "more_keys"), readFileSync(`${key}.pub`));
+  return `Host admin\n HostName 127.0.0.1\n Port ${admin.port}\n IdentityFile ${key}\n`;
+}
+
+it("reads an inventory, its variables and ansible.cfg on another host, and finds Ansible's key here", async (t) => {
+  putInHome({ ".ssh/config": await startAdminHost(t), ".ssh/cluster": twoMasters.key });
+  const settings = await workingSettings(2, "admin:ocp/hosts");
+  assert.deepEqual(settings.masters["m2.invalid"]?.address, "127.0.0.2");
+  assert.equal(settings.masters["m2.invalid"].privateKeyPath, "./.ssh/cluster");
+  const connections = new ConnectionPool(settings.ssh);
+  t.after(() => connections.close());
+  const host = (name: string, address: string) =>
+    connections.host({ name, address, logIn: hostLoginSettings(settings, name) });
+  const { machine, path } = locateInventory({ settings, host });
+  assert.deepEqual(
+    [machine.name, path, "texts" in (await probeInventory(machine, path))],
+    ["admin", "/mnt/ocp/hosts", true],
+  );
+});
+
+it("says that Ansible's key exists only on the inventory's host", async (t) => {
+  putInHome({ ".ssh/config": await startAdminHost(t), ".ssh/id_rsa": twoMasters.key });
+  assert.doesNotMatch((await setUp(true, "admin:~/ocp/hosts")).notes.join(), /only on/);
+  keygen("other", "ed25519");
+  putInHome({ ".ssh/id_rsa": readFileSync("other") });
+  const setup = await setUp(true, "admin:~/ocp/hosts");
+  assert.match(setup.notes.join(), /Ansible's SSH key \/mnt\/\.ssh\/cluster exists only on admin\./);
+  assert.match(endingOf(setup), /rejected the SSH key/);
+  await assert.rejects(setUp(true, "admin:/missing"), /Could not read the Ansible inventory/);
+});
+
+const endingOf = (setup: ProjectSetup): string =>
+  explanationText(describeNoHostReached(setup, "Pulumi.prod.yaml") ?? assert.fail("a host was reached"));
+
+it("ends with the real cause if no host was reached", async (t) => {
+  const server = createServer((client) => client.destroy()).listen(0, "127.0.0.1");
+  t.after(() => server.close());
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  putInHome({ ...twoMasters, hosts: `[masters]\nm1 ansible_port=${port}\n` });
+  const setup = await setUp();
+  assert.match(
+    endingOf(setup),
+    /^Created \S+ but no host could be reached\. m1: .*(?:lost before handshake|ECONNRESET).* run this command again\.$/,
+  );
+  assert.doesNotMatch(endingOf(setup) + configText(setup), /known_hosts|^.{200}#/m);
+});
+
+for (const [what, options, vars, remedy] of [
+  [
+    "a bastion that forbids forwarding",
+    ["AllowTcpForwarding no"],
+    "ansible_ssh_common_args: -J 127.0.0.1:",
+    /does not allow forwarding.*AllowTcpForwarding/,
+  ],
+  [
+    "a cloud image",
+    [`ForceCommand echo 'Please login as the user "centos" rather than the user "root".'`],
+    "ansible_port: ",
+    /Set `ssh\.user` to centos and `ssh\.become` to true/,
+  ],
+] as const)
+  it(`has a remedy for ${what}`, async (t) => {
+    const other = await startSshd(options, sshd);
+    t.after(() => other.stop());
+    putInHome({
+      ...twoMasters,
+      hosts: "[masters]\nm1\n",
+      "group_vars/masters": `${vars}${other.port}`,
+      ".ssh/id_rsa": twoMasters.key,
+    });
+    assert.match(endingOf(await setUp()), remedy);
+  });

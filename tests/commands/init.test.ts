@@ -180,7 +180,7 @@ describe("a host's cluster address", () => {
 
 it("the generated configuration parses correctly, even with unusual names", () => {
   const text = configText({
-    inventory: "/srv/my hosts",
+    inventory: { path: "/srv/my hosts" },
     ssh: { user: "ops", become: true, privateKeyPath: "/root/.ssh/id ed25519" },
     comments: { privateKeyPath: "a guess" },
     notes: ["two\nlines"],
@@ -213,7 +213,7 @@ it("the generated configuration parses correctly, even with unusual names", () =
 
 it("the generated configuration starts with the line that points an editor to its schema", () => {
   const text = configText({
-    inventory: "./hosts",
+    inventory: { path: "./hosts" },
     ssh: { become: false },
     comments: {},
     notes: ["A note."],
@@ -227,7 +227,13 @@ it("the generated configuration starts with the line that points an editor to it
 
 it("a string that YAML would read as a number is quoted", () => {
   for (const user of [".inf", ".NaN", ".5", "1e3", "0x1f"]) {
-    const text = configText({ inventory: "./hosts", ssh: { user, become: false }, comments: {}, notes: [], hosts: [] });
+    const text = configText({
+      inventory: { path: "./hosts" },
+      ssh: { user, become: false },
+      comments: {},
+      notes: [],
+      hosts: [],
+    });
     assert.deepEqual((parse(text) as { config: Record<string, unknown> }).config["openshift-masters:ssh"], { user });
   }
 });

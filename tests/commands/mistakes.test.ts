@@ -28,6 +28,14 @@ const project = writeProject({
 const mistakes: [words: string, says: RegExp][] = [
   ["doctr", /no command `doctr`\.\s+Did you mean `doctor`\?/],
   ["retire master-3", /no command `retire`\.\s+Edit the stack configuration/],
+  ["status", /no command `status`\.\s+Did you mean `doctor`\?/],
+  ["doctor --jsno", /Unknown option '--jsno'\.\s+Did you mean `--json`\?/],
+  ["backup lst", /Did you mean `list`\?/],
+  ["lock sohw", /Did you mean `show`\?/],
+  ["preview --dif", /`preview` has no option `--dif`\.\s+Did you mean `--diff`\?/],
+  ["stack histroy", /Did you mean `history`\?/],
+  ["preview -C /", /There is no project in \/\.\s+To create one, run `npx openshift-masters init`/],
+  ["doctor -C /", /There is no project in \/\.\s+To create one, run `npx openshift-masters init`/],
   ["completion fish", /no completion for fish/],
   [
     "record --config-file typo.yaml",
@@ -64,6 +72,11 @@ for (const [words, message] of sampleOf(mistakes, 4))
     assert.doesNotMatch(stderr, /^\s+at /m);
     assert.notEqual(status, 0);
   });
+
+test("an unknown command is refused without fetching Pulumi", () => {
+  const { stderr } = runCli(["-C", project, "frobnicate"], { PATH: "", XDG_CACHE_HOME: join(project, "cache") });
+  assert.match(stderr, /^Error: There is no command `frobnicate`\.\s+To list the commands, use --help/);
+});
 
 test("a closed pipe ends the output quietly; a full disk is reported", async () => {
   const words = [...cliArgs, "plan", "--schema"];

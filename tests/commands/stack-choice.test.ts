@@ -44,10 +44,7 @@ test("the options come first, then PULUMI_STACK, then the only stack", () => {
   assert.equal(fileOf(writeProject({ "Pulumi.prod.yaml": "" }), {}, ""), "Pulumi.prod.yaml");
   assert.throws(() => fileOf(two, {}, "gone"), /\S+Pulumi\.gone\.yaml does not exist/);
   assert.throws(() => fileOf(two, { stack: "" }, "prod"), /The stack configuration \S+ does not exist/);
-  assert.throws(
-    () => fileOf(writeProject({}), {}),
-    /Run the command in the project's folder, or pass that folder with --cwd/,
-  );
+  assert.throws(() => fileOf(writeProject({}), {}), /To create one, run .* init.* folder with --cwd/);
   const copy = writeProject({ "Pulumi.prod.yaml": "", "Pulumi.prod.old.yaml": "" });
   assert.throws(() => fileOf(copy, {}), /several stacks: prod, prod\.old\./);
 });

@@ -314,6 +314,11 @@ describe("an invalid value is reported with the key's path, the expected form an
       /^inventory\.address: this key is required when inventory\.host is set$/,
     ],
     [
+      "a login for no inventory host",
+      withKey("inventory", { user: "ops" }),
+      /^inventory\.user: this key needs inventory\.host$/,
+    ],
+    [
       "commit with a remote inventory",
       withKey("inventory", { path: "/h", host: "admin.example.com", address: "10.0.0.4", commit: true }),
       /^inventory\.commit: cannot be used with inventory\.host, because only an inventory on this machine can be committed to git$/,

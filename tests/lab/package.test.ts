@@ -1,12 +1,17 @@
-/** Installs the tarball in an empty folder, as an administrator would, and runs every command of the manual verbatim. */
+/**
+ * Installs the tarball in an empty folder, as an administrator would, and runs every command of the manual verbatim.
+ * The inventory is on another host, which alone can resolve its names. Each API server listens on its own address only.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
 import { projectText } from "../../commands/init/files.ts";
+import { everyHost } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
+import { sh } from "../../providers/formats/text/quote.ts";
 import {
   checkoutRoot,
   inventoryOfLab,
@@ -16,27 +21,43 @@ import {
   tarball,
   withShortDrain,
 } from "./installed.ts";
-import { memberIdsOn } from "./stack.ts";
+import { memberIdsOn, runScriptOn } from "./stack.ts";
 
 const readPage = (path: string): string => readFileSync(join(checkoutRoot, path), "utf8");
 
 test("the manual's commands work in the installed package, and retire a master", async (story) => {
-  await resetLab({ masters: 4 });
+  await resetLab({ masters: 4, shape: ["own-address"] });
   const where = makeProjectFolder("new");
   const { typed, failed } = shellIn(where);
   const installed = join(where, "node_modules/openshift-masters");
   const config = join(where, "Pulumi.prod.yaml");
   const deleteLines = (text: string, masters: RegExp): void => writeFileSync(config, text.replace(masters, ""));
-  writeFileSync(join(where, "hosts"), inventoryOfLab());
+  const inventory = inventoryOfLab().replaceAll(/ ansible_host=.*|^ansible_ssh_private_key_file=.*/gm, "");
+  await runScriptOn("node-0", sh`mkdir -p /etc/ansible && printf %s ${inventory} >/etc/ansible/hosts`);
 
   await npmInstall(where, await tarball());
-  await typed("npx openshift-masters init --inventory /etc/ansible/hosts", { "/etc/ansible/hosts": "hosts --yes" });
+  mkdirSync(join(where, "local"));
+  writeFileSync(join(where, "local/hosts"), inventoryOfLab());
+  await typed("npx openshift-masters init --inventory /etc/ansible/hosts", {
+    "/etc/ansible/hosts": "hosts --yes -C local",
+  });
+  await typed("npx openshift-masters init --inventory admin.example.com:/etc/ansible/hosts", {
+    "admin.example.com": everyHost["node-0"] ?? "",
+    "init ": `init --yes --key ${stackFiles.key} `,
+  });
   const whole = `${withShortDrain(readFileSync(config, "utf8"))}  openshift-masters:backup: { programs: ${stackFiles.programs} }\n`;
   writeFileSync(config, whole);
   assert.match(await typed("npx openshift-masters up"), /Adopt 4 masters: only backups are taken/);
 
   await story.test("doctor reports that the master can be retired", async () =>
     assert.match(await typed("npx openshift-masters doctor"), /master-3 +yes/),
+  );
+
+  await story.test("the commands that Pulumi's providers send are shown", async () =>
+    assert.match(
+      await typed("npx openshift-masters preview --show-commands 2>commands.log && cat commands.log"),
+      /^\S+Z master-3\.example\.com (#\d+) collecting facts\n {4}\S[^]*\1 exit code 0 after/m,
+    ),
   );
 
   await story.test("a refusal links to a page of the installed manual", async () => {
@@ -62,11 +83,12 @@ test("the manual's commands work in the installed package, and retire a master",
     const done = await typed("npx openshift-masters up --approved 7f3a-91c2-0b5d", { "7f3a-91c2-0b5d": plan });
     assert.match(done, /master-3\.example\.com is retired/);
     assert.equal((await memberIdsOn("master-0")).length, 3);
-    assert.doesNotMatch(readFileSync(join(where, "hosts"), "utf8"), /master-3/);
+    const { output: edited } = await runScriptOn("node-0", "cat /etc/ansible/hosts");
+    assert.equal(edited, inventory.replaceAll("master-3.example.com\n", ""));
 
     assert.match(await typed("npx openshift-masters stack history"), /retire master-3\.example\.com/);
     const [, run = ""] =
-      /^(\S+) .*master-3\.example\.com .* done/m.exec(await typed("npx openshift-masters record")) ?? [];
+      /^(\S+) .* done\n +to retire: master-3\.example\.com/m.exec(await typed("npx openshift-masters record")) ?? [];
     assert.match(await typed("npx openshift-masters record <run> --journals", { "<run>": run }), /remove etcd member/);
     await typed("npx openshift-masters record --html --output done.html");
     assert.ok(readFileSync(join(where, "done.html"), "utf8").includes(plan));

@@ -24,7 +24,7 @@ import type { Catalogue } from "../store/catalogue.ts";
 import type { DecryptionOptions } from "../store/open-archive.ts";
 import { type BootInput, bootBackups } from "./apply-boot.ts";
 import { type ProgramSources, fetchPrograms, programsInFolder } from "./apply-programs.ts";
-import { inSandbox } from "./apply-sandbox.ts";
+import { inSandbox, requireDrillKernel } from "./apply-sandbox.ts";
 import { type CheckedDrillFile, openForBoot, verifyDrillFile } from "./collect-set.ts";
 import {
   type BootedBackupSet,
@@ -95,6 +95,7 @@ async function chooseAndBoot(drill: DrillRequest): Promise<DrillOutcome> {
     files: verifiedFiles.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes })),
   });
   try {
+    requireDrillKernel();
     const { catalogue } = drill;
     const sets = catalogue.sets(drill.set === undefined ? "own" : "all");
     selection = chooseBackupSet(sets, drill.archive, drill.set);

@@ -1,5 +1,6 @@
 /** Creates the isolated sandbox for a backup drill, and runs commands in it one at a time. */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { platform, release } from "node:os";
 import type { Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import {
@@ -53,7 +54,18 @@ export async function inSandbox<T>(layout: SandboxLayout, work: (sandbox: Sandbo
   }
 }
 
+/** The sandbox lets the API listen on port 443, with a setting that older kernels lack. */
+export function requireDrillKernel(): void {
+  if (platform() !== "linux" || release().localeCompare("4.11", "en", { numeric: true }) < 0)
+    throw new Refusal("drill-impossible", {
+      summary: `A drill (test boot) needs Linux 4.11 or later, but this machine has ${platform()} ${release()}.`,
+      details: "RHEL 7 has Linux 3.10, so it cannot run a drill.",
+      fix: "Copy the project with its backups to a newer machine, and run the drill there.",
+    });
+}
+
 async function requireTools(): Promise<void> {
+  requireDrillKernel();
   const script = sh`PATH=${sandboxSearchPath}; for tool in ${sandboxTools}; do command -v "$tool" >/dev/null || echo "$tool"; done`;
   const missing = lastLines(
     (await localRunner.ask(script, { what: "checking for required tools", deadline: 60 })).stdout,

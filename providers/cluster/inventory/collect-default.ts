@@ -85,11 +85,17 @@ export function defaultLoginSettings(inventory: string): Map<string, string> {
   const hasConfig = (folder: string): boolean => folder !== context.system && existsSync(join(folder, "ansible.cfg"));
   const inventoryContext = { ...context, folder: ansibleWorkFolders(inventory).find(hasConfig) ?? context.folder };
   const { config } = findAnsibleCfg(inventoryContext);
-  const login = config === undefined ? new Map<string, string>() : loginFromAnsibleCfg(readAnsibleCfg(config), config);
-  const keyPath = expandAnsiblePath(login.get("ansible_private_key_file") ?? "", inventoryContext);
-  if (config !== undefined && keyPath !== "")
-    login.set("ansible_private_key_file", isUnexpandedPath(keyPath) ? keyPath : resolve(dirname(config), keyPath));
+  const login = config === undefined ? [] : loginSettingsIn(readAnsibleCfg(config), config, inventoryContext);
   return new Map([...login, ...loginFromEnvironment(context.environment)]);
+}
+
+/** Parses the text of the ansible.cfg at `path`, to which the path of the key is relative. @throws Refusal */
+export function loginSettingsIn(text: string, path: string, context: AnsibleContext): Map<string, string> {
+  const login = loginFromAnsibleCfg(text, path);
+  const keyPath = expandAnsiblePath(login.get("ansible_private_key_file") ?? "", context);
+  if (keyPath !== "")
+    login.set("ansible_private_key_file", isUnexpandedPath(keyPath) ? keyPath : resolve(dirname(path), keyPath));
+  return login;
 }
 
 function readAnsibleCfg(path: string): string {

@@ -72,6 +72,11 @@ export async function openConnection(endpoint: Endpoint, slowKex = false): Promi
   });
 }
 
+/** The reason code in RFC 4254. */
+const administrativelyProhibited = 1;
+const forwardingRemedy =
+  "On the bastion, allow it with `AllowTcpForwarding` and `PermitOpen` in sshd_config, and check the key's options in authorized_keys. Or put `ProxyCommand ssh <bastion> nc %h %p` into ~/.ssh/config, set `ssh.config` to true, and delete `ssh.bastion`.";
+
 /**
  * Opens a tunnel from the bastion to a host, for use as the socket of the next connection.
  * @throws NoConnection after at most 10 s, because the bastion's own connection attempt can take minutes
@@ -82,9 +87,9 @@ export function openTunnel(bastion: SshConnection, address: string, port: number
     const failTunnel = (cause: Error) => {
       hasFailed = true;
       clearTimeout(timer);
-      reject(
-        new NoConnection(`the bastion could not reach ${address}:${String(port)} (${cause.message})`, undefined, cause),
-      );
+      const isProhibited = "reason" in cause && cause.reason === administrativelyProhibited;
+      const seen = `the bastion ${isProhibited ? "does not allow forwarding to" : "could not reach"} ${address}:${String(port)} (${cause.message})`;
+      reject(new NoConnection(seen, isProhibited ? forwardingRemedy : undefined, cause));
     };
     const timer = setTimeout(() => failTunnel(new Error("no response within 10 s")), connectTimeoutMs);
     const unsubscribe = bastion.onLost(failTunnel);

@@ -167,7 +167,7 @@ export class ConnectionPool {
     const identityPromise = this.#identities.get(cacheKey) ?? loadIdentity(route.keys, this.#settings.sshPassphrase);
     this.#identities.set(cacheKey, identityPromise);
     const identity = await identityPromise;
-    return this.#open(route, await loadHostKeyCheck(route.hostKey), identity).catch((error: unknown) => {
+    return this.#open(route, loadHostKeyCheck(route.hostKey), identity).catch((error: unknown) => {
       if (!(error instanceof NoConnection) || route.ignoredOptions.length === 0) throw error;
       const ignoredNote = `unsupported ssh_config options were ignored: ${route.ignoredOptions.join(", ")}`;
       const ErrorClass = error instanceof HostKeyMismatch ? HostKeyMismatch : NoConnection;

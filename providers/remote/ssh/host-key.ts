@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { readFile } from "node:fs/promises";
+import { readFileSync } from "node:fs";
 import type { ServerHostKeyAlgorithm } from "ssh2";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -15,6 +15,8 @@ export interface HostKeyLookup {
   readonly port: number;
   /** Whether to accept a known_hosts entry for plain `host` if there is none for `[host]:port`, as OpenSSH does. */
   readonly triesWithoutPort?: boolean;
+  /** Whether to read the files when the host presents its key. FreeIPA's ProxyCommand writes them as it connects. */
+  readonly isProvidedLate?: boolean;
 }
 
 export interface HostKeyCheck {
@@ -38,34 +40,43 @@ const algorithmsByType: Readonly<Record<string, readonly ServerHostKeyAlgorithm[
   "ssh-rsa": ["rsa-sha2-512", "rsa-sha2-256", "ssh-rsa"],
 };
 
-/** Builds a host key verifier. known_hosts is reread on every call. @throws Refusal if no file can be read */
-export async function loadHostKeyCheck(lookup: HostKeyLookup): Promise<HostKeyCheck> {
-  const { files, names, port, triesWithoutPort = false } = lookup;
-  const contents: { file: string; text: string }[] = [];
+/** Returns the host's keys in each known_hosts file. @throws Refusal if no file can be read, and none is expected later */
+function readKnownKeys({ files, names, port, triesWithoutPort = false, isProvidedLate = false }: HostKeyLookup) {
   const errors: string[] = [];
-  for (const file of files.map(expandHome))
-    await readFile(file, "utf8").then(
-      (text) => contents.push({ file, text }),
-      (cause: unknown) => errors.push(`Reading ${file} failed with ${errorCode(cause)}.`),
-    );
-  const lookups = (triesWithoutPort && port !== 22 ? [port, 22] : [port]).flatMap((lookupPort) =>
+  const contents = files.map(expandHome).flatMap((file) => {
+    try {
+      return { file, text: readFileSync(file, "utf8") };
+    } catch (cause) {
+      errors.push(`Reading ${file} failed with ${errorCode(cause)}.`);
+      return isProvidedLate ? { file, text: "" } : [];
+    }
+  });
+  const all = (triesWithoutPort && port !== 22 ? [port, 22] : [port]).flatMap((lookupPort) =>
     contents.map(({ file, text }) => ({ file, known: findKnownKeys(text, names, lookupPort) })),
   );
-  const chosenLookup = lookups.find(({ known }) => known.types.length > 0) ?? lookups[0];
-  if (chosenLookup === undefined)
-    throw new Refusal("known-hosts", {
-      summary: "Could not read the known_hosts file.",
-      details: `${errors[0] ?? ""} The file is required, because SSH host keys are always verified.`,
-      fix: "Set `ssh.knownHosts` to a readable file that contains the keys of your hosts.",
-    });
+  const chosen = all.find(({ known }) => known.types.length > 0) ?? all[0];
+  if (chosen !== undefined) return { all, chosen };
+  throw new Refusal("known-hosts", {
+    summary: "Could not read the known_hosts file.",
+    details: `${errors[0] ?? ""} The file is required, because SSH host keys are always verified.`,
+    fix: "Set `ssh.knownHosts` to a readable file that contains the keys of your hosts.",
+  });
+}
+
+/** Builds a host key verifier. known_hosts is reread on every call. @throws Refusal if no file can be read */
+export function loadHostKeyCheck(lookup: HostKeyLookup): HostKeyCheck {
+  const { names, port } = lookup;
+  const atStart = readKnownKeys(lookup);
+  const { keys, types } = atStart.chosen.known;
   let rejection: ReturnType<HostKeyCheck["refused"]>;
   return {
-    file: chosenLookup.file,
-    knownKeys: chosenLookup.known.keys,
-    algorithms: chosenLookup.known.types.flatMap((type) => algorithmsByType[type] ?? []),
-    keyTypes: chosenLookup.known.types,
+    file: atStart.chosen.file,
+    knownKeys: keys,
+    algorithms: types.flatMap((type) => algorithmsByType[type] ?? []),
+    keyTypes: types,
     accepts(key) {
-      const { file, known } = lookups.find((each) => each.known.accepts(key) === "revoked") ?? chosenLookup;
+      const { all, chosen } = lookup.isProvidedLate ? readKnownKeys(lookup) : atStart;
+      const { file, known } = all.find((each) => each.known.accepts(key) === "revoked") ?? chosen;
       const verdict = known.accepts(key);
       rejection =
         verdict === "match" ? undefined : { verdict, ...hostKeyRefusal(verdict, { file, known, key, names, port }) };

@@ -18,9 +18,15 @@ export class NoisyLogin extends NoConnection {
   readonly stderr: string;
 
   constructor(firstLine: string, stderr: string) {
+    // cloud-init forces a command that prints this.
+    const [, user] = /^Please login as the user "([\w.-]{1,32})"/.exec(firstLine) ?? [];
     super(
-      `the login shell prints text of its own, which would corrupt the output of commands. The text starts with: ${escapeControls(firstLine)}`,
-      "Make the shell's startup files (~/.bashrc, /etc/bashrc, /etc/profile.d) print nothing in non-interactive sessions. If SSH has a forced command for this user, remove it.",
+      user === undefined
+        ? `the login shell prints text of its own, which would corrupt the output of commands. The text starts with: ${escapeControls(firstLine)}`
+        : `the host asks you to log in as ${user}`,
+      user === undefined
+        ? "Make the shell's startup files (~/.bashrc, /etc/bashrc, /etc/profile.d) print nothing in non-interactive sessions. If SSH has a forced command for this user, remove it."
+        : `Set \`ssh.user\` to ${user} and \`ssh.become\` to true in the stack configuration.`,
     );
     this.stderr = stderr;
   }

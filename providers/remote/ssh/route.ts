@@ -25,6 +25,8 @@ export interface SshRoute {
   readonly proxyCommand?: string;
   /** True if the OpenSSH configuration sets a supported option for this host. */
   readonly usesSshConfig: boolean;
+  /** True if the OpenSSH configuration sets the user for this host. */
+  readonly hasOwnUser: boolean;
   /** The options in this host's OpenSSH configuration that this program does not support. */
   readonly ignoredOptions: readonly string[];
 }
@@ -125,11 +127,13 @@ export class SshRoutes {
       hostKey: {
         files: knownHosts === undefined ? knownHostsInOptions(options, defaults) : [knownHosts],
         ...(defaults && { triesWithoutPort: true }),
+        ...(command !== undefined && { isProvidedLate: true }),
         // ssh looks up a HostKeyAlias without the port.
         ...(alias === undefined ? { names: [...new Set([name, address])], port } : { names: [alias], port: 22 }),
       },
       ...(through && { through }),
       ...(command !== undefined && { proxyCommand: expandTokens(command, tokens, quote) }),
+      hasOwnUser: options.has("user"),
       usesSshConfig: hasSupportedOption(options),
       ignoredOptions: ignoredOptions(options),
     };

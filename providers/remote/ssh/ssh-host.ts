@@ -1,5 +1,6 @@
 import { performance } from "node:perf_hooks";
 import type { ClientChannel } from "ssh2";
+import { explanationsOf } from "../../formats/text/explained-error.ts";
 import { withCommandFault } from "../fault-injection/inject.ts";
 import { RemoteError } from "../host/errors.ts";
 import {
@@ -17,6 +18,7 @@ import { withTiming } from "../machine/timings.ts";
 import { type JournalBatch, emptyJournalBatch } from "../record/journal.ts";
 import { recordCommandStart, outcomeOfError, recordCommand, type RecordableCommand } from "../record/open-step.ts";
 import { sshCommandLine, parseSudoError, type CommandLineOptions } from "./command-line.ts";
+import { logCommand } from "./command-log.ts";
 import { deferred } from "./deferred.ts";
 import { stopCommand } from "./exec.ts";
 import { readFirstLine, keepTail, streamOutput, type AbortReason } from "./output.ts";
@@ -182,10 +184,13 @@ export class SshHost implements RemoteHost {
       sshCommandLine(prefix + journalBatch.script + script, { become, ...lineOptions });
     const { what, deadline, secrets } = options;
     const request = { kind, what, script, line, deadline, secrets };
+    const logEnd = logCommand(this.name, what, script, secretsToRedact(context.settings, secrets));
     const command = await sendCommand(context, request).catch((error: unknown) => {
+      logEnd(`not started (${explanationsOf(error)[0]?.summary ?? ""})`);
       if (error instanceof RemoteError && error.outcome === "not-done") journalBatch.requeue();
       throw error;
     });
+    void command.running.ended.then(({ code }) => logEnd(code === null ? "no exit code" : `exit code ${code}`));
     return { ...command, journalBatch };
   }
 

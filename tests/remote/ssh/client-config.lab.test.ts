@@ -2,10 +2,11 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { after, it } from "node:test";
 import { OpenSshConfig } from "../../../providers/remote/ssh/client-config.ts";
+import { commandLogVariable } from "../../../providers/remote/ssh/command-log.ts";
 import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { SshRoutes } from "../../../providers/remote/ssh/route.ts";
 import type { HostLogIn, SshSettings } from "../../../providers/remote/ssh/settings.ts";
@@ -186,4 +187,29 @@ it("an invalid line, a bastion loop and a name with shell characters are each re
   configure('Match exec "true %h"');
   await assert.rejects(logIn(["m0;>made"]), /"m0;>made" cannot be passed to ssh/);
   assert.ok(!existsSync("made"));
+});
+
+it("a host key that the ProxyCommand provides as it connects is verified, as in FreeIPA", async () => {
+  const proxy = (line = ""): string =>
+    `GlobalKnownHostsFile ${resolve("domain")}\nProxyCommand sh -c 'echo "${line.trim()}" >domain; exec socat - TCP:%h:%p'`;
+  configure(proxy(knownLines[0]));
+  rmSync(".ssh/known_hosts");
+  assert.equal(await logIn(), 1);
+  configure(proxy(`[127.0.0.1]:${sshd.port} ${bastion.hostKey("ed25519")}`));
+  rmSync(".ssh/known_hosts");
+  await assert.rejects(logIn(), /the host key does not match \S+domain/);
+});
+
+it("each command is logged with its host and time, without its input, output or secrets", async (t) => {
+  process.env[commandLogVariable] = resolve("commands.log");
+  const connections = new ConnectionPool(sshd.settings());
+  t.after(() => Reflect.deleteProperty(process.env, commandLogVariable) && connections.close());
+  const host = connections.host({ name: "m0", address: "127.0.0.1" });
+  const options = { what: "asking", deadline: 60, stdin: "INPUT", secrets: ["CANARY"], ok: "any" } as const;
+  await host.ask("cat\n: CANARY; exit 3", options);
+  await host.ask("cat\n: CANARY; exit 3", options);
+  assert.equal(
+    readFileSync("commands.log", "utf8").replaceAll(/^\d{4}-\S+Z | after [\d.]+ s$/gm, ""),
+    "m0 #1 asking\n    cat\n    : [secret]; exit 3\nm0 #1 exit code 3\nm0 #2 asking (the script of #1)\nm0 #2 exit code 3\n",
+  );
 });

@@ -95,7 +95,7 @@ test(
     // The kernel reports a version that is older than RHEL 7's.
     const run = async (...words: string[]): Promise<string> => {
       const { stdout, stderr } = await tryCommand(where, { PATH: path }, "setarch", "--uname-2.6", ...words);
-      return stdout + stderr;
+      return stderr + stdout;
     };
     assert.equal(await run("node", "-p", "process.report.getReport().header.glibcVersionRuntime"), "2.17\n");
     writeFiles(where, { hosts: `[masters]\nm0 ansible_host=127.0.0.1 ansible_port=${sshd.port}\n` });

@@ -67,7 +67,9 @@ export const fileSteps: SimulatedSteps<
     }),
   snapshot: (scope, step) => {
     const { host, revision } = step;
-    if (!scope.cluster.voters.includes(scope.connect(host))) throw new Error(`etcd on ${host} does not respond`);
+    const [{ cluster }, machine] = [scope, scope.connect(host)];
+    if (![...cluster.voters, ...cluster.formerQuorum(machine.etcdData?.cluster ?? "")].includes(machine))
+      throw new Error(`etcd on ${host} does not respond`);
     return { ...backUpHost(scope, host, "etcd-snapshot", undefined, step), member: host, revision, v2: null };
   },
   prune: ({ cluster, context }, { outOfService }) =>

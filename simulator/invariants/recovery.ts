@@ -23,16 +23,14 @@ function routesToOldData(cluster: Cluster): string[] {
   return cluster.machines
     .filter(({ powered }) => powered)
     .flatMap((machine) => {
-      const { name, haproxy, apiEndpoints, files, services } = machine;
-      const flannel = files[masterPaths.flanneld];
+      const { name, haproxy, apiEndpoints, keptCopies, services } = machine;
+      const since = services.flanneld?.since ?? 0;
+      const loaded = keptCopies.findLast(({ path, at }) => path === masterPaths.flanneld && at > since);
       const routes = {
         API: isStarted(machine, "apiserver.yaml") && apiEndpoints.some((host) => listsOld(`//${host}:`)),
         haproxy: oldApis.some(({ address }) => haproxy?.loaded.includes(` ${address}:8443`)),
         flanneld:
-          flannel &&
-          isActive(machine, "flanneld") &&
-          old.length > 0 &&
-          (listsOld(flannel.text) || flannel.modified > (services.flanneld?.since ?? 0)),
+          isActive(machine, "flanneld") && listsOld(textOf(machine, masterPaths.flanneld) + (loaded?.text ?? "")),
       };
       return Object.entries(routes).flatMap(([what, isOpen]) => (isOpen ? `${what} on ${name}` : []));
     });

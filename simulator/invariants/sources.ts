@@ -9,6 +9,8 @@ interface ModelCopy {
   readonly label: string;
   /** Tells the data of a member from what the same host had earlier. */
   readonly created?: number | undefined;
+  /** What a renamed folder was called before. */
+  readonly former?: string;
   readonly writes: readonly number[];
 }
 
@@ -20,7 +22,11 @@ function copiesIn(cluster: Cluster): ModelCopy[] {
       ...(etcdData && sickness !== "etcd-damaged"
         ? [{ label: `the data of ${name}`, created: etcdData.created, ...logOf(etcdData) }]
         : []),
-      ...keptData.flatMap((kept) => (kept.isDamaged ? [] : { label: `${kept.folder} on ${name}`, ...logOf(kept) })),
+      ...keptData.flatMap((kept) =>
+        kept.isDamaged
+          ? []
+          : { label: `${kept.folder} on ${name}`, former: `the data of ${name} ${kept.created}`, ...logOf(kept) },
+      ),
     ]),
     ...cluster.archives.flatMap(({ set, archive, etcd, data }) =>
       data ? { label: etcd ? `backup set ${set}` : archive, ...data.log } : [],
@@ -51,7 +57,10 @@ export class WriteAuditor {
   }
 
   get #usable(): ModelCopy[] {
-    return copiesIn(this.#cluster).filter(({ label, created }) => !this.#leftBehind.has(`${label} ${created}`));
+    return copiesIn(this.#cluster).filter(
+      ({ label, created, former = "" }) =>
+        !this.#leftBehind.has(`${label} ${created}`) && !this.#leftBehind.has(former),
+    );
   }
 
   #writesOf(isWanted: (label: string) => boolean): number[] {
@@ -101,13 +110,12 @@ export class WriteAuditor {
    * @param discardsAll true if the user asks to discard whatever the source lacks
    */
   confirm(isNewPlan: boolean, discardsAll: boolean): (plan: string) => void {
-    const copies = this.#usable;
+    const [copies, usable] = [copiesIn(this.#cluster), this.#usable];
     return (plan) => {
       if (isNewPlan) [this.#shown, this.#available] = [new Set(), []];
-      for (const { label, writes } of copies) {
-        this.#available.push(...writes);
+      this.#available.push(...usable.flatMap(({ writes }) => writes));
+      for (const { label, writes } of copies)
         if (discardsAll || names(plan, label)) for (const write of writes) this.#shown.add(write);
-      }
     };
   }
 

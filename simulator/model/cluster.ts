@@ -232,9 +232,7 @@ export class Cluster {
     };
     if (this.servingMasters.length > 0) this.log = extend(this.log ?? firstLog);
     for (const [name, former] of Object.entries(this.formerClusters)) {
-      const running = this.formerQuorum(name);
-      if (running.length > 0) former.log = extend(former.log);
-      for (const { etcdData } of running) if (etcdData) etcdData.log = former.log;
+      if (this.formerQuorum(name).length > 0) former.log = extend(former.log);
     }
     this.settle();
   }
@@ -336,6 +334,8 @@ export class Cluster {
     for (const machine of this.machines) for (const component of components) this.#startOrStop(machine, component);
     const { voters, hasQuorum } = this;
     for (const { etcdData } of hasQuorum ? voters : []) if (etcdData && this.log) etcdData.log = this.log;
+    for (const [name, { log }] of Object.entries(this.formerClusters))
+      for (const { etcdData } of this.formerQuorum(name)) if (etcdData) etcdData.log = log;
     for (const machine of this.machines) this.#noteFailingPods(machine, hasQuorum);
     if (!voters.some(({ etcdData }) => etcdData?.member === this.leader))
       this.leader = voters[0]?.etcdData?.member ?? "";

@@ -69,6 +69,10 @@ class OutageRunner {
     this.#switch(this.#pick(this.#hosts.filter(({ powered }) => powered !== isOn)), isOn);
   }
 
+  #startMachines(isAll: boolean): void {
+    for (let count = isAll ? this.#hosts.length : 1; count > 0; count -= 1) this.#switchAny(true);
+  }
+
   #write(): void {
     this.#log("clients write");
     this.#stack.waitDays(0.3).cluster.acceptWrites();
@@ -161,12 +165,16 @@ class OutageRunner {
       this.violations.push({ invariant: 6, kind: "the offered command fails", detail: error });
     const finished = this.#hosts.find(({ recovery }) =>
       steps.some(
-        (step) => "record" in step && step.record.phase === "finished" && step.record.sequence === recovery?.sequence,
+        (step) =>
+          "record" in step &&
+          step.record.phase === "finished" &&
+          step.record.id === recovery?.id &&
+          step.record.sequence === recovery.sequence,
       ),
     );
     if (finished) this.violations.push(...this.#auditor.finish());
     this.#lastFinished = finished?.recovery?.id ?? this.#lastFinished;
-    if (refusal) this.#switchAny(true);
+    if (refusal) this.#startMachines(isCalm);
     return finished !== undefined;
   }
 
@@ -188,7 +196,7 @@ class OutageRunner {
       if (record === undefined && cluster.servingMasters.length > 0) return false;
       if (isCalm && this.#hasTriedAll) return false;
       this.#hasTriedAll ||= isCalm;
-      for (let count = isCalm ? this.#hosts.length : 1; count > 0; count -= 1) this.#switchAny(true);
+      this.#startMachines(isCalm);
       return true;
     }
     if (first.copy && !first.request.rollBack && !first.purpose.startsWith("keep")) {

@@ -6,8 +6,10 @@ import { matchingMembers } from "../../engine/model/members.ts";
 import {
   contestedHosts,
   knownRecoveries,
+  orderedRecoveries,
   recoveryOfData,
   revivedHosts,
+  rivalRecoveryOn,
   unfinishedRecovery,
 } from "../../engine/model/recovered-cluster.ts";
 import { parseBackupSetId } from "../../formats/backup-names.ts";
@@ -125,7 +127,9 @@ function memberCopy(host: string, facts: MasterFacts, disk: MemberDisk | Unknown
   const { revision, clusterId, bytes } = disk;
   const recovery = restoringRecoveryOn(host, survey) ?? recoveryOfData(host, world);
   const reasons = [
-    revivedHosts(world).includes(host) && !contestedHosts(world).includes(host) && "a finished recovery discarded it",
+    revivedHosts(world).includes(host) &&
+      !contestedHosts(world).includes(host) &&
+      (rivalRecoveryOn(host, world) ? "it was recovered separately" : "a finished recovery discarded it"),
     isRemoved(host, facts, survey) && "its member was removed from etcd",
     !runsEtcd(facts) && excludeUnused(recovery, survey),
   ];
@@ -190,7 +194,7 @@ function otherCopy(
 
 /** Only a finished recovery counts. One that the hosts do not know may be later. */
 export function isBeforeLastRecovery({ recovery }: DataPosition, { world }: RecoverySurvey): boolean {
-  const recoveries = knownRecoveries(world);
+  const recoveries = orderedRecoveries(world);
   const last = recoveries.findLastIndex(({ state }) => state === "finished");
   return last >= 0 && (recovery === undefined || recoveries.slice(0, last).some(({ id }) => id === recovery));
 }

@@ -1,5 +1,6 @@
 /** Ranks the copies of etcd's data. Only a revision within one history is evidence. No clock or file time is. */
-import { knownRecoveries, lastRecovery } from "../../engine/model/recovered-cluster.ts";
+import { lastRecovery, orderedRecoveries } from "../../engine/model/recovered-cluster.ts";
+import { parseBackupSetId } from "../../formats/backup-names.ts";
 import { sortedKeysJson } from "../../formats/collections.ts";
 import type { DataPosition, PastRecovery, RecoveryRequest } from "../../formats/recovery-record.ts";
 import { isBeforeLastRecovery, listCopies, type DataCopy } from "./copies.ts";
@@ -36,17 +37,26 @@ function recoveriesIn({ world, sets }: RecoverySurvey): PastRecovery[] {
   const { id, isRestored, request } = lastRecovery(world) ?? {};
   const set = sets.find(({ name }) => isRestored && request && "set" in request.source && request.source.set === name);
   const base = set && { revision: set.revision, clusterId: set.clusterId, recovery: set.recovery };
-  return knownRecoveries(world).map((past) => (past.id === id ? { ...past, base: past.base ?? base } : past));
+  return orderedRecoveries(world).map((past) => (past.id === id ? { ...past, base: past.base ?? base } : past));
 }
 
 export function rankSources(survey: RecoverySurvey): Ranking {
   const recoveries = recoveriesIn(survey);
   const last = recoveries.findLast(({ state }) => state === "finished");
   const isOutdated = ({ position }: DataCopy): boolean => !!position && isBeforeLastRecovery(position, survey);
+  /** The data may have been recovered on hosts that are off: no finished recovery saved it, or its own was left unfinished. */
+  const mayBeRival = ({ kind, host, name, position }: DataCopy): boolean =>
+    kind === "set"
+      ? recoveries
+          .slice(0, -1)
+          .some(({ id, state, sequence }) => id === position?.recovery && sequence && state === "restored")
+      : host === undefined &&
+        !recoveries.some(({ id, state }) => state === "finished" && id === parseBackupSetId(name));
+  const isHidden = (copy: DataCopy): boolean => isOutdated(copy) && !mayBeRival(copy);
   const isDiscarded = (copy: DataCopy): boolean =>
     !!last &&
     !!copy.position &&
-    isOutdated(copy) &&
+    isHidden(copy) &&
     recoveries.every(({ id, base }) => id !== copy.position?.recovery || base) &&
     hasWritesOf({ recovery: last.id, clusterId: last.clusterId, revision: "0" }, copy.position, recoveries) === false;
   const copies = listCopies(survey).map((copy) =>
@@ -55,6 +65,7 @@ export function rankSources(survey: RecoverySurvey): Ranking {
   const covers = (copy: DataCopy, other: DataCopy): boolean => {
     if (copy === other) return true;
     if (!copy.position || !other.position || copy.hasReusedId !== other.hasReusedId) return false;
+    if (other.kind === "set" && mayBeRival(other) && copy.position.recovery !== other.position.recovery) return false;
     const position = copy.isCurrent ? { ...copy.position, revision: String(2n ** 63n) } : copy.position;
     return hasWritesOf(position, other.position, recoveries) === true;
   };
@@ -69,11 +80,31 @@ export function rankSources(survey: RecoverySurvey): Ranking {
     position?.recovery !== undefined &&
     !recoveries.some(({ id, sequence, state }) => id === position.recovery && sequence && state !== "begun");
 
+  /** What a recovery has saved is named after it, so it shows which history that recovery replaced. */
+  const isReplaced = ({ position }: DataCopy): boolean =>
+    copies.some(
+      (saved) =>
+        saved.position?.recovery === position?.recovery &&
+        usable.some(
+          (later) => later.kind === "set" && later.position?.recovery === (parseBackupSetId(saved.name) || saved.name),
+        ),
+    );
+
+  /** The user has confirmed a recovery that replaces this data, and the recovered data can be used. */
+  const isGivenUp = ({ position }: DataCopy): boolean => {
+    const { id, state } = recoveries.at(-1) ?? {};
+    const isRecovered = (other: DataCopy): boolean => !!other.source && other.position?.recovery === id;
+    const isEarlier = !position?.recovery || recoveries.slice(0, -1).some((past) => past.id === position.recovery);
+    return state === "restored" && isEarlier && usable.some(isRecovered);
+  };
+
   /** Orders what evidence does not. A member comes first, unless a set has a recovery that it missed, or seems ahead. */
   const likelihood = (copy: DataCopy): number => {
     if (isOutdated(copy)) return 0;
-    if (copy.kind !== "set") return copy.isCurrent ? 5 : 2;
-    if (isLater(copy)) return 4;
+    if (copy.isCurrent) return 5;
+    if (isGivenUp(copy)) return 0.5;
+    if (copy.kind !== "set") return 2;
+    if (isLater(copy)) return isReplaced(copy) ? 3.5 : 4;
     const { clusterId } = copy.position ?? {};
     const seemsAhead = ({ position, hasReusedId, revision }: DataCopy): boolean =>
       !hasReusedId && (!clusterId || !position?.clusterId) && Number(copy.revision) > Number(revision);
@@ -90,7 +121,7 @@ export function rankSources(survey: RecoverySurvey): Ranking {
     recoveries,
     covers,
     gapsOf: (copy) => {
-      const others = ranked.filter((other) => !covers(copy, other) && (isOutdated(copy) || !isOutdated(other)));
+      const others = ranked.filter((other) => !covers(copy, other) && (isOutdated(copy) || !isHidden(other)));
       const leading = [
         ...new Set([
           ...distinct(others.filter(({ source }) => source)),

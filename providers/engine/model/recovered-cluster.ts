@@ -8,11 +8,12 @@ import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import type { PastRecovery, RecoveryRecord } from "../../formats/recovery-record.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
 import type { World } from "./world.ts";
 
 type ObservedHosts = Pick<World, "hosts">;
 
-const follows = ({ earlier = [] }: RecoveryRecord, other: RecoveryRecord): boolean =>
+const follows = ({ earlier = [] }: RecoveryRecord, other: Pick<RecoveryRecord, "id">): boolean =>
   earlier.some(({ id }) => id === other.id);
 
 export function lastRecovery({ hosts }: ObservedHosts): RecoveryRecord | undefined {
@@ -22,12 +23,31 @@ export function lastRecovery({ hosts }: ObservedHosts): RecoveryRecord | undefin
 }
 
 /** Lists the recoveries that the hosts know, the oldest first. */
-export function knownRecoveries(world: ObservedHosts): PastRecovery[] {
-  const record = lastRecovery(world);
+export const knownRecoveries = (world: ObservedHosts): PastRecovery[] => recoveriesUpTo(lastRecovery(world));
+
+function recoveriesUpTo(record: RecoveryRecord | undefined): PastRecovery[] {
   if (record === undefined) return [];
   const { id, base, clusterId, sequence, phase, isRestored, earlier = [] } = record;
   const state = phase === "finished" ? phase : isRestored ? "restored" : "begun";
   return [...earlier, { id, base: isRestored ? base : undefined, clusterId, sequence, state }];
+}
+
+/**
+ * A recovery that began without the hosts of the earlier ones knows those only by name. If such hosts are back, and one
+ * of them records a finished recovery that follows all others, its record gives their order and their results.
+ */
+export function orderedRecoveries(world: ObservedHosts): PastRecovery[] {
+  const known = knownRecoveries(world);
+  const others = Object.values(world.hosts)
+    .flatMap((facts) => ifReachable(facts)?.recovery ?? [])
+    .filter(({ id }) => known.some((seen) => seen.id === id && seen.sequence === undefined));
+  const before = [...others, ...known.slice(0, -1).filter(({ sequence }) => sequence !== undefined)];
+  const latest = others.find(
+    (record) =>
+      record.phase === "finished" && before.every((other) => other.id === record.id || follows(record, other)),
+  );
+  const first = unfinishedRecovery(world) ? recoveriesUpTo(latest) : [];
+  return [...first, ...known.filter(({ id }) => !first.some((other) => other.id === id))];
 }
 
 /** Returns the last recovery that the data in a host's member folder has been through. */
@@ -40,8 +60,12 @@ export function recoveryOfData(name: string, world: ObservedHosts): string | und
   const { id, isRestored, phase, members, dataAfter = {} } = own;
   const replaced = phase === "built" ? members.slice(0, 1) : phase === "begun" ? [] : members;
   const before = ownValue(dataAfter, name);
-  return isRestored && (before === undefined || replaced.includes(name)) ? id : before || undefined;
+  if (!isRestored || (before !== undefined && !replaced.includes(name))) return before || undefined;
+  return contestedHosts(world).includes(name) && id === lastRecovery(world)?.id ? branchOf(id, name) : id;
 }
+
+/** A recovery that loses a new member forces its first one again. The lost member's data is then a history of its own. */
+const branchOf = (id: string, name: string): string => id.slice(0, -6) + sha256Hex(id + name).slice(0, 6);
 
 export function unfinishedRecovery(world: ObservedHosts): RecoveryRecord | undefined {
   const record = lastRecovery(world);
@@ -111,12 +135,16 @@ export function contestedHosts(world: ObservedHosts): string[] {
   return lost ? revivedHosts(world).filter((name) => lost[name]?.isSettled !== true) : [];
 }
 
-/** Returns a revived host's own recovery, if that cut off the last recovery's first member and may be the later one. */
-export function rivalRecoveryOn(name: string, world: ObservedHosts): RecoveryRecord | undefined {
-  const [own, last] = [ifReachable(world.hosts[name])?.recovery, lastRecovery(world)];
-  if (!own || !last || own.id === last.id || !((last.members[0] ?? "") in own.lost)) return undefined;
-  const seen = last.earlier?.find(({ id }) => id === own.id);
-  return seen && own.sequence <= (seen.sequence ?? Infinity) ? undefined : own;
+/**
+ * Returns a recovery that a revived host has been through, and that the last one did not find on any host. Either may
+ * be the later one. What cut the host off then says nothing about the data that it has now.
+ */
+export function rivalRecoveryOn(name: string, world: ObservedHosts): PastRecovery | undefined {
+  const known = knownRecoveries(world);
+  return recoveriesUpTo(ifReachable(world.hosts[name])?.recovery).findLast(
+    ({ id, sequence = 0, state }) =>
+      state !== "begun" && sequence > (known.find((seen) => seen.id === id)?.sequence ?? 0),
+  );
 }
 
 /** True if a recovery has cut this host off, and it has not been put back into service since. */

@@ -44,6 +44,7 @@ export class WriteAuditor {
   readonly #discarded = new Set<number>();
   /** The copies that have had such a write. */
   readonly #leftBehind = new Set<string>();
+  readonly #chosen = new Set<string>();
   /** The writes whose loss the plan of the current recovery has shown. */
   #shown = new Set<number>();
   /** The writes that could be saved when that plan was confirmed. */
@@ -87,8 +88,16 @@ export class WriteAuditor {
     return Object.entries(kinds).flatMap(([kind, detail]) => (detail ? { invariant: 10, kind, detail } : []));
   }
 
+  /** The user asks for a roll-back to this set, even if it was discarded. What is restored from it is wanted again. */
+  choose(label: string): void {
+    this.#chosen.add(label);
+  }
+
   checkNotDiscarded({ label }: DataCopy): Violation[] {
-    const isDiscarded = this.#writesOf((other) => other === label).some((write) => this.#discarded.has(write));
+    const chosen = this.#writesOf((other) => other !== label && this.#chosen.has(other));
+    const isDiscarded = this.#writesOf((other) => other === label).some(
+      (write) => this.#discarded.has(write) && !chosen.includes(write),
+    );
     return isDiscarded ? [{ invariant: 10, kind: "discarded data is recommended", detail: label }] : [];
   }
 
@@ -134,6 +143,7 @@ export class WriteAuditor {
     for (const machine of cluster.machines)
       if (!cluster.memberOn(machine)) this.#leftBehind.add(`the data of ${machine.name} ${machine.etcdData?.created}`);
     this.#discarded.clear();
+    this.#chosen.clear();
     for (let write = 0; write <= cluster.serial; write += 1) if (!isKept(write)) this.#discarded.add(write);
     [this.#shown, this.#available] = [new Set(), []];
     return detail === ""

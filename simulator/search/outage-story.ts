@@ -145,6 +145,7 @@ class OutageRunner {
       isNewPlan || isOtherRecovery,
       request.rollBack || purpose.startsWith("keep"),
     );
+    if (request.rollBack && "set" in request.source) this.#auditor.choose(`backup set ${request.source.set}`);
     const options = isCalm ? {} : this.#troubleDuringRun();
     this.#log(`${purpose}: ${recoverCommandLine(request).replace(/.* -- /, "")}`);
     const { refusals, plan, summary, error, steps } = await this.#stack.recover(request, options);

@@ -16,14 +16,31 @@ type ObservedHosts = Pick<World, "hosts">;
 const follows = ({ earlier = [] }: RecoveryRecord, other: Pick<RecoveryRecord, "id">): boolean =>
   earlier.some(({ id }) => id === other.id);
 
-export function lastRecovery({ hosts }: ObservedHosts): RecoveryRecord | undefined {
-  const records = Object.values(hosts).flatMap((facts) => ifReachable(facts)?.recovery ?? []);
-  const rank = (record: RecoveryRecord): number => (records.some((other) => follows(other, record)) ? 0 : 1);
+const recordsOn = ({ hosts }: ObservedHosts): RecoveryRecord[] =>
+  Object.values(hosts).flatMap((facts) => ifReachable(facts)?.recovery ?? []);
+
+/** True if the record's recovery has gone on since it was seen in this state. */
+const hasGoneOn = (record: RecoveryRecord, { id, sequence = Infinity }: PastRecovery): boolean =>
+  record.id === id && record.sequence > sequence;
+
+export function lastRecovery(world: ObservedHosts): RecoveryRecord | undefined {
+  const records = recordsOn(world);
+  const isResumedAfter = (record: RecoveryRecord, other: RecoveryRecord): boolean =>
+    follows(record, other) && (other.earlier ?? []).some((seen) => hasGoneOn(record, seen));
+  const rank = (record: RecoveryRecord): number =>
+    records.some((other) => follows(other, record) && !isResumedAfter(record, other)) ? 0 : 1;
   return records.toSorted((a, b) => rank(b) - rank(a) || b.sequence - a.sequence)[0];
 }
 
 /** Lists the recoveries that the hosts know, the oldest first. */
-export const knownRecoveries = (world: ObservedHosts): PastRecovery[] => recoveriesUpTo(lastRecovery(world));
+export function knownRecoveries(world: ObservedHosts): PastRecovery[] {
+  const last = lastRecovery(world);
+  // While the host of a recovery that has started nothing was off, an earlier one may have been continued.
+  const records = last?.isRestored ? [] : recordsOn(world).toSorted((a, b) => b.sequence - a.sequence);
+  return recoveriesUpTo(last).map(
+    (seen) => recoveriesUpTo(records.find((record) => hasGoneOn(record, seen))).at(-1) ?? seen,
+  );
+}
 
 function recoveriesUpTo(record: RecoveryRecord | undefined): PastRecovery[] {
   if (record === undefined) return [];
@@ -38,9 +55,9 @@ function recoveriesUpTo(record: RecoveryRecord | undefined): PastRecovery[] {
  */
 export function orderedRecoveries(world: ObservedHosts): PastRecovery[] {
   const known = knownRecoveries(world);
-  const others = Object.values(world.hosts)
-    .flatMap((facts) => ifReachable(facts)?.recovery ?? [])
-    .filter(({ id }) => known.some((seen) => seen.id === id && seen.sequence === undefined));
+  const others = recordsOn(world).filter(({ id }) =>
+    known.some((seen) => seen.id === id && seen.sequence === undefined),
+  );
   const before = [...others, ...known.slice(0, -1).filter(({ sequence }) => sequence !== undefined)];
   const latest = others.find(
     (record) =>
@@ -140,7 +157,7 @@ export function contestedHosts(world: ObservedHosts): string[] {
  * be the later one. What cut the host off then says nothing about the data that it has now.
  */
 export function rivalRecoveryOn(name: string, world: ObservedHosts): PastRecovery | undefined {
-  const known = knownRecoveries(world);
+  const known = recoveriesUpTo(lastRecovery(world));
   return recoveriesUpTo(ifReachable(world.hosts[name])?.recovery).findLast(
     ({ id, sequence = 0, state }) =>
       state !== "begun" && sequence > (known.find((seen) => seen.id === id)?.sequence ?? 0),

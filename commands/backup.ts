@@ -26,6 +26,7 @@ import {
   withUsage,
 } from "./command-line.ts";
 import { inSession } from "./own-session.ts";
+import { requireRealHosts } from "./project.ts";
 import { openStack } from "./stack-settings.ts";
 
 interface BackupCommandOptions extends SetsOptions {
@@ -87,6 +88,8 @@ export const backupCommandOptions = (args: readonly string[]): BackupCommandOpti
 
 export async function backupCommand(args: readonly string[]): Promise<number> {
   const options = backupCommandOptions(args);
+  // A simulated project's backups are not files.
+  if (options.run !== createBackup || options.json) requireRealHosts(`backup ${args.join(" ")}`);
   return options.run(options);
 }
 

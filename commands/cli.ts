@@ -24,6 +24,7 @@ const commands: Readonly<Record<OwnCommandName, () => Promise<SubcommandRun>>> =
   drill: async () => (await import("./drill.ts")).drillCommand,
   restore: async () => (await import("./restore.ts")).restoreCommand,
   recover: async () => (await import("./recover.ts")).recoverCommand,
+  demo: async () => (await import("./demo.ts")).demoCommand,
   lock: async () => (await import("./lock.ts")).lockCommand,
 };
 
@@ -59,7 +60,7 @@ async function runCommandLine(): Promise<number> {
   const run = await commands[verb]();
   return withErrorPage(verb, () => {
     refuseInlineKey(args);
-    if (!["doctor", "plan", "report", "record"].includes(verb)) requireRealHosts(verb);
+    if (!["demo", "doctor", "plan", "recover", "backup", "report", "record"].includes(verb)) requireRealHosts(verb);
     return run(args);
   });
 }

@@ -1,4 +1,5 @@
 import type { ManualLocation } from "../providers/formats/text/own-command.ts";
+import { sicknesses } from "../simulator/model/sicknesses.ts";
 
 /** What `--help` and the command reference say about each command. */
 export type HelpTable = Readonly<Record<string, string>>;
@@ -166,6 +167,26 @@ const ownCommandHelp = {
     },
     example: "--inventory /etc/ansible/hosts",
     manual: "docs/how-to/install.md#create-a-project",
+  },
+  demo: {
+    what: "Practise on a project with simulated hosts",
+    description: [
+      "Creates and adopts a simulated cluster in a new folder. The other commands work there, and contact no host. The subcommands change its hosts, and then show the cluster.",
+    ],
+    usage: "<folder> | show | reset\n    | break <host> <fault> | (cure | power-off | power-on | reinstall) <host>…",
+    options: {
+      "<folder>": "Create the project in this folder, which must be new or empty.",
+      "break <host> <fault>": `Give the host a fault, in place of any other: ${sicknesses.join(", ")}.`,
+      "cure <host>…": "Repair the fault.",
+      "power-off <host>…": "Cut the power.",
+      "power-on <host>…": "Start the machine again.",
+      "reinstall <host>…": "Replace a master's machine with an empty one that has the same name and address.",
+      show: "Show each host, and the quorum.",
+      reset: "Start again with a healthy cluster. This deletes the project's configuration, state and audit record.",
+      ...cwdHelp,
+    },
+    example: "break master-1 disk-read-only",
+    manual: "docs/tutorial.md",
   },
   migrate: {
     what: "Switch a stack from this tool's source code to its npm package",

@@ -93,7 +93,7 @@ export const commandVerbs = (): string[] => [
 export function wordsOfCommand(verb: string): string[] {
   const words = Object.entries(helpByName).flatMap(([name, { options }]) => {
     const [first, ...subcommands] = name.split(" ");
-    const terms = Object.keys(options).flatMap((term) => term.match(/^[a-z]+|--[a-z-]+/g) ?? []);
+    const terms = Object.keys(options).flatMap((term) => term.match(/^[a-z][a-z-]*|--[a-z-]+/g) ?? []);
     return first === verb ? [...subcommands, ...terms] : [];
   });
   return [...new Set([...words, "--help", "--show-commands"])];

@@ -1,25 +1,21 @@
 /** Finds the project's folder: the checkout, or the folder in which an installed package is used. */
-import { existsSync } from "node:fs";
-import { join, relative } from "node:path";
-import { pathToFileURL } from "node:url";
 import type { Driver } from "../providers/engine/lifecycle/session.ts";
-import {
-  isCheckout,
-  ownCliVariable,
-  programRoot,
-  setOwnCli,
-  suggestProject,
-} from "../providers/formats/text/own-command.ts";
-import { quote } from "../providers/formats/text/quote.ts";
+import { isCheckout, ownCliVariable, programRoot, setOwnCli } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 import { findProjectFolder } from "../providers/remote/machine/project-files.ts";
+import {
+  isSimulatedProject,
+  simulatedStack,
+  simulationNotice,
+  suggestSimulatedProject,
+} from "../providers/remote/machine/simulation.ts";
 import { takeOption } from "./pulumi-args.ts";
 import { showCommands } from "./show-commands.ts";
 
 /**
- * Applies `--cwd` and `--show-commands`, and makes messages show pulumi's commands as typed through our command line, in this process and its
- * children. @returns the other arguments @throws Refusal if the folder cannot be entered
+ * Applies `--cwd` and `--show-commands`. Makes messages show pulumi's commands as typed through our command line, in
+ * this process and its children. @returns the other arguments @throws Refusal if the folder cannot be entered
  */
 export function beginCommand(args: readonly string[]): string[] {
   process.env[ownCliVariable] = "1";
@@ -28,7 +24,7 @@ export function beginCommand(args: readonly string[]): string[] {
   if (isShown === "true") showCommands();
   const { value: folder, rest } = takeOption(others, "cwd");
   if (folder !== undefined) enterFolder(folder);
-  if (hasOwnDriver()) suggestProject(quote(relative(programRoot, projectFolder())));
+  if (isSimulation()) enterSimulation(projectFolder());
   return rest;
 }
 
@@ -60,22 +56,26 @@ export const noProjectRefusal = (): Refusal =>
     ],
   });
 
-/** The demo's project has this file, as it has its own providers. It exports a driver that replaces SSH. */
-const driverFile = (): string => join(projectFolder(), "providers/driver.ts");
+export const isSimulation = (): boolean => isSimulatedProject(projectFolder());
 
-const hasOwnDriver = (): boolean => isCheckout && existsSync(driverFile());
+/** The user's variables are meant for real stacks. The simulated one has its own state, and an empty passphrase. */
+export function enterSimulation(folder: string): void {
+  console.error(simulationNotice);
+  suggestSimulatedProject(folder);
+  Object.assign(process.env, { PULUMI_BACKEND_URL: "", PULUMI_CONFIG_PASSPHRASE: "", PULUMI_STACK: simulatedStack });
+}
 
 /** Call this in the project's folder. */
 export const projectDriver = async (): Promise<Driver> =>
-  hasOwnDriver()
-    ? ((await import(pathToFileURL(driverFile()).href)) as { driver: Driver }).driver
+  isSimulation()
+    ? (await import("../simulator/pulumi-providers.ts")).simulatedProjectDriver()
     : (await import("../providers/actions/apply-over-ssh.ts")).sshDriver;
 
-/** The addresses in such a project may belong to unrelated machines. @param what a command, or one of its options */
+/** The addresses in a simulated project may belong to unrelated machines. @param what a command, or one of its options */
 export function requireRealHosts(what: string): void {
-  if (hasOwnDriver())
+  if (isSimulation())
     throw new Refusal("usage", {
-      summary: `\`${what}\` needs real hosts or backups, and this project has none.`,
-      fix: "In this project, use `preview`, `up`, `plan`, `doctor`, `report` or `record`.",
+      summary: `\`${what}\` needs real hosts or files, and this project is simulated.`,
+      fix: "Here you can use `demo`, `preview`, `up`, `plan`, `doctor`, `recover`, `backup`, `report` and `record`.",
     });
 }

@@ -70,8 +70,9 @@ export async function recoverCommand(args: readonly string[]): Promise<number> {
   const log = (text: string): void => (options.quiet ? undefined : showProgress(escapeControls(text)));
   log("checking the hosts and the backups …");
   if (request === undefined) {
-    const survey = await inSession(settings, "recover", surveyCluster);
-    process.stdout.write(surveyPage(survey, Date.now(), stackArgsOf(options)));
+    const page = async (session: Session): Promise<string> =>
+      surveyPage(await surveyCluster(session), session.driver.clock.now(), stackArgsOf(options));
+    process.stdout.write(await inSession(settings, "recover", page));
     return 0;
   }
   const done = await inSession(settings, "recover", (session) => recover(session, request, options, log)).catch(

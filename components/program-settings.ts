@@ -4,6 +4,7 @@ import { refuseUnplanned } from "../providers/engine/lifecycle/approval.ts";
 import { mapValues } from "../providers/formats/collections.ts";
 import { type Settings, settingKeys } from "../providers/formats/settings.ts";
 import { truncatedList } from "../providers/formats/text/quote.ts";
+import { isSimulatedProject, refuseRealSettings } from "../providers/remote/machine/simulation.ts";
 import { hasApprovedPlan } from "../providers/remote/record/origin.ts";
 import {
   type ControlPlaneSettings,
@@ -29,6 +30,7 @@ export class ProgramSettings {
     const inputs = withRunError(() => findInputs(given));
     const first = (this.#first = stackSettings(given, defaults, inputs.length > 0));
     this.draft = first.settings;
+    if (isSimulatedProject(process.cwd())) withRunError(() => refuseRealSettings(first.settings));
     this.#resolved = inputs.length === 0 ? undefined : resolveSettings(first, inputs);
     this.#complete = pulumi.all(inputs.map(({ output }) => output)).apply(async () => this.#resolved ?? first);
   }

@@ -4,7 +4,7 @@ import { buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluste
 import { waitHealthy } from "./health.ts";
 import { runInHost, waitForLab } from "./hosts.ts";
 import { addressOfMaster, waitForBalancerState, waitForNodeState } from "./new-machine.ts";
-import type { Sickness } from "./sicknesses.ts";
+import type { Sickness } from "../simulator/model/sicknesses.ts";
 import { labHostsSoFar, savedOptions } from "./stack.ts";
 
 /** The scripts run on the host, with the same arguments. `$saved` is a folder that exists until the cure. */

@@ -34,7 +34,7 @@ import { addNodes, hasAddedNodes, simulateWorkers } from "./nodes.ts";
 import { type EtcdVersion, etcdVersions, programsIn, versionsScript } from "./programs.ts";
 import { scaleUpMaster } from "./scale-up.ts";
 import { labShapes, parseShapes } from "./shapes.ts";
-import { sicknesses } from "./sicknesses.ts";
+import { sicknesses } from "../simulator/model/sicknesses.ts";
 import {
   type LabOptions,
   labHostsSoFar,

@@ -6,6 +6,8 @@ import { resourceChain, retirementChain } from "./resources/chain.ts";
 import { machineGuardProvider, machineGuardType } from "./resources/machine-guard/resource.ts";
 import { withStandaloneUse } from "./resources/standalone-backup/resource.ts";
 
+export { isSimulatedProject } from "./remote/machine/simulation.ts";
+
 export const providersWith = (driver: Driver): Readonly<Record<string, DynamicProvider>> =>
   createProviders(
     (session) => ({

@@ -1,5 +1,11 @@
-/** What the serialized shims load. */
+/** What the serialized shims load. The simulator is loaded only for a simulated project. */
 import type * as engineProviders from "./engine-providers.ts";
 import { loadBundled } from "./remote/machine/bundled.ts";
 
-export const { providersByType: providers } = loadBundled("providers/engine-providers.ts") as typeof engineProviders;
+const { providersByType, isSimulatedProject } = loadBundled("providers/engine-providers.ts") as typeof engineProviders;
+
+export const providers = isSimulatedProject(process.cwd())
+  ? (
+      loadBundled("simulator/pulumi-providers.ts") as { simulatedProviders(): typeof providersByType }
+    ).simulatedProviders()
+  : providersByType;

@@ -68,9 +68,11 @@ test("the generated files are current; `npm run docs` updates them", () => {
 });
 
 test("the package's lab test runs every command in the manual", () => {
-  // The code blocks of these three guides are run by other tests. The command reference has only synopses.
+  // The code blocks of the tutorial and of these three guides are run by other tests. The command reference has only synopses.
   const texts = manualPages
-    .filter((page) => ![commandReferencePath, "docs/how-to/rebuild-the-control-plane.md"].includes(page))
+    .filter(
+      (page) => ![commandReferencePath, "docs/tutorial.md", "docs/how-to/rebuild-the-control-plane.md"].includes(page),
+    )
     .map((page) =>
       ["docs/how-to/restore-a-cluster.md", "docs/how-to/work-in-a-team.md"].includes(page)
         ? read(page).replace(/^```(?:yaml|sh on=)[^]*?^```$/gm, "")
@@ -125,7 +127,7 @@ test("every YAML snippet takes effect when its lines are pasted under `config:`"
 });
 
 test("every diff applies to the file that `init` writes, and leaves a valid configuration", () => {
-  const diffs = snippetsIn("diff");
+  const diffs = snippetsIn("diff").filter(({ page }) => page !== "docs/tutorial.md");
   assert.ok(diffs.length > 2, "diffs are not found");
   for (const { page, text } of diffs) {
     const before = text.replace(/^\+.*\n|^./gm, "");

@@ -72,8 +72,9 @@ export async function queryPulumi(args: readonly string[], cwd = process.cwd()):
   const running = promisify(execFile)(program, args, { cwd, env, maxBuffer: 2 ** 30 });
   running.child.stdin?.end();
   const { stdout } = await running.catch((error: unknown) => {
-    const { stderr = "", message } = error as Error & { stderr?: string };
-    throw new Error(stderr.trim() || message, { cause: error });
+    const { stderr = "", stdout: printed = "", message } = error as Error & { stderr?: string; stdout?: string };
+    // An update prints its errors on stdout.
+    throw new Error(stderr.trim() || /^Diagnostics:[^]*/m.exec(printed)?.[0] || message, { cause: error });
   });
   return stdout;
 }

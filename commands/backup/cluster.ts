@@ -2,7 +2,6 @@
 import { hostsInService } from "../../providers/backup/in-service.ts";
 import { memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
 import { pruneStep } from "../../providers/backup/retention.ts";
-import { probeMaster } from "../../providers/cluster/master/collect.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { changeOf } from "../../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../../providers/engine/ledger/ledger.ts";
@@ -43,11 +42,12 @@ export async function backUpCluster(session: Session, log: (text: string) => voi
 }
 
 /** A host whose systemd fails, for example, needs its backup most. Returns the warnings, which grow with each query. */
-export function acceptUnknownFacts(session: Pick<Session, "replaceProbes">): ReadonlySet<string> {
+function acceptUnknownFacts(session: Session): ReadonlySet<string> {
   const warnings = new Set<string>();
+  const { probes } = session.driver;
   session.replaceProbes({
     master: (host, directory) =>
-      probeMaster(host, directory, (reason) => warnings.add(`Warning: ${host.name}: ${reason}`)),
+      probes.master(host, directory, (reason) => warnings.add(`Warning: ${host.name}: ${reason}`)),
   });
   return warnings;
 }

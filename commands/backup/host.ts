@@ -1,11 +1,9 @@
 /** `backup --host` saves the files of one host before it is powered off. Only SSH has to work on that host. */
 import { z } from "zod";
 import type { BackupRecord } from "../../providers/backup/apply-archive.ts";
-import { readCaArchive } from "../../providers/backup/store/archived-ca.ts";
+import type { ArchivedCa } from "../../providers/cluster/archive/archived-ca.ts";
+import type { SavedHostFacts } from "../../providers/cluster/archive/collect.ts";
 import { configuredContentOf, otherEtcdFiles } from "../../providers/cluster/archive/configured-content.ts";
-import { savedHostProbe } from "../../providers/cluster/archive/script.ts";
-import { type Sections, parseFramedOutput, printedBy } from "../../providers/cluster/host/sections.ts";
-import { factQueryOptions } from "../../providers/cluster/master/collect.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { applyStep } from "../../providers/engine/lifecycle/apply-steps.ts";
 import type { Session } from "../../providers/engine/lifecycle/session.ts";
@@ -23,7 +21,6 @@ import { parseConfigValue } from "../../providers/formats/check-settings.ts";
 import { ExplainedError, messageOf } from "../../providers/formats/text/explained-error.ts";
 import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
-import { queryOrThrow } from "../../providers/remote/host/host.ts";
 import { masterBackup } from "../../providers/resources/master-backup/resource.ts";
 
 export interface HostToSave {
@@ -57,14 +54,10 @@ export async function saveHost(session: Session, stackSettings: Settings, host: 
   const { name, address } = host;
   const change: Change = { settings: session.settings, hosts: { [name]: { keeps: { address, roles: ["master"] } } } };
   await session.encryption();
-  const sections = await queryOrThrow(
-    session.host(name, address),
-    savedHostProbe(),
-    factQueryOptions,
-    parseFramedOutput,
-  );
-  refuseOtherHost(stackSettings, host, printedBy(sections.get("hostname")).trim());
-  const steps = planHostBackups(name, sections);
+  const { probes } = session.driver;
+  const facts = await probes.savedHost(session.host(name, address));
+  refuseOtherHost(stackSettings, host, facts.hostname);
+  const steps = planHostBackups(name, facts);
   await session.requirePermission(change);
   const context = { session, change, sharedFacts: session.sharedFacts, log: () => undefined };
   const [records, errors]: [BackupRecord[], string[]] = [[], []];
@@ -76,7 +69,10 @@ export async function saveHost(session: Session, stackSettings: Settings, host: 
   const unreadable = [...new Set(records.flatMap((record) => record.unreadable ?? []))];
   if (unreadable.length > 0) errors.push(`Could not read ${truncatedList(unreadable, 20)}.`);
   session.record.ended(masterBackup.type, errors[0]);
-  const saved = await describeArchives(name, records);
+  const saved = describeArchives(
+    records,
+    await Promise.all(records.map(({ archive }) => probes.caArchive(archive, name))),
+  );
   if (errors.length === 0) return saved.join("\n");
   throw new ExplainedError({
     summary: `The backup of ${name} is incomplete.`,
@@ -95,18 +91,13 @@ function refuseOtherHost({ masters, etcd }: Settings, { name, address }: HostToS
       });
 }
 
-function planHostBackups(host: string, sections: Sections): Step<"backup">[] {
-  const mayHave = (name: string): boolean => "unknown" in sections.get(name) || sections.trimmed(name) !== "";
-  const file = (name: string) => ({ text: printedBy(sections.get(name)) });
-  const configuration = {
-    files: { masterConfig: file("master-config"), etcdConf: file("etcd.conf") },
-    manifests: sections.list("manifest").map(printedBy),
-  };
-  const [content, mounted] = [configuredContentOf(configuration), otherEtcdFiles(configuration)];
+function planHostBackups(host: string, facts: SavedHostFacts): Step<"backup">[] {
+  const [content, mounted] = [configuredContentOf(facts), otherEtcdFiles(facts)];
   const step = { do: "backup", host, noHostCopy: "--host writes nothing to its disks", skipsUnreadable: true } as const;
   const steps: Step<"backup">[] = [];
-  if (mayHave("etcd")) steps.push({ ...step, what: "etcd-config", mounted, title: `save ${masterPaths.etcdFolder}` });
-  if (mayHave("master")) steps.push({ ...step, what: "master", ...content, title: "save the master's files" });
+  if (facts.mayHave.etcd)
+    steps.push({ ...step, what: "etcd-config", mounted, title: `save ${masterPaths.etcdFolder}` });
+  if (facts.mayHave.master) steps.push({ ...step, what: "master", ...content, title: "save the master's files" });
   if (steps.length > 0) return steps;
   throw new Refusal("usage", {
     summary: `${host} has neither ${masterPaths.masterConfig} nor ${masterPaths.etcdFolder}, so nothing was saved.`,
@@ -114,8 +105,7 @@ function planHostBackups(host: string, sections: Sections): Step<"backup">[] {
   });
 }
 
-async function describeArchives(host: string, records: readonly BackupRecord[]): Promise<string[]> {
-  const archives = await Promise.all(records.map(({ archive }) => readCaArchive(archive, host)));
+function describeArchives(records: readonly BackupRecord[], archives: readonly (ArchivedCa | undefined)[]): string[] {
   const cas = archives.flatMap((archive) => [
     ...(archive?.places ?? []).map(({ path, serial }) => `${path} (${escapeControls(serial)})`),
     ...(archive?.signers ?? []),

@@ -11,8 +11,8 @@ import type { HostLogIn, SshSettings } from "../../providers/remote/ssh/settings
 import type { InventoryGroup } from "./hosts.ts";
 
 /** Renders Pulumi.yaml. `backend` is the URL of the state backend, and is omitted if pulumi already has one. */
-export const projectText = (backend?: string): string =>
-  `name: openshift-masters # Do not rename: the configuration keys and the Pulumi state depend on this name.
+export const projectText = (backend?: string, name = "openshift-masters"): string =>
+  `name: ${name} # Do not rename: the configuration keys and the Pulumi state depend on this name.
 description: Retire an OpenShift Container Platform 3.11 master by deleting one line of configuration
 runtime:
   name: nodejs

@@ -6,7 +6,7 @@ import { probeBackupStatus } from "../backup/collect-status.ts";
 import { findDrillProblem } from "../backup/drill/apply-drill.ts";
 import { collectNewMachine } from "../backup/new-machine/collect.ts";
 import { fetchLastArchives } from "../backup/off-site/apply-fetch.ts";
-import { findCaArchives } from "../backup/store/archived-ca.ts";
+import { findCaArchives, readCaArchive } from "../backup/store/archived-ca.ts";
 import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
 import {
   hasSnapshotBetween,
@@ -17,6 +17,7 @@ import {
 import { probeApiRead, probeCapacity, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
 import { parseClusterFacts } from "../cluster/api/facts.ts";
 import { clusterProbe, clusterProbePurpose } from "../cluster/api/probe.ts";
+import { probeSavedHost } from "../cluster/archive/collect.ts";
 import { probeCredentials } from "../cluster/credentials/collect.ts";
 import { parseBalancerFacts } from "../cluster/haproxy/facts.ts";
 import { balancerProbe } from "../cluster/haproxy/probe.ts";
@@ -80,6 +81,7 @@ const probes: Probes = {
   hostLeftovers: probeHostLeftovers,
   fitness: probeFitness,
   machine: probeMachine,
+  savedHost: probeSavedHost,
   memberDisk: probeMemberDisk,
   otherCopies: probeOtherCopies,
   openPorts: probeOpenPorts,
@@ -112,6 +114,7 @@ const probes: Probes = {
 
   local: probeThisMachine,
   archivedCas: findCaArchives,
+  caArchive: readCaArchive,
   verifiedBackups: verifiedArchiveKinds,
   backupStatus: probeBackupStatus,
   fetchArchives: fetchLastArchives,

@@ -26,6 +26,7 @@ import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { describeMachineChange } from "../../providers/formats/machines.ts";
 import type { DataPosition } from "../../providers/formats/recovery-record.ts";
+import { ExplainedError } from "../../providers/formats/text/explained-error.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { backupRecordOf, completeArchivesOf, restoreArchive, snapshotOfSet } from "../model/archives.ts";
 import { type Archive, type Cluster, logOf } from "../model/cluster.ts";
@@ -148,6 +149,16 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
       ? orUnknown(onHost(cluster, host as Host, (machine) => fitnessFactsOf(machine, query)))
       : Promise.resolve(fitnessFactsOf(undefined, query)),
   machine: (host) => onHost(cluster, host, (machine) => ({ ...machineIdsOf(machine), hostname: machine.name })),
+  savedHost: async (host) => {
+    const facts = await onHost(cluster, host, ({ name, files }) => ({
+      hostname: name,
+      mayHave: { master: masterPaths.masterConfig in files, etcd: masterPaths.etcdConf in files },
+      files: { masterConfig: files[masterPaths.masterConfig], etcdConf: files[masterPaths.etcdConf] },
+      manifests: [],
+    }));
+    if ("unreachable" in facts) throw new ExplainedError({ summary: facts.unreachable });
+    return facts;
+  },
   memberDisk: (host) =>
     orUnknown(
       onHost(cluster, host, ({ etcdData, sickness }) => diskOf(cluster, etcdData, sickness === "etcd-damaged")),
@@ -322,24 +333,24 @@ const inventoryProbes = ({ inventory }: Cluster): InventoryProbes => ({
 
 export function localProbes(cluster: Cluster): LocalProbes {
   const exists = (file: LocalBackup): boolean => cluster.archives.some(({ archive }) => archive === file.archive);
+  const casOf = (name: string) =>
+    cluster.archives
+      .filter(
+        ({ kind, host, content }) => host === name && kind !== "etcd-snapshot" && content.pki.authority.length > 0,
+      )
+      .map((archive) => ({
+        ...backupRecordOf(archive),
+        places: archive.content.pki.authority.map((place) => ({ ...place, members: [place.path.slice(1)] })),
+        signers: archive.content.pki.signers,
+      }));
   const orLater = <T extends LocalBackup>(file: T, isOfKind: (other: Archive) => boolean) => {
     const later = cluster.archives.find((other) => isOfKind(other) && other.set > parseBackupSetId(file.archive));
     return Promise.resolve(exists(file) || later === undefined ? file : { ...file, ...backupRecordOf(later) });
   };
   return {
     local: () => Promise.resolve({ freeBackupBytes: 2 ** 40, keyProblem: undefined }),
-    archivedCas: (_folder, name) =>
-      Promise.resolve(
-        cluster.archives
-          .filter(
-            ({ kind, host, content }) => host === name && kind !== "etcd-snapshot" && content.pki.authority.length > 0,
-          )
-          .map((archive) => ({
-            ...backupRecordOf(archive),
-            places: archive.content.pki.authority.map((place) => ({ ...place, members: [place.path.slice(1)] })),
-            signers: archive.content.pki.signers,
-          })),
-      ),
+    archivedCas: (_folder, name) => Promise.resolve(casOf(name)),
+    caArchive: (path, name) => Promise.resolve(casOf(name).find(({ archive }) => archive === path)),
     verifiedBackups: (_folder, name, id) =>
       Promise.resolve(
         cluster.archives

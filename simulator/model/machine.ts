@@ -1,5 +1,5 @@
 /** A simulated machine. It is plain data, so that a cluster can be copied and saved. */
-import type { Sickness } from "../../lab/sicknesses.ts";
+import type { Sickness } from "./sicknesses.ts";
 import type { MasterFacts } from "../../providers/cluster/master/facts.ts";
 import type { MissingPrerequisites } from "../../providers/cluster/master/prerequisites.ts";
 import type { FileContents } from "../../providers/cluster/master/profile.ts";

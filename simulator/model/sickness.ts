@@ -1,5 +1,5 @@
 /** Makes a simulated machine sick, cures it, and reports what it can still do. */
-import type { Sickness } from "../../lab/sicknesses.ts";
+import type { Sickness } from "./sicknesses.ts";
 import type { FitnessFacts, FitnessQuery, FreeSpace } from "../../providers/cluster/host/fitness.ts";
 import { pathsOutside } from "../../providers/cluster/master/pod-mounts.ts";
 import { masterPaths, volumeFolderName } from "../../providers/cluster/paths.ts";

@@ -1,5 +1,5 @@
 /** The random events that can happen between two runs, caused by people, playbooks or a cloud provider. */
-import { sicknesses } from "../../lab/sicknesses.ts";
+import { sicknesses } from "../model/sicknesses.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { type HostList, type StackConfig, hostEntriesOf, newMachineRisk, smallClusterRisks } from "../config.ts";
 import type { StackState } from "../engine.ts";

@@ -1,5 +1,5 @@
 /** The ways in which a host can fail during a run. Each returns the function that repairs the host. */
-import type { Sickness } from "../../lab/sicknesses.ts";
+import type { Sickness } from "../model/sicknesses.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { setPower } from "../model/install.ts";
 import { type Machine, isStarted } from "../model/machine.ts";

@@ -3,22 +3,24 @@ import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { writeDemoFiles } from "../../commands/demo/files.ts";
+import { projectText } from "../../commands/init/files.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { programRoot } from "../../providers/formats/text/own-command.ts";
-import { configFor } from "../../simulator/config.ts";
-import { installCluster, site } from "../../simulator/model/install.ts";
-import { SimulatedProject, simulatedStack } from "../../simulator/pulumi-project.ts";
+import { simulatedStack } from "../../providers/remote/machine/simulation.ts";
+import { installCluster } from "../../simulator/model/install.ts";
+import { SimulatedProject } from "../../simulator/pulumi-project.ts";
+import { putFilesIn } from "../remote/home.ts";
+import { declareMastersBut, useHeldProviders } from "../support/simulated-project.ts";
 import { Terminal } from "../support/tmux.ts";
+import { stackText } from "./cli.ts";
 
 const project = new SimulatedProject(join(programRoot, ".demo-terminal"));
-const cluster = installCluster();
-const config = { ...configFor(cluster), backup: { archive: "./backups" } };
 const cli = `'${process.execPath}' --no-warnings commands/cli.ts -C .demo-terminal`;
 const hasEnded = /^exit status \d+$/m;
 let terminal: Terminal;
 
-const declareAllBut = (n: number): void =>
-  project.writeConfig({ ...config, masters: filterKeys(config.masters, (name) => name !== site.master(n).name) });
+const holdStep = (kind: string): void => writeFileSync(join(project.folder, "hold"), kind);
 
 async function run(words: string, prefix = ""): Promise<string> {
   await terminal.start(`${prefix} ${cli} ${words}`);
@@ -27,13 +29,14 @@ async function run(words: string, prefix = ""): Promise<string> {
 }
 
 before(async () => {
-  project.create(cluster);
+  rmSync(project.folder, { recursive: true, force: true });
+  writeDemoFiles(project.folder);
+  project.reset(installCluster());
+  useHeldProviders(project);
   const inherited = filterKeys(process.env, (name) => !/^(?:PULUMI_|CI$|NO_COLOR$|COLUMNS$|TMUX)/.test(name));
   const env = { ...inherited, PULUMI_HOME: join(project.folder, "home"), PULUMI_CONFIG_PASSPHRASE: "canary" };
   terminal = new Terminal(80, 24, programRoot, env);
-  writeFileSync(project.configFile, "");
   assert.match(await run(`stack init ${simulatedStack}`), /exit status 0/);
-  declareAllBut(9);
   // Without a preview, the two backups are listed in the order in which they happen to start.
   assert.match(await run("up -yf"), /1 done back up .* 2 done back up .* 4 masters adopted.* exit status 0/);
 });
@@ -43,21 +46,31 @@ after(() => {
   rmSync(project.folder, { recursive: true });
 });
 
-test("a plan that changes during the question is not applied", async () => {
-  declareAllBut(2);
-  await terminal.start(`env -u PULUMI_CONFIG_PASSPHRASE ${cli} up`);
+test("a real stack's passphrase is asked for without an echo", async () => {
+  const real = join(project.folder, "real");
+  writeDemoFiles(real);
+  putFilesIn(real, { "Pulumi.yaml": projectText("file://."), "Pulumi.prod.yaml": stackText() });
+  const inReal = `${cli}/real`;
+  await terminal.start(`${inReal} stack init prod && env -u PULUMI_CONFIG_PASSPHRASE ${inReal} up`);
   await terminal.waitFor(/Enter the passphrase/);
   terminal.press("canary", "Enter");
+  await terminal.waitFor(hasEnded);
+  assert.match(terminal.screen("-S-"), /Could not read the SSH key/);
+  assert.doesNotMatch(terminal.screen("-S-"), /canary|simulated/);
+});
+
+test("a plan that changes during the question is not applied", async () => {
+  declareMastersBut(project, 2);
+  await terminal.start(`${cli} up`);
   await terminal.waitFor(/apply this plan\? \(yes\/no\)/);
-  declareAllBut(3);
+  declareMastersBut(project, 3);
   terminal.press("yes", "Enter");
   assert.match(await terminal.waitFor(hasEnded), /Error code: not-approved[^]*exit status [1-9]/);
-  assert.doesNotMatch(terminal.screen("-S-"), /canary/);
   assert.equal(project.loadCluster().members.length, 4);
 });
 
 test("the running step and its wait are on the screen, and Ctrl-C says what happens", async () => {
-  project.holdStep("remove-member");
+  holdStep("remove-member");
   await terminal.start(`${cli} up`);
   await terminal.waitFor(/apply this plan\? \(yes\/no\)/);
   terminal.press("yes", "Enter");
@@ -66,7 +79,7 @@ test("the running step and its wait are on the screen, and Ctrl-C says what happ
 
   terminal.press("C-c");
   await terminal.waitFor(/Interrupted\. Waiting for the running step to finish/);
-  project.holdStep("");
+  holdStep("");
   const stopped = await terminal.waitFor(hasEnded);
   assert.match(stopped, /Run `npm run pulumi -- up --cwd \.demo-terminal` to continue\.\s+exit status [1-9]/);
   assert.match(terminal.screen("-S-"), /^ {2}7 stopped etcd .*\n {2}8 not run restart API/m);

@@ -1,41 +1,37 @@
 /** Uses only Pulumi's Automation API, which runs plain `pulumi`, on simulated hosts. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { hostname, userInfo } from "node:os";
+import { hostname, tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { LocalWorkspace } from "@pulumi/pulumi/automation/index.js";
-import { filterKeys } from "../../providers/formats/collections.ts";
+import { writeDemoFiles } from "../../commands/demo/files.ts";
 import { messageOf } from "../../providers/formats/text/explained-error.ts";
-import { programRoot } from "../../providers/formats/text/own-command.ts";
-import { configFor } from "../../simulator/config.ts";
+import { simulatedStack, simulationNotice } from "../../providers/remote/machine/simulation.ts";
 import { installCluster } from "../../simulator/model/install.ts";
-import { SimulatedProject, simulatedStack } from "../../simulator/pulumi-project.ts";
+import { SimulatedProject } from "../../simulator/pulumi-project.ts";
 import { pulumiProgram } from "../../tools/engine.ts";
 import { oneLineOf } from "../simulation/support.ts";
 import { assertRetirementDiffs, resourceDiffs } from "../support/pulumi-diff.ts";
+import { declareMastersBut } from "../support/simulated-project.ts";
 
 const leaving = "master-3.example.com";
 
 test("plain Pulumi shows, applies and records a retirement", async (story) => {
-  const project = new SimulatedProject(mkdtempSync(join(programRoot, ".demo-")));
+  const project = new SimulatedProject(mkdtempSync(join(tmpdir(), "simulated-")));
   story.after(() => rmSync(project.folder, { recursive: true }));
-  const cluster = installCluster();
-  project.create(cluster);
-  const config = { ...configFor(cluster), inventory: { path: "/etc/ansible/hosts" }, backup: { archive: "./backups" } };
-  const declareAllBut = (name: string): void =>
-    project.writeConfig({ ...config, masters: filterKeys(config.masters, (other) => other !== name) });
+  writeDemoFiles(project.folder);
+  project.reset(installCluster());
   Object.assign(process.env, (await pulumiProgram()).env, { PULUMI_CONFIG_PASSPHRASE: "test" });
   const stack = await LocalWorkspace.createStack({ stackName: simulatedStack, workDir: project.folder });
   const plan = join(project.folder, "plan.json");
   const options = { diff: true, color: "never" } as const;
   const savePlan = async (): Promise<string> => (await stack.preview({ ...options, plan })).stdout;
   const countMembers = (): number => project.loadCluster().members.length;
-  declareAllBut("");
-  await stack.up();
+  assert.ok((await stack.up()).stdout.includes(simulationNotice));
 
   await story.test("each diff has its resource's part, and idle resources are unchanged", async () => {
-    declareAllBut(leaving);
+    declareMastersBut(project, 3);
     assertRetirementDiffs((await stack.preview(options)).stdout, "master-3");
     assertRetirementDiffs(await savePlan(), "master-3");
   });
@@ -71,7 +67,7 @@ test("plain Pulumi shows, applies and records a retirement", async (story) => {
   });
 
   await story.test("a restore shows the member, the servers and the host where they belong", async () => {
-    declareAllBut("");
+    declareMastersBut(project);
     const diffs = resourceDiffs(await savePlan());
     assert.match(diffs["etcd"] ?? "", /add the etcd member master-3/);
     assert.match(diffs["lb-1.example.com"] ?? "", /^ +\+ on lb-1: restore the missing server lines of master-3.*$/);
@@ -82,7 +78,7 @@ test("plain Pulumi shows, applies and records a retirement", async (story) => {
   });
 
   await story.test("the next retirement shows nothing of the restore, and needs a plan of its own", async () => {
-    declareAllBut(leaving);
+    declareMastersBut(project, 3);
     assertRetirementDiffs(await savePlan(), "master-3", ["return"]);
     await stack.up({ plan });
     assert.equal(countMembers(), 3);

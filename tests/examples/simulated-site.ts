@@ -5,6 +5,7 @@ import { addressesOf } from "../../providers/formats/roles.ts";
 import { configFor } from "../../simulator/config.ts";
 import { installCluster } from "../../simulator/model/install.ts";
 import { SimulatedProject } from "../../simulator/pulumi-project.ts";
+import { useHeldProviders } from "../support/simulated-project.ts";
 import type { ExampleSite } from "./project.ts";
 
 export function simulatedSite(): ExampleSite {
@@ -17,7 +18,8 @@ export function simulatedSite(): ExampleSite {
     destroyCommand: 'echo "$host" >>destroyed',
     connect: (folder) => {
       project = new SimulatedProject(folder);
-      project.simulate(cluster);
+      project.saveCluster(cluster);
+      useHeldProviders(project);
       writeFileSync(join(folder, "destroyed"), "");
     },
     countMembers: () => Promise.resolve(project.loadCluster().members.length),

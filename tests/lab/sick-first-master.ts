@@ -6,7 +6,7 @@ import { breakHost, cureHost } from "../../lab/break.ts";
 import { qualifiedName } from "../../lab/cluster.ts";
 import { runInHost } from "../../lab/hosts.ts";
 import { loseMachine } from "../../lab/new-machine.ts";
-import type { Sickness } from "../../lab/sicknesses.ts";
+import type { Sickness } from "../../simulator/model/sicknesses.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { findCaArchives } from "../../providers/backup/store/archived-ca.ts";
 import { folderOfStack } from "../backup/stored-files.ts";

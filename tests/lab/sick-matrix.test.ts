@@ -9,7 +9,7 @@ import { settingsFromConfig } from "../../commands/stack-settings.ts";
 import { breakHost, cureHost } from "../../lab/break.ts";
 import { everyHost, qualifiedName } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
-import { type Sickness, sicknesses } from "../../lab/sicknesses.ts";
+import { type Sickness, sicknesses } from "../../simulator/model/sicknesses.ts";
 import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { type StackState, runPass } from "../../simulator/engine.ts";

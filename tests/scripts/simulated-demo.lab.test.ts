@@ -14,16 +14,18 @@ test("without root, the demo simulates the hosts and says so", async () => {
   assert.match(stderr, /simulating the hosts, because the lab .* needs root/);
   const inOrder = [
     "THE HOSTS ARE SIMULATED",
-    "4 masters adopted",
+    "4 of 4 members work",
     "The change was refused. Nothing was changed.",
     "Retire master-3.example.com",
     "Killed",
-    "etcd members  master-0, master-1, master-2\n",
-    "master Nodes  master-0, master-1, master-2, master-3\n",
+    "master-3 +on +- +- +- +Ready +yes\n",
     "master-3.example.com is retired",
-    "master Nodes  master-0, master-1, master-2\n",
+    "master-3 +on +- +- +- +- +-\n",
     "master-3.example.com is restored",
-    "etcd members  master-0, master-1, master-2, master-3\n",
+    "etcd has no quorum: 2 of 4",
+    "etcd has lost its quorum",
+    "The API accepts writes",
+    "master-1 +on +member +ready",
   ];
   assert.match(stdout, new RegExp(inOrder.join("[^]*")));
 });

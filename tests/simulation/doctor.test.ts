@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { doctorExitStatus } from "../../commands/doctor.ts";
 import { diagnosisText } from "../../commands/doctor/page.ts";
 import { diagnosisSchema } from "../../commands/doctor/diagnosis.ts";
-import { type Sickness, sicknesses } from "../../lab/sicknesses.ts";
+import { type Sickness, sicknesses } from "../../simulator/model/sicknesses.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { explanationText } from "../../providers/formats/text/explained-error.ts";
 import { killAt } from "../../simulator/interruption.ts";

@@ -1,6 +1,6 @@
 /** What the first five lines of `doctor` must say about each sickness of master-1: its cause, and the next command. */
 import assert from "node:assert/strict";
-import type { Sickness } from "../../lab/sicknesses.ts";
+import type { Sickness } from "../../simulator/model/sicknesses.ts";
 
 const hungRuntime = /container runtime on master-1\S+ does not respond.*`systemctl status docker/;
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Diagnosis, listProblems, noChangeOf } from "../../commands/doctor/diagnosis.ts";
 import { diagnosisText } from "../../commands/doctor/page.ts";
-import { sicknesses } from "../../lab/sicknesses.ts";
+import { sicknesses } from "../../simulator/model/sicknesses.ts";
 import { examineHosts } from "../../providers/actions/fitness/collect.ts";
 import { diagnoseCluster } from "../../providers/checks/diagnosis/diagnose.ts";
 import { refusalsOfCauses } from "../../providers/checks/diagnosis/refusals.ts";

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { diagnosisText } from "../../commands/doctor/page.ts";
 import { surveyPage } from "../../commands/recover/survey-page.ts";
 import { recoveryChoices } from "../../providers/actions/recovery/choices.ts";
-import type { Sickness } from "../../lab/sicknesses.ts";
+import type { Sickness } from "../../simulator/model/sicknesses.ts";
 import { planCutOff } from "../../providers/actions/recovery/plan-cut-off.ts";
 import { decideScope } from "../../providers/actions/recovery/scope.ts";
 import { missingHosts } from "../../providers/actions/recovery/survey.ts";

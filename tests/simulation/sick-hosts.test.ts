@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { type Sickness, sicknesses } from "../../lab/sicknesses.ts";
+import { type Sickness, sicknesses } from "../../simulator/model/sicknesses.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";

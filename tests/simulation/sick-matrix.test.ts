@@ -1,7 +1,7 @@
 /** Each sickness, on each kind of host, in each operation: the run finishes, or each remedy of its refusal leads to the end. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { sicknesses } from "../../lab/sicknesses.ts";
+import { sicknesses } from "../../simulator/model/sicknesses.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { applyRemedy, followAdvice } from "../../simulator/invariants/advice.ts";
 import { canBeSick, makeSick } from "../../simulator/model/sickness.ts";

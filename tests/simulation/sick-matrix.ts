@@ -1,5 +1,5 @@
 /** The expected result of each sickness in each operation. */
-import type { Sickness } from "../../lab/sicknesses.ts";
+import type { Sickness } from "../../simulator/model/sicknesses.ts";
 import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";

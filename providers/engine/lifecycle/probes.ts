@@ -6,6 +6,7 @@ import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { SdnFacts } from "../../cluster/api/sdn.ts";
 import type { StorageFacts } from "../../cluster/api/storage.ts";
 import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
+import type { SavedHostFacts } from "../../cluster/archive/collect.ts";
 import type { MasterConfiguration } from "../../cluster/archive/configured-content.ts";
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import type { Credential } from "../../cluster/credentials/table.ts";
@@ -17,6 +18,7 @@ import type { CertificateList, PendingRequests } from "../../cluster/host/certif
 import type { FitnessFacts, FitnessQuery } from "../../cluster/host/fitness.ts";
 import type { HostsFileFacts } from "../../cluster/host/hosts-file.ts";
 import type { FileCopy } from "../../cluster/host/kept-copies.ts";
+import type { OnUnknown } from "../../cluster/host/sections.ts";
 import type { AnsibleCheck, AnsibleVerdict } from "../../cluster/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { ClusterLeftovers } from "../../cluster/leftovers/cluster.ts";
@@ -59,7 +61,7 @@ export interface BackupStatus {
 /** A probe changes nothing. It reports an unreachable host instead of throwing. */
 export interface HostProbes {
   /** Probes a master, an etcd host, or a node that is being retired. */
-  master(host: RemoteHost, backupDirectory: string): Promise<MasterFacts | Unreachable>;
+  master(host: RemoteHost, backupDirectory: string, onUnknown?: OnUnknown): Promise<MasterFacts | Unreachable>;
   node(host: RemoteHost): Promise<NodeFacts | Unreachable>;
   searchNode(host: RemoteHost, targets: readonly SearchTarget[]): Promise<NodeWithLeftovers | Unreachable>;
   /** @param api the API's `host:port`, if an endpoint other than the configured or default one is being tried */
@@ -72,6 +74,8 @@ export interface HostProbes {
   hostLeftovers(host: RemoteHost, targets: readonly SearchTarget[]): Promise<HostLeftovers | Unreachable>;
   fitness(host: ScriptRunner, query: FitnessQuery): Promise<FitnessFacts | Unknown>;
   machine(host: RemoteHost): Promise<MachineIdentity | Unreachable>;
+  /** @throws RemoteError */
+  savedHost(host: RemoteHost): Promise<SavedHostFacts>;
   memberDisk(host: RemoteHost, folders: EtcdFolders): Promise<MemberDisk | Unknown>;
   otherCopies(host: RemoteHost, folders: EtcdFolders, backups: string, known: string[]): Promise<OtherCopies | Unknown>;
   /** Finds the `host:port`s from which `host` gets an answer. */
@@ -136,6 +140,8 @@ export interface LocalProbes {
   fetchArchives(context: ProbeContext, host: string): Promise<string[]>;
   /** Finds the host's intact backup archives that contain a CA, newest first. */
   archivedCas(folder: BackupFolder, host: string): Promise<ArchivedCa[]>;
+  /** Finds the CAs in one archive of the host. */
+  caArchive(archive: string, host: string): Promise<ArchivedCa | undefined>;
   /** Returns the kinds of which the host has an intact backup. With `machine`, another machine's do not count. */
   verifiedBackups(folder: BackupFolder, host: string, machine: MachineIdentity | undefined): Promise<BackupKind[]>;
   /** Checks for an intact etcd snapshot of this cluster. The times are in milliseconds since the epoch. */

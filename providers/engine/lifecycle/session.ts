@@ -52,6 +52,8 @@ export interface Driver {
   readonly clock: Clock;
   readonly probes: Probes;
   apply(context: StepContext, step: Step): Promise<unknown>;
+  /** Called when a session begins. @throws Refusal if this driver cannot work with the settings */
+  begin?(settings: Settings, print: (text: string) => void): void;
   /** Creates the SSH connection pool. @param warn called if a host's journal cannot be written */
   connect(settings: Settings["ssh"], warn: (text: string) => void): HostConnections;
   /** Takes the cluster lock on all of these hosts, or on none. @throws Refusal if another run holds the lock */
@@ -192,6 +194,7 @@ export class Session {
     const warn = (text: string): void =>
       log.hasEngine ? void log.print(text) : console.error(escapeControls(text, true));
     if (log.hasEngine) reportWaitsTo((text, isNews) => log.showWait(text, isNews));
+    driver.begin?.(settings, warn);
     this.record = driver.openRecord(this.archive, this.run, warn);
     loadFaults(settings.lab);
     this.#pulumiWatchTimer = this.#watchPulumi();

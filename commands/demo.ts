@@ -1,0 +1,158 @@
+/** The `demo` command creates a project with simulated hosts, and does to them what no other command may. */
+import { appendFileSync, existsSync, readFileSync, readdirSync, rmSync, statSync } from "node:fs";
+import { resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { wrapText } from "../providers/engine/pages/layout.ts";
+import { ownValue } from "../providers/formats/collections.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
+import { cliCommand, isCheckout, manualLink } from "../providers/formats/text/own-command.ts";
+import { escapeControls, quote } from "../providers/formats/text/quote.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
+import { expandHome } from "../providers/remote/machine/home.ts";
+import { simulatedStack } from "../providers/remote/machine/simulation.ts";
+import { alignColumns } from "../providers/remote/record/show.ts";
+import type { Cluster } from "../simulator/model/cluster.ts";
+import { installCluster, reinstall, setPower } from "../simulator/model/install.ts";
+import { type Machine, isStarted } from "../simulator/model/machine.ts";
+import { parseServers } from "../simulator/model/parsed.ts";
+import { canBeSick, cureMachine, makeSick } from "../simulator/model/sickness.ts";
+import { sicknesses } from "../simulator/model/sicknesses.ts";
+import { shortName } from "../simulator/model/texts.ts";
+import { SimulatedProject } from "../simulator/pulumi-project.ts";
+import { pulumiProgram, queryPulumi } from "../tools/engine.ts";
+import { withProgress } from "../tools/progress.ts";
+import { UnknownSubcommand, withUsage } from "./command-line.ts";
+import { writeDemoFiles } from "./demo/files.ts";
+import { enterSimulation, isSimulation, projectFolder } from "./project.ts";
+
+const usageRefusal = (summary: string, fix: string): Refusal =>
+  new Refusal("usage", { summary: escapeControls(summary), fix });
+
+function breakHost(cluster: Cluster, machine: Machine, name: string): void {
+  const possible = sicknesses.filter((sickness) => machine.powered && canBeSick(machine, sickness));
+  const sickness = possible.find((each) => each === name);
+  if (sickness === undefined)
+    throw usageRefusal(
+      `${machine.name} cannot get the fault "${name}".`,
+      machine.powered ? `Choose one of these: ${possible.join(", ")}.` : "Power it on first.",
+    );
+  makeSick(cluster, machine, sickness);
+}
+
+const hostActions: Readonly<Record<string, (cluster: Cluster, machine: Machine, fault: string) => unknown>> = {
+  break: breakHost,
+  cure: cureMachine,
+  "power-off": (cluster, machine) => setPower(cluster, machine, false),
+  "power-on": (cluster, machine) => setPower(cluster, machine, true),
+  reinstall: (cluster, machine) => {
+    if (machine.name.startsWith("master-")) return reinstall(cluster, machine);
+    throw usageRefusal(`${machine.name} is not a master.`, "Only a master can be restored on an empty machine.");
+  },
+};
+
+export async function demoCommand(args: readonly string[]): Promise<number> {
+  const [verb, operands] = withUsage("demo", () => {
+    const [word = "show", ...rest] = parseArgs({ args: [...args], allowPositionals: true }).positionals;
+    if (word === "break" && rest.length !== 2) throw new Error("Specify one host and one fault.");
+    if (Object.hasOwn(hostActions, word) && rest.length === 0) throw new Error("Specify at least one host.");
+    if (Object.hasOwn(hostActions, word)) return [word, rest];
+    if (["show", "reset"].includes(word) && rest.length > 0) throw new Error(`\`demo ${word}\` takes no argument.`);
+    // Within a simulated project, a mistyped subcommand must not become a folder.
+    const isFolder = rest.length === 0 && (word.includes("/") || !isSimulation());
+    if (isFolder || ["show", "reset"].includes(word)) return [word, rest];
+    throw new UnknownSubcommand(word);
+  });
+  const action = ownValue(hostActions, verb);
+  if (action === undefined && !["show", "reset"].includes(verb)) return createDemo(resolve(expandHome(verb)));
+  if (!isSimulation())
+    throw usageRefusal(
+      `\`demo ${verb}\` works only in a project with simulated hosts. Nothing was changed.`,
+      `To create one, run \`${cliCommand("demo", "~/practice")}\`.`,
+    );
+  const project = new SimulatedProject(projectFolder());
+  if (verb === "reset") await adoptNewCluster(project);
+  const cluster = project.loadCluster();
+  if (action !== undefined) {
+    const machines = (verb === "break" ? operands.slice(0, 1) : operands).map((name) => findHost(cluster, name));
+    // Clients have written since the last backup, so a recovery has a real choice.
+    cluster.acceptWrites();
+    for (const machine of machines) action(cluster, machine, operands[1] ?? "");
+    project.saveCluster(cluster);
+  }
+  console.log(describeSimulation(cluster).join("\n"));
+  return 0;
+}
+
+function findHost({ machines }: Cluster, name: string): Machine {
+  const machine = machines.find((each) => shortName(each.name) === shortName(name));
+  if (machine !== undefined) return machine;
+  const names = machines.map((each) => shortName(each.name)).sort();
+  throw usageRefusal(`There is no simulated host ${name}.`, `Choose one of these: ${names.join(", ")}.`);
+}
+
+async function createDemo(folder: string): Promise<number> {
+  if (existsSync(folder) && !(statSync(folder).isDirectory() && readdirSync(folder).length === 0))
+    throw usageRefusal(`${folder} already exists, and is not an empty folder.`, "Choose a new folder.");
+  await pulumiProgram();
+  const project = new SimulatedProject(folder);
+  try {
+    writeDemoFiles(folder);
+  } catch (error) {
+    throw usageRefusal(`Could not create ${folder}: ${messageOf(error)}`, "Choose a folder that you can write to.");
+  }
+  enterSimulation(folder);
+  await adoptNewCluster(project);
+  console.log(`${describeSimulation(project.loadCluster()).join("\n")}\n
+Created a project in ${folder}, and adopted its cluster. Next:
+${isCheckout ? "" : `\n  cd ${quote(folder)}`}
+  ${cliCommand("doctor")}\n
+${manualLink("docs/tutorial.md")}`);
+  return 0;
+}
+
+async function adoptNewCluster(project: SimulatedProject): Promise<void> {
+  project.reset(installCluster());
+  const config = readFileSync(project.configFile, "utf8");
+  const adopt = async (): Promise<void> => {
+    rmSync(project.configFile);
+    await queryPulumi(["stack", "init", simulatedStack], project.folder);
+    // The salt that Pulumi has written stays first, so that the user can add settings at the end.
+    appendFileSync(project.configFile, config);
+    await queryPulumi(["up", "--yes", "--skip-preview", "--message", "adopt the simulated cluster"], project.folder);
+  };
+  await withProgress("adopting the simulated cluster", adopt).catch((error: unknown) => {
+    throw new Refusal("usage", {
+      summary: "Pulumi could not adopt the simulated cluster.",
+      details: messageOf(error),
+      fix: `Fix this error, then run \`${cliCommand("demo", "reset")}\` in ${project.folder}.`,
+    });
+  });
+}
+
+function describeSimulation(cluster: Cluster): string[] {
+  const pooled = cluster.balancers.flatMap(({ haproxy }) =>
+    parseServers(haproxy?.loaded ?? "").map(({ host }) => host),
+  );
+  const rows = cluster.machines.map((machine) => {
+    const { name, address, powered, sickness, files } = machine;
+    const node = cluster.findNode(name);
+    const isMember = cluster.members.some((member) => member.name === name);
+    return [
+      shortName(name),
+      powered ? (sickness ?? (Object.keys(files).length === 0 ? "empty" : "on")) : "off",
+      cluster.voters.includes(machine) ? "member" : isMember ? "member, down" : "-",
+      cluster.serves(machine) ? "ready" : isStarted(machine, "apiserver.yaml") ? "failing" : "-",
+      pooled.includes(address) ? "yes" : "-",
+      node === undefined ? "-" : cluster.isReady(node) ? "Ready" : "NotReady",
+      cluster.inventoryGroup("all").includes(name) ? "yes" : "-",
+    ];
+  });
+  const titles = ["host", "machine", "etcd", "API", "pools", "Node", "inventory"];
+  const sets = new Set(cluster.archives.filter(({ etcd }) => etcd).map(({ set }) => set));
+  const quorum = `etcd has ${cluster.hasQuorum ? "a" : "no"} quorum: ${cluster.voters.length} of ${cluster.members.length} members work.`;
+  return [
+    ...alignColumns([titles, ...rows.toSorted(([a = ""], [b = ""]) => a.localeCompare(b))]),
+    "",
+    ...wrapText(`${quorum} The newest backup set is ${[...sets][0] ?? "missing"}.`, 79),
+  ];
+}

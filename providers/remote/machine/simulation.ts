@@ -1,0 +1,40 @@
+/** Decides whether a project's hosts are simulated, without loading the simulator. */
+import { relative } from "node:path";
+import type { Settings } from "../../formats/settings.ts";
+import { isCheckout, programRoot, suggestProject } from "../../formats/text/own-command.ts";
+import { quote } from "../../formats/text/quote.ts";
+import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { findProjectFolder, readProject } from "./project-files.ts";
+
+/**
+ * Only the project with this name has simulated hosts, and it has no others. Pulumi keeps stacks apart by that name, so
+ * no setting, variable or backend makes a real stack one of its own.
+ */
+export const simulatedProjectName = "openshift-masters-simulated";
+export const simulatedStack = "simulated";
+export const simulationNotice = "The hosts of this project are simulated. No real host is contacted.";
+
+/** A project file that cannot be read is refused later, before any host is contacted. */
+export const isSimulatedProject = (start: string): boolean =>
+  undefinedIfRefused(() => readProject(findProjectFolder(start)))?.name === simulatedProjectName;
+
+/** A checkout is a project itself, so its commands must select the simulated one. */
+export function suggestSimulatedProject(folder: string): void {
+  const path = relative(programRoot, folder);
+  if (isCheckout) suggestProject(quote(path.startsWith("..") ? folder : path));
+}
+
+/** These would reach something real without the driver, or need real archives. @throws Refusal */
+export function refuseRealSettings({ loadBalancers, backup }: Settings): void {
+  const [used] =
+    Object.entries({
+      "A load balancer of the kind `command`": Object.values(loadBalancers).some(({ kind }) => kind === "command"),
+      "`backup.remote`": backup.remote !== undefined,
+      "`backup.drill`": backup.drill,
+    }).find(([, isSet]) => isSet) ?? [];
+  if (used !== undefined)
+    throw new Refusal("settings", {
+      summary: `${used} needs real hosts or files, and this project is simulated.`,
+      fix: "Delete that setting from the stack configuration.",
+    });
+}

@@ -1,0 +1,136 @@
+/** Follows docs/tutorial.md with the packed package, as a user without root or a network. */
+import assert from "node:assert/strict";
+import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import { simulationNotice } from "../../providers/remote/machine/simulation.ts";
+import {
+  type CommandEnvironment,
+  checkoutRoot,
+  folderWithPackage,
+  installationFolder,
+  makeProjectFolder,
+  tryCommand,
+} from "../lab/installed.ts";
+
+const installed = await folderWithPackage("installed");
+const project = join(installationFolder, "practice");
+const configFile = join(project, "Pulumi.simulated.yaml");
+
+/** In its own namespaces, the command is `nobody`, and reaches no host. Pulumi needs the loopback device. */
+const isolated = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
+const asNobody = ["unshare", "--user", "--map-user=65534", "--map-group=65534"];
+
+async function run(where: string, command: string, more: CommandEnvironment = {}) {
+  const line = command.replace("~/practice", project);
+  const environment = { PULUMI_SKIP_CONFIRMATIONS: "true", ...more };
+  const { code, stdout, stderr } = await tryCommand(where, environment, ...isolated, ...asNobody, "sh", "-c", line);
+  return { code, output: stdout + stderr };
+}
+
+const editConfig = (edit: (text: string) => string): void =>
+  writeFileSync(configFile, edit(readFileSync(configFile, "utf8")));
+
+/** An added line goes below the unchanged line before it, or else at the end. */
+function applyDiff(diff: string): void {
+  let above: string | undefined;
+  for (const [, sign, line = ""] of diff.matchAll(/^(.)(.*\n)/gm)) {
+    assert.equal(readFileSync(configFile, "utf8").includes(line), sign !== "+", line);
+    if (sign === " ") above = line;
+    else if (sign === "-") editConfig((text) => text.replace(line, ""));
+    else editConfig((text) => (above ? text.replace(above, above + line) : text + line));
+  }
+}
+
+async function follow(section: string): Promise<string> {
+  let outputs = "";
+  for (const [, language, block = ""] of section.matchAll(/^```(sh|diff)\n([^]*?)^```/gm)) {
+    if (language === "diff") applyDiff(block);
+    for (const command of language === "sh" ? (block.match(/^npx .*/gm) ?? []) : []) {
+      const where = existsSync(project) ? project : installed;
+      let { code, output } = await run(where, command);
+      const approving = /^ +(npx .* --approved \S+)$/m.exec(output)?.[1];
+      if (approving) ({ code, output } = await run(where, approving));
+      assert.equal(code, command.includes("# exits with 1") ? 1 : 0, `${command}\n${output}`);
+      assert.equal(output.split(simulationNotice).length, 2, `${command}\n${output}`);
+      const [risks] = /openshift-masters:acknowledge: .*machine-changed.*/.exec(output) ?? [];
+      if (risks) editConfig((text) => `${text.replace(/.*:acknowledge.*\n/, "")}  ${risks}\n`);
+      outputs += output;
+    }
+  }
+  return outputs;
+}
+
+const [start = "", first = "", second = "", third = ""] = readFileSync(
+  join(checkoutRoot, "docs/tutorial.md"),
+  "utf8",
+).split(/^## /m);
+
+describe("the tutorial", () => {
+  it("creates a healthy project, whatever backend, stack and passphrase the user has set", async () => {
+    const backend = makeProjectFolder("real-backend");
+    const real = { PULUMI_BACKEND_URL: `file://${backend}`, PULUMI_STACK: "prod" };
+    const { code, output } = await run(installed, `npx openshift-masters demo ${project}-2`, real);
+    assert.equal(code, 0, output);
+    assert.deepEqual(readdirSync(backend), []);
+    assert.match(await follow(start), /4 of 4 masters ready/);
+  });
+
+  it("retires a master", async () => {
+    assert.match(await follow(first), /master-3.example.com is retired[^]*\nmaster-3 +on +- +- +- +- +-\n/);
+  });
+
+  it("retires a sick first master", async () => {
+    assert.match(
+      await follow(second),
+      /Saved CAs: \/etc[^]*copy CAs[^]*master-0.example.com is retired[^]*3 of 3 masters/,
+    );
+  });
+
+  it("recovers a lost quorum, and replaces the lost masters", async () => {
+    const offered = /^npx .* --from-member.*/m.exec(third)?.[0] ?? assert.fail();
+    const inOrder = ["lost its quorum", offered, "The API accepts writes", "4 of 4 etcd members healthy"];
+    assert.match(await follow(third), new RegExp(inOrder.join("[^]*")));
+  });
+
+  it("works with plain pulumi, which also says that the hosts are simulated", async () => {
+    editConfig((text) => text.replace(/^ +master-3.*\n/m, ""));
+    const { code, output } = await run(project, "pulumi preview -s simulated", { PULUMI_CONFIG_PASSPHRASE: "" });
+    assert.equal(code, 0, output);
+    assert.ok(output.includes(simulationNotice) && output.includes("Retire master-3"), output);
+  });
+});
+
+describe("the boundary of a simulated project", () => {
+  it("refuses the commands and settings that would reach something real", async () => {
+    for (const command of ["backup list", "drill", "restore", "lock", "init"]) {
+      const { code, output } = await run(project, `npx openshift-masters ${command}`);
+      assert.notEqual(code, 0, output);
+      assert.match(output, /needs real hosts or files, and this project is simulated/);
+    }
+    const balancer = "    lb-2: { kind: command, set: touch ran, verify: touch ran }\n";
+    editConfig((text) => text.replace(/:loadBalancers:\n/, `$&${balancer}`));
+    const { output } = await run(project, "npx openshift-masters preview");
+    assert.match(output, /kind `command` needs real hosts or files/);
+    assert.ok(!existsSync(join(project, "ran")));
+    editConfig((text) => text.replace(balancer, ""));
+  });
+
+  it("simulates no project of another name, even with the same files and stack name", async () => {
+    const file = join(project, "Pulumi.yaml");
+    writeFileSync(
+      file,
+      readFileSync(file, "utf8").replace("name: openshift-masters-simulated", "name: openshift-masters"),
+    );
+    const cluster = readFileSync(join(project, "cluster.bin"));
+    const empty = { PULUMI_CONFIG_PASSPHRASE: "" };
+    assert.match((await run(project, "npx openshift-masters demo reset")).output, /only in a project with simulated/);
+    const simulated = await run(project, "pulumi stack export -s simulated", empty);
+    assert.match(simulated.output, /no stack named 'simulated' found/);
+    const { code, output } = await run(project, "pulumi stack init simulated && npx openshift-masters preview", empty);
+    assert.notEqual(code, 0, output);
+    assert.match(output, /ssh|SSH|unreachable/);
+    assert.ok(!output.includes(simulationNotice), output);
+    assert.deepEqual(readFileSync(join(project, "cluster.bin")), cluster);
+  });
+});

@@ -29,12 +29,12 @@ const usageRefusal = (summary: string, fix: string): Refusal =>
   new Refusal("usage", { summary: escapeControls(summary), fix });
 
 function breakHost(cluster: Cluster, machine: Machine, name: string): void {
-  const possible = sicknesses.filter((sickness) => machine.powered && canBeSick(machine, sickness));
+  const possible = sicknesses.filter((sickness) => canBeSick(machine, sickness));
   const sickness = possible.find((each) => each === name);
   if (sickness === undefined)
     throw usageRefusal(
       `${machine.name} cannot get the fault "${name}".`,
-      machine.powered ? `Choose one of these: ${possible.join(", ")}.` : "Power it on first.",
+      `Choose one of these: ${possible.join(", ")}.`,
     );
   makeSick(cluster, machine, sickness);
 }
@@ -74,6 +74,9 @@ export async function demoCommand(args: readonly string[]): Promise<number> {
   const cluster = project.loadCluster();
   if (action !== undefined) {
     const machines = (verb === "break" ? operands.slice(0, 1) : operands).map((name) => findHost(cluster, name));
+    const off = machines.find(({ powered }) => !powered && ["break", "cure"].includes(verb));
+    if (off)
+      throw usageRefusal(`${off.name} is off.`, `Run \`${cliCommand("demo", "power-on", shortName(off.name))}\`.`);
     // Clients have written since the last backup, so a recovery has a real choice.
     cluster.acceptWrites();
     for (const machine of machines) action(cluster, machine, operands[1] ?? "");
@@ -115,9 +118,10 @@ async function adoptNewCluster(project: SimulatedProject): Promise<void> {
   const config = readFileSync(project.configFile, "utf8");
   const adopt = async (): Promise<void> => {
     rmSync(project.configFile);
-    await queryPulumi(["stack", "init", simulatedStack], project.folder);
-    // The salt that Pulumi has written stays first, so that the user can add settings at the end.
-    appendFileSync(project.configFile, config);
+    // The salt that Pulumi writes stays first, so that the user can add settings at the end.
+    await queryPulumi(["stack", "init", simulatedStack], project.folder).finally(() =>
+      appendFileSync(project.configFile, config),
+    );
     await queryPulumi(["up", "--yes", "--skip-preview", "--message", "adopt the simulated cluster"], project.folder);
   };
   await withProgress("adopting the simulated cluster", adopt).catch((error: unknown) => {
@@ -142,7 +146,7 @@ function describeSimulation(cluster: Cluster): string[] {
       powered ? (sickness ?? (Object.keys(files).length === 0 ? "empty" : "on")) : "off",
       cluster.voters.includes(machine) ? "member" : isMember ? "member, down" : "-",
       cluster.serves(machine) ? "ready" : isStarted(machine, "apiserver.yaml") ? "failing" : "-",
-      pooled.includes(address) ? "yes" : "-",
+      pooled.includes(address) ? "listed" : "-",
       node === undefined ? "-" : cluster.isReady(node) ? "Ready" : "NotReady",
       cluster.inventoryGroup("all").includes(name) ? "yes" : "-",
     ];

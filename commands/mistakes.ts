@@ -3,12 +3,14 @@ import { ownValue } from "../providers/formats/collections.ts";
 import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
-import { Refusal } from "../providers/formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../providers/formats/text/refusal.ts";
 import { findSimilarWord } from "../providers/formats/text/similar-word.ts";
 import { readProject } from "../providers/remote/machine/project-files.ts";
+import { readYamlMapping } from "../providers/remote/machine/yaml-file.ts";
 import { hasEngine } from "../tools/engine.ts";
 import { commandVerbs, wordsOfCommand } from "./help.ts";
 import { noProjectRefusal, projectFolder } from "./project.ts";
+import { chooseStack } from "./stack-file.ts";
 
 /** The commands of Pulumi 3.255, with their aliases. */
 export const pulumiVerbs = `about api cancel config console convert convert-trace deployment destroy dn do down env
@@ -59,4 +61,21 @@ export function refusePulumiMistakes(args: readonly string[]): void {
     /\/|^(?:-a$|--all|--project)/.test(arg),
   );
   if (!isElsewhere && !parsed.isOn("help") && readProject(projectFolder()).file === undefined) throw noProjectRefusal();
+}
+
+/** Pulumi's own error names no file, and for a wrong indentation it names the line of `config:`. */
+export function warnOfInvalidYaml(args: readonly string[]): void {
+  const parsed = new PulumiArgs(args);
+  // Another file may be a pipe, which can be read only once.
+  if (parsed.value("config-file") !== undefined) return;
+  const choice = { stack: parsed.value("stack"), configFile: undefined };
+  const chosen = undefinedIfRefused(() =>
+    chooseStack(readProject(projectFolder()), choice, process.env["PULUMI_STACK"]),
+  );
+  try {
+    if (chosen) readYamlMapping(chosen.file);
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    console.error(`Warning: ${escapeControls(error.message, true)}`);
+  }
 }

@@ -6,7 +6,7 @@ import { pulumiProgram, queryPulumi } from "../tools/engine.ts";
 import { main } from "../tools/progress.ts";
 import { type CommandName, pulumiCommandHelp } from "./help-texts.ts";
 import { allOptionsFlag, helpOf, withErrorPage } from "./help.ts";
-import { refusePulumiMistakes } from "./mistakes.ts";
+import { refusePulumiMistakes, warnOfInvalidYaml } from "./mistakes.ts";
 import { beginCommand, projectFolder, workingFolder } from "./project.ts";
 import {
   argsFromCommand,
@@ -31,6 +31,7 @@ export async function pulumiCommand(args: readonly string[]): Promise<number> {
     return 0;
   }
   refusePulumiMistakes(args);
+  if (["preview", "up"].includes(new PulumiArgs(args).verb)) warnOfInvalidYaml(args);
   // Not parsed: if `$MESSAGE` is empty, `-m $MESSAGE --approved=ID` must be refused, not run without the approval.
   if (args.some((arg) => arg.startsWith("--approved")))
     return withErrorPage("up", async () => {

@@ -1,5 +1,6 @@
 import { execFile, spawnSync } from "node:child_process";
-import { chmodSync } from "node:fs";
+import { chmodSync, existsSync } from "node:fs";
+import { homedir, userInfo } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -160,10 +161,20 @@ function engineEnvironment(bin: string, path: string): Record<string, string> {
     ...(!isCheckout && {
       NODE_PATH: [process.env["NODE_PATH"], join(sdkFolder, "../..")].filter(Boolean).join(delimiter),
     }),
+    ...(!process.env["PULUMI_HOME"] && !hasOwnHome() && { PULUMI_HOME: join(homedir(), ".pulumi") }),
     PULUMI_SKIP_UPDATE_CHECK: "1",
     NODE_COMPILE_CACHE: compiledModules(),
     NODE_OPTIONS: withQuickerSdk(process.env["NODE_OPTIONS"] ?? ""),
   };
+}
+
+/** Pulumi ignores HOME, and takes the user's folder from passwd. That of a service account may not exist. */
+function hasOwnHome(): boolean {
+  try {
+    return existsSync(userInfo().homedir);
+  } catch {
+    return false;
+  }
 }
 
 /** Adds a preload script to NODE_OPTIONS that halves the startup time of Pulumi's SDK. */

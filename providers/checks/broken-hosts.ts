@@ -133,6 +133,7 @@ export function powerOffAdvice(name: string, world: World, change: Change): Advi
       remedies: others.filter(({ healthy }) => !healthy).map((member) => ({ do: "repair", hosts: [member.name] })),
     };
   const hosts = [name];
+  const isDeclaredGone = change.settings.acknowledge.includes(`host-gone:${name}`);
   const etcdctl = (...calls: string[][]): string => describeEtcdctlCalls(calls, world, change);
   const steps: (readonly [isDue: boolean, text: string, Remedy])[] = [
     [
@@ -153,14 +154,14 @@ export function powerOffAdvice(name: string, world: World, change: Change): Advi
     [(own?.alarms.length ?? 0) > 0, etcdctl(["alarm", "disarm"]), { do: "disarm" }],
     [
       true,
-      `Add \`host-gone:${name}\` to \`openshift-masters:acknowledge\`, and run \`${pulumiCli("up")}\`.`,
+      `${isDeclaredGone ? "Keep" : "Add"} \`host-gone:${name}\` ${isDeclaredGone ? "in" : "to"} \`openshift-masters:acknowledge\`, and run \`${pulumiCli("up")}\`.`,
       { do: "acknowledge", risk: `host-gone:${name}` },
     ],
   ];
   const dueSteps = steps.filter(([isDue]) => isDue);
   return {
     text: [
-      `You can also retire ${name} without repairing it:`,
+      `${isDeclaredGone ? `${name} is acknowledged as gone, but still answers. ` : ""}You can also retire ${name} without repairing it:`,
       ...dueSteps.map(([, text], at) => `${at + 1}. ${text.trim()}`),
     ].join("\n"),
     remedies: dueSteps.reduceRight<Remedy[]>(([and], [, , remedy]) => [{ ...remedy, ...(and && { and }) }], []),

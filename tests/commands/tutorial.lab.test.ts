@@ -14,7 +14,9 @@ import {
 } from "../lab/installed.ts";
 
 const installed = await folderWithPackage("installed");
+const home = makeProjectFolder("home");
 const project = join(installationFolder, "practice");
+const plainPulumi = { PULUMI_CONFIG_PASSPHRASE: "", PULUMI_HOME: join(home, ".pulumi") };
 const configFile = join(project, "Pulumi.simulated.yaml");
 
 /** In its own namespaces, the command is `nobody`, and reaches no host. Pulumi needs the loopback device. */
@@ -23,7 +25,8 @@ const asNobody = ["unshare", "--user", "--map-user=65534", "--map-group=65534"];
 
 async function run(where: string, command: string, more: CommandEnvironment = {}) {
   const line = command.replace("~/practice", project);
-  const environment = { PULUMI_SKIP_CONFIRMATIONS: "true", ...more };
+  // Like a service account, this user has a HOME, but no folder of its own in passwd.
+  const environment = { PULUMI_SKIP_CONFIRMATIONS: "true", HOME: home, PULUMI_HOME: "", ...more };
   const { code, stdout, stderr } = await tryCommand(where, environment, ...isolated, ...asNobody, "sh", "-c", line);
   return { code, output: stdout + stderr };
 }
@@ -73,6 +76,7 @@ describe("the tutorial", () => {
     const { code, output } = await run(installed, `npx openshift-masters demo ${project}-2`, real);
     assert.equal(code, 0, output);
     assert.deepEqual(readdirSync(backend), []);
+    assert.ok(existsSync(plainPulumi.PULUMI_HOME));
     assert.match(await follow(start), /4 of 4 masters ready/);
   });
 
@@ -93,9 +97,29 @@ describe("the tutorial", () => {
     assert.match(await follow(third), new RegExp(inOrder.join("[^]*")));
   });
 
+  it("names the line of a wrong indentation, and a host that is not off as declared", async () => {
+    const config = readFileSync(configFile, "utf8");
+    editConfig((text) => `${text}   openshift-masters:restart: later\n`);
+    const line = config.split("\n").length;
+    assert.match(
+      (await run(project, "npx openshift-masters preview")).output,
+      new RegExp(`Warning: .*simulated.yaml.*line ${line}`, "s"),
+    );
+    editConfig(() =>
+      config.replace(/^ +master-3.*\n/m, "").replace(/(?<=acknowledge: ).*/, "[host-gone:master-3.example.com]"),
+    );
+    const { output } = await run(
+      project,
+      "npx openshift-masters demo break master-3 disk-read-only && npx openshift-masters preview",
+    );
+    assert.match(output, /master-3.example.com is acknowledged as gone, but still answers/);
+    await run(project, "npx openshift-masters demo cure master-3");
+    editConfig(() => config);
+  });
+
   it("works with plain pulumi, which also says that the hosts are simulated", async () => {
     editConfig((text) => text.replace(/^ +master-3.*\n/m, ""));
-    const { code, output } = await run(project, "pulumi preview -s simulated", { PULUMI_CONFIG_PASSPHRASE: "" });
+    const { code, output } = await run(project, "pulumi preview -s simulated", plainPulumi);
     assert.equal(code, 0, output);
     assert.ok(output.includes(simulationNotice) && output.includes("Retire master-3"), output);
   });
@@ -123,11 +147,14 @@ describe("the boundary of a simulated project", () => {
       readFileSync(file, "utf8").replace("name: openshift-masters-simulated", "name: openshift-masters"),
     );
     const cluster = readFileSync(join(project, "cluster.bin"));
-    const empty = { PULUMI_CONFIG_PASSPHRASE: "" };
     assert.match((await run(project, "npx openshift-masters demo reset")).output, /only in a project with simulated/);
-    const simulated = await run(project, "pulumi stack export -s simulated", empty);
+    const simulated = await run(project, "pulumi stack export -s simulated", plainPulumi);
     assert.match(simulated.output, /no stack named 'simulated' found/);
-    const { code, output } = await run(project, "pulumi stack init simulated && npx openshift-masters preview", empty);
+    const { code, output } = await run(
+      project,
+      "pulumi stack init simulated && npx openshift-masters preview",
+      plainPulumi,
+    );
     assert.notEqual(code, 0, output);
     assert.match(output, /ssh|SSH|unreachable/);
     assert.ok(!output.includes(simulationNotice), output);

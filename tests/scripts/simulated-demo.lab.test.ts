@@ -25,7 +25,7 @@ test("without root, the demo simulates the hosts and says so", async () => {
     "etcd has no quorum: 2 of 4",
     "etcd has lost its quorum",
     "The API accepts writes",
-    "master-1 +on +member +ready",
+    "master-1 +on +member +ready +listed",
   ];
   assert.match(stdout, new RegExp(inOrder.join("[^]*")));
 });

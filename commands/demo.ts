@@ -28,7 +28,7 @@ import { enterSimulation, isSimulation, projectFolder } from "./project.ts";
 const usageRefusal = (summary: string, fix: string): Refusal =>
   new Refusal("usage", { summary: escapeControls(summary), fix });
 
-function breakHost(cluster: Cluster, machine: Machine, name: string): void {
+function giveFault(cluster: Cluster, machine: Machine, name: string): void {
   const possible = sicknesses.filter((sickness) => canBeSick(machine, sickness));
   const sickness = possible.find((each) => each === name);
   if (sickness === undefined)
@@ -40,7 +40,7 @@ function breakHost(cluster: Cluster, machine: Machine, name: string): void {
 }
 
 const hostActions: Readonly<Record<string, (cluster: Cluster, machine: Machine, fault: string) => unknown>> = {
-  break: breakHost,
+  break: giveFault,
   cure: cureMachine,
   "power-off": (cluster, machine) => setPower(cluster, machine, false),
   "power-on": (cluster, machine) => setPower(cluster, machine, true),

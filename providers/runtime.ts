@@ -2,10 +2,10 @@
 import type * as engineProviders from "./engine-providers.ts";
 import { loadBundled } from "./remote/machine/bundled.ts";
 
-const { providersByType, isSimulatedProject } = loadBundled("providers/engine-providers.ts") as typeof engineProviders;
+const real = loadBundled("providers/engine-providers.ts") as typeof engineProviders;
 
-export const providers = isSimulatedProject(process.cwd())
+export const providers = real.isSimulatedProject(process.cwd())
   ? (
-      loadBundled("simulator/pulumi-providers.ts") as { simulatedProviders(): typeof providersByType }
+      loadBundled("simulator/pulumi-providers.ts") as { simulatedProviders(): typeof real.providersByType }
     ).simulatedProviders()
-  : providersByType;
+  : real.providersByType;

@@ -24,7 +24,7 @@ const typed = ([verb = "", ...args]: readonly string[]): string =>
   isOwnCommand(verb) ? cliCommand(verb, ...args) : cliCommand("pulumi", verb, ...args);
 
 /** @returns stdout and stderr @throws Failed if the outcome is not the expected one */
-async function runCommand(args: readonly string[], outcome: Outcome = "succeeds"): Promise<[string, string]> {
+async function runInDemo(args: readonly string[], outcome: Outcome = "succeeds"): Promise<[string, string]> {
   const fault = { OPENSHIFT_MASTERS_FAULT: "EtcdMembership:remove-member:after:kill-engine" };
   const cli = [join(programRoot, "commands/cli.ts"), ...args, ...(existsSync(folder) ? ["--cwd", folder] : [])];
   const child = spawn(process.execPath, [...process.execArgv, ...cli], {
@@ -47,7 +47,7 @@ async function runCommand(args: readonly string[], outcome: Outcome = "succeeds"
 /** Prints the command and its result. @returns everything that it printed */
 async function play(args: readonly string[], outcome?: Outcome): Promise<string> {
   print(`$ ${typed(args)}\n`);
-  const [stdout, stderr] = await runCommand(args, outcome);
+  const [stdout, stderr] = await runInDemo(args, outcome);
   const page = isOwnCommand(args[0] ?? "") ? stdout.replaceAll(/^(?=.)/gm, "    ") : extractMessages(stdout + stderr);
   if (outcome === "is killed") print("    Killed\n");
   else if (page !== "") print(`${page.trimEnd()}\n`);
@@ -64,7 +64,7 @@ export async function runSimulatedDemo(): Promise<number> {
   printTitle("1. Create a project, and adopt the cluster");
   rmSync(folder, { recursive: true, force: true });
   print(`$ ${cliCommand("demo", relative(programRoot, folder))}\n`);
-  await runCommand(["demo", folder]);
+  await runInDemo(["demo", folder]);
   suggestSimulatedProject(folder);
   await play(["demo", "show"]);
   const { configFile } = new SimulatedProject(folder);
@@ -99,7 +99,7 @@ export async function runSimulatedDemo(): Promise<number> {
   await play(["doctor"], "fails");
   const advised = (page: string): string[] => /.* (--from.*?) --cwd/.exec(page)?.[1]?.split(" ") ?? [];
   const recover = ["recover", ...advised(await play(["recover"]))];
-  const [, refusal] = await runCommand(recover, "fails");
+  const [, refusal] = await runInDemo(recover, "fails");
   await play([...recover, "--approved", /--approved (\S+)/.exec(refusal)?.[1] ?? ""]);
   await play(["demo", "show"]);
 

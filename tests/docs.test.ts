@@ -1,7 +1,7 @@
 /** Checks that the links, scripts, configuration keys, risks and error codes in the manual match the code. */
 import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
 import { helpByName } from "../commands/help-texts.ts";
@@ -78,7 +78,9 @@ test("the package's lab test runs every command in the manual", () => {
         ? read(page).replace(/^```(?:yaml|sh on=)[^]*?^```$/gm, "")
         : read(page),
     );
-  const commands = new Set(texts.flatMap((text) => text.match(/npx openshift-masters [a-z][^`#\n]*[^`#\s]/g) ?? []));
+  const commands = new Set(
+    texts.flatMap((text) => text.match(/npx (?:--no -- )?openshift-masters [a-z][^`#\n]*[^`#\s]/g) ?? []),
+  );
   assert.ok(commands.size > 20, "commands are not found");
   const story = read("tests/lab/package.test.ts") + read("tests/lab/migration.ts");
   assert.deepEqual(
@@ -181,10 +183,19 @@ test("every link resolves, and those of the package's pages do so within the pac
   );
 });
 
-test("README links to every page of the package", () => {
-  const readme = read("README.md");
+test("the index links to every page of the package", () => {
+  const index = read("docs/README.md");
   assert.deepEqual(
-    shippedPages.slice(1).filter((page) => !readme.includes(`](${page})`)),
+    shippedPages.filter((page) => !page.endsWith("README.md") && !index.includes(`](${relative("docs", page)})`)),
+    [],
+  );
+});
+
+test("no cron line, pipeline or monitoring command lets npx install a package", () => {
+  const unattended = /^.*npx openshift-masters.*(?:--quiet|--max-age|(?:up|preview) --stack).*$/gm;
+  const guides = manualPages.filter((page) => page !== commandReferencePath);
+  assert.deepEqual(
+    guides.flatMap((page) => read(page).match(unattended) ?? []),
     [],
   );
 });

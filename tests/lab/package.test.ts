@@ -101,13 +101,13 @@ test("the manual's commands work in the installed package, and retire a master",
     await typed("npx openshift-masters backup --host master-0.example.com=192.168.55.8");
     await typed("npx openshift-masters backup");
     assert.match(await typed("npx openshift-masters backup list"), / yes +\d+ +whole /);
-    assert.match(await typed("npx openshift-masters backup check --max-age 26h"), /^OK: /);
+    assert.match(await typed("npx --no -- openshift-masters backup check --max-age 26h"), /^OK: /);
     const [, set = ""] =
       /Backup set (\S+) passed the test boot in/.exec(await typed("npx openshift-masters drill")) ?? [];
     writeFileSync(join(where, "Pulumi.staging.yaml"), "");
     assert.match(await failed("npx openshift-masters backup --quiet"), /has several stacks: prod, staging/);
-    assert.equal(await typed("npx openshift-masters backup --stack prod --quiet"), "");
-    await typed("npx openshift-masters drill --stack prod --quiet --html --output drill.html");
+    assert.equal(await typed("npx --no -- openshift-masters backup --stack prod --quiet"), "");
+    await typed("npx --no -- openshift-masters drill --stack prod --quiet --html --output drill.html");
     rmSync(join(where, "Pulumi.staging.yaml"));
     assert.match(await typed("cd backups && npx openshift-masters plan"), /Nothing to do/);
     assert.match(readFileSync(join(where, "drill.html"), "utf8"), /passed the test boot in/);

@@ -211,7 +211,10 @@ class OutageRunner {
       // If a recovery's last backup has failed, only its hosts know of it.
       const isKnown = ranking.recoveries.some(({ id, state }) => id === this.#lastFinished && state === "finished");
       const hasSet = survey.sets.some(({ recovery }) => recovery === this.#lastFinished);
-      if (!this.#isHistoryUnknown && first.purpose !== "continue" && (isKnown || hasSet))
+      // Beside a quorum, the page can only warn of such a set.
+      const isWarned =
+        first.copy.isCurrent && ranking.later.some(({ position }) => position?.recovery === this.#lastFinished);
+      if (!this.#isHistoryUnknown && first.purpose !== "continue" && (isKnown || hasSet) && !isWarned)
         this.violations.push(...this.#auditor.checkNotDiscarded(first.copy));
     }
     if (this.violations.length > 0) this.lines.push(surveyPage(survey, cluster.now * 1000));

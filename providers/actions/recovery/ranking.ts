@@ -47,9 +47,7 @@ export function rankSources(survey: RecoverySurvey): Ranking {
   /** The data may have been recovered on hosts that are off: no finished recovery saved it, or its own was left unfinished. */
   const mayBeRival = ({ kind, host, name, position }: DataCopy): boolean =>
     kind === "set"
-      ? recoveries
-          .slice(0, -1)
-          .some(({ id, state, sequence }) => id === position?.recovery && sequence && state === "restored")
+      ? recoveries.some(({ id, state, sequence }) => id === position?.recovery && sequence && state !== "finished")
       : host === undefined &&
         !recoveries.some(({ id, state }) => state === "finished" && id === parseBackupSetId(name));
   const isHidden = (copy: DataCopy): boolean => isOutdated(copy) && !mayBeRival(copy);
@@ -65,7 +63,8 @@ export function rankSources(survey: RecoverySurvey): Ranking {
   const covers = (copy: DataCopy, other: DataCopy): boolean => {
     if (copy === other) return true;
     if (!copy.position || !other.position || copy.hasReusedId !== other.hasReusedId) return false;
-    if (other.kind === "set" && mayBeRival(other) && copy.position.recovery !== other.position.recovery) return false;
+    const isSameLine = copy.kind === "set" && copy.position.recovery === other.position.recovery;
+    if (other.kind === "set" && mayBeRival(other) && !isSameLine) return false;
     const position = copy.isCurrent ? { ...copy.position, revision: String(2n ** 63n) } : copy.position;
     return hasWritesOf(position, other.position, recoveries) === true;
   };
@@ -75,10 +74,11 @@ export function rankSources(survey: RecoverySurvey): Ranking {
   const usable = copies.filter(({ excluded }) => excluded === undefined);
   const onHosts = usable.filter((copy) => copy.source && copy.kind !== "set" && !isOutdated(copy));
 
+  /** A set is taken only after its recovery has finished, so a host that lacks the end was cut off. */
   const isLater = ({ kind, position }: DataCopy): boolean =>
     kind === "set" &&
     position?.recovery !== undefined &&
-    !recoveries.some(({ id, sequence, state }) => id === position.recovery && sequence && state !== "begun");
+    !recoveries.some(({ id, sequence, state }) => id === position.recovery && sequence && state === "finished");
 
   /** What a recovery has saved is named after it, so it shows which history that recovery replaced. */
   const isReplaced = ({ position }: DataCopy): boolean =>

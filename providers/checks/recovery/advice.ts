@@ -58,6 +58,13 @@ export function smallerRepairs(survey: RecoverySurvey): string[] {
 function whyUnrelated({ position, hasReusedId }: DataCopy, other: DataCopy): string {
   if (!position || !other.position) return "nothing shows whether they have the same history";
   if (position.recovery !== other.position.recovery) return "they have been through different recoveries";
+  if (
+    position.recovery &&
+    position.clusterId &&
+    position.clusterId === other.position.clusterId &&
+    !(hasReusedId ?? other.hasReusedId)
+  )
+    return "their recovery was finished without one of them";
   const isKnown = hasReusedId ?? other.hasReusedId ?? (position.clusterId && other.position.clusterId);
   return isKnown ? "one of them was restored from a snapshot" : "etcd's cluster ID is not recorded for both";
 }
@@ -88,7 +95,7 @@ export function describeNewerCopies(copy: DataCopy, ranking: Ranking): string[] 
 export const describeMissedRecoveries = ({ later }: Ranking): string[] =>
   later.map(
     ({ label, position }) =>
-      `No reachable host records the recovery ${position?.recovery ?? ""}, but ${label} was taken after it. If that recovery cut these hosts off, their data is old.`,
+      `No reachable host records the end of the recovery ${position?.recovery ?? ""}, but ${label} was taken after it. If that recovery cut these hosts off, their data is old.`,
   );
 
 export function describeLosses(survey: RecoverySurvey, { record, data, backup }: RecoveryInput): string[] {

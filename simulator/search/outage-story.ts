@@ -34,6 +34,8 @@ class OutageRunner {
   #isHistoryUnknown = false;
   #lastStarted = "";
   #lastFinished = "";
+  /** That recovery, and those that it found on a host. */
+  #ancestors: string[] = [];
   #lastSource = "";
   /** Whether the user has started every machine, because nothing else was offered. */
   #hasTriedAll = false;
@@ -174,7 +176,11 @@ class OutageRunner {
       ),
     );
     if (finished) this.violations.push(...this.#auditor.finish());
-    this.#lastFinished = finished?.recovery?.id ?? this.#lastFinished;
+    if (finished?.recovery) {
+      const { id: finishedId, earlier = [] } = finished.recovery;
+      this.#lastFinished = finishedId;
+      this.#ancestors = [finishedId, ...earlier.flatMap((past) => (past.sequence === undefined ? [] : past.id))];
+    }
     if (refusal) this.#startMachines(isCalm);
     return finished !== undefined;
   }
@@ -211,9 +217,11 @@ class OutageRunner {
       // If a recovery's last backup has failed, only its hosts know of it.
       const isKnown = ranking.recoveries.some(({ id, state }) => id === this.#lastFinished && state === "finished");
       const hasSet = survey.sets.some(({ recovery }) => recovery === this.#lastFinished);
-      // Beside a quorum, the page can only warn of such a set.
-      const isWarned =
-        first.copy.isCurrent && ranking.later.some(({ position }) => position?.recovery === this.#lastFinished);
+      // The page can only warn of such a set beside a quorum, or beside that of a recovery which ran separately.
+      const { isCurrent, position } = first.copy;
+      const warned = ranking.later.map((copy) => copy.position?.recovery);
+      const isSeparate = warned.includes(position?.recovery) && !this.#ancestors.includes(position?.recovery ?? "");
+      const isWarned = (isCurrent === true || isSeparate) && warned.includes(this.#lastFinished);
       if (!this.#isHistoryUnknown && first.purpose !== "continue" && (isKnown || hasSet) && !isWarned)
         this.violations.push(...this.#auditor.checkNotDiscarded(first.copy));
     }

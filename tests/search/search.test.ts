@@ -29,7 +29,7 @@ const outageSeeds = [100559, 104069, 101041, 101813, 100959, 103073, 100005, 103
 // Recoveries on hosts that were off for each other, a new member that is lost, and sets that outlast their hosts.
 outageSeeds.push(400077, 400129, 401220, 401760, 400284, 403413, 410822, 412860, 413224, 415533);
 // A recovery that went on while the host of a later one was off, and a roll-back to discarded data.
-outageSeeds.push(505376, 505144, 503393, 600301, 600569);
+outageSeeds.push(505376, 505144, 503393, 600301, 600569, 702618, 704845);
 for (const seed of sampleOf(outageSeeds, 4))
   it(`finds no such advice in story ${seed}`, async () => {
     const { lines, violation } = await playSeed(seed, true);

@@ -47,7 +47,8 @@ export function recoveryChoices(survey: RecoverySurvey, ranking = rankSources(su
     const first = record.phase === "begun" ? ranking.copyOf({ member: record.members[0] ?? "" }) : undefined;
     return first && isOutvoted(first, ranking) ? from("call off", best) : [resume];
   }
-  if (request.rollBack) return [resume, ...from("call off", best?.kind === "set" ? undefined : best)];
+  if (request.rollBack && (copy || record.phase !== "begun"))
+    return [resume, ...from("call off", best?.kind === "set" ? undefined : best)];
   if (copy === undefined || isOutvoted(copy, ranking)) return from("call off", best);
   if (best === undefined || ranking.covers(copy, best)) return [resume];
   const ahead = [best, ...rivals].find((other) => ranking.covers(other, copy) && !ranking.covers(copy, other));

@@ -70,10 +70,13 @@ export function orderedRecoveries(world: ObservedHosts): PastRecovery[] {
 /** Returns the last recovery that the data in a host's member folder has been through. */
 export function recoveryOfData(name: string, world: ObservedHosts): string | undefined {
   const own = ifReachable(world.hosts[name])?.recovery;
-  if (own === undefined)
-    return outsidersOf(world)[name]?.isSettled || (!unfinishedRecovery(world) && name in outsidersOf(world))
-      ? undefined
-      : knownRecoveries(world).findLast(({ state }) => state === "finished")?.id;
+  if (own === undefined) {
+    const outsider = ownValue(outsidersOf(world), name);
+    if (outsider && (outsider.isSettled || !unfinishedRecovery(world))) return undefined;
+    const finished = knownRecoveries(world).findLast(({ state }) => state === "finished")?.id;
+    // Nothing shows whether a lost host without a record has joined since that recovery, or was cut off by it.
+    return finished && outsider ? branchOf(finished, "") : finished;
+  }
   const { id, isRestored, phase, members, dataAfter = {} } = own;
   const replaced = phase === "built" ? members.slice(0, 1) : phase === "begun" ? [] : members;
   const before = ownValue(dataAfter, name);

@@ -3,7 +3,7 @@
  * on this machine. The backup does more work: it is hashed on both sides, also kept on the host, listed with a hash for
  * every file, and synced to both disks. Its floor is that work done with shell tools, without the hash for every file.
  *
- * Targets: at most 1.5 times as long as `ssh host tar`, and at most 60 MiB more memory.
+ * Targets: at most 1.2 times as long as that floor, and at most 60 MiB more memory.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -15,7 +15,7 @@ import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 import { startSshd } from "../tests/remote/sshd.ts";
 import { main, showProgress } from "../tools/progress.ts";
 
-const maxRatio = 1.5;
+const maxRatio = 1.2;
 /** The limit for memory use, in MiB above the idle process. */
 const maxMemoryMiB = 60;
 
@@ -107,7 +107,7 @@ await main(async () => {
       console.log(
         `${what}, medians of 3: ssh tar ${baseline.toFixed(1)} s, backup ${timeAndRatio(backup)}, floor ${timeAndRatio(floor)}; memory +${memory.toFixed(0)} MiB`,
       );
-      isTargetMet &&= backup <= maxRatio * baseline && (masters > 1 || memory <= maxMemoryMiB);
+      isTargetMet &&= backup <= maxRatio * floor && (masters > 1 || memory <= maxMemoryMiB);
       rmSync(join(root, "there"), { recursive: true, force: true });
       rmSync(join(root, "here"), { recursive: true, force: true });
     }

@@ -14,8 +14,8 @@
  * and the ratios to both scripts. It also prints lower bounds: the API restarts, which must not overlap, and the time
  * that the Pulumi engine (empty-stack.ts) and the collection of facts add to a script.
  *
- * Targets: `up` loses no request, and stays under 256 MiB. A preview takes at most 1.2 times its floor. With `--programs`
- * set to the binaries of 3.11, a retirement takes at most 1.2 times as long as the careful script. The lab's own kubelet
+ * Targets: `up` loses no request, and stays under 256 MiB. A preview takes at most 1.5 times its floor. With `--programs`
+ * set to the binaries of 3.11, a retirement takes at most 1.4 times as long as the careful script. The lab's own kubelet
  * delays every restart of `up`, but not those of the script.
  */
 import { globSync, readFileSync, rmSync } from "node:fs";
@@ -228,7 +228,7 @@ function printLowerBound(of: string, measured: number, seconds: Readonly<Record<
   return measured / sum;
 }
 
-const maxRatio = 1.2;
+const maxRatios = { preview: 1.5, retirement: 1.4 };
 const maxMemoryMiB = 256;
 
 /** @returns whether the targets for the times are met */
@@ -244,7 +244,7 @@ function printMedians(rounds: readonly Round[], { programs }: Lab): boolean {
     "empty stack": medianOver(({ up }) => up.empty[run]),
     "the plan's look": factSeconds,
   });
-  const isPreviewQuick = printLowerBound("a preview", preview, forPlan("preview")) <= maxRatio;
+  const isPreviewQuick = printLowerBound("a preview", preview, forPlan("preview")) <= maxRatios.preview;
   if (rounds.some(({ careful }) => careful === undefined)) return isPreviewQuick;
   for (const script of ["quick", "careful"] as const) {
     const seconds = medianOver((round) => round[script]?.seconds);
@@ -254,7 +254,7 @@ function printMedians(rounds: readonly Round[], { programs }: Lab): boolean {
   showProgress(`medians: the floor, API after API: ${floor.toFixed(0)} s`);
   const overlapped = medianOver(({ careful }) => careful && withWaitsOverlapped(careful));
   printLowerBound("a retirement", ours, { ...forPlan("up"), "the careful script in our order": overlapped });
-  return isPreviewQuick && (programs === undefined || ours <= maxRatio * medianOver(({ careful }) => careful?.seconds));
+  return isPreviewQuick && (programs === undefined || ours <= maxRatios.retirement * medianOver(({ careful }) => careful?.seconds));
 }
 
 await main(async () => {

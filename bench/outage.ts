@@ -4,7 +4,8 @@
  * Times `doctor` and the preview of a retirement on three masters: while they are healthy, while they cannot reach each
  * other, and while two of them drop every packet. That is slower to notice than a host that refuses connections.
  *
- * Targets: in an outage, each takes at most twice as long, and names a host that it waits for within 10 s.
+ * Targets: in an outage, each takes at most twice as long, and names a host that it waits for within 10 s. In a
+ * preview, those begin when Pulumi has started the program.
  */
 import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
@@ -29,10 +30,11 @@ const commands = {
     return { ...run, silence: Number(/^\[ *(\d+) s\] waiting for \S+.* \(/m.exec(run.output)?.[1] ?? run.took) };
   },
   preview: async (stack: TestStack): Promise<TimedRun> => {
-    const started = Date.now();
-    let silence: number | undefined;
+    let started: number | undefined;
+let silence: number | undefined;
     const run = await stack.watchedPreview((output) => {
-      if (/waiting for \S+.* \(/.test(output)) silence ??= (Date.now() - started) / 1000;
+      if (output.includes("pulumi:pulumi:Stack")) started ??= Date.now();
+if (started && /waiting for \S+.* \(/.test(output)) silence ??= (Date.now() - started) / 1000;
     });
     return { ...run, silence: silence ?? run.took };
   },

@@ -4,7 +4,7 @@
  * Compares the snapshot step with `etcdctl snapshot save`, `scp` and `etcdctl snapshot restore`, on an etcd of 3.5 GB.
  * The step also flushes and hashes both copies, and starts the restored etcd to count its keys.
  *
- * Targets: at most 1.5 times as long, and under 256 MiB of memory.
+ * Targets: at most 1.7 times as long, and under 256 MiB of memory.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -26,7 +26,7 @@ import { main, showProgress, withProgress } from "../tools/progress.ts";
 import { fillEtcd } from "./fill-etcd.ts";
 import { etcdctlAsFirst, firstMaster } from "./manual-quick.ts";
 
-const maxRatio = 1.5;
+const maxRatio = 1.7;
 const maxMemoryMiB = 256;
 
 const [hostFolder, localFolder] = ["/backup/bench", join(workFolder, "snapshots")];

@@ -225,8 +225,7 @@ const ownCommandHelp = {
     usage:
       "[--html | --markdown | --json | --schema]\n    [--output <file>] [--stack <name>] [--config-file <file>] [--cwd <folder>]",
     options: {
-      "--html":
-        "Print a self-contained HTML page. If you send the page to a printer, its collapsed sections are printed too.",
+      "--html": "Print a self-contained HTML page.",
       "--markdown": "Print Markdown, for example for a ticket. This is the default.",
       "--json": "Print JSON. To see what each field means, use --schema.",
       "--schema": "Print the JSON Schema of the --json output, without running a preview.",
@@ -318,9 +317,9 @@ const ownCommandHelp = {
     usage: `[<set>] [--master <name>] [--identity <file>]\n    [--programs <folder>] [--html | --json] [--output <file>]\n    ${stackUsage}`,
     options: {
       "<set>":
-        "The backup set to test, such as 20261124-021500-a1b2c3. You can leave out the date (021500-a1b2c3), or pass a file of the set. Defaults to the newest set that has an etcd snapshot, a master's archive and an etcd member's /etc/etcd.",
+        "The backup set to test, such as 20261124-021500-a1b2c3. You can leave out the date (021500-a1b2c3), or pass a file of the set. Defaults to the newest complete set.",
       "--master <name>":
-        "The master whose backed-up files are used for the test's API server. The real master is not changed. Defaults to the host on which the snapshot was taken, or else to the first master.",
+        "Boot the API server from this master's archive. Defaults to the host on which the snapshot was taken, or else to the first master.",
       "--identity <file>": "The private key that decrypts an encrypted set. Defaults to `backup.identity`.",
       "--programs <folder>":
         "A folder that contains oc, openshift, etcd and etcdctl. Defaults to `backup.programs`. If one of these four is a wrapper script, put the real binary in <folder>/libexec/. The script must call the binary as /programs/libexec/<name>.",
@@ -346,10 +345,8 @@ const ownCommandHelp = {
       "--files <path>…": "Restore only these files and folders. Use absolute paths.",
       "--list": "Show the differences without restoring anything.",
       ...yesHelp,
-      "--skip-links":
-        "Restore everything except symbolic and hard links. This command cannot restore links, so without this option it stops with an error if the selected files include one. Skipped links are listed.",
-      "--other-machine":
-        "Restore from a backup that was taken on a different machine. Use this if the host replaces the machine that was backed up.",
+      "--skip-links": "Skip symbolic and hard links, which cannot be restored, instead of stopping at them.",
+      "--other-machine": "Restore from a backup of the machine that this host replaces.",
       "--address <address>": "The host's address, if the host is no longer in the stack configuration.",
       "--sha256 <hash>": "The archive's expected SHA-256, if its manifest is missing.",
       ...stackHelp("Do not print the stack's name on stderr."),
@@ -386,7 +383,7 @@ const ownCommandHelp = {
     description: ["A run locks the masters, so that no other run can change them at the same time."],
     usage: `show | clear\n    ${stackUsage}`,
     options: {
-      show: "For each master, show whether the lock is free. If it is held, show the run, user, machine, process and SSH connection that hold it.",
+      show: "Show who holds the lock on each master.",
       clear:
         "Release a lock that was left by a run that has exited. If the run's SSH connection to the master is still open, use this command on the computer that started the run. The lock is kept if the run might still be active.",
       ...stackHelp("Do not print the stack's name on stderr."),

@@ -1,5 +1,14 @@
 #!/usr/bin/env bash
 # aws.sh set|verify: a target group holds exactly the servers of OPENSHIFT_MASTERS_POOL.
+# The targets must be IP addresses. It needs bash, jq and the AWS CLI, with the permissions
+# elasticloadbalancing:DescribeTargetHealth, RegisterTargets and DeregisterTargets.
+#
+#   AWS_TARGET_GROUP_ARN, AWS_REGION   The target group and its region.
+#   AWS_WAIT                           The seconds that set and verify wait. Defaults to 420, because AWS drains a
+#                                      target for 300 seconds.
+#
+# For addresses outside the load balancer's VPC, add ",AvailabilityZone=all" in as_targets. A target in the state
+# "unused" fails the check: no listener uses the group, or the master's availability zone is not enabled.
 set -euo pipefail
 export LC_ALL=C AWS_PAGER=""
 

@@ -1,5 +1,17 @@
 #!/usr/bin/env bash
 # f5.sh set|verify: the pool of a BIG-IP holds exactly the servers of OPENSHIFT_MASTERS_POOL.
+# It uses the iControl REST API, and needs bash, curl and jq.
+#
+#   F5_URL                 The management address. Required.
+#   F5_POOL                The pool, which must have a monitor and contain only masters. Required.
+#   F5_PARTITION           The pool's partition. Defaults to Common.
+#   F5_USER, F5_PASSWORD   A local user who can change pools (role Manager) and save the configuration. Required.
+#   F5_CACERT              A file with the CA of the management certificate.
+#   F5_DRAIN               The seconds between disabling a pool member and removing it. Defaults to 10.
+#   F5_WAIT                The seconds that verify waits for all pool members to be up. Defaults to 60.
+#
+# It does not change existing pool members, delete node objects, or synchronize a pair of devices. It does not support
+# IPv6, route domains, or users from a remote directory.
 set -euo pipefail
 export LC_ALL=C
 

@@ -1,7 +1,7 @@
 /**
  * Decides which backup sets are a stack's own. Sets belong to one cluster if they share a key: the hash of the service
  * accounts' public key, or of etcd's CA. A recovery and a rebuild keep both, and no playbook replaces both.
- * docs/reference/backups.md has the rule in words.
+ * CONTRIBUTING.md has the rule in words.
  */
 import { z } from "zod";
 import { isIpLiteral } from "../formats/addresses.ts";

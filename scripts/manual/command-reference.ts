@@ -25,15 +25,25 @@ const renderOptions = (options: HelpTable): string => renderMarkdownTable(["Opti
 const linkedSummary = ({ what, manual }: CommandHelp): string => `[${what}](${relative("docs/reference", manual)}).`;
 const hasStackOptions = ({ usage }: CommandHelp): boolean => usage.includes(stackUsage);
 
+const everyOption = Object.values(helpByName).flatMap(({ options }) => Object.entries(options));
+/** These mean the same for every command that has them. */
+const commonOptions = Object.fromEntries(
+  ["--html", "--json", "--output <file>", "-C, --cwd <folder>"].map((name) => [
+    name,
+    everyOption.find(([option]) => option === name)?.[1] ?? "",
+  ]),
+);
+
 function renderCommand(name: string, help: CommandHelp): string[] {
   const { description, usage, options, exitStatus = {} } = help;
   const sharedOptions = hasStackOptions(help) ? stackHelp() : {};
+  const isOwn = (option: string, text: string): boolean => !(option in sharedOptions) && commonOptions[option] !== text;
   const statuses = Object.entries(exitStatus).map(([status, meaning]) => `- Exit status ${status}: ${meaning}`);
   return [
     `## ${name}`,
     ...[linkedSummary(help), ...description].map(escapeMarkdown),
     `\`\`\`\nnpx openshift-masters ${name} ${usage.replace(stackUsage, "").trimEnd()}\n\`\`\``,
-    renderOptions(filterKeys(options, (option) => !(option in sharedOptions))),
+    renderOptions(filterKeys(options, isOwn)),
     ...(statuses.length === 0 ? [] : [escapeMarkdown(statuses.join("\n"))]),
   ];
 }
@@ -46,6 +56,8 @@ export function commandReference(): string {
     "<!-- `npm run docs` generates this page from commands/help-texts.ts. -->",
     "# Command reference",
     "The tool's own commands exit with 0 if they succeed, and with 1 if they are refused or fail. To enable completion in bash or zsh, run `source <(npx openshift-masters completion)`.",
+    "Several commands have these options:",
+    renderOptions(commonOptions),
     "## Pulumi's commands",
     "These commands, and any others such as `config` or `login`, are passed to Pulumi and return its exit status.",
     renderMarkdownTable(
@@ -57,7 +69,10 @@ export function commandReference(): string {
     "## Stack selection",
     `The commands ${withStackOptions.join(", ")} share these options. They read the stack's file and the defaults in \`Pulumi.yaml\`, but not Pulumi ESC environments. They ignore \`stack select\`, because a cron job would otherwise use whichever stack somebody selected last.`,
     renderOptions({
-      ...stackHelp("Print only the result. `backup` and `drill` print only what needs attention."),
+      ...filterKeys(
+        stackHelp("Print only the result. `backup` and `drill` print only what needs attention."),
+        (option) => !(option in commonOptions),
+      ),
       "-s, --stack <name>": "The stack to use. Defaults to PULUMI_STACK, or else to the project's only stack.",
     }),
     ...commands.filter(([name]) => isOwnCommand(name)).flatMap(([name, help]) => renderCommand(name, help)),

@@ -20,12 +20,15 @@ const plainPulumi = { PULUMI_CONFIG_PASSPHRASE: "", PULUMI_HOME: join(home, ".pu
 const configFile = join(project, "Pulumi.simulated.yaml");
 
 /** In its own namespaces, the command is `nobody`, and reaches no host. Pulumi needs the loopback device. */
-const isolated = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
+const setUp = `ip link set lo up && mount --bind ${home}/passwd /etc/passwd && exec "$@"`;
+const isolated = ["unshare", "--net", "--mount", "sh", "-c", setUp, "sh"];
+// Like a service account, this user has a HOME, but cannot create the folder that passwd names.
+writeFileSync(join(home, "passwd"), "nobody:x:65534:65534::/proc/nonexistent:/bin/sh\n");
 const asNobody = ["unshare", "--user", "--map-user=65534", "--map-group=65534"];
 
 async function run(where: string, command: string, more: CommandEnvironment = {}) {
   const line = command.replace("~/practice", project);
-  // Like a service account, this user has a HOME, but no folder of its own in passwd.
+
   const environment = { PULUMI_SKIP_CONFIRMATIONS: "true", HOME: home, PULUMI_HOME: "", ...more };
   const { code, stdout, stderr } = await tryCommand(where, environment, ...isolated, ...asNobody, "sh", "-c", line);
   return { code, output: stdout + stderr };

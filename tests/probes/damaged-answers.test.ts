@@ -96,7 +96,9 @@ function judge(
 
 it("every probe has a recording", () => {
   const recorded = scenes.flatMap(({ answers }) => answers.map(({ probe }) => probe));
-  assert.deepEqual(onlyIn(Object.keys(sshDriver.probes), [...recorded, ...Object.keys(scriptless)]), [], recordAgain);
+  // `backup --host` saves what it can despite a damaged answer, and is tested on a failing disk instead.
+  const covered = [...recorded, ...Object.keys(scriptless), "savedHost"];
+  assert.deepEqual(onlyIn(Object.keys(sshDriver.probes), covered), [], recordAgain);
 });
 
 /** master-2 and master-3 have the same part as master-1. The load balancers differ in their sockets. */

@@ -111,11 +111,11 @@ it("a simulated host does not run shell scripts", () => {
   assert.throws(() => host.ask("true", { what: "trying", deadline: 1 }), /a simulated host runs no scripts \(trying\)/);
 });
 
-it("the product's source does not refer to the simulator", () => {
+it("only the demo and the choice of a driver load the simulator, and the help its list of faults", () => {
   const sources = globSync(["index.ts", "{providers,components,commands}/**/*.ts"], { cwd: programRoot });
   assert.ok(sources.length > 100);
   assert.deepEqual(
-    sources.filter((path) => /simulat/i.test(readFileSync(join(programRoot, path), "utf8"))),
-    [],
+    sources.filter((path) => readFileSync(join(programRoot, path), "utf8").includes("simulator/")).toSorted(),
+    ["commands/demo.ts", "commands/help-texts.ts", "commands/project.ts", "providers/runtime.ts"],
   );
 });

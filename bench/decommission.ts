@@ -254,7 +254,10 @@ function printMedians(rounds: readonly Round[], { programs }: Lab): boolean {
   showProgress(`medians: the floor, API after API: ${floor.toFixed(0)} s`);
   const overlapped = medianOver(({ careful }) => careful && withWaitsOverlapped(careful));
   printLowerBound("a retirement", ours, { ...forPlan("up"), "the careful script in our order": overlapped });
-  return isPreviewQuick && (programs === undefined || ours <= maxRatios.retirement * medianOver(({ careful }) => careful?.seconds));
+  return (
+    isPreviewQuick &&
+    (programs === undefined || ours <= maxRatios.retirement * medianOver(({ careful }) => careful?.seconds))
+  );
 }
 
 await main(async () => {

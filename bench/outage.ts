@@ -31,10 +31,10 @@ const commands = {
   },
   preview: async (stack: TestStack): Promise<TimedRun> => {
     let started: number | undefined;
-let silence: number | undefined;
+    let silence: number | undefined;
     const run = await stack.watchedPreview((output) => {
       if (output.includes("pulumi:pulumi:Stack")) started ??= Date.now();
-if (started && /waiting for \S+.* \(/.test(output)) silence ??= (Date.now() - started) / 1000;
+      if (started && /waiting for \S+.* \(/.test(output)) silence ??= (Date.now() - started) / 1000;
     });
     return { ...run, silence: silence ?? run.took };
   },

@@ -54,12 +54,12 @@ const describeCopy = ({ revision, excluded }: DataCopy, ...more: readonly (strin
   [`revision ${revision ?? "unknown"}`, ...more.filter((text) => text !== false)].join(", ") +
   (excluded === undefined ? "" : `. Not recommended: ${excluded}`);
 
-function describeSet(set: SnapshotSet, survey: RecoverySurvey, ranking: Ranking, now: number): string[] {
+function describeSet(set: SnapshotSet, ranking: Ranking, now: number): string[] {
   const copy = ranking.copyOf({ set: set.name });
   const details = [
     set.drill === "passed" && "passed its drill",
     set.offSite !== undefined && "only off-site",
-    copy?.excluded === undefined && isBeforeLastRecovery(set, survey) && "from before the last recovery",
+    copy?.excluded === undefined && isBeforeLastRecovery(set, ranking.recoveries) && "from before the last recovery",
   ];
   const age = formatAge((now - Date.parse(set.takenAt)) / 1000);
   return copy ? [`${set.name}: ${age} old, ${describeCopy(copy, ...details)}`] : [];
@@ -103,7 +103,7 @@ export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: reado
   const { world, sets, unreadableSets } = survey;
   const ranking = rankSources(survey);
   const linesOf = (isForeign: boolean): string[] =>
-    sets.flatMap((set) => ((set.owner === "foreign") === isForeign ? describeSet(set, survey, ranking, now) : []));
+    sets.flatMap((set) => ((set.owner === "foreign") === isForeign ? describeSet(set, ranking, now) : []));
   const unreadable = unreadableSets.map(
     (name) => `${name}: not usable, because the manifest of its snapshot cannot be read`,
   );

@@ -15,7 +15,7 @@ import {
 import { parseBackupSetId } from "../../formats/backup-names.ts";
 import { ownValue } from "../../formats/collections.ts";
 import { ifKnown, type Unknown } from "../../formats/facts.ts";
-import type { DataPosition, RecoveryRequest } from "../../formats/recovery-record.ts";
+import type { DataPosition, PastRecovery, RecoveryRequest } from "../../formats/recovery-record.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import type { SnapshotSet } from "../../formats/snapshot-sets.ts";
 import { manualPathInProject } from "../../formats/text/own-command.ts";
@@ -187,14 +187,14 @@ function otherCopy(
     return { ...copy, revision, position, ...(!facts.etcdData && clusterId && { howToUse: moving }) };
   }
   const position = { revision, clusterId, recovery: after === "none" ? undefined : after };
-  const isReplaced = isBeforeLastRecovery(position, survey) && "a finished recovery replaced it";
+  const isReplaced =
+    isBeforeLastRecovery(position, orderedRecoveries(survey.world)) && "a finished recovery replaced it";
   const disk = { folders: foldersOfCopy(folders, path), bytes };
   return { ...copy, revision, position, disk, excluded: isReplaced || excludeUnused(after, survey) };
 }
 
 /** Only a finished recovery counts. One that the hosts do not know may be later. */
-export function isBeforeLastRecovery({ recovery }: DataPosition, { world }: RecoverySurvey): boolean {
-  const recoveries = orderedRecoveries(world);
+export function isBeforeLastRecovery({ recovery }: DataPosition, recoveries: readonly PastRecovery[]): boolean {
   const last = recoveries.findLastIndex(({ state }) => state === "finished");
   return last >= 0 && (recovery === undefined || recoveries.slice(0, last).some(({ id }) => id === recovery));
 }

@@ -43,7 +43,7 @@ function recoveriesIn({ world, sets }: RecoverySurvey): PastRecovery[] {
 export function rankSources(survey: RecoverySurvey): Ranking {
   const recoveries = recoveriesIn(survey);
   const last = recoveries.findLast(({ state }) => state === "finished");
-  const isOutdated = ({ position }: DataCopy): boolean => !!position && isBeforeLastRecovery(position, survey);
+  const isOutdated = ({ position }: DataCopy): boolean => !!position && isBeforeLastRecovery(position, recoveries);
   /** The data may have been recovered on hosts that are off: no finished recovery saved it, or its own was left unfinished. */
   const mayBeRival = ({ kind, host, name, position }: DataCopy): boolean =>
     kind === "set"

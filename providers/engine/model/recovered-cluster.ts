@@ -55,6 +55,7 @@ function recoveriesUpTo(record: RecoveryRecord | undefined): PastRecovery[] {
  */
 export function orderedRecoveries(world: ObservedHosts): PastRecovery[] {
   const known = knownRecoveries(world);
+  if (unfinishedRecovery(world) === undefined) return known;
   const others = recordsOn(world).filter(({ id }) =>
     known.some((seen) => seen.id === id && seen.sequence === undefined),
   );
@@ -63,7 +64,7 @@ export function orderedRecoveries(world: ObservedHosts): PastRecovery[] {
     (record) =>
       record.phase === "finished" && before.every((other) => other.id === record.id || follows(record, other)),
   );
-  const first = unfinishedRecovery(world) ? recoveriesUpTo(latest) : [];
+  const first = recoveriesUpTo(latest);
   return [...first, ...known.filter(({ id }) => !first.some((other) => other.id === id))];
 }
 

@@ -129,13 +129,14 @@ export async function tarball(): Promise<string> {
 export async function folderWithPackage(name: string): Promise<string> {
   const packed = await tarball();
   const installed = join(dirname(packed), "installed");
-  if (!existsSync(installed)) {
+  await runExclusively("install-packed", "installing the package", async () => {
+    if (existsSync(installed)) return;
     const part = mkdtempSync(`${installed}-`);
     // Without this file, npm would install into a parent folder that has packages.
     writeFileSync(join(part, "package.json"), "{}\n");
     await npmInstall(part, packed);
     renameSync(part, installed);
-  }
+  });
   const where = makeProjectFolder(name);
   await runInFolder(where, "cp", "-a", `${installed}/.`, ".");
   return where;

@@ -37,8 +37,8 @@ export async function listSnapshotSets(context: ProbeContext, caHashes: readonly
       caHashes: localCas.concat(offSite?.ca ?? []),
     };
     if (snapshot !== undefined) {
-      const { takenAt, revision, recovery, clusterId } = snapshot;
-      sets.push({ ...common, takenAt, revision, recovery, clusterId });
+      const { takenAt, revision, recovery, earlierRecoveries, clusterId } = snapshot;
+      sets.push({ ...common, takenAt, revision, recovery, earlierRecoveries, clusterId });
     } else if (offSite?.revision === undefined) unreadableSets.push(name);
     else {
       const { revision, recovery, clusterId, isDamaged } = offSite;

@@ -29,6 +29,15 @@ export const positionSchema = z.object({
 /** Where a copy of etcd's data is in the cluster's history. Revisions compare only if both other fields are equal. */
 export type DataPosition = z.infer<typeof positionSchema>;
 
+export const setHistorySchema = z.object({
+  recovery: positionSchema.shape.recovery,
+  /** The recoveries before that one. They order the sets when no host does. */
+  earlierRecoveries: z.array(setNameSchema).optional().catch(undefined),
+});
+
+/** What a snapshot's manifest says about recoveries. */
+export type SetHistory = z.infer<typeof setHistorySchema>;
+
 const pastRecoverySchema = z.object({
   id: setNameSchema,
   /** The position of the source. */

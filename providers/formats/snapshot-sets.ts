@@ -1,8 +1,8 @@
 /** A backup set as the source of a recovery. */
 import type { LocalBackup } from "./archive-entries.ts";
-import type { DataPosition } from "./recovery-record.ts";
+import type { DataPosition, SetHistory } from "./recovery-record.ts";
 
-export interface SnapshotSet extends DataPosition {
+export interface SnapshotSet extends DataPosition, SetHistory {
   readonly name: string;
   readonly owner: "own" | "unclear" | "foreign";
   readonly takenAt: string;

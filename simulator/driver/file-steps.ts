@@ -9,6 +9,7 @@ import type { BackupKind } from "../../providers/formats/backup-names.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { isSameMachine } from "../../providers/formats/machines.ts";
 import type { EtcdFolders } from "../../providers/cluster/etcd/folders.ts";
+import type { SetHistory } from "../../providers/formats/recovery-record.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { retirementRecord } from "../../providers/resources/retirement-report/record.ts";
 import { backupRecordOf, completeArchivesOf, pruneArchives, restoreArchive, takeBackup } from "../model/archives.ts";
@@ -23,11 +24,11 @@ function backUpHost(
   host: string,
   kind: BackupKind,
   set = scope.context.session.set,
-  from?: { readonly folders: EtcdFolders; readonly recovery?: string | undefined },
+  from?: { readonly folders: EtcdFolders } & SetHistory,
 ): BackupRecord {
   const [folder, machine] = [scope.context.session.archive, scope.connect(host)];
   const etcdData = from && dataIn(machine, from.folders.member);
-  const data = etcdData && { log: logOf(etcdData), recovery: from.recovery };
+  const data = etcdData && { log: logOf(etcdData), recovery: from.recovery, earlierRecoveries: from.earlierRecoveries };
   return backupRecordOf(takeBackup(scope.cluster, machine, { kind, host, folder, set, data }));
 }
 

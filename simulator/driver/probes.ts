@@ -25,7 +25,7 @@ import { type Unknown, type Unreachable, isReachable } from "../../providers/for
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { describeMachineChange } from "../../providers/formats/machines.ts";
-import type { DataPosition } from "../../providers/formats/recovery-record.ts";
+import type { DataPosition, SetHistory } from "../../providers/formats/recovery-record.ts";
 import { ExplainedError } from "../../providers/formats/text/explained-error.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { backupRecordOf, completeArchivesOf, restoreArchive, snapshotOfSet } from "../model/archives.ts";
@@ -100,10 +100,10 @@ function diskOf({ etcdBytes: bytes }: Cluster, data: EtcdData | undefined, isDam
   return { revision: String(logOf(data).revision), clusterId: logOf(data).clusterId, bytes };
 }
 
-const positionOf = ({ log: { revision, clusterId }, recovery }: NonNullable<Archive["data"]>): DataPosition => ({
-  revision: String(revision),
-  clusterId,
-  recovery,
+const positionOf = ({ log, ...history }: NonNullable<Archive["data"]>): DataPosition & SetHistory => ({
+  revision: String(log.revision),
+  clusterId: log.clusterId,
+  ...history,
 });
 
 const hostProbes = (cluster: Cluster): HostProbes => ({

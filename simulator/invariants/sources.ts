@@ -44,7 +44,8 @@ export class WriteAuditor {
   readonly #discarded = new Set<number>();
   /** The copies that have had such a write. */
   readonly #leftBehind = new Set<string>();
-  readonly #chosen = new Set<string>();
+  /** The writes of each source that the user has chosen against the recommendation. */
+  readonly #chosen = new Map<string, number[]>();
   /** The writes whose loss the plan of the current recovery has shown. */
   #shown = new Set<number>();
   /** The writes that could be saved when that plan was confirmed. */
@@ -88,16 +89,18 @@ export class WriteAuditor {
     return Object.entries(kinds).flatMap(([kind, detail]) => (detail ? { invariant: 10, kind, detail } : []));
   }
 
-  /** The user asks for a roll-back to this set, even if it was discarded. What is restored from it is wanted again. */
+  /** The user picks this source, even if it was discarded. The data that continues its history is wanted again. */
   choose(label: string): void {
-    this.#chosen.add(label);
+    this.#chosen.set(
+      label,
+      this.#writesOf((other) => other === label),
+    );
   }
 
-  checkNotDiscarded({ label }: DataCopy): Violation[] {
-    const chosen = this.#writesOf((other) => other !== label && this.#chosen.has(other));
-    const isDiscarded = this.#writesOf((other) => other === label).some(
-      (write) => this.#discarded.has(write) && !chosen.includes(write),
-    );
+  checkNotDiscarded({ label, kind }: DataCopy): Violation[] {
+    const chosen = [...this.#chosen].flatMap(([other, writes]) => (kind === "set" && other === label ? [] : writes));
+    const discarded = this.#writesOf((other) => other === label).filter((write) => this.#discarded.has(write));
+    const isDiscarded = discarded.length > 0 && !discarded.some((write) => chosen.includes(write));
     return isDiscarded ? [{ invariant: 10, kind: "discarded data is recommended", detail: label }] : [];
   }
 

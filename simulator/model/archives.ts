@@ -3,7 +3,7 @@ import type { BackupRecord } from "../../providers/backup/apply-archive.ts";
 import { expiredBackups } from "../../providers/backup/retention.ts";
 import { isCompleteSet } from "../../providers/backup/sets.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
-import { recoveryOfData } from "../../providers/engine/model/recovered-cluster.ts";
+import { historyOfData } from "../../providers/engine/model/recovered-cluster.ts";
 import { type BackupKind, backupLocation } from "../../providers/formats/backup-names.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { type Archive, type Cluster, logOf } from "./cluster.ts";
@@ -79,10 +79,7 @@ export function takeNightlyBackup(cluster: Cluster, folder: string, keep: number
   take("etcd-config", cluster.voters);
   for (const machine of cluster.hasQuorum ? cluster.voters.slice(0, 1) : []) {
     const hosts = Object.fromEntries(cluster.voters.map((voter) => [voter.name, masterFactsOf(cluster, voter)]));
-    const data = machine.etcdData && {
-      log: logOf(machine.etcdData),
-      recovery: recoveryOfData(machine.name, { hosts }),
-    };
+    const data = machine.etcdData && { log: logOf(machine.etcdData), ...historyOfData(machine.name, { hosts }) };
     takeBackup(cluster, machine, { kind: "etcd-snapshot", host: machine.name, folder, set, data });
   }
   pruneArchives(cluster, set, keep);

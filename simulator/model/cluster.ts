@@ -10,6 +10,7 @@ import type { PendingRequest } from "../../providers/cluster/host/certificates.t
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import type { ListedMember } from "../../providers/formats/etcd/etcdctl-output.ts";
 import type { MachineIdentity } from "../../providers/formats/machines.ts";
+import type { SetHistory } from "../../providers/formats/recovery-record.ts";
 import type { StepBeginEntry } from "../../providers/remote/record/entries.ts";
 import type { AffectedHosts } from "../../providers/remote/record/run-record.ts";
 import {
@@ -42,8 +43,8 @@ export interface Archive extends BackupCopy {
   readonly content: MachineFiles;
   /** What an etcd snapshot holds. */
   readonly etcd?: { readonly nodes: readonly Node[]; readonly keys: readonly string[] };
-  /** The data in a snapshot or an `etcd-data` archive, and the last recovery that its manifest names. */
-  readonly data?: { readonly log: DataLog; readonly recovery: string | undefined };
+  /** The data in a snapshot or an `etcd-data` archive, and the recoveries that its manifest names. */
+  readonly data?: { readonly log: DataLog } & SetHistory;
 }
 
 export interface InventoryState {

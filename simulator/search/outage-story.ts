@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { surveyPage } from "../../commands/recover/survey-page.ts";
 import { recoveryChoices, type RecoveryChoice } from "../../providers/actions/recovery/choices.ts";
+import { describeSource } from "../../providers/actions/recovery/copies.ts";
 import { rankSources } from "../../providers/actions/recovery/ranking.ts";
 import { quorumStatus } from "../../providers/actions/recovery/survey.ts";
 import { refuseRevivedHosts } from "../../providers/checks/recovery/later-runs.ts";
@@ -34,8 +35,6 @@ class OutageRunner {
   #isHistoryUnknown = false;
   #lastStarted = "";
   #lastFinished = "";
-  /** That recovery, and those that it found on a host. */
-  #ancestors: string[] = [];
   #lastSource = "";
   /** Whether the user has started every machine, because nothing else was offered. */
   #hasTriedAll = false;
@@ -147,7 +146,7 @@ class OutageRunner {
       isNewPlan || isOtherRecovery,
       request.rollBack || purpose.startsWith("keep"),
     );
-    if (request.rollBack && "set" in request.source) this.#auditor.choose(`backup set ${request.source.set}`);
+    if (request.rollBack || purpose === "alternative") this.#auditor.choose(describeSource(request.source));
     const options = isCalm ? {} : this.#troubleDuringRun();
     this.#log(`${purpose}: ${recoverCommandLine(request).replace(/.* -- /, "")}`);
     const { refusals, plan, summary, error, steps } = await this.#stack.recover(request, options);
@@ -176,11 +175,7 @@ class OutageRunner {
       ),
     );
     if (finished) this.violations.push(...this.#auditor.finish());
-    if (finished?.recovery) {
-      const { id: finishedId, earlier = [] } = finished.recovery;
-      this.#lastFinished = finishedId;
-      this.#ancestors = [finishedId, ...earlier.flatMap((past) => (past.sequence === undefined ? [] : past.id))];
-    }
+    this.#lastFinished = finished?.recovery?.id ?? this.#lastFinished;
     if (refusal) this.#startMachines(isCalm);
     return finished !== undefined;
   }
@@ -217,11 +212,10 @@ class OutageRunner {
       // If a recovery's last backup has failed, only its hosts know of it.
       const isKnown = ranking.recoveries.some(({ id, state }) => id === this.#lastFinished && state === "finished");
       const hasSet = survey.sets.some(({ recovery }) => recovery === this.#lastFinished);
-      // The page can only warn of such a set beside a quorum, or beside that of a recovery which ran separately.
-      const { isCurrent, position } = first.copy;
-      const warned = ranking.later.map((copy) => copy.position?.recovery);
-      const isSeparate = warned.includes(position?.recovery) && !this.#ancestors.includes(position?.recovery ?? "");
-      const isWarned = (isCurrent === true || isSeparate) && warned.includes(this.#lastFinished);
+      // Beside a quorum, the page can only warn of such a set.
+      const isWarned =
+        first.copy.isCurrent === true &&
+        ranking.later.some(({ position }) => position?.recovery === this.#lastFinished);
       if (!this.#isHistoryUnknown && first.purpose !== "continue" && (isKnown || hasSet) && !isWarned)
         this.violations.push(...this.#auditor.checkNotDiscarded(first.copy));
     }

@@ -80,6 +80,18 @@ describe("the recommended source", () => {
     );
   });
 
+  it("is the set of the later recovery, even if no host knows either, and the clock was wrong", async () => {
+    const stack = await threeMasters();
+    const request = fromSet(stack, { rollBack: true });
+    await recovered(stack, request);
+    written(stack).waitDays(400).nightlyBackup().waitDays(-400);
+    await recovered(stack, request);
+    const last = stack.cluster.machine(first).recovery?.id;
+    for (const machine of stack.cluster.machines) delete machine.recovery;
+    const [choice] = recoveryChoices(await damaged(stack, first, second, third).survey());
+    assert.equal(choice?.copy?.position?.recovery, last ?? assert.fail());
+  });
+
   it("is said to lack the data that a manual restore has moved away, until that is moved back", async () => {
     const stack = switchAll(written(await threeMasters()), gone, false);
     const machine = stack.cluster.machine(second);
@@ -129,6 +141,21 @@ describe("a recovery that is called off", () => {
     await assertRecoveryRefused(stack, fromSet(stack), "quorum-present");
     await recovered(stack, await recommended(stack));
     assert.deepEqual([countWrites(stack), stack.cluster.restores, stack.cluster.voters.length], [1, [], 3]);
+  });
+
+  it("gives way to the set of a recovery that was finished while its host was off", async () => {
+    const stack = switchAll(written(await threeMasters()), gone, false);
+    await stack.recover(fromMember(second, gone), { stop: killAt("build-member") });
+    switchAll(powerOff(stack, second), [first], true);
+    await recovered(stack, fromMember(first, [second, third]));
+    switchAll(powerOff(written(stack).nightlyBackup(), first), [second], true);
+    assert.deepEqual(
+      recoveryChoices(await stack.survey()).map(({ purpose, request }) => [purpose, request.source]),
+      [
+        ["call off", fromSet(stack).source],
+        ["continue", { member: second }],
+      ],
+    );
   });
 
   it("shows both clusters if the quorum returns later, and keeps the one that the user chooses", async () => {

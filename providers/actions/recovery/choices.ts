@@ -1,6 +1,6 @@
 /** Decides which commands `recover` offers. */
 import { contestedHosts, revivedHosts, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
-import type { RecoveryRequest } from "../../formats/recovery-record.ts";
+import type { RecoveryRecord, RecoveryRequest } from "../../formats/recovery-record.ts";
 import type { DataCopy } from "./copies.ts";
 import { rankSources, type Ranking } from "./ranking.ts";
 import { emptyMasters, missingHosts, quorumStatus, survivingMembers, type RecoverySurvey } from "./survey.ts";
@@ -42,6 +42,9 @@ export function recoveryChoices(survey: RecoverySurvey, ranking = rankSources(su
     return [...from("keep old", old), { purpose: "keep recovered", request: { ...request, source }, copy: kept }];
   }
   const resume: RecoveryChoice = { purpose: "continue", request, copy };
+  // Another recovery was finished while this one's hosts were off, so the user has not chosen against it.
+  if (best && ranking.later.includes(best) && isUnknownTo(record, best))
+    return [...from("call off", best), ...(copy || record.isRestored ? [resume] : [])];
   if (record.isRestored) {
     // The first member is forced again, but the others may have regained a quorum without it.
     const first = record.phase === "begun" ? ranking.copyOf({ member: record.members[0] ?? "" }) : undefined;
@@ -55,6 +58,10 @@ export function recoveryChoices(survey: RecoverySurvey, ranking = rankSources(su
   const better = ahead ?? (copy.kind === "set" ? best : undefined);
   return better ? [...from("call off", better), resume] : [resume, ...from("call off", best)];
 }
+
+/** An older release did not record the earlier recoveries. */
+const isUnknownTo = ({ id, earlier }: RecoveryRecord, { position }: DataCopy): boolean =>
+  earlier !== undefined && [{ id }, ...earlier].every((known) => known.id !== position?.recovery);
 
 /** True if a quorum has later data than this copy. A second cluster's quorum says nothing about a member of the first. */
 export const isOutvoted = ({ kind, isCurrent, position }: DataCopy, { copies }: Ranking): boolean =>

@@ -6,7 +6,6 @@ import { matchingMembers } from "../../engine/model/members.ts";
 import {
   contestedHosts,
   knownRecoveries,
-  orderedRecoveries,
   recoveryOfData,
   revivedHosts,
   rivalRecoveryOn,
@@ -187,8 +186,7 @@ function otherCopy(
     return { ...copy, revision, position, ...(!facts.etcdData && clusterId && { howToUse: moving }) };
   }
   const position = { revision, clusterId, recovery: after === "none" ? undefined : after };
-  const isReplaced =
-    isBeforeLastRecovery(position, orderedRecoveries(survey.world)) && "a finished recovery replaced it";
+  const isReplaced = isBeforeLastRecovery(position, knownRecoveries(world)) && "a finished recovery replaced it";
   const disk = { folders: foldersOfCopy(folders, path), bytes };
   return { ...copy, revision, position, disk, excluded: isReplaced || excludeUnused(after, survey) };
 }

@@ -1,5 +1,5 @@
 /** Ranks the copies of etcd's data. Only a revision within one history is evidence. No clock or file time is. */
-import { lastRecovery, orderedRecoveries } from "../../engine/model/recovered-cluster.ts";
+import { branchOf, knownRecoveries, lastRecovery } from "../../engine/model/recovered-cluster.ts";
 import { parseBackupSetId } from "../../formats/backup-names.ts";
 import { sortedKeysJson } from "../../formats/collections.ts";
 import type { DataPosition, PastRecovery, RecoveryRequest } from "../../formats/recovery-record.ts";
@@ -20,6 +20,19 @@ export interface Ranking {
   copyOf(source: RecoveryRequest["source"]): DataCopy | undefined;
 }
 
+/** Orders the copies that evidence does not. The first is the most likely to have the newest writes. */
+const standings = [
+  "has a quorum",
+  "set of a later recovery",
+  "set of a later recovery that another replaced",
+  "set that seems ahead",
+  "data on a host",
+  "other set",
+  "probably cut off",
+  "given up",
+  "outdated",
+] as const;
+
 /** Returns undefined if nothing shows it either way. A recovery continues its source's history. */
 function hasWritesOf(copy: DataPosition, other: DataPosition, past: readonly PastRecovery[]): boolean | undefined {
   if (copy.recovery === other.recovery)
@@ -37,7 +50,7 @@ function recoveriesIn({ world, sets }: RecoverySurvey): PastRecovery[] {
   const { id, isRestored, request } = lastRecovery(world) ?? {};
   const set = sets.find(({ name }) => isRestored && request && "set" in request.source && request.source.set === name);
   const base = set && { revision: set.revision, clusterId: set.clusterId, recovery: set.recovery };
-  return orderedRecoveries(world).map((past) => (past.id === id ? { ...past, base: past.base ?? base } : past));
+  return knownRecoveries(world).map((past) => (past.id === id ? { ...past, base: past.base ?? base } : past));
 }
 
 export function rankSources(survey: RecoverySurvey): Ranking {
@@ -80,15 +93,7 @@ export function rankSources(survey: RecoverySurvey): Ranking {
     position?.recovery !== undefined &&
     !recoveries.some(({ id, sequence, state }) => id === position.recovery && sequence && state === "finished");
 
-  /** What a recovery has saved is named after it, so it shows which history that recovery replaced. */
-  const isReplaced = ({ position }: DataCopy): boolean =>
-    copies.some(
-      (saved) =>
-        saved.position?.recovery === position?.recovery &&
-        usable.some(
-          (later) => later.kind === "set" && later.position?.recovery === (parseBackupSetId(saved.name) || saved.name),
-        ),
-    );
+  const replaced = new Set(survey.sets.flatMap((set) => (set.owner === "own" && set.earlierRecoveries) || []));
 
   /** The user has confirmed a recovery that replaces this data, and the recovered data can be used. */
   const isGivenUp = ({ position }: DataCopy): boolean => {
@@ -98,20 +103,24 @@ export function rankSources(survey: RecoverySurvey): Ranking {
     return state === "restored" && isEarlier && usable.some(isRecovered);
   };
 
-  /** Orders what evidence does not. A member comes first, unless a set has a recovery that it missed, or seems ahead. */
-  const likelihood = (copy: DataCopy): number => {
-    if (isOutdated(copy)) return 0;
-    if (copy.isCurrent) return 5;
-    if (isGivenUp(copy)) return 0.5;
-    if (copy.kind !== "set") return 2;
-    if (isLater(copy)) return isReplaced(copy) ? 3.5 : 4;
-    const { clusterId } = copy.position ?? {};
+  const standingOf = (copy: DataCopy): (typeof standings)[number] => {
+    const { clusterId, recovery = "" } = copy.position ?? {};
+    if (isOutdated(copy)) return "outdated";
+    if (copy.isCurrent) return "has a quorum";
+    if (isGivenUp(copy)) return "given up";
+    // A host that had joined since the last finished recovery would normally have its record.
+    if (last && recovery === branchOf(last.id)) return "probably cut off";
+    if (copy.kind !== "set") return "data on a host";
+    if (isLater(copy))
+      return replaced.has(recovery) ? "set of a later recovery that another replaced" : "set of a later recovery";
     const seemsAhead = ({ position, hasReusedId, revision }: DataCopy): boolean =>
       !hasReusedId && (!clusterId || !position?.clusterId) && Number(copy.revision) > Number(revision);
-    return onHosts.every((member) => (covers(copy, member) ? isAhead(copy, member) : seemsAhead(member))) ? 3 : 1;
+    const isLeading = onHosts.every((member) => (covers(copy, member) ? isAhead(copy, member) : seemsAhead(member)));
+    return isLeading ? "set that seems ahead" : "other set";
   };
+  const placeOf = (copy: DataCopy): number => standings.indexOf(standingOf(copy));
   const byRevision = (a: DataCopy, b: DataCopy): number => Number(b.revision ?? 0) - Number(a.revision ?? 0);
-  const ranked = usable.toSorted((a, b) => likelihood(b) - likelihood(a) || (a.kind === "set" ? 0 : byRevision(a, b)));
+  const ranked = usable.toSorted((a, b) => placeOf(a) - placeOf(b) || (a.kind === "set" ? 0 : byRevision(a, b)));
   const distinct = (all: readonly DataCopy[]): DataCopy[] =>
     unbeaten(all).filter((copy, at, rest) => !rest.slice(0, at).some((other) => covers(other, copy)));
   return {

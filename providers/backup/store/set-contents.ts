@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { masterPaths } from "../../cluster/paths.ts";
 import { stripSchemeAndPort } from "../../formats/addresses.ts";
-import { positionSchema, type DataPosition } from "../../formats/recovery-record.ts";
+import { positionSchema, setHistorySchema, type DataPosition } from "../../formats/recovery-record.ts";
 import { shortHash } from "../off-site/objects.ts";
 import { type SetEvidence, setOwnerSchema } from "../owner.ts";
 import type { ListedBackup } from "../sets.ts";
@@ -11,6 +11,7 @@ import { readManifest } from "./local-archive.ts";
 const orMissing = <T extends z.ZodType>(schema: T) => schema.optional().catch(undefined);
 
 const snapshotFactsSchema = positionSchema.extend({
+  ...setHistorySchema.shape,
   clusterId: orMissing(positionSchema.shape.clusterId),
   takenAt: z.iso.datetime(),
   v2: z.unknown().optional(),

@@ -6,7 +6,7 @@ import { filterKeys, ownValue } from "../../formats/collections.ts";
 import { hostAndPort, parseInitialCluster, type InitialMember } from "../../formats/etcd/conf.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
-import type { PastRecovery, RecoveryRecord } from "../../formats/recovery-record.ts";
+import type { PastRecovery, RecoveryRecord, SetHistory } from "../../formats/recovery-record.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import type { World } from "./world.ts";
@@ -32,16 +32,6 @@ export function lastRecovery(world: ObservedHosts): RecoveryRecord | undefined {
   return records.toSorted((a, b) => rank(b) - rank(a) || b.sequence - a.sequence)[0];
 }
 
-/** Lists the recoveries that the hosts know, the oldest first. */
-export function knownRecoveries(world: ObservedHosts): PastRecovery[] {
-  const last = lastRecovery(world);
-  // While the host of a recovery that has started nothing was off, an earlier one may have been continued.
-  const records = last?.isRestored ? [] : recordsOn(world).toSorted((a, b) => b.sequence - a.sequence);
-  return recoveriesUpTo(last).map(
-    (seen) => recoveriesUpTo(records.find((record) => hasGoneOn(record, seen))).at(-1) ?? seen,
-  );
-}
-
 function recoveriesUpTo(record: RecoveryRecord | undefined): PastRecovery[] {
   if (record === undefined) return [];
   const { id, base, clusterId, sequence, phase, isRestored, earlier = [] } = record;
@@ -49,16 +39,18 @@ function recoveriesUpTo(record: RecoveryRecord | undefined): PastRecovery[] {
   return [...earlier, { id, base: isRestored ? base : undefined, clusterId, sequence, state }];
 }
 
-/**
- * A recovery that began without the hosts of the earlier ones knows those only by name. If such hosts are back, and one
- * of them records a finished recovery that follows all others, its record gives their order and their results.
- */
-export function orderedRecoveries(world: ObservedHosts): PastRecovery[] {
-  const known = knownRecoveries(world);
-  if (unfinishedRecovery(world) === undefined) return known;
-  const others = recordsOn(world).filter(({ id }) =>
-    known.some((seen) => seen.id === id && seen.sequence === undefined),
+/** Lists the recoveries that the hosts know, the oldest first. */
+export function knownRecoveries(world: ObservedHosts): PastRecovery[] {
+  const [last, records] = [lastRecovery(world), recordsOn(world)];
+  // While the host of a recovery that has started nothing was off, an earlier one may have been continued.
+  const continued = last?.isRestored ? [] : records.toSorted((a, b) => b.sequence - a.sequence);
+  const known = recoveriesUpTo(last).map(
+    (seen) => recoveriesUpTo(continued.find((record) => hasGoneOn(record, seen))).at(-1) ?? seen,
   );
+  if (last?.phase === "finished") return known;
+  // A recovery that began without the hosts of the earlier ones knows those only by name. If such a host is back with a
+  // finished recovery that follows all others, its record gives their order and their results.
+  const others = records.filter(({ id }) => known.some((seen) => seen.id === id && seen.sequence === undefined));
   const before = [...others, ...known.slice(0, -1).filter(({ sequence }) => sequence !== undefined)];
   const latest = others.find(
     (record) =>
@@ -74,9 +66,10 @@ export function recoveryOfData(name: string, world: ObservedHosts): string | und
   if (own === undefined) {
     const outsider = ownValue(outsidersOf(world), name);
     if (outsider && (outsider.isSettled || !unfinishedRecovery(world))) return undefined;
-    const finished = knownRecoveries(world).findLast(({ state }) => state === "finished")?.id;
+    // The last record lists the hosts that were lost only for the recoveries whose end it has seen.
+    const finished = recoveriesUpTo(lastRecovery(world)).findLast(({ state }) => state === "finished")?.id;
     // Nothing shows whether a lost host without a record has joined since that recovery, or was cut off by it.
-    return finished && outsider ? branchOf(finished, "") : finished;
+    return finished && outsider ? branchOf(finished) : finished;
   }
   const { id, isRestored, phase, members, dataAfter = {} } = own;
   const replaced = phase === "built" ? members.slice(0, 1) : phase === "begun" ? [] : members;
@@ -85,8 +78,15 @@ export function recoveryOfData(name: string, world: ObservedHosts): string | und
   return contestedHosts(world).includes(name) && id === lastRecovery(world)?.id ? branchOf(id, name) : id;
 }
 
+export function historyOfData(name: string, world: ObservedHosts): SetHistory {
+  const recovery = recoveryOfData(name, world);
+  const earlierRecoveries = knownRecoveries(world).flatMap(({ id }) => (id === recovery ? [] : id));
+  const isLast = recovery !== undefined && recovery === lastRecovery(world)?.id;
+  return { ...(recovery && { recovery }), ...(isLast && earlierRecoveries.length > 0 && { earlierRecoveries }) };
+}
+
 /** A recovery that loses a new member forces its first one again. The lost member's data is then a history of its own. */
-const branchOf = (id: string, name: string): string => id.slice(0, -6) + sha256Hex(id + name).slice(0, 6);
+export const branchOf = (id: string, name = ""): string => id.slice(0, -6) + sha256Hex(id + name).slice(0, 6);
 
 export function unfinishedRecovery(world: ObservedHosts): RecoveryRecord | undefined {
   const record = lastRecovery(world);

@@ -20,6 +20,7 @@ import {
   parseMembers,
   parseSnapshotStatus,
 } from "../../formats/etcd/etcdctl-output.ts";
+import type { SetHistory } from "../../formats/recovery-record.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
@@ -43,8 +44,7 @@ export interface SnapshotOptions extends BackupOptions {
   /** Whether to back up etcd's v2 store in addition to the v3 snapshot. */
   v2: boolean;
   rehearsal: TestRestoreOptions["on"];
-  /** The id of the last recovery, for the manifest. */
-  recovery?: string | undefined;
+  history?: SetHistory;
 }
 
 /** Seconds to save and move the snapshot. This assumes at most 8 GB of data and at least 5 MB/s. */
@@ -91,7 +91,7 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
       const metadata = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
       return {
         ...metadata,
-        recovery: options.recovery,
+        ...options.history,
         revision,
         keys,
         liveKeys,
@@ -240,7 +240,7 @@ export async function applySnapshot(context: StepContext, step: Step<"snapshot">
       ...(pod === undefined ? {} : { pod }),
       rehearsal: testRestoreTarget(context),
       liveRevision: revision,
-      recovery: step.recovery,
+      history: { recovery: step.recovery, earlierRecoveries: step.earlierRecoveries },
       v2,
     });
   } catch (error) {

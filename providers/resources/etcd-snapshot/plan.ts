@@ -15,9 +15,10 @@ import {
   staysAs,
 } from "../../engine/model/change-hosts.ts";
 import { leavingMasterFacts, requireMasterFacts } from "../../engine/model/planner.ts";
-import { recoveryOfData } from "../../engine/model/recovered-cluster.ts";
+import { historyOfData } from "../../engine/model/recovered-cluster.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
+import type { SetHistory } from "../../formats/recovery-record.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { FactsUnavailable, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
@@ -32,15 +33,14 @@ export interface SnapshotMember {
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
-    snapshot: SnapshotMember & {
-      readonly v2: boolean;
-      readonly revision: string;
-      /** The last recovery that the data has been through. */
-      readonly recovery?: string;
-      readonly alarms?: readonly string[];
-      /** The members to try next, if the host's disk turns out to be full or read-only. */
-      readonly fallbacks?: readonly SnapshotMember[];
-    };
+    snapshot: SnapshotMember &
+      SetHistory & {
+        readonly v2: boolean;
+        readonly revision: string;
+        readonly alarms?: readonly string[];
+        /** The members to try next, if the host's disk turns out to be full or read-only. */
+        readonly fallbacks?: readonly SnapshotMember[];
+      };
     drill: {
       readonly master: string;
       /** The master backups that must exist before they can be tested. A backup that this run already took is reused. */
@@ -83,10 +83,7 @@ export const planSnapshot: Planner = (world, change) => {
     ({ host, etcd }) => undefinedIfRefused(() => snapshotMember(host, etcd.via, world, change)) ?? [],
   );
   const description = `take an etcd snapshot at revision ${newestMember.status.revision} or later${needsV2Backup ? ", back up the v2 store" : ""}, and verify the local copy`;
-  const [recovery, alarms] = [
-    recoveryOfData(newestMember.host, world),
-    [...new Set(newestMember.etcd.alarms.map(({ alarm }) => alarm))],
-  ];
+  const alarms = [...new Set(newestMember.etcd.alarms.map(({ alarm }) => alarm))];
   const usesConfiguredAddress = !isInManifest && staysAs(newestMember.host, change, "master");
   return [
     ...configBackups,
@@ -96,7 +93,7 @@ export const planSnapshot: Planner = (world, change) => {
       beside: true,
       v2: needsV2Backup,
       revision: newestMember.status.revision,
-      ...(recovery && { recovery }),
+      ...historyOfData(newestMember.host, world),
       ...(alarms.length > 0 && { alarms }),
       fallbacks,
       ...(fallbacks.length > 0 && {

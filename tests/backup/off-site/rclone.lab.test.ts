@@ -129,7 +129,9 @@ test("a set that is only off-site keeps etcd's cluster ID, by which a recovery c
   const [{ archive } = assert.fail()] = (await storedBackups(project.archive)).filter(
     ({ kind }) => kind === "etcd-snapshot",
   );
-  writeFileSync(`${archive}.json`, JSON.stringify({ ...((await readManifest(archive)) as object), clusterId: "c1" }));
+  const more = { clusterId: "c1", earlierRecoveries: [setOfDay(1)] };
+  writeFileSync(`${archive}.json`, JSON.stringify({ ...((await readManifest(archive)) as object), ...more }));
+  assert.deepEqual((await listSnapshotSets(project.context, [])).sets[0]?.earlierRecoveries, more.earlierRecoveries);
   await markSetsOffSite(project.context);
   project.loseLocalFolder();
   assert.equal((await listSnapshotSets(project.context, [])).sets[0]?.clusterId, "c1");

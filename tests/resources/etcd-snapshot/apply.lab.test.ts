@@ -20,6 +20,7 @@ import { manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { hasSnapshotBetween } from "../../../providers/backup/store/own-backups.ts";
 import { findEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { setHistorySchema } from "../../../providers/formats/recovery-record.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { type SnapshotOptions, applySnapshot, takeSnapshot } from "../../../providers/resources/etcd-snapshot/apply.ts";
@@ -102,7 +103,8 @@ describe("a snapshot", { skip }, () => {
 
   test("is compared with the live key count and test-restored, and its manifest has the cluster, members and version", async () => {
     const lines: string[] = [];
-    const record = await takeSnapshot(host, order("good", { log: (text) => lines.push(text) }));
+    const history = { recovery: "20261122-120000-00000b", earlierRecoveries: ["20261121-120000-00000a"] };
+    const record = await takeSnapshot(host, order("good", { log: (text) => lines.push(text), history }));
     const { rehearsal } = record;
     assert.ok(rehearsal.rehearsed, JSON.stringify(rehearsal));
     assert.deepEqual([record.liveKeys, rehearsal.keys, rehearsal.revision], [8, 8, record.revision]);
@@ -116,6 +118,7 @@ describe("a snapshot", { skip }, () => {
     assert.deepEqual(manifest["members"], [{ id, name, peerURLs: [peer] }]);
     assert.deepEqual(manifest["rehearsal"], rehearsal);
     assert.equal(manifest["memberId"], id);
+    assert.deepEqual(setHistorySchema.parse(manifest), history);
     assert.match(String(manifest["clusterId"]), /^[0-9a-f]{1,16}$/);
     assert.ok(String(manifest["clusterId"]) !== id && String(manifest["version"]) === rehearsal.etcd);
   });

@@ -5,6 +5,7 @@ import { memberCountRisks } from "../../providers/checks/broken-hosts.ts";
 import { findDependents } from "../../providers/checks/dependents/dependents.ts";
 import { isFailedCheck } from "../../providers/checks/not-checked.ts";
 import { isServerUp, toggleableApiLines } from "../../providers/cluster/haproxy/server-state.ts";
+import { isFreshInstall } from "../../providers/cluster/master/facts.ts";
 import { changeOf, withRetirements } from "../../providers/engine/ledger/change.ts";
 import { type Ledger, emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { withSharedBalancers } from "../../providers/engine/ledger/shared-balancers.ts";
@@ -274,7 +275,8 @@ export function hostStates(
     if (!isReachable(facts)) return { ...common, api: facts?.unreachable ?? "not checked", etcd: "unknown" };
     const ends = facts.certificates.flatMap((certificate) => certificate.ends ?? []);
     // Without a healthy member there is no member list, so it is not known who is a member.
-    const withoutList = name in allEtcdHosts(change) ? (facts.etcd ? "not healthy" : "unknown") : "none";
+    const withoutList =
+      name in allEtcdHosts(change) ? (facts.etcd || isFreshInstall(facts) ? "not healthy" : "unknown") : "none";
     const inList = member === undefined ? "none" : !member.healthy ? "not healthy" : member.leader ? "leads" : "member";
     const etcd = members === undefined ? withoutList : inList;
     return {

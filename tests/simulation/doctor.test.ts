@@ -8,7 +8,7 @@ import { type Sickness, sicknesses } from "../../simulator/model/sicknesses.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { explanationText } from "../../providers/formats/text/explained-error.ts";
 import { killAt } from "../../simulator/interruption.ts";
-import { site } from "../../simulator/model/install.ts";
+import { reinstall, site } from "../../simulator/model/install.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
@@ -30,6 +30,17 @@ async function examine(stack: Stack) {
   const statuses = [false, true].map((isStrict) => doctorExitStatus(diagnosis, isStrict));
   return { ...diagnosis, page, text: oneLineOf(page), statuses, codes: diagnosis.problems.map(({ code }) => code) };
 }
+
+it("names reinstalled masters once, and blames neither their members nor the cluster's CA", async () => {
+  const stack = await adoptedStack({ masters: 4 });
+  reinstall(stack.cluster, stack.cluster.machine(m1));
+  const { codes, masters } = await examine(stack);
+  assert.deepEqual([codes, masters.flatMap(({ obstacles }) => obstacles)], [["machine-empty"], []]);
+  reinstall(stack.cluster, stack.cluster.machine(m2));
+  const { problems, text } = await examine(stack);
+  assert.match(problems[0]?.fix[0] ?? "", /^Run `npm run recover`/);
+  assert.doesNotMatch(text, /not in the stack configuration|restore that file|does not trust|unknown +unknown/);
+});
 
 it("[slow] calls a healthy cluster of three healthy, in ten lines", async () => {
   const { page, statuses } = await examine(await threeMasters());

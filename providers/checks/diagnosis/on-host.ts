@@ -40,7 +40,7 @@ export function findHostCauses(host: string, observed: Observation): Finding[] {
 const emptyMachine = (host: string): Finding => ({
   code: "machine-empty",
   host,
-  part: "disk",
+  part: "machine",
   variant: "",
   explanation: {
     summary: `${host} is an empty machine.`,

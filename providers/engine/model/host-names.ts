@@ -24,6 +24,7 @@ import {
   staysAs,
 } from "./change-hosts.ts";
 import { allEtcdHosts, identityOf } from "./identity.ts";
+import { matchingMembers } from "./members.ts";
 import { withNamesOfNodes } from "./nodes.ts";
 import { type Change, type World, memberDownRisk } from "./world.ts";
 
@@ -88,7 +89,11 @@ function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
 /** Removes the role `etcd` from a master if its member is removed or down, or if etcd runs only on other hosts. */
 function withEtcdRoles(world: HostsAndCluster, change: Change): ClusterHosts {
   const masters = stayingAs(change, "master");
-  const nonEtcdMasters = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
+  const members = Object.values(world.hosts).flatMap((facts) => ifReachable(facts)?.etcd?.members ?? []);
+  // A reinstalled master has no etcd, but the others still list its member.
+  const isListed = (name: string, facts = ifReachable(world.hosts[name])): boolean =>
+    facts !== undefined && isFreshInstall(facts) && matchingMembers(name, change, members).length > 0;
+  const nonEtcdMasters = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]) && !isListed(name));
   const hasEtcdHosts = Object.keys(stayingAs(change, "etcd")).some((name) => !(name in masters));
   const hasEtcdElsewhere =
     hasEtcdHosts || membersDown(change).length > 0 || nonEtcdMasters.length < Object.keys(masters).length;

@@ -13,8 +13,8 @@ export type HealthComponent = (typeof healthComponents)[number];
 export type ClusterPart =
   | HealthComponent
   | ("cluster" | "alarm" | "balancer" | "last-balancer" | "lost-host")
-  | ("disk" | "kubelet" | "network" | "volume" | "api-files" | "etcd-files" | "etcd" | "membership")
-  | ("reading" | "query" | "removal");
+  | ("machine" | "disk" | "kubelet" | "network" | "volume" | "api-files" | "etcd-files" | "etcd" | "membership")
+  | ("reading" | "query" | "removal" | "installation" | "trust");
 
 /** A Refusal is a finding too. */
 export interface Finding {
@@ -45,6 +45,8 @@ const symptoms: Partial<Record<ClusterPart, Partial<Record<"onHost" | "everywher
   balancer: { everywhere: ["pool"] },
   "lost-host": { onHost: ["membership", "reading"], everywhere: ["removal"] },
   host: { onHost: ["reading"], everywhere: ["removal"] },
+  // An empty machine has none of the cluster's files, so it trusts no CA.
+  machine: { onHost: [...needingKubelet, "installation"], everywhere: ["trust"] },
   disk: { onHost: needingKubelet },
   kubelet: { onHost: needingKubelet },
   // The other API servers fail until their connections to this member time out.
@@ -74,6 +76,8 @@ const codesByPart: Partial<Record<ClusterPart, readonly RefusalCode[]>> = {
   reading: ["host-check-failed"],
   query: (["cluster", "pdb", "capacity", "volume", "egress"] as const).map((what) => `${what}-query-failed` as const),
   removal: ["survivor-unhealthy", "survivor-unstarted", "quorum-lost-by-removal", "removal-order"],
+  installation: ["master-config-missing", "etcd-conf-missing"],
+  trust: ["ca-untrusted"],
 };
 
 const partByCode = new Map<string, ClusterPart>(

@@ -43,6 +43,9 @@ export async function hostOfRemotePath({ user, host }: RemotePath, choice: LogIn
   };
 }
 
+/** A path that cannot be looked up counts, because sudo or another user may find it. */
+const ifMayExist = (path: string): string => `{ exists "${path}" 2>/dev/null; [ $? != 1 ]; }`;
+
 /** Looks for ansible.cfg in the same order as `defaultLoginSettings`. Only an owner can keep a file's owner in an edit. */
 const settingsProbe = (path: string): string =>
   withFramedOutput(`${sh`path=${path.replace(/^~\//, "")}`}
@@ -58,7 +61,7 @@ done
 value config-path "$config"; file config "$config"
 access=own; { [ "$(id -u)" = 0 ] || [ -O "$path" ] || ! exists "$path"; } && [ -w "$folder" ] || { sudo -n true && access=sudo || access=none; } 2>/dev/null
 value access $access
-value ssh-config "$(ls "$HOME/.ssh/config" 2>/dev/null)"`);
+value ssh-config "$(${ifMayExist("$HOME/.ssh/config")} && echo "$HOME/.ssh/config")"`);
 
 export interface AnsibleMachine {
   readonly path: string;
@@ -131,7 +134,8 @@ export async function withLocalFiles(
       );
   const keys = hosts.flatMap(({ logIn }) => [logIn.privateKeyPath, (logIn.bastion || undefined)?.privateKeyPath]);
   const places = [...new Set(keys.flatMap(placesOf))];
-  const hashes = await queryEach(machine, "comparing Ansible's SSH keys", 'sha256sum <"$item"', places);
+  const hashing = `sha256sum <"$item" || { ${ifMayExist("$item")} && echo unreadable; }`;
+  const hashes = await queryEach(machine, "comparing Ansible's SSH keys", hashing, places);
   const onlyThere = (what: string): string => `${what} exists only on ${machine.name}.`;
   return hosts.map(({ logIn: { bastion, ...logIn }, ...host }) => {
     const notTaken = [...host.notTaken];

@@ -40,8 +40,8 @@ export async function findRoutes(
     routed.map(async ({ host, route }) => {
       if ((route.through ?? route.proxyCommand) !== undefined) return { ...host, route, ssh: route.address };
       if (host.isWayUnknown) return { ...host, route: undefined, ssh: route.address };
-      const local = await resolveHost(route.address);
-      const ssh = local ?? (await resolveElsewhere?.(route.address)) ?? refuseUnresolved(route.address, host);
+      const { address: local, failure } = await resolveHost(route.address);
+      const ssh = local ?? (await resolveElsewhere?.(route.address)) ?? refuseUnresolved(route.address, host, failure);
       // Keep Ansible's name for the host, because the ssh configuration matches on that name.
       if (settings.config !== undefined && local !== undefined) return { ...host, route, ssh };
       const resolved = { ...host, reached: ssh, ssh };
@@ -50,13 +50,14 @@ export async function findRoutes(
   );
 }
 
-const resolveHost = async (name: string): Promise<string | undefined> =>
-  isIpLiteral(name) ? name : (await lookup(name).catch(() => undefined))?.address;
+const resolveHost = async (name: string): Promise<{ address?: string; failure?: unknown }> =>
+  isIpLiteral(name) ? { address: name } : lookup(name).catch((failure: unknown) => ({ failure }));
 
-function refuseUnresolved(name: string, { listedAs, kinds }: InventoryHost): never {
+function refuseUnresolved(name: string, { listedAs, kinds }: InventoryHost, failure: unknown): never {
   const inInventory = `Set ansible_host for ${escapeControls(listedAs)} in the inventory to the host's IP address.`;
   throw new Refusal("usage", {
     summary: `The host name ${escapeControls(name)} does not resolve on this machine.`,
+    details: `The resolver answered: ${escapeControls(messageOf(failure))}.`,
     fix: `${kinds.length > 0 ? inInventory : "Check the value of --inventory."} Alternatively, add the host to /etc/hosts, or set its HostName in ~/.ssh/config.`,
   });
 }

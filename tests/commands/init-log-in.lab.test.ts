@@ -157,7 +157,7 @@ it("host keys are confirmed once, and a changed one behind the bastion stops eve
 });
 
 /** Starts a host that alone has Ansible's files and the masters' names. Returns its block for ~/.ssh/config. */
-async function startAdminHost(context: TestContext): Promise<string> {
+async function startAdminHost(context: TestContext, then = ":"): Promise<string> {
   const config = `[defaults]\nremote_user = ${testUser}\nprivate_key_file = ../.ssh/cluster\n`;
   const admin = await startSshd(
     ["SetEnv HOME=/mnt"],
@@ -165,7 +165,8 @@ async function startAdminHost(context: TestContext): Promise<string> {
     sh`mount -t tmpfs none /mnt; cd /mnt; mkdir -p .ssh ocp/group_vars; cp ${sshd.clientKey} .ssh/cluster
 printf '[masters]\\nm1.invalid\\nm2.invalid\\n' >ocp/hosts; printf %s ${config} >ocp/ansible.cfg
 echo ${`ansible_port: ${sshd.port}`} >ocp/group_vars/all.yml
-printf '127.0.0.1 m1.invalid\\n127.0.0.2 m2.invalid\\n' >etc-hosts; mount --bind etc-hosts /etc/hosts`,
+printf '127.0.0.1 m1.invalid\\n127.0.0.2 m2.invalid\\n' >etc-hosts; mount --bind etc-hosts /etc/hosts
+` + then,
   );
   context.after(() => admin.stop());
   const key = join(admin.folder, "own");
@@ -199,6 +200,17 @@ it("says that Ansible's key exists only on the inventory's host", async (t) => {
   assert.match(setup.notes.join(), /Ansible's SSH key \/mnt\/\.ssh\/cluster exists only on admin\./);
   assert.match(endingOf(setup), /rejected the SSH key/);
   await assert.rejects(setUp(true, "admin:/missing"), /Could not read the Ansible inventory/);
+});
+
+it("does not take a key that it cannot read there for absent", async (t) => {
+  const admin = await startAdminHost(t, "rm .ssh/cluster; mkdir .ssh/cluster");
+  putInHome({ ".ssh/config": admin, ".ssh/id_rsa": twoMasters.key });
+  assert.match((await setUp(true, "admin:ocp/hosts")).notes.join(), /\/mnt\/\.ssh\/cluster exists only on admin\./);
+});
+
+it("gives the resolver's reason for a name that does not resolve", async () => {
+  putInHome({ ...twoMasters, hosts: "[masters]\nm1.invalid\n" });
+  await assert.rejects(setUp(), /m1\.invalid does not resolve[^]*The resolver answered: getaddrinfo E/);
 });
 
 const endingOf = (setup: ProjectSetup): string =>

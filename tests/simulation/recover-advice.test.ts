@@ -234,6 +234,21 @@ describe("the record of a recovery", () => {
     await assertNoUpdate(stack);
   });
 
+  it("of a host that was off for its end does not make the recovered data count as unused", async () => {
+    const stack = await threeMasters();
+    const [request, { archives }] = [fromSet(stack, { rollBack: true }), stack.cluster];
+    await stack.recover(request, { stop: killAt("stop-pods") });
+    await recovered(powerOff(stack, second), { ...request, gone: [second] });
+    stack.cluster.archives = archives;
+    switchAll(switchAll(written(stack), gone, false), [second], true);
+    await stack.recover(fromMember(second, gone), { stop: killAt("verify-write") });
+    const writes = switchAll(stack, gone, true).cluster.machine(first).etcdData?.log?.writes;
+    await stack.recover(fromMember(first), { stop: killAt("build-member") });
+    assert.doesNotMatch(await pageOf(stack), /never started it/);
+    await recovered(stack, await recommended(stack));
+    assert.deepEqual(stack.cluster.log?.writes, writes ?? assert.fail());
+  });
+
   it("condemns neither of two clusters that were recovered separately", async () => {
     const stack = switchAll(await threeMasters(), gone, false);
     const { archives } = stack.cluster;

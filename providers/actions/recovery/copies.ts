@@ -113,9 +113,10 @@ function copiesOn(host: string, facts: MasterFacts, survey: RecoverySurvey): Dat
   );
 }
 
-/** Until its point of no return, a recovery's new data has no write that its source lacks. */
-function excludeUnused(recovery: string | undefined, { world }: RecoverySurvey): string | undefined {
-  const isUnused = knownRecoveries(world).some(({ id, state }) => id === recovery && state === "begun");
+/** Until its point of no return, a recovery's new data has no write that its source lacks. A set shows that it got there. */
+function excludeUnused(recovery: string | undefined, { world, sets }: RecoverySurvey): string | undefined {
+  const isBegun = knownRecoveries(world).some(({ id, state }) => id === recovery && state === "begun");
+  const isUnused = isBegun && sets.every((set) => set.recovery !== recovery);
   return isUnused ? `the recovery ${recovery ?? ""} restored it from a backup, and never started it` : undefined;
 }
 

@@ -19,9 +19,9 @@ const follows = ({ earlier = [] }: RecoveryRecord, other: Pick<RecoveryRecord, "
 const recordsOn = ({ hosts }: ObservedHosts): RecoveryRecord[] =>
   Object.values(hosts).flatMap((facts) => ifReachable(facts)?.recovery ?? []);
 
-/** True if the record's recovery has gone on since it was seen in this state. */
-const hasGoneOn = (record: RecoveryRecord, { id, sequence = Infinity }: PastRecovery): boolean =>
-  record.id === id && record.sequence > sequence;
+/** True if the report shows that a recovery has gone on since it was seen in this state. */
+const hasGoneOn = (report: Pick<PastRecovery, "id" | "sequence">, { id, sequence = Infinity }: PastRecovery): boolean =>
+  report.id === id && (report.sequence ?? 0) > sequence;
 
 export function lastRecovery(world: ObservedHosts): RecoveryRecord | undefined {
   const records = recordsOn(world);
@@ -42,11 +42,9 @@ function recoveriesUpTo(record: RecoveryRecord | undefined): PastRecovery[] {
 /** Lists the recoveries that the hosts know, the oldest first. */
 export function knownRecoveries(world: ObservedHosts): PastRecovery[] {
   const [last, records] = [lastRecovery(world), recordsOn(world)];
-  // While the host of a recovery that has started nothing was off, an earlier one may have been continued.
-  const continued = last?.isRestored ? [] : records.toSorted((a, b) => b.sequence - a.sequence);
-  const known = recoveriesUpTo(last).map(
-    (seen) => recoveriesUpTo(continued.find((record) => hasGoneOn(record, seen))).at(-1) ?? seen,
-  );
+  // A recovery may have gone on while the hosts of the last one were off.
+  const reports = records.flatMap(recoveriesUpTo).toSorted((a, b) => (b.sequence ?? 0) - (a.sequence ?? 0));
+  const known = recoveriesUpTo(last).map((seen) => reports.find((report) => hasGoneOn(report, seen)) ?? seen);
   if (last?.phase === "finished") return known;
   // A recovery that began without the hosts of the earlier ones knows those only by name. If such a host is back with a
   // finished recovery that follows all others, its record gives their order and their results.

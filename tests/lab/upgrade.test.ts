@@ -1,9 +1,10 @@
 /**
- * Updates from release 0.14.0 at the worst moment. That release adopts the cluster, and is killed in the middle of a
- * retirement. This release finishes the retirement, restores the master, and reads what the old release has stored.
+ * Updates from release 0.15.0 at the worst moment. That release adopts the cluster, and is killed in the middle of a
+ * retirement. This release finishes the retirement, restores the master, and reads what the old release has stored. Then
+ * the same happens to a recovery.
  */
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
@@ -17,6 +18,7 @@ import { transcriptPathIn } from "../../providers/remote/record/transcript.ts";
 import { archiveInSet } from "./drills.ts";
 import {
   checkoutRoot,
+  installationFolder,
   inventoryOfLab,
   makeProjectFolder,
   npmInstall,
@@ -26,18 +28,20 @@ import {
   withShortDrain,
 } from "./installed.ts";
 import { underClientLoad } from "./members.ts";
+import { assertHealthyMembers, awaitLostQuorum, createMarker, cutPower, goneArgs, markersOn } from "./recovery.ts";
 import { assertServing } from "./replacements.ts";
 import { editedFilesOn } from "./returns.ts";
 import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import { assertSucceeded, memberIdsOn, runScriptOn } from "./stack.ts";
 
 /** The checkout must have this commit, so it cannot be a shallow clone. */
-const oldRelease = `git+file://${checkoutRoot}#2e9f8527925ee1c47c25e341fe260ccef0b2b804`;
+const oldRelease = `git+file://${checkoutRoot}#973214982045c8414e2805b8a321fbe62d489fc7`;
 const fourMasters = ["master-0", "master-1", "master-2", "master-3"];
 const others = [...fourMasters.slice(0, 3), "lb-0", "lb-1", "node-0"];
 
 const where = makeProjectFolder("project");
 const config = join(where, "Pulumi.prod.yaml");
+const [packages, oldPackages] = [join(where, "node_modules"), join(installationFolder, "old-packages")];
 const { typed } = shellIn(where);
 const run = (words: string): Promise<string> => typed(`npx openshift-masters ${words}`);
 const installedVersion = (): string => packageVersion(join(where, "node_modules/openshift-masters"));
@@ -48,11 +52,11 @@ let before: { config: string; inventory: string; files: Record<string, string> }
 /** What the old release has stored. The sets are sorted from newest to oldest. */
 let old: { record: string; sets: BackupSet[] };
 
-test("release 0.14.0 adopts the cluster, and is killed right after it has removed the etcd member", async () => {
+test("release 0.15.0 adopts the cluster, and is killed right after it has removed the etcd member", async () => {
   await resetLab({ masters: 4 });
   writeFileSync(join(where, "hosts"), inventoryOfLab());
   await npmInstall(where, oldRelease);
-  assert.equal(installedVersion(), "0.14.0");
+  assert.equal(installedVersion(), "0.15.0");
   await run("init --inventory hosts --yes");
   const written = withShortDrain(readFileSync(config, "utf8"));
   const added = `  openshift-masters:lab: true\n  openshift-masters:backup: { programs: ${stackFiles.programs} }\n`;
@@ -71,6 +75,7 @@ test("release 0.14.0 adopts the cluster, and is killed right after it has remove
 });
 
 test("this release finishes the retirement, and removes no other member", async () => {
+  cpSync(packages, oldPackages, { recursive: true, verbatimSymlinks: true });
   await npmInstall(where, await tarball());
   assert.equal(installedVersion(), packageVersion(checkoutRoot));
   const members = await memberIdsOn("master-0");
@@ -129,4 +134,32 @@ test("the old release's first backup set boots, and a file is restored from it",
   assertSucceeded(await runScriptOn("master-1", `mv ${path} /root/`));
   await run(`restore --host master-1.example.com --from ${archive} --files ${path} --yes`);
   assertSucceeded(await runScriptOn("master-1", `cmp ${path} /root/scheduler.json`));
+});
+
+test("a recovery that was killed under the old release, with one member's data replaced, is finished", async () => {
+  const newPackages = join(installationFolder, "new-packages");
+  const recover = async (args: readonly string[], more = {}) => {
+    const { stdout, stderr } = await tryCommand(where, {}, "npx", "openshift-masters", "recover", ...args);
+    const [, id = ""] = /--approved (\S+)$/m.exec(stdout + stderr) ?? assert.fail(stdout + stderr);
+    return tryCommand(where, more, "npx", "openshift-masters", "recover", ...args, "--approved", id);
+  };
+  await createMarker("master-1", "unsaved");
+  await cutPower("master-0", "master-3");
+  await awaitLostQuorum("master-1");
+  renameSync(packages, newPackages);
+  renameSync(oldPackages, packages);
+  assert.equal(installedVersion(), "0.15.0");
+  const request = ["--from-member", "master-1.example.com", ...goneArgs("master-0", "master-3")];
+  const killed = await recover(request, { OPENSHIFT_MASTERS_FAULT: "*:replace-data:after:kill-provider" });
+  assert.notEqual(killed.code, 0, killed.stdout);
+  assertSucceeded(await runScriptOn("master-1", "ls -d /var/lib/etcd/member.before-recovery-*"));
+
+  renameSync(packages, oldPackages);
+  renameSync(newPackages, packages);
+  const { stdout } = await tryCommand(where, {}, "npx", "openshift-masters", "recover");
+  assert.match(stdout, new RegExp(`To finish the recovery[^]* recover ${request.join(" ")}\\n*$`));
+  const finished = await recover(request);
+  assert.equal(finished.code, 0, finished.stdout + finished.stderr);
+  await assertHealthyMembers("master-1", "master-2");
+  assert.deepEqual(await markersOn("master-1"), ["unsaved"]);
 });

@@ -146,7 +146,8 @@ class OutageRunner {
       isNewPlan || isOtherRecovery,
       request.rollBack || purpose.startsWith("keep"),
     );
-    if (request.rollBack || purpose === "alternative") this.#auditor.choose(describeSource(request.source));
+    if (request.rollBack || purpose === "alternative" || purpose === "keep old")
+      this.#auditor.choose(describeSource(request.source));
     const options = isCalm ? {} : this.#troubleDuringRun();
     this.#log(`${purpose}: ${recoverCommandLine(request).replace(/.* -- /, "")}`);
     const { refusals, plan, summary, error, steps } = await this.#stack.recover(request, options);

@@ -1,5 +1,5 @@
 /** Ranks the copies of etcd's data. Only a revision within one history is evidence. No clock or file time is. */
-import { branchOf, knownRecoveries, lastRecovery } from "../../engine/model/recovered-cluster.ts";
+import { branchOf, knownRecoveries, lastFinished, lastRecovery } from "../../engine/model/recovered-cluster.ts";
 import { parseBackupSetId } from "../../formats/backup-names.ts";
 import { sortedKeysJson } from "../../formats/collections.ts";
 import type { DataPosition, PastRecovery, RecoveryRequest } from "../../formats/recovery-record.ts";
@@ -55,7 +55,7 @@ function recoveriesIn({ world, sets }: RecoverySurvey): PastRecovery[] {
 
 export function rankSources(survey: RecoverySurvey): Ranking {
   const recoveries = recoveriesIn(survey);
-  const last = recoveries.findLast(({ state }) => state === "finished");
+  const last = lastFinished(recoveries);
   const isOutdated = ({ position }: DataCopy): boolean => !!position && isBeforeLastRecovery(position, recoveries);
   /** The data may have been recovered on hosts that are off: no finished recovery saved it, or its own was left unfinished. */
   const mayBeRival = ({ kind, host, name, position }: DataCopy): boolean =>

@@ -4,7 +4,13 @@ import { apiPod, controllersPod } from "../../cluster/paths.ts";
 import { withStaying } from "../../engine/model/change-edits.ts";
 import { stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
-import { contestedHosts, lastRecovery, outsidersOf, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
+import {
+  contestedHosts,
+  lastRecovery,
+  lostHosts,
+  settledHosts,
+  unfinishedRecovery,
+} from "../../engine/model/recovered-cluster.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { filterKeys, mapValues, sortedKeysJson } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
@@ -82,7 +88,7 @@ export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, ne
     const others = roles.filter((role) => role !== "etcd");
     return name in lost ? undefined : { address, roles: members.includes(name) ? [...others, "etcd"] : others };
   });
-  const stillLost = unfinished?.lost ?? mapValues(outsidersOf(world), (host) => ({ ...host, isSettled: true }));
+  const stillLost = unfinished ? lostHosts(world) : settledHosts(world);
   return {
     record: {
       format: 1,

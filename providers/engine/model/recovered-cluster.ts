@@ -2,7 +2,7 @@
 import { etcdConfReader, runsEtcd, type MasterFacts } from "../../cluster/master/facts.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
-import { filterKeys, ownValue } from "../../formats/collections.ts";
+import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import { hostAndPort, parseInitialCluster, type InitialMember } from "../../formats/etcd/conf.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
@@ -39,6 +39,9 @@ function recoveriesUpTo(record: RecoveryRecord | undefined): PastRecovery[] {
   return [...earlier, { id, base: isRestored ? base : undefined, clusterId, sequence, state }];
 }
 
+export const lastFinished = (recoveries: readonly PastRecovery[]): PastRecovery | undefined =>
+  recoveries.findLast(({ state }) => state === "finished");
+
 /** Lists the recoveries that the hosts know, the oldest first. */
 export function knownRecoveries(world: ObservedHosts): PastRecovery[] {
   const [last, records] = [lastRecovery(world), recordsOn(world)];
@@ -65,7 +68,7 @@ export function recoveryOfData(name: string, world: ObservedHosts): string | und
     const outsider = ownValue(outsidersOf(world), name);
     if (outsider && (outsider.isSettled || !unfinishedRecovery(world))) return undefined;
     // The last record lists the hosts that were lost only for the recoveries whose end it has seen.
-    const finished = recoveriesUpTo(lastRecovery(world)).findLast(({ state }) => state === "finished")?.id;
+    const finished = lastFinished(recoveriesUpTo(lastRecovery(world)))?.id;
     // Nothing shows whether a lost host without a record has joined since that recovery, or was cut off by it.
     return finished && outsider ? branchOf(finished) : finished;
   }
@@ -112,13 +115,24 @@ const isListedIn = (urls: readonly string[], name: string, address: string): boo
 const factsExcept = ({ hosts }: ObservedHosts, excluded: object): MasterFacts[] =>
   Object.entries(hosts).flatMap(([name, facts]) => (isReachable(facts) && !Object.hasOwn(excluded, name) ? facts : []));
 
-/** A host that has come back has a copy of the record in which it is not lost. */
-function lostHosts(world: ObservedHosts): RecoveryRecord["lost"] {
-  const { id, lost = {} } = lastRecovery(world) ?? {};
-  return filterKeys(lost, (name) => {
+/** Returns the hosts that a finished recovery has cut off, and that have not joined etcd since. */
+export const settledHosts = (world: ObservedHosts): RecoveryRecord["lost"] =>
+  mapValues(outsidersOf(world), (host) => ({ ...host, isSettled: true }));
+
+export function lostHosts(world: ObservedHosts): RecoveryRecord["lost"] {
+  const last = lastRecovery(world);
+  if (last === undefined) return {};
+  // A host that has come back has a copy of the record in which it is not lost.
+  const lost = filterKeys(last.lost, (name) => {
     const own = ifReachable(world.hosts[name])?.recovery;
-    return !(own?.phase === "finished" && own.id === id && !(name in own.lost));
+    return !(own?.phase === "finished" && own.id === last.id && !(name in own.lost));
   });
+  // If the last recovery began without the hosts of a finished one, only those know whom that one cut off.
+  const [seen, known] = [recoveriesUpTo(last), knownRecoveries(world)].map(lastFinished);
+  const others = { hosts: filterKeys(world.hosts, (_name, facts) => ifReachable(facts)?.recovery?.id !== last.id) };
+  const { id, phase } = lastRecovery(others) ?? {};
+  if (seen?.id === known?.id || id !== known?.id || phase !== "finished") return lost;
+  return { ...lost, ...filterKeys(settledHosts(others), (name) => !(name in last.pods)) };
 }
 
 /** Returns the lost hosts that have not joined etcd since. A host that has joined is trusted to list the others. */
@@ -150,7 +164,7 @@ export function revivedHosts(world: ObservedHosts): string[] {
 
 /** Finds the revived hosts whose data no finished recovery has discarded. The user must choose between two clusters. */
 export function contestedHosts(world: ObservedHosts): string[] {
-  const { lost } = unfinishedRecovery(world) ?? {};
+  const lost = unfinishedRecovery(world) && lostHosts(world);
   return lost ? revivedHosts(world).filter((name) => lost[name]?.isSettled !== true) : [];
 }
 

@@ -39,8 +39,9 @@ export interface ModelledOperation {
 }
 
 /** Runs the scenario on the model in the same way as on the lab: each operation is killed once, and then finished. */
-export async function runOnModel(story: OperationStory): Promise<ModelledOperation[]> {
+export async function runOnModel(story: OperationStory, leader = masterName(0)): Promise<ModelledOperation[]> {
   const stack = modelOfLab(story);
+  stack.cluster.leader = stack.cluster.machine(leader).etcdData?.member ?? "";
   await quickUp(stack);
   const results: ModelledOperation[] = [];
   for (const [operation, killedAfter] of operationsOf(story)) {

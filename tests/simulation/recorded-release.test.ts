@@ -5,12 +5,12 @@ import { parse } from "yaml";
 import { unhideProperties } from "../../providers/engine/lifecycle/provider.ts";
 import { readSettings } from "../../providers/formats/check-settings.ts";
 import type { Stack } from "../../simulator/stack.ts";
-import { type Recording, operationStories, operationsOf, readRecordings } from "../states/recording.ts";
-import { type ModelledOperation, runOnModel, stepsInTranscript } from "./operations.ts";
+import { type Recording, fullyRecorded, operationStories, operationsOf, readRecordings } from "../states/recording.ts";
+import { type ModelledOperation, begunStepsIn, runOnModel, stepsInTranscript } from "./operations.ts";
 import { type CheckpointResource, assumeIdentities, resourcesIn } from "./stored-state.ts";
-import { assertNoAction, filesOfSite } from "./support.ts";
+import { assertNoAction, filesOfSite, masterName } from "./support.ts";
 
-const releases = ["b761816e", "2e9f8527"].map((commit) => ({ commit, recordings: readRecordings(commit) }));
+const releases = ["b761816e", ...fullyRecorded].map((commit) => ({ commit, recordings: readRecordings(commit) }));
 
 /** Commit b761816e stored `known` and `lastReturn` instead of a ledger. The parser is under test, so it is not used. */
 interface StoredInputs {
@@ -48,12 +48,17 @@ function withRecordedState(stack: Stack, { state, config, identities, transcript
 
 for (const story of operationStories)
   describe(Object.keys(story.operations).join(", "), () => {
-    let modelled: Promise<ModelledOperation[]> | undefined;
+    const modelled: Record<string, Promise<ModelledOperation[]>> = {};
     for (const [at, [operation]] of operationsOf(story).entries())
       for (const { commit, recordings } of releases) {
-        const onModel = async () => (await (modelled ??= runOnModel(story)))[at] ?? assert.fail("not modelled");
         const recorded = (when: "killed" | "finished"): Recording =>
           recordings[`${operation} ${when}`] ?? assert.fail("not recorded");
+        const onModel = async (): Promise<ModelledOperation> => {
+          // The lab elects its leader at random, and a leader leaves in another way.
+          const stopped = begunStepsIn(recorded("finished").transcript).find(({ does }) => does === "stop-leader");
+          const leader = stopped?.host ?? masterName(0);
+          return (await (modelled[leader] ??= runOnModel(story, leader)))[at] ?? assert.fail("not modelled");
+        };
 
         it(`[slow] ${commit}, ${operation}: the model takes the steps that the lab took`, async () => {
           const { steps } = await onModel();

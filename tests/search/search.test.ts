@@ -33,7 +33,7 @@ outageSeeds.push(505376, 505144, 503393, 600301, 600569, 702618, 704845);
 // Sets that only their manifests order, and a user who has chosen the discarded data.
 outageSeeds.push(904668, 905610, 1001502, 1000797, 1001324, 1001926, 1122924);
 // A recovery that began without the hosts of a finished one.
-outageSeeds.push(1100565, 1100904, 1110928, 1123225);
+outageSeeds.push(1100565, 1100904, 1110928, 1123225, 1130820, 1131484);
 for (const seed of sampleOf(outageSeeds, 4))
   it(`finds no such advice in story ${seed}`, async () => {
     const { lines, violation } = await playSeed(seed, true);

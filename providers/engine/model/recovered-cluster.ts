@@ -47,7 +47,8 @@ export function knownRecoveries(world: ObservedHosts): PastRecovery[] {
   const [last, records] = [lastRecovery(world), recordsOn(world)];
   // A recovery may have gone on while the hosts of the last one were off.
   const reports = records.flatMap(recoveriesUpTo).toSorted((a, b) => (b.sequence ?? 0) - (a.sequence ?? 0));
-  const known = recoveriesUpTo(last).map((seen) => reports.find((report) => hasGoneOn(report, seen)) ?? seen);
+  const furthest = (seen: PastRecovery): PastRecovery => reports.find((report) => hasGoneOn(report, seen)) ?? seen;
+  const known = recoveriesUpTo(last).map(furthest);
   if (last?.phase === "finished") return known;
   // A recovery that began without the hosts of the earlier ones knows those only by name. If such a host is back with a
   // finished recovery that follows all others, its record gives their order and their results.
@@ -57,8 +58,8 @@ export function knownRecoveries(world: ObservedHosts): PastRecovery[] {
     (record) =>
       record.phase === "finished" && before.every((other) => other.id === record.id || follows(record, other)),
   );
-  const first = recoveriesUpTo(latest);
-  return [...first, ...known.filter(({ id }) => !first.some((other) => other.id === id))];
+  const first = recoveriesUpTo(latest).filter((seen) => !known.some((later) => hasGoneOn(later, seen)));
+  return [...first.map(furthest), ...known.filter(({ id }) => !first.some((other) => other.id === id))];
 }
 
 /** Returns the last recovery that the data in a host's member folder has been through. */
@@ -132,7 +133,8 @@ export function lostHosts(world: ObservedHosts): RecoveryRecord["lost"] {
   const others = { hosts: filterKeys(world.hosts, (_name, facts) => ifReachable(facts)?.recovery?.id !== last.id) };
   const { id, phase } = lastRecovery(others) ?? {};
   if (seen?.id === known?.id || id !== known?.id || phase !== "finished") return lost;
-  return { ...lost, ...filterKeys(settledHosts(others), (name) => !(name in last.pods)) };
+  const tookPart = (name: string): boolean => name in last.pods || (name in world.hosts && !(name in others.hosts));
+  return { ...lost, ...filterKeys(settledHosts(others), (name) => !tookPart(name)) };
 }
 
 /** Returns the lost hosts that have not joined etcd since. A host that has joined is trusted to list the others. */

@@ -44,7 +44,7 @@ export class WriteAuditor {
   readonly #discarded = new Set<number>();
   /** The copies that have had such a write. */
   readonly #leftBehind = new Set<string>();
-  /** The writes of each source that the user has chosen against the recommendation. */
+  /** The writes of each source that the user has chosen against the recommendation or a warning. */
   readonly #chosen = new Map<string, number[]>();
   /** The writes whose loss the plan of the current recovery has shown. */
   #shown = new Set<number>();

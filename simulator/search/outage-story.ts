@@ -146,8 +146,7 @@ class OutageRunner {
       isNewPlan || isOtherRecovery,
       request.rollBack || purpose.startsWith("keep"),
     );
-    if (request.rollBack || purpose === "alternative" || purpose === "keep old")
-      this.#auditor.choose(describeSource(request.source));
+    if (request.rollBack) this.#auditor.choose(describeSource(request.source));
     const options = isCalm ? {} : this.#troubleDuringRun();
     this.#log(`${purpose}: ${recoverCommandLine(request).replace(/.* -- /, "")}`);
     const { refusals, plan, summary, error, steps } = await this.#stack.recover(request, options);
@@ -202,6 +201,7 @@ class OutageRunner {
       this.#startMachines(isCalm);
       return true;
     }
+    const isWarned = ranking.later.some(({ position }) => position?.recovery === this.#lastFinished);
     if (first.copy && !first.request.rollBack && !first.purpose.startsWith("keep")) {
       const paragraphs = surveyPage(survey, 0).split("\n\n");
       const advice = oneLine(paragraphs.filter((text) => !/^.*:\n {2}- /.test(text)).join(" "));
@@ -214,15 +214,15 @@ class OutageRunner {
       const isKnown = ranking.recoveries.some(({ id, state }) => id === this.#lastFinished && state === "finished");
       const hasSet = survey.sets.some(({ recovery }) => recovery === this.#lastFinished);
       // Beside a quorum, the page can only warn of such a set.
-      const isWarned =
-        first.copy.isCurrent === true &&
-        ranking.later.some(({ position }) => position?.recovery === this.#lastFinished);
-      if (!this.#isHistoryUnknown && first.purpose !== "continue" && (isKnown || hasSet) && !isWarned)
+      const isExcused = first.copy.isCurrent === true && isWarned;
+      if (!this.#isHistoryUnknown && first.purpose !== "continue" && (isKnown || hasSet) && !isExcused)
         this.violations.push(...this.#auditor.checkNotDiscarded(first.copy));
     }
     if (this.violations.length > 0) this.lines.push(surveyPage(survey, cluster.now * 1000));
     if (this.violations.length > 0) return false;
     const choice = (this.#below(3) === 0 && choices[1]) || first;
+    if (isWarned || choice.purpose === "alternative" || choice.purpose === "keep old")
+      this.#auditor.choose(describeSource(choice.request.source));
     if (choice.purpose === "keep recovered")
       for (const name of contestedHosts(survey.world)) this.#switch(cluster.machine(name), false);
     await this.#run(choice, choice.copy !== undefined, isCalm);

@@ -31,7 +31,7 @@ outageSeeds.push(400077, 400129, 401220, 401760, 400284, 403413, 410822, 412860,
 // A recovery that went on while the host of a later one was off, and a roll-back to discarded data.
 outageSeeds.push(505376, 505144, 503393, 600301, 600569, 702618, 704845);
 // Sets that only their manifests order, and a user who has chosen the discarded data.
-outageSeeds.push(904668, 905610, 1001502, 1000797, 1001324, 1001926, 1122924);
+outageSeeds.push(904668, 905610, 1001502, 1000797, 1001324, 1001926, 1122924, 1144270);
 // A recovery that began without the hosts of a finished one.
 outageSeeds.push(1100565, 1100904, 1110928, 1123225, 1130820, 1131484);
 for (const seed of sampleOf(outageSeeds, 4))

@@ -10,6 +10,7 @@ import { assertDiagnosed } from "../simulation/expected-diagnoses.ts";
 import {
   assertHealthyMembers,
   assertOldMastersStayFenced,
+  awaitLostQuorum,
   createMarker,
   cutPower,
   goneArgs,
@@ -50,7 +51,8 @@ test("the survivor's data brings the API back, with every write from more than a
     const [backup, survey, doctor] = await Promise.all([
       stack.own("backup"),
       stack.own("recover"),
-      stack.own("doctor", "--quiet"),
+      // The survivor reports its old leader until its election timeout, and until then doctor only suspects the cause.
+      awaitLostQuorum("master-1").then(() => stack.own("doctor", "--quiet")),
     ]);
     console.log(doctor.output);
     assertDiagnosed(doctor.output, "lost quorum");

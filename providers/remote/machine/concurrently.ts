@@ -58,7 +58,9 @@ export function createLimiter(concurrency: number): <T>(work: () => Promise<T>) 
   };
 }
 
+/** One cause, such as a held lock, fails every running task with the same message, which is kept once. */
 export function combinedError(failures: readonly unknown[]): unknown {
-  if (failures.length === 1) return failures[0];
-  return new AggregateError(failures, failures.map(messageOf).join("\n"));
+  const byMessage = new Map(failures.map((failure) => [messageOf(failure), failure]));
+  if (byMessage.size === 1) return failures[0];
+  return new AggregateError([...byMessage.values()], [...byMessage.keys()].join("\n"));
 }

@@ -115,3 +115,13 @@ describe("a background task", () => {
   it("two failures are combined into one error", () =>
     assert.rejects(both(new TaskTracker(), [1, 9], [0, 1]), { name: "AggregateError", message: "0 failed\n1 failed" }));
 });
+
+it("reports a cause once, however many tasks it stops", async () => {
+  const failWith = (...messages: string[]) =>
+    runConcurrently(messages, messages.length, (message) => Promise.reject(new RangeError(message)));
+  await assert.rejects(failWith("locked", "full", "locked"), { name: "AggregateError", message: "locked\nfull" });
+  await assert.rejects(
+    runConcurrently([1, 2], 2, () => failWith("locked", "locked")),
+    { name: "RangeError", message: "locked" },
+  );
+});

@@ -1,6 +1,6 @@
 /** Three operators with separate states start the same change at the same time. Exactly one run may proceed. */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { type ChildProcess, execFileSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { before, test } from "node:test";
@@ -42,21 +42,32 @@ const isFree = (stack: TestStack) =>
   runLockCommand(stack, "show").trim().split("\n").toSorted().join() ===
   fourMasters.map((host) => `${host}.example.com: free`).join();
 
+/** Pauses the first run that finishes a step until the others have ended, so that it holds the lock for that long. */
+async function upInParallel(): Promise<{ ran: PulumiRun[]; shown: string }> {
+  let paused: ChildProcess | undefined;
+  let [ended, shown] = [0, ""];
+  const runs = stacks.map(async (stack) => {
+    const run = await stack.watchedUp((output, child) => {
+      if (paused === undefined && ended < stacks.length - 1 && /\d done in /.test(output))
+        (paused = child).kill("SIGSTOP");
+    });
+    if ((ended += 1) !== stacks.length - 1) return run;
+    try {
+      shown = runLockCommand(stack, "show");
+    } finally {
+      paused?.kill("SIGCONT");
+    }
+    return run;
+  });
+  return { ran: await Promise.all(runs), shown };
+}
+
 /** Declares the tests. They need a lab of four masters that is not adopted yet, and leave only backup sets behind. */
 export function secondOperatorTests(): void {
   before(createStacks);
 
   test("one of three parallel `up` runs proceeds, and the others report who holds the lock and touch nothing", async () => {
-    let shown = "";
-    const ran = await Promise.all(
-      stacks.map((stack) =>
-        stack.watchedUp((output) => {
-          // The hosts' lines appear in the order in which the hosts respond.
-          if (shown === "" && output.includes("Another run is working on this cluster"))
-            shown = runLockCommand(stack, "show");
-        }),
-      ),
-    );
+    const { ran, shown } = await upInParallel();
     const winner = ran.findIndex(({ code }) => code === 0);
     assert.deepEqual(
       ran.map(({ code }) => code === 0),

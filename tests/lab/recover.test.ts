@@ -10,7 +10,6 @@ import { assertDiagnosed } from "../simulation/expected-diagnoses.ts";
 import {
   assertHealthyMembers,
   assertOldMastersStayFenced,
-  awaitLostQuorum,
   createMarker,
   cutPower,
   goneArgs,
@@ -51,8 +50,7 @@ test("the survivor's data brings the API back, with every write from more than a
     const [backup, survey, doctor] = await Promise.all([
       stack.own("backup"),
       stack.own("recover"),
-      // The survivor reports its old leader until its election timeout, and until then doctor only suspects the cause.
-      awaitLostQuorum("master-1").then(() => stack.own("doctor", "--quiet")),
+      stack.own("doctor", "--quiet"),
     ]);
     console.log(doctor.output);
     assertDiagnosed(doctor.output, "lost quorum");

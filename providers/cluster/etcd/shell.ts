@@ -29,14 +29,19 @@ e2() { in_etcd ETCDCTL_API=2 etcdctl ${certificateOptions(2).join(" ")} --endpoi
 }
 
 /**
- * Queries the host's etcd for members, status, alarms and health. The script must include `etcdShell` first. After a
- * failure, `etcd_query` skips the other queries, each of which would wait for its own timeout. They remain unknown.
+ * Queries the host's etcd for members, alarms, health and status. The script must include `etcdShell` first. A query
+ * that would only wait for the same timeout as a failed one is skipped, and remains unknown. `$_checked` is 0 if all
+ * succeeded. The status comes last, because a member that has just lost its quorum names its old leader for up to two
+ * election timeouts. By the time a query that needs the quorum has timed out, the member has noticed.
  */
-export const etcdQueries = `etcd_query() { [ $_checked != 0 ] || checked "$@"; }
-checked members e3 member list
-etcd_query status e3 endpoint status -w json
-etcd_query alarms e3 alarm list
-etcd_query health e3 endpoint health`;
+export const etcdQueries = `checked members e3 member list
+if [ $_checked = 0 ]; then
+  checked alarms e3 alarm list
+  [ $_checked != 0 ] || checked health e3 endpoint health
+  etcd_failed=$_checked
+  checked status e3 endpoint status -w json
+  [ $etcd_failed = 0 ] || _checked=$etcd_failed
+fi`;
 
 /** Appends `suffix` to the names of those `folders` that exist. Exits with 1 if etcd may be using them. */
 export const renameEtcdDataScript = (folders: readonly string[], suffix: string, manifest: string): string =>

@@ -1,11 +1,14 @@
-/** Tests where `etcdShell` finds etcdctl, using a real shell and three fake programs that print their arguments. */
+/** Tests where `etcdShell` finds etcdctl, and what `etcdQueries` asks it, using a real shell and fake programs. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { etcdShell } from "../../../providers/cluster/etcd/shell.ts";
+import { etcdQueries, etcdShell } from "../../../providers/cluster/etcd/shell.ts";
+import { withFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
+import { parseFramedOutput } from "../../../providers/cluster/host/sections.ts";
+import { parseEtcdFacts } from "../../../providers/cluster/master/facts.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "etcd-shell-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -44,3 +47,16 @@ test("falls back to oc exec as system:admin in this host's pod, without writing 
     `oc-exec\noc /etc/origin/master/admin.kubeconfig /proc/self exec master-etcd-master-1.example.com -n kube-system -c etcd -- env ETCDCTL_API=3 etcdctl ${expectedArgs}`,
   ));
 test("reports that no method is available", () => assert.equal(outputWith(), "none\n"));
+
+test("reads the leader only after a query that needs the quorum, so that a lost leader is not reported", () => {
+  const status = (leader: number): string =>
+    JSON.stringify([{ Endpoint: "https://a:2379", Status: { header: { member_id: 1, revision: 7 }, leader } }]);
+  const member = `e3() { case $1 in
+  member) echo "1, started, a, https://a:2380, https://a:2379" ;;
+  alarm) : >timed-out; echo "Error: context deadline exceeded"; return 1 ;;
+  *) if [ -e timed-out ]; then echo '${status(0)}'; else echo '${status(2)}'; fi ;; esac; }`;
+  const script = withFramedOutput(`${member}\nvalue via host\n${etcdQueries}\nvalue result $_checked`);
+  const sections = parseFramedOutput(execFileSync("/bin/sh", ["-c", script], { cwd: folder, encoding: "utf8" }));
+  const { etcd, seen } = parseEtcdFacts(sections);
+  assert.deepEqual([etcd?.healthy, etcd?.status?.leaderId, sections.text("result")], [false, "0", "1"], seen);
+});

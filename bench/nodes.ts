@@ -4,7 +4,8 @@
  *
  * The cases are `unchanged`, `master` (a master's line is deleted) and `node` (a node's line is deleted; the baseline
  * is a stack with only that node). The nodes are fake hosts, whose sshd shares the CPUs with Pulumi. They have Nodes
- * and inventory lines only while they are declared. The target is at most 12 s in each case.
+ * and inventory lines only while they are declared. They may add 12 s. Only a master's retirement searches every node,
+ * so its bound is 1.5 times its floor: that search without Pulumi, plus what the nodes add to an unchanged preview.
  */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -25,6 +26,7 @@ import { main, showProgress } from "../tools/progress.ts";
 import { type FakeSshHosts, fakeMachineId, fakeNodeAddresses, startFakeSshHosts } from "./fake-hosts.ts";
 
 const maxAddedSeconds = 12;
+const maxTimesFloor = 1.5;
 /** Heartbeats are infrequent, because the lab's API competes with Pulumi for CPU time. */
 const heartbeatSeconds = 25;
 /** The number of the first fake node, chosen to avoid the numbers of the lab's own nodes. */
@@ -109,10 +111,16 @@ async function declareNodes(
   );
 }
 
-function describeCost(name: PreviewCase, count: number, without: PreviewCost, cost: PreviewCost): string {
+function describeCost(
+  name: PreviewCase,
+  count: number,
+  without: PreviewCost,
+  cost: PreviewCost,
+  bound: number,
+): string {
   const change = (from: number, to: number): string => `${from.toFixed(1)} s → ${to.toFixed(1)} s`;
   return (
-    `${name}: ${count} nodes add ${(cost.seconds - without.seconds).toFixed(1)} s (at most ${maxAddedSeconds}): ` +
+    `${name}: ${count} nodes add ${(cost.seconds - without.seconds).toFixed(1)} s (at most ${bound.toFixed(1)}): ` +
     `${change(without.seconds, cost.seconds)}; pulumi's processor time ${change(without.processor, cost.processor)}; ` +
     `${cost.connections} connections to nodes, ${cost.commands} commands`
   );
@@ -123,22 +131,26 @@ async function measureCommand(
   { sshd, knownHosts }: FakeSshHosts,
   nodes: readonly [string, string][],
   send: (host: RemoteHost) => Promise<unknown>,
-): Promise<string> {
+): Promise<number> {
   const connections = new ConnectionPool(sshd.settings({ knownHosts: sshd.knownHosts(...knownHosts) }));
   const started = Date.now();
   await runConcurrently(nodes, 20, ([name, address]) => send(connections.host({ name, address })));
   await connections.close();
-  return `${((Date.now() - started) / 1000).toFixed(1)} s`;
+  return (Date.now() - started) / 1000;
 }
 
-async function printLowerBounds(fakeHosts: FakeSshHosts, nodes: readonly [string, string][]): Promise<void> {
+/** Returns the seconds that a retirement's search takes on every node. */
+async function measureSearch(fakeHosts: FakeSshHosts, nodes: readonly [string, string][]): Promise<number> {
   const name = "master-2.example.com";
   const retiring = [{ name, words: hostPatterns(name, everyHost["master-2"] ?? "") }];
   const empty = await measureCommand(fakeHosts, nodes, (host) =>
     host.ask(":", { what: "doing nothing", deadline: 20 }),
   );
   const search = await measureCommand(fakeHosts, nodes, (host) => probeNodeWithLeftovers(host, retiring));
-  console.log(`without Pulumi: an empty command on every node takes ${empty}, the preview's one command ${search}`);
+  console.log(
+    `without Pulumi: an empty command on every node takes ${empty.toFixed(1)} s, the search ${search.toFixed(1)} s`,
+  );
+  return search;
 }
 
 await main(async () => {
@@ -146,7 +158,8 @@ await main(async () => {
     options: { nodes: { type: "string", default: "200" }, runs: { type: "string", default: "3" } },
     allowPositionals: true,
   });
-  const cases = (positionals.length > 0 ? positionals : Object.keys(previewCases)).map(previewCaseOf);
+  const words = positionals.length > 0 ? positionals : Object.keys(previewCases);
+  const cases = [...new Set(["unchanged", ...words])].map(previewCaseOf);
   const nodes = Object.entries(fakeNodeAddresses(Number(values.nodes), firstNode));
   await resetLab({ masters: 3 });
   // Delete the DaemonSet, because one of its pods on every node would keep the lab's controllers busy.
@@ -183,13 +196,15 @@ await main(async () => {
         cases.filter((name) => name === "node"),
       )),
     ]);
-    let isMet = true;
-    for (const [name, cost] of await measure(nodes.slice(1), cases)) {
+    const costs = await measure(nodes.slice(1), cases);
+    let [floor, isMet] = [await measureSearch(fakeHosts, nodes), true];
+    for (const [name, cost] of costs) {
       const base = without.get(name) ?? cost;
-      console.log(describeCost(name, nodes.length, base, cost));
-      isMet &&= cost.seconds - base.seconds <= maxAddedSeconds;
+      if (name === "unchanged") floor += Math.max(0, cost.seconds - base.seconds);
+      const bound = name === "master" ? maxTimesFloor * floor : maxAddedSeconds;
+      console.log(describeCost(name, nodes.length, base, cost, bound));
+      isMet &&= cost.seconds - base.seconds <= bound;
     }
-    await printLowerBounds(fakeHosts, nodes);
     return isMet ? 0 : 1;
   } finally {
     await Promise.all(simulators.map((simulator) => simulator.stop()));

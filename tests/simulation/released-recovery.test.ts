@@ -59,8 +59,9 @@ for (const [name, sourceOf] of Object.entries(sources))
     const request = fromSet(start, { source: sourceOf(start), gone });
     const whole = start.copy();
     const { steps } = await recovered(whole, request);
-    const end = steps.findLastIndex((step) => step.do === "record-recovery");
-    for (const at of sampleOf([...steps.keys()].slice(2, end + 1), 4)) {
+    const actions = steps.map((step) => step.do);
+    const [first, last] = [actions.indexOf("record-recovery"), actions.lastIndexOf("record-recovery")];
+    for (const at of sampleOf([...steps.keys()].slice(first + 1, last + 1), 4)) {
       const stack = start.copy();
       await stack.recover(request, { stop: killAt(at) });
       for (const machine of stack.cluster.machines) asReleased(machine, stack);

@@ -14,6 +14,7 @@ import { assertMembers } from "../lab/members.ts";
 import { addSpecialFiles, assertSavedWithoutVolume, assertServing } from "../lab/replacements.ts";
 import { assertBack, editedFilesOn } from "../lab/returns.ts";
 import { TestStack, assertSucceeded, makeLeader, outputOn, runScriptOn } from "../lab/stack.ts";
+import { placeWebPodOn } from "../lab/web-pods.ts";
 import { gridTest } from "./grid-test.ts";
 
 const staying = ["master-1", "master-2", "master-3"];
@@ -87,6 +88,7 @@ gridTest("the first master is retired and restored", async (runWithFaults, conte
   await resetLab({ masters: 4 });
   const stack = (await TestStack.create("retire-and-restore")).set("credentials", "destroy");
   await addSpecialFiles("master-0");
+  await placeWebPodOn("master-0");
   await giveLeasesTo("master-0", staying);
   await makeLeader("master-0");
   assertSucceeded(await stack.up());

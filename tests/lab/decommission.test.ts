@@ -47,6 +47,7 @@ import {
   runScriptOn,
   waitForSsh,
 } from "./stack.ts";
+import { placeWebPodOn } from "./web-pods.ts";
 
 const threeStaying = ["master-0", "master-1", "master-2"];
 const leaving = ["master-3", "master-4"];
@@ -401,6 +402,7 @@ test(
   "a PDB that appears after the dry run blocks the drain: it is reported, the master is put back, and etcd is untouched",
   onlyWithAll,
   async () => {
+    await placeWebPodOn("master-4");
     const before = readFileSync(stack.config, "utf8");
     stack.set("drain", "{ timeout: 10, blocked: put-back }");
     const budget =

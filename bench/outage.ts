@@ -4,8 +4,8 @@
  * Times `doctor` and the preview of a retirement on three masters: while they are healthy, while they cannot reach each
  * other, and while two of them drop every packet. That is slower to notice than a host that refuses connections.
  *
- * Targets: in an outage, each takes at most twice as long, and names a host that it waits for within 10 s. In a
- * preview, those begin when Pulumi has started the program.
+ * Target: each names a host that it waits for within 10 s. In a preview, those begin when Pulumi has started the
+ * program. The ratio to a healthy cluster has no bound: an outage adds fixed timeouts, so a faster machine raises it.
  */
 import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
@@ -16,7 +16,6 @@ import { awaitLostQuorum } from "../tests/lab/recovery.ts";
 import { type PulumiRun, TestStack, assertSucceeded, changeNetworkOf } from "../tests/lab/stack.ts";
 import { main, showProgress } from "../tools/progress.ts";
 
-const maxRatio = 2;
 const maxSilentSeconds = 10;
 
 const failing = ["master-0", "master-2"];
@@ -88,7 +87,7 @@ await main(async () => {
         showProgress(
           `${outage}: ${name} ${took.toFixed(1)} s; ratio ${ratio.toFixed(2)}; names a host after ${silence.toFixed(1)} s`,
         );
-        isTargetMet &&= ratio <= maxRatio && silence <= maxSilentSeconds;
+        isTargetMet &&= silence <= maxSilentSeconds;
       }
     }
     return isTargetMet ? 0 : 1;

@@ -83,13 +83,13 @@ const tempFolderShell = sh`# ended between making the folder and telling its nam
 scratch=$(trap '' HUP INT PIPE TERM; exec mktemp -d "$base/${testRestoreFolderPrefix}XXXXXX") && cd "$scratch" && mkdir work || die "could not create a temporary folder in $base"`;
 
 /**
- * Reads at most one byte more than the expected size, so that the sender cannot fill the disk. The content needs no
- * check here, because `snapshot restore` verifies the SHA-256 at the end of the file.
+ * Reads at most one byte more than the expected size, so that the sender cannot fill the disk. `head -c` would take
+ * twice as long, because it writes 8 KiB at a time.
  */
 const receiveShell = (
   options: TestRestoreScriptOptions,
   seconds: number,
-) => sh`timeout --foreground -k 2 ${seconds} head -c ${options.bytes + 1} >work/snapshot.db || die "the snapshot was not received within ${seconds} s, or could not be written to $scratch"
+) => sh`timeout --foreground -k 2 ${seconds} dd bs=1M iflag=fullblock,count_bytes count=${options.bytes + 1} status=none >work/snapshot.db || die "the snapshot was not received within ${seconds} s, or could not be written to $scratch"
 bytes=$(stat -c %s work/snapshot.db)
 [ "$bytes" = ${options.bytes} ] || die "the received snapshot differs from the original: got $bytes bytes, but expected ${options.bytes}"`;
 
@@ -111,8 +111,9 @@ part() { cd work || exit 1; ulimit -c 0; ulimit -d ${Math.ceil(limits.memory / 1
   exec timeout --foreground -k 2 "$limit" nice -n 10 $as env -i PATH=/usr/bin:/bin HOME=/nonexistent LC_ALL=C ETCDCTL_API=3 "$@"; }
 touch .`;
 
+/** `verifyAndRestore` checks the SHA-256 at the end of the stored file, so etcdctl need not repeat that on this copy. */
 const restoreShell = (options: TestRestoreScriptOptions, seconds: number) => `bad=${testRestoreExitCodes.restore}
-( part ${seconds} ${quote(options.restorer)} snapshot restore snapshot.db ${memberOptions} ) >restored 2>&1 </dev/null; code=$?
+( part ${seconds} ${quote(options.restorer)} snapshot restore snapshot.db --skip-hash-check ${memberOptions} ) >restored 2>&1 </dev/null; code=$?
 [ "$code" = 0 ] && [ -d work/data/member ] || { tail -n 6 restored >&2
   [ "$code" -ne 124 ] || die "the snapshot restore did not finish within ${seconds} s"
   die "the snapshot restore failed with exit status $code"; }

@@ -34,6 +34,7 @@ export interface TestRestoreOptions {
 
 /**
  * Restores the snapshot and counts its keys. If this machine has no suitable etcd, the result's `why` explains the fix.
+ * It does not check the snapshot's checksum: call it through `verifyAndRestore`, which does.
  * @throws RemoteError if the restore fails or differs, or a configured host lacks etcd; Refusal for invalid options
  */
 export async function testRestore(options: TestRestoreOptions): Promise<TestRestore> {

@@ -30,13 +30,15 @@ import {
   parseEtcdBinaries,
 } from "../../../providers/cluster/etcd/binaries.ts";
 import { testRestoreScript, testRestoreFolderPrefix } from "../../../providers/cluster/etcd/test-restore-script.ts";
+import { backupLocation } from "../../../providers/formats/backup-names.ts";
 import { parseKeyCount, parseSnapshotStatus } from "../../../providers/formats/etcd/etcdctl-output.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
-import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
+import type { RemoteHost, ScriptRunner } from "../../../providers/remote/host/host.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type TestRestoreOptions, testRestore } from "../../../providers/resources/etcd-snapshot/apply-test-restore.ts";
+import { verifyAndRestore } from "../../../providers/resources/etcd-snapshot/apply-verify.ts";
 import { startSshd } from "../../remote/sshd.ts";
 import { hasEtcdPrograms, processesWith, startEtcd } from "./etcd.ts";
 
@@ -272,11 +274,6 @@ describe("a test restore", { skip }, () => {
       /: exit code 1\. [^]*bytes, but expected/,
     ],
     [
-      "a bit flipped in transit",
-      (s) => ({ open: () => Readable.from([flipped(s)]) }),
-      /exit code 3\. The snapshot may be damaged\. Run the same openshift-masters command again to take a new snapshot[^]*sha256[^]*restore failed with exit/,
-    ],
-    [
       "data that is not a snapshot",
       () => ({ open: () => Readable.from([Buffer.alloc(4096)]), bytes: 4096 }),
       /exit code 3\. /,
@@ -287,14 +284,23 @@ describe("a test restore", { skip }, () => {
       /the command was stopped because its input could not be read: ENOENT/,
     ],
   ];
-  const flipped = ({ bytes }: Snapshot): Buffer => {
-    const copy = Buffer.from(bytes);
-    copy.writeUInt8(copy.readUInt8(9000) ^ 4, 9000);
-    return copy;
-  };
   for (const [what, over, message] of refused)
     test(`refused: ${what}`, () =>
       assert.rejects(testRestore(testRestoreOptionsFor(good, over(good))), failsWith(message)));
+
+  test("does not let a snapshot with a flipped bit pass, although etcd restores it", async () => {
+    const bytes = Buffer.from(good.bytes);
+    bytes.writeUInt8(bytes.readUInt8(bytes.length - 1) ^ 4, bytes.length - 1);
+    const options = testRestoreOptionsFor({ ...good, bytes });
+    assert.ok((await testRestore(options)).rehearsed);
+    const host = { name: "master-0" } as RemoteHost;
+    const location = backupLocation("etcd-snapshot", host.name, { directory: "/backup", date: "20261124", run: "a" });
+    const copy = { bytes: bytes.length, open: () => Promise.resolve(options.open()) };
+    await assert.rejects(
+      verifyAndRestore(host, location, copy, () => Promise.resolve(""), options),
+      failsWith(/the file on that host is damaged[^]*the SHA-256 of its content is/),
+    );
+  });
 
   test("refuses a snapshot of another cluster", async () => {
     const other = await snapshotOf(4);

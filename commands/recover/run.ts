@@ -1,6 +1,6 @@
 /** Plans and runs a recovery in a session, with any driver. */
 import { collectFitnessForSteps } from "../../providers/actions/fitness/collect.ts";
-import { surveyCluster } from "../../providers/actions/recovery/collect.ts";
+import { surveyCluster, surveyPorts } from "../../providers/actions/recovery/collect.ts";
 import { inRow, planRecovery, type RecoveryInput } from "../../providers/actions/recovery/plan.ts";
 import { decideScope, hostsWithPod, type RecoveryScope } from "../../providers/actions/recovery/scope.ts";
 import { quorumStatus, type RecoverySurvey } from "../../providers/actions/recovery/survey.ts";
@@ -138,7 +138,9 @@ function isRestOf(shown: RecoveryPlan, { input, steps }: RecoveryPlan): boolean 
 /** Takes the lock, and checks that the plan still holds. @throws RefusedCheck or Refusal */
 export async function lockRecovery(session: Session, plan: RecoveryPlan): Promise<RecoveryPlan> {
   await session.requirePermission(plan.input.change);
-  const current = await prepareRecovery(session, plan.input.record.request);
+  // The slowest query starts at once. The new survey uses its answer, unless other hosts are missing by now.
+  const ports = surveyPorts(session, plan.survey);
+  const [current] = await Promise.all([prepareRecovery(session, plan.input.record.request), ports]);
   if (current.id === plan.id || isRestOf(plan, current)) return current;
   throw new Refusal("not-approved", {
     summary: "The hosts have changed since the plan was shown. Nothing was changed.",

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { diagnosisText } from "../../commands/doctor/page.ts";
+import { lockRecovery, prepareRecovery, recoverySettings } from "../../commands/recover/run.ts";
 import { surveyPage } from "../../commands/recover/survey-page.ts";
 import { recoveryChoices } from "../../providers/actions/recovery/choices.ts";
 import type { Sickness } from "../../simulator/model/sicknesses.ts";
@@ -9,12 +10,16 @@ import { planCutOff } from "../../providers/actions/recovery/plan-cut-off.ts";
 import { decideScope } from "../../providers/actions/recovery/scope.ts";
 import { missingHosts } from "../../providers/actions/recovery/survey.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
+import { Session } from "../../providers/engine/lifecycle/session.ts";
 import { requireMasterFacts } from "../../providers/engine/model/planner.ts";
 import { recoverCommandLine, type RecoveryRequest } from "../../providers/formats/recovery-record.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { messageOf } from "../../providers/formats/text/explained-error.ts";
+import { retirementChain } from "../../providers/resources/chain.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
 import { describeStep } from "../../simulator/describe.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { simulatedDriver } from "../../simulator/driver/driver.ts";
+import { Interrupter, killAt } from "../../simulator/interruption.ts";
 import { addNode, reinstall, setPower, site } from "../../simulator/model/install.ts";
 import { components, type Machine } from "../../simulator/model/machine.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
@@ -397,6 +402,33 @@ describe("if the hosts change between the plan and the lock", () => {
     for (const manifest of ["apiserver.yaml", "controller.yaml"] as const)
       stack.cluster.setManifest(stack.cluster.machine(name), manifest, "disabled");
   };
+
+  it("a gone host that answers is noticed before any step", async () => {
+    const stack = await twoLost();
+    const afterPlan = () => setPower(stack.cluster, stack.cluster.machine(first), true);
+    const run = await stack.recover(withoutTwo, { afterPlan });
+    assert.deepEqual([run.refusals.length > 0, run.steps], [true, []]);
+  });
+
+  it("the wait for the gone hosts' ports is not added to the other queries", async () => {
+    const { cluster, config } = await twoLost();
+    const driver = simulatedDriver(cluster, new Interrupter(undefined, () => undefined, undefined));
+    const asked: string[] = [];
+    const probes: typeof driver.probes = {
+      ...driver.probes,
+      openPorts: (...args) => (asked.push(`ports ${args[0].name}`), driver.probes.openPorts(...args)),
+      master: (...args) => (asked.push("facts"), driver.probes.master(...args)),
+    };
+    const settings = recoverySettings(checkSettings({ ...config }), withoutTwo.gone);
+    const session = new Session(retirementChain, settings, { ...driver, probes }, { only: "recover" });
+    const shown = await prepareRecovery(session, withoutTwo);
+    session.forget();
+    asked.length = 0;
+    await lockRecovery(session, shown).finally(() => session.close());
+    const beforeFacts = asked.slice(0, asked.indexOf("facts"));
+    assert.ok(beforeFacts.includes(`ports ${second}`), asked.join());
+    assert.deepEqual(new Set(asked.slice(beforeFacts.length)), new Set(["facts"]), "the answers are used");
+  });
 
   it("a new recovery is refused", async () => {
     const stack = await allDamaged();

@@ -2,7 +2,7 @@
 import { etcdLogsCommand } from "../../cluster/commands.ts";
 import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import { fastPollAtFirst, pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { moveManifestBack } from "../static-pods/apply.ts";
 import { queryMember } from "./apply-view.ts";
@@ -21,8 +21,10 @@ export async function startMember(context: StepContext, { host, isService }: Ste
 export async function awaitStartedMember(context: StepContext, host: string, isService: boolean): Promise<void> {
   const logs = etcdLogsCommand(isService);
   const fix = `Run \`${logs}\` on ${host}, and check etcd on the other hosts. Then try again.`;
-  await pollUntilDone(context, { what: `the etcd member on ${host} is healthy`, fix }, quorumSeconds, async () => {
+  const what = `the etcd member on ${host} is healthy`;
+  const check = async (): Promise<{ done: true } | { seen: string }> => {
     const { etcd, seen } = await queryMember(context, host);
     return etcd?.healthy === true ? { done: true } : { seen: etcd?.detail ?? seen };
-  });
+  };
+  await pollUntilDone(context, { what, fix }, quorumSeconds, check, fastPollAtFirst);
 }

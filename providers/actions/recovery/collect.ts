@@ -46,10 +46,6 @@ export async function surveyCluster(session: Session): Promise<RecoverySurvey> {
   const observed = await withRestoredMasters(session, found);
   const { world, change } = observed;
   const hostOf = (name: string): RemoteHost => remoteHostOf({ session, change }, name);
-  const endpoints = [
-    ...Object.values(missingHosts(observed)).flatMap((address) => controlPlanePorts(address, world)),
-    ...Object.values(doubtfulHosts(observed)).flatMap(etcdPorts),
-  ];
   const readData = <T extends object>(
     what: string,
     hosts: Record<string, MasterFacts>,
@@ -72,10 +68,20 @@ export async function surveyCluster(session: Session): Promise<RecoverySurvey> {
       const known = (await listing).sets.map(({ name }) => name);
       return probes.otherCopies(host, folders, change.settings.backup.directory, known);
     }),
-    probePorts({ session, change }, portObservers(world), [...new Set(endpoints)]),
+    surveyPorts(session, observed),
     listing,
   ]);
   return { ...observed, disks, copies, ports, ...sets };
+}
+
+/** Checks whether the missing and doubtful hosts answer. For a host that is off, that takes seconds. */
+export function surveyPorts(session: Session, observed: Observation): Promise<RecoverySurvey["ports"]> {
+  const { world, change } = observed;
+  const endpoints = [
+    ...Object.values(missingHosts(observed)).flatMap((address) => controlPlanePorts(address, world)),
+    ...Object.values(doubtfulHosts(observed)).flatMap(etcdPorts),
+  ];
+  return probePorts({ session, change }, portObservers(world), [...new Set(endpoints)]);
 }
 
 export const probePorts = (

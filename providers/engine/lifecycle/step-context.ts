@@ -79,6 +79,9 @@ export async function pollUntilDone<T>(
 /** The short poll interval, for cheap queries that hold up all later steps. */
 export const fastPollSeconds = 0.25;
 
+/** For a wait that is usually short, but may take minutes. */
+export const fastPollAtFirst = (pauseCount: number): number => (pauseCount < 120 ? fastPollSeconds : 1);
+
 /** The path of the copy that is saved before a file is edited. It includes the run's id, so no copy is overwritten. */
 export const savedCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
 

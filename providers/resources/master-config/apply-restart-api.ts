@@ -23,6 +23,7 @@ import {
 } from "../../cluster/master/crash-log.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import {
+  fastPollAtFirst,
   fastPollSeconds,
   pollUntilDone,
   queryInStep,
@@ -94,7 +95,7 @@ async function restartApi(
       isAnswering = answer.isAnswering;
       return answer.ready ? { done: answer.seen } : { seen: `the API server is not ready (${answer.seen})` };
     },
-    (pollCount) => (pollCount < 120 ? fastPollSeconds : 1),
+    fastPollAtFirst,
   );
   context.log(`${name}: the API server is ready (${readiness})`);
 }

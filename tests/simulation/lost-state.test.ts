@@ -19,6 +19,9 @@ async function needsManualWork(stack: Stack, accepted: Stack["config"]): Promise
   return reasons.length > 0 && "undecided" in (await followAdvice(stack, accepted, reasons));
 }
 
+const isTakenForRetired = async (stack: Stack): Promise<boolean> =>
+  (await stack.preflight()).reasons[0]?.message.includes("It looks like a retired master") === true;
+
 for (const [name, { before, request }] of Object.entries(requestedOperations))
   void it(`[slow] ${name} is killed, and its state is lost or replaced`, async () => {
     const start = await adoptedStack(
@@ -45,6 +48,9 @@ for (const [name, { before, request }] of Object.entries(requestedOperations))
         // Only the state shows that a machine is half set up, so the manual says to install it again.
         if (name === "a replacement" && (await stack.preflight()).refusal !== "") request(stack, 1);
         else if (await needsManualWork(stack, accepted)) continue;
+        // A restore needs the state that retired the master. Without it, the way out is to delete the line again.
+        if (name === "a return" && state === undefined && (await isTakenForRetired(stack)))
+          stack.deleteLine(masterName(3));
         await assertAdviceResolves(stack, accepted).catch((cause: unknown) => {
           throw new Error(`after a kill in ${describeStep(step)}: ${(cause as Error).message}`, { cause });
         });

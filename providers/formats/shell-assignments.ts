@@ -4,6 +4,7 @@
  * to evaluate, and are refused. A comment that lacks its `#` is skipped, as the shell does after a warning.
  */
 import { memoizeRecent } from "./collections.ts";
+import { refuseLoneCr } from "./text/lines.ts";
 import { Refusal } from "./text/refusal.ts";
 
 /** A part of an assigned value that is either unquoted or inside one pair of quotes. */
@@ -72,6 +73,7 @@ const commandLines = memoizeRecent(64, (text): readonly ScannedLine[] => {
 
 /** Returns the last assignment of `key`, if any. @throws Refusal if that line is not a plain `KEY=value` */
 export function effectiveAssignment(text: string, key: string): Assignment | undefined {
+  refuseLoneCr(text, String.raw`(?:export[ \t]+)?${key}=`);
   const lastLine = commandLines(text).findLast((line) => canSetKey(line, key));
   if (lastLine === undefined) return undefined;
   const reason = uneditableReason(lastLine, key);

@@ -1,3 +1,5 @@
+import { refuseLoneCr } from "../text/lines.ts";
+import { withRefusalContext } from "../text/refusal.ts";
 import { type ConfigFile, type ConfigLine, parseConfigLines } from "./lines.ts";
 import { type ServerLine, parseServerLines } from "./servers.ts";
 
@@ -15,9 +17,11 @@ export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
     return (this.#lines ??= parseConfigLines(this.files));
   }
 
-  /** All `server` lines in file order. @throws Refusal if a server line has an unclosed quote or no address */
+  /** All `server` lines in file order. @throws Refusal if one has an unclosed quote or no address, or follows a CR */
   get servers(): readonly ServerLine[] {
-    return (this.#servers ??= parseServerLines(this.lines));
+    if (this.#servers !== undefined) return this.#servers;
+    for (const { path, text } of this.files) withRefusalContext(path, () => refuseLoneCr(text, "server[ \t]"));
+    return (this.#servers = parseServerLines(this.lines));
   }
 
   /** Returns a configuration with each file's text replaced. Unchanged files and configurations are not copied. */

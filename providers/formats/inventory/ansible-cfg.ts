@@ -3,7 +3,8 @@
  * The `ini` package cannot be used: it supports neither `key: value` nor continuation lines, and cuts values at `#`.
  */
 import { ownValue } from "../collections.ts";
-import { Refusal } from "../text/refusal.ts";
+import { refuseLoneCr } from "../text/lines.ts";
+import { Refusal, withRefusalContext } from "../text/refusal.ts";
 
 const inventoryPathFix = "Change the value to the full path of one inventory file or folder.";
 
@@ -93,6 +94,7 @@ function parseCfgOptions(text: string, path: string): CfgOption[] {
       fix: "Fix that line.",
     });
   if (text.startsWith("\ufeff")) throw syntaxRefusal(1, "starts with a byte order mark (BOM)");
+  withRefusalContext(path, () => refuseLoneCr(text, String.raw`[^\s#;]`));
   const options: CfgOption[] = [];
   let section: string | undefined;
   let lastOption: CfgOption | undefined;

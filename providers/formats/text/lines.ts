@@ -1,3 +1,5 @@
+import { Refusal } from "./refusal.ts";
+
 /** A line split into its text and its line ending, so that joining the lines reproduces the file exactly. */
 export interface TextLine {
   readonly body: string;
@@ -20,6 +22,21 @@ export function mapLines<T>(text: string, convert: (body: string, eol: string) =
     start = end + 1;
   }
   return results;
+}
+
+/**
+ * An editor shows a lone CR as a line break, and systemd reads it as one. The shell and haproxy do not.
+ * @param setting the regular expression for the start of a line that must not be overlooked
+ * @throws Refusal if such a line follows a lone CR
+ */
+export function refuseLoneCr(text: string, setting: string): void {
+  const offset = text.search(new RegExp(String.raw`\r[ \t]*${setting}`));
+  if (offset >= 0)
+    throw new Refusal("encoding", {
+      summary: "A setting follows a carriage return (CR) that has no line feed (LF).",
+      details: "Programs disagree on whether that starts a new line.",
+      fix: "Save the file with LF line endings.",
+    }).at(`line ${text.slice(0, offset).split("\n").length}`);
 }
 
 /** Returns the line ending to use for a new line, which is the first line ending in the file. */

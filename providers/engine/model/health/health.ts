@@ -130,7 +130,7 @@ export function missingMemberFault(host: string, world: World, change: Change): 
     explanation: {
       summary: `${host} is in the stack configuration, but is not an etcd member.`,
       details: isRetired
-        ? `It looks like a retired master, because its API server manifest is in ${masterPaths.disabled}.`
+        ? `It looks like a retired master, because its API server manifest is in ${masterPaths.disabled}. A restore needs the Pulumi state that retired it.`
         : undefined,
       fix: canRebuild
         ? [rebuildMemberAdvice(), "If the member was removed on purpose, omit the second run."]

@@ -403,12 +403,21 @@ describe("if the hosts change between the plan and the lock", () => {
       stack.cluster.setManifest(stack.cluster.machine(name), manifest, "disabled");
   };
 
-  it("a gone host that answers is noticed before any step", async () => {
-    const stack = await twoLost();
-    const afterPlan = () => setPower(stack.cluster, stack.cluster.machine(first), true);
-    const run = await stack.recover(withoutTwo, { afterPlan });
-    assert.deepEqual([run.refusals.length > 0, run.steps], [true, []]);
-  });
+  for (const [what, etcd, expected] of [
+    ["brings the quorum back", "enabled", "quorum-present"],
+    ["answers only on its API port", "disabled", "gone-host-answers"],
+  ] as const)
+    it(`a gone host that ${what} is noticed before any step`, async () => {
+      const stack = await twoLost();
+      const machine = stack.cluster.machine(first);
+      const afterPlan = () => {
+        stack.cluster.setManifest(machine, "etcd.yaml", etcd);
+        setPower(stack.cluster, machine, true);
+        machine.ssh = false;
+      };
+      const run = await stack.recover(withoutTwo, { afterPlan });
+      assert.deepEqual([run.refusals.map(({ code }) => code), run.steps], [[expected], []]);
+    });
 
   it("the wait for the gone hosts' ports is not added to the other queries", async () => {
     const { cluster, config } = await twoLost();

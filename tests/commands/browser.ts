@@ -8,7 +8,12 @@ export interface BrowserPage {
   /** Evaluates a JavaScript expression in the page. */
   ask<T>(expression: string): Promise<T>;
   send<T>(method: string, params?: object): Promise<T>;
+  /** Switches to the styles for printing, and waits until the page has been drawn with them. */
+  emulatePrint(): Promise<void>;
 }
+
+/** A frame's callbacks run before it is drawn, so only the second callback follows a complete frame. */
+const nextFrameDrawn = "new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))";
 
 interface DevToolsReply {
   readonly id?: number;
@@ -85,6 +90,10 @@ async function connected(address: string): Promise<BrowserPage> {
     ask: async <T>(expression: string): Promise<T> => {
       const { result } = await send<{ result: { value: T } }>("Runtime.evaluate", { expression, returnByValue: true });
       return result.value;
+    },
+    emulatePrint: async () => {
+      await send("Emulation.setEmulatedMedia", { media: "print" });
+      await send("Runtime.evaluate", { expression: nextFrameDrawn, awaitPromise: true });
     },
   };
 }

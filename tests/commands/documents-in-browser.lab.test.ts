@@ -39,7 +39,7 @@ test("a plan fits a phone, loads nothing, prints completely, and works with a sc
     assert.deepEqual(named("heading").slice(0, 3), ["Retire master-3.example.com (192.168.55.21)", "Steps", "Notes"]);
     assert.deepEqual(named("columnheader"), ["#", "What", "Where", "Time"]);
     assert.ok(named("rowheader").includes("restart API"));
-    await page.send("Emulation.setEmulatedMedia", { media: "print" });
+    await page.emulatePrint();
     assert.equal(await page.ask<number>(folded), 0);
   }),
 );

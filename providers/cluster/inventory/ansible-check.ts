@@ -31,6 +31,12 @@ export interface ExpectedHosts {
 
 export const ansibleTimeoutSeconds = 60;
 
+/**
+ * Runs `ansible-inventory` in an installed UTF-8 locale, without which ansible-core does not start. RHEL 7 lacks
+ * C.UTF-8, and bash warns on stderr when it is given a missing locale, so the shell itself must never set one.
+ */
+export const ansibleInventoryShell = `env LC_ALL="$(locale -a 2>/dev/null | grep -aixE -m 1 '(C|en_US)\\.utf-?8' || echo C.UTF-8)" timeout ${ansibleTimeoutSeconds} ansible-inventory`;
+
 /** A file's content before and after the edit. Ansible selects a parser by the extension of `path`. */
 export interface FileBeforeAndAfter {
   readonly path: string;
@@ -61,9 +67,9 @@ cd "$dir" && mkdir before after && : > ansible.cfg || exit 1
 ${writeFilesShell("before")}
 ${writeFilesShell("after")}
 unset ANSIBLE_INVENTORY ANSIBLE_VAULT_PASSWORD_FILE
-export HOME="$dir" LC_ALL=C.UTF-8 ANSIBLE_CONFIG="$dir/ansible.cfg" ANSIBLE_LOCAL_TEMP="$dir/tmp" ANSIBLE_INVENTORY_ENABLED=yaml,ini
+export HOME="$dir" ANSIBLE_CONFIG="$dir/ansible.cfg" ANSIBLE_LOCAL_TEMP="$dir/tmp" ANSIBLE_INVENTORY_ENABLED=yaml,ini
 export ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true
-ask() { n=$1; shift; timeout ${ansibleTimeoutSeconds} ansible-inventory "$@" --list >"$n.out" 2>/dev/null </dev/null; echo $? >"$n.exit"; }
+ask() { n=$1; shift; ${ansibleInventoryShell} "$@" --list >"$n.out" 2>/dev/null </dev/null; echo $? >"$n.exit"; }
 ${listCommand("before")} &
 ${listCommand("after")} &
 wait

@@ -7,7 +7,7 @@ import { cleanupOnExit } from "../../../formats/text/shell-cleanup.ts";
 import { parseJsonAs } from "../../api/json.ts";
 import { withFramedOutput } from "../../host/framed-output.ts";
 import { parseFramedOutput, printedBy } from "../../host/sections.ts";
-import { ansibleTimeoutSeconds } from "../ansible-check.ts";
+import { ansibleInventoryShell } from "../ansible-check.ts";
 
 /**
  * Runs no inventory scripts, and never prompts for a password. Ansible's log is disabled, because it would record the
@@ -18,15 +18,18 @@ export const ansibleVariablesScript = (path: string, folder: string): string =>
 command -v ansible-inventory >/dev/null 2>&1 || exit 0
 dir=$(mktemp -d) || exit 1
 ${cleanupOnExit('rm -rf -- "$dir"')}
-export LC_ALL=C.UTF-8 ANSIBLE_LOCAL_TEMP="$dir" ANSIBLE_LOG_PATH=/dev/null ANSIBLE_ASK_VAULT_PASS=false
+export ANSIBLE_LOCAL_TEMP="$dir" ANSIBLE_LOG_PATH=/dev/null ANSIBLE_ASK_VAULT_PASS=false
 export ANSIBLE_INVENTORY_ENABLED=yaml,ini ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_EXPORT=false
-list() { ${sh`cd -- ${folder} && timeout ${ansibleTimeoutSeconds} ansible-inventory -i ${path} --list`} 2>/dev/null </dev/null; }
+list() { ${sh`cd -- ${folder}`} && ${ansibleInventoryShell} ${sh`-i ${path} --list`} 2>/dev/null </dev/null; }
 checked list list`);
 
-/** Formats environment variables for a script's stdin, hidden from `ps`. A vault password script may need them. */
+/**
+ * Formats environment variables for a script's stdin, hidden from `ps`. A vault password script may need them. The
+ * user's locale is left out, because it may not be installed.
+ */
 export const environmentAsInput = (environment: Readonly<Record<string, string | undefined>>): string =>
   Object.entries(environment)
-    .filter(([name]) => /^[A-Z][A-Z\d_]*$/.test(name))
+    .filter(([name]) => /^[A-Z][A-Z\d_]*$/.test(name) && !/^(?:LC_.*|LANG|LANGUAGE)$/.test(name))
     .map(([name, value = ""]) => sh`command export ${`${name}=${value}`}\n`)
     .join("");
 

@@ -22,3 +22,9 @@ test("every function that generates a script or a probe is in the list", () => {
     [],
   );
 });
+
+test("no script gives ps a list of untitled columns, of which RHEL 7's prints only the first", () =>
+  assert.deepEqual(
+    Object.entries(hostScripts()).flatMap(([name, script]) => (/\bps\b[^|;\n]*=,/.test(script) ? name : [])),
+    [],
+  ));

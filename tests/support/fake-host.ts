@@ -137,6 +137,11 @@ case $order in ${answers}
     return relative("/proc", at);
   }
 
+  /** Installs a fake ps that lists the folder from `process`, which the real one cannot see. */
+  listsProcess(): void {
+    this.fake("ps", `echo ${relative("/proc", this.at("proc"))} 1 5000`);
+  }
+
   /** Runs a script as the SSH transport does: with sh, LC_ALL=C and no standard input. */
   run(script: string, shell = "dash"): Promise<FakeHostResult> {
     const child = spawn(findTool(shell) ?? shell, ["-c", script], {

@@ -4,11 +4,11 @@ import type { FileFacts, PartlyKnown } from "../../formats/facts.ts";
 import { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { type ServerStats, parseServerStats } from "../../formats/haproxy/stats.ts";
 import { maskLine } from "../../formats/text/mask.ts";
-import { escapeControls, lastLines } from "../../formats/text/quote.ts";
+import { escapeControls, lastLines, truncatedList } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type IdentityFacts, type Readiness, parseIdentity, parseReadiness, parseUnitSection } from "../host/facts.ts";
 import { type Section, type Sections, parseFramedOutput, printedBy } from "../host/sections.ts";
-import { maxConfigFiles, maxResolvedNames } from "./probe.ts";
+import { maxConfigFiles, maxResolvedNames, noDnsAnswer } from "./probe.ts";
 
 export interface BalancerFacts extends PartlyKnown {
   readonly identity: IdentityFacts;
@@ -50,6 +50,7 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
   const sections = parseFramedOutput(stdout);
   const [configCheck, stats] = [sections.get("valid"), sections.optional("stats", "the status of its servers")];
   const unitProperties = parseUnitSection(sections, "service");
+  const active = ["active", "reloading"].includes(unitProperties.get("ActiveState") ?? "");
   const args = sections.lines("words");
   const [socketLevel = "", ...socketWords] = sections.trimmed("socket").split(" ");
   const { files, ...problem } = parseConfigFiles(sections, path);
@@ -64,13 +65,13 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
     checkOutput:
       escapeControls(lastLines(printedBy(configCheck), 4).map(maskLine).join(" / ")) ||
       ("unknown" in configCheck ? configCheck.unknown : ""),
-    active: ["active", "reloading"].includes(unitProperties.get("ActiveState") ?? ""),
+    active,
     canReload: unitProperties.get("CanReload") === "yes",
     version: escapeControls(
       /version (\S+)/.exec(sections.optional("version", "the version of haproxy") ?? "")?.[1] ?? "unknown",
     ),
     isMasterWorker: args.some((word) => word === "-W" || word === "-Ws"),
-    needsReload: files.length > 0 && hasUnloadedEdit(sections),
+    needsReload: files.length > 0 && active && hasUnloadedEdit(sections),
     stats: stats ? undefinedIfRefused(() => parseServerStats(stats)) : undefined,
     socket: socketWords.join(" "),
     admin: socketLevel === "0",
@@ -90,11 +91,15 @@ function parseAliases(sections: Sections): BalancerFacts["aliases"] {
       "whether haproxy has a host under another DNS name",
       `its servers have more than ${maxResolvedNames} names, and only the first were resolved`,
     );
+  const rows = lines.map((line) => line.split(" "));
+  const unanswered = rows.flatMap(([name = "", ...addresses]) => (addresses.includes(noDnsAnswer) ? name : []));
+  if (unanswered.length > 0)
+    sections.addNotChecked(
+      `whether ${truncatedList(unanswered.sort(), 4)} is one of the cluster's hosts`,
+      "DNS did not answer within 3 s",
+    );
   return Object.fromEntries(
-    lines.map((line) => {
-      const [name = "", ...addresses] = line.split(" ");
-      return [name.toLowerCase(), addresses];
-    }),
+    rows.map(([name = "", ...addresses]) => [name.toLowerCase(), addresses.filter((each) => each !== noDnsAnswer)]),
   );
 }
 
@@ -145,7 +150,9 @@ const maxCopyToEditSeconds = 60;
 /** Checks whether this program edited a file after haproxy loaded it. Edits by others must not trigger a reload. */
 function hasUnloadedEdit(sections: Sections): boolean {
   const startedAt = sections.number("born");
-  if (!(startedAt > 0)) return false;
+  // Every reload is verified by this time, so a change must not begin without it.
+  if (startedAt <= 0)
+    sections.reject("born", "haproxy is running, but systemd knows no main process. Set PIDFile in its unit");
   return configFileNumbers(sections).some((n) => {
     const written = sections.number(`written:${n}`);
     const copiedAt = sections.number(`kept:${n}`);

@@ -91,14 +91,27 @@ while next_line; do
 done
 value count $at
 `;
-/** `born` prints the start time of the newest haproxy process, which is when it loaded its files. 0 if none runs. */
+
+/**
+ * `born` prints the start time of the newest haproxy process, which is when it loaded its files, or 0 if the unit has no
+ * main process. Each column has its own `-o`, because RHEL 7's ps reads everything after the first `=` as a title.
+ */
 export const startTimeShell = `
-born() { ps -eo pid=,ppid=,etimes= | awk -v main="$main" -v now="$(date +%s)" '{ parent[$1] = $2; age[$1] = $3 }
-  END { for (i in parent) { j = i; while (j > 1 && j != main) j = parent[j]; if (j == main && main != "" && main != 0 && (y == "" || age[i] < y)) y = age[i] } print y == "" ? 0 : now - y }'; }
+born() { ps -e -o pid= -o ppid= -o etimes= | awk -v main="\${main:-0}" -v now="$(date +%s)" '
+  NF != 3 || $3 !~ /^[0-9]+$/ { wrong = "ps printed a line that is not three numbers: " $0; exit }
+  { parent[$1] = $2; age[$1] = $3 }
+  END { if (main == 0) { print 0; exit }
+    if (wrong == "" && !(main in age)) wrong = "ps does not list haproxy\\047s main process " main
+    if (wrong != "") { print wrong | "cat >&2"; exit 1 }
+    least = age[main]
+    for (i in age) { j = i; while (j > 1 && j != main) j = parent[j]; if (j == main && age[i] < least) least = age[i] }
+    print now - least }'; }
 `;
 
 /** The names of haproxy's servers are resolved in parallel, so their number is limited. */
 export const maxResolvedNames = 100;
+/** Printed in place of a name's addresses if its lookup timed out. */
+export const noDnsAnswer = "unanswered";
 
 const probeHelpersShell = `${startTimeShell}
 kept() { for one in "$1".before-*; do [ ! -f "$one" ] || stat -c %Z -- "$one"; done | sort -n | tail -n 1; }
@@ -109,7 +122,7 @@ sockets() { configs | tr -d '\\r' | awk '$1 == "stats" && $2 == "socket" { p = $
   if (p ~ /^\\//) print l, p }' | sort -s -n -k 1,1 | head -n 1; }
 aliases() { { configs | tr -d '\\r' | awk '$1 == "server" || $1 == "server-template" { a = $1 == "server" ? $3 : $4; sub(/^[a-z0-9+]*@/, "", a); sub(/:[^:]*$/, "", a); print a }'; printf '%s\\n' "$@"; } | tr A-Z a-z |
   grep -E '^[a-z0-9][a-z0-9._-]*$' | grep -vE '^[0-9.]+$' | sort -u | head -n ${maxResolvedNames + 1} | { while IFS= read -r name; do
-    { echo "$name" $(timeout 3 getent ahosts "$name" | awk '{ print $1 }' | sort -u); } &
+    { echo "$name" $({ timeout 3 getent ahosts "$name"; [ $? != 124 ] || echo ${noDnsAnswer}; } | awk '{ print $1 }' | sort -u); } &
   done; wait; }; }
 `;
 

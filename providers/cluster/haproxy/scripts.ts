@@ -75,8 +75,10 @@ ${options.then.length === 0 ? "" : sh`tell ${options.then}`}
 export function reloadScript(service: string, forceRestart: boolean): string {
   const unit = `${service}.service`;
   return sh`how=restart
-case $(systemctl show -p ActiveState ${unit}) in
-  ActiveState=active|ActiveState=reloading) [ ${String(forceRestart)} = true ] || [ "$(systemctl show -p CanReload ${unit})" != CanReload=yes ] || how=reload ;;
+case "$(systemctl show -p ActiveState ${unit}) $(systemctl show -p CanReload ${unit})" in
+  "ActiveState=active CanReload=yes"|"ActiveState=reloading CanReload=yes") [ ${String(forceRestart)} = true ] || how=reload ;;
+  ActiveState=?*" CanReload="?*) ;;
+  *) echo ${`systemctl did not report the state of ${unit}`}; exit ${balancerExitCodes.reload} ;;
 esac
 # a start that failed may have used up systemd's patience
 [ $how = reload ] || systemctl reset-failed ${unit} 2>/dev/null || :
@@ -136,7 +138,8 @@ look() {
 ${
   options.first.reloads
     ? `  main=$(systemctl show -p MainPID ${quote(unit)} | cut -d= -f2)
-  [ "$(born)" -ge $((begun - 1)) ] || { echo "the reload did not start a new haproxy process"; return; }\n`
+  started=$(born 2>&1) || { printf '%s\\n' "$started"; return; }
+  [ "$started" -ge $((begun - 1)) ] || { echo "the reload did not start a new haproxy process"; return; }\n`
     : ""
 }${
     options.socket === ""

@@ -173,10 +173,15 @@ describe("detecting an edit that haproxy has not loaded", () => {
     ["written in the second in which the process started", parts(startedAt, startedAt), false],
     ["written one second later, which may be a rounding error of ps", parts(startedAt + 1, startedAt), false],
     ["written two seconds after the process started", parts(startedAt + 2, startedAt), true],
-    ["no process", parts(probedAt, probedAt, ""), false],
-    ["a process of unknown age", parts(probedAt, probedAt, 0), false],
+    ["no process", { ...parts(probedAt, probedAt, 0), service: "LoadState=loaded\nActiveState=failed\n" }, false],
   ];
   for (const [what, given, unloaded] of cases) it(what, () => assert.equal(factsWith(given).needsReload, unloaded));
+  for (const born of [0, ""] as const)
+    it(`refuses the start time "${born}" for a haproxy that is running`, () =>
+      assert.throws(
+        () => factsWith(parts(probedAt, probedAt, born)),
+        /haproxy is running, but systemd knows no main process/,
+      ));
   it("checks every configuration file", () => {
     const second = { ...file(2, "/etc/haproxy/b.cfg"), "written:2": `${probedAt}\n`, "kept:2": `${probedAt}\n` };
     assert.equal(factsWith(second).needsReload, true);

@@ -30,14 +30,15 @@ function createHost(more: readonly string[] = ["bash"]): void {
   host = new FakeShellHost(more);
   hosts.push(host);
   unitRunsAs("0");
-  for (const name of ["ss", "curl", "ps", "getent"]) host.fake(name, ":");
+  for (const name of ["ss", "curl", "getent"]) host.fake(name, ":");
+  host.listsProcess();
   const print = `printf '%s\\n' "$@"; env`;
   host.fake("sbin/haproxy", print);
   host.fake("haproxy", print);
 }
 /** Makes systemd report this PID as the unit's main process. */
 const unitRunsAs = (pid: string): void =>
-  host.unit({ LoadState: "loaded", ActiveState: "active", CanReload: "yes", MainPID: pid });
+  host.unit({ LoadState: "loaded", ActiveState: pid === "0" ? "inactive" : "active", CanReload: "yes", MainPID: pid });
 /** Starts a fake haproxy with these arguments. Its working folder defaults to the host's folder. */
 const startHaproxy = (args: readonly string[], options: Parameters<FakeShellHost["process"]>[1] = {}): void =>
   unitRunsAs(
@@ -300,16 +301,15 @@ describe("the configuration files", () => {
 });
 
 describe("the start time of the unit's newest process", () => {
-  const processAge = async (table: (main: string) => readonly string[]): Promise<number | undefined> => {
+  const processAge = async (table: (main: string) => readonly string[]): Promise<number> => {
     host.file("haproxy.cfg", "#\n");
     startHaproxy(["-f", "haproxy.cfg"]);
     const main = host.process(["haproxy", "-f", "haproxy.cfg"], { exe: host.at("sbin/haproxy"), cwd: host.folder });
     host.fake("ps", `cat <<'END'\n${table(main).join("\n")}\nEND`);
-    const text = (await probeBalancer()).part("born").trim();
-    return text === "0" ? undefined : Math.round(Date.now() / 1000 - Number(text));
+    return Math.round(Date.now() / 1000 - Number((await probeBalancer()).part("born")));
   };
-  const assertNear = (age: number | undefined, seconds: number): void =>
-    assert.ok(age !== undefined && Math.abs(age - seconds) <= 2, `${age} is not ${seconds}`);
+  const assertNear = (age: number, seconds: number): void =>
+    assert.ok(Math.abs(age - seconds) <= 2, `${age} is not ${seconds}`);
   it("includes workers and their children, but not unrelated processes", async () =>
     assertNear(
       await processAge((main) => ["1 0 9000", `${main} 1 5000`, `81 ${main} 300`, "82 81 120", "90 1 3", "91 90 2"]),
@@ -317,8 +317,16 @@ describe("the start time of the unit's newest process", () => {
     ));
   it("is that of the main process if it has no workers", async () =>
     assertNear(await processAge((main) => ["1 0 9000", `${main} 1 5000`, "90 1 3"]), 5000));
-  it("is unknown if the main process does not exist", async () =>
-    assert.equal(await processAge(() => ["1 0 9000", "90 1 3"]), undefined));
+  it("is unknown if ps does not list the main process", () =>
+    assert.rejects(
+      processAge(() => ["1 0 9000", "90 1 3"]),
+      /could not read "born": ps does not list haproxy's main process/,
+    ));
+  it("is unknown if ps prints one column, as RHEL 7's does for a list of untitled columns", () =>
+    assert.rejects(
+      processAge((main) => [",ppid=,etimes=", "1", main]),
+      /could not read "born": ps printed a line that is not three numbers: ,ppid=,etimes=/,
+    ));
 });
 
 describe("the stats socket", () => {
@@ -397,6 +405,7 @@ describe("names and the API", () => {
       names.map((name) => facts.aliases[name]),
       names.map(() => []),
     );
+    assert.match(facts.notChecked?.join() ?? "", /whether dead-0\S+, .* is one of the cluster's hosts \(DNS did not/);
   });
   it("tries the API's host name at this machine first, and then at its DNS address", async () => {
     host.file("haproxy.cfg", "#\n");

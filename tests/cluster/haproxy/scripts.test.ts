@@ -272,6 +272,12 @@ describe("reloadScript", () => {
         const first = message.startsWith("restart") ? "reset-failed haproxy.service\n" : "";
         assert.equal(host.read("told"), `${first}${message}\n`);
       });
+  for (const property of ["ActiveState", "CanReload"])
+    it(`neither reloads nor restarts if systemctl does not report ${property}`, async () => {
+      const { code, stdout } = await load(false, { [property]: "" });
+      assert.deepEqual([code, host.read("told")], [balancerExitCodes.reload, ""]);
+      assert.equal(stdout, "systemctl did not report the state of haproxy.service\n");
+    });
   it("exits with 88 on failure, and prints systemctl's error and the end of the journal", async () => {
     const { code, stdout } = await load(false, {}, 'echo "Job for haproxy.service failed." >&2; exit 1');
     assert.equal(code, balancerExitCodes.reload);
@@ -425,9 +431,10 @@ describe("verifyBalancerScript", () => {
       () => void host.file("age", "9"),
       { first: { script: ":", reloads: true } },
     ],
+    ["ps does not list haproxy's main process 77", fake("ps", "echo 1 0 9"), { first: { script: ":", reloads: true } }],
     [
-      "the reload did not start a new haproxy process",
-      fake("ps", "echo 1 0 9"),
+      "ps printed a line that is not three numbers: ,ppid=,etimes=",
+      fake("ps", "echo ,ppid=,etimes=; echo 1; echo 77"),
       { first: { script: ":", reloads: true } },
     ],
   ];

@@ -13,7 +13,8 @@ for (const client of ["python3", "socat"])
   test(`the stats socket is queried with ${client}`, async (t) => {
     const host = new FakeShellHost(["bash", client]);
     t.after(() => host.remove());
-    for (const name of ["ss", "curl", "ps", "getent", "haproxy"]) host.fake(name, ":");
+    for (const name of ["ss", "curl", "getent", "haproxy"]) host.fake(name, ":");
+    host.listsProcess();
     const config = host.file("haproxy.cfg", `global\n    stats socket ${host.at("s")} level admin\n`);
     const pid = host.process(["/usr/sbin/haproxy", "-f", config], { exe: host.at("bin/haproxy") });
     host.unit({ LoadState: "loaded", ActiveState: "active", CanReload: "yes", MainPID: pid });

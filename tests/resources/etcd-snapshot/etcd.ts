@@ -87,7 +87,7 @@ function ended(child: ChildProcess): Promise<void> {
 
 /** Returns the processes whose command line contains the text. */
 export function processesWith(text: string): { pid: number; line: string }[] {
-  return execFileSync("ps", ["-eo", "pid=,args="], { encoding: "utf8", maxBuffer: 16 * 1024 * 1024 })
+  return execFileSync("ps", ["-e", "-o", "pid=", "-o", "args="], { encoding: "utf8", maxBuffer: 16 * 1024 * 1024 })
     .split("\n")
     .filter((line) => line.includes(text))
     .map((line) => ({ pid: Number(line.trim().split(" ")[0]), line }));

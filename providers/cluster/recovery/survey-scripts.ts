@@ -113,18 +113,21 @@ export const parseCopyList = (stdout: string): { paths: string[] } => ({
   paths: [...new Set(parseFramedOutput(stdout).lines("copies", /^\/.{1,1024}$/))],
 });
 
-/** Prints the position of each `host:port`, and curl's exit code. Plain HTTP needs no certificate to get an answer. */
+/**
+ * Prints the position of each `host:port`, curl's exit code, and the bytes that it sent. Plain HTTP needs no certificate.
+ * The time to connect would not show a connection, because RHEL 7's curl rounds a short one to zero.
+ */
 export const openPortsProbe = (endpoints: readonly string[]): string =>
   withFramedOutput(`reach() { n=0; for endpoint; do
-  { took=$(curl -gs --noproxy '*' --max-time 3 -o /dev/null -w '%{time_connect}' --url "http://$endpoint/"); echo "$n $? $took"; } &
+  { sent=$(curl -gs --noproxy '*' --max-time 3 -o /dev/null -w '%{size_request}' --url "http://$endpoint/"); echo "$n $? $sent"; } &
   n=$((n + 1)); done; wait; }
 ${sh`part ports reach ${endpoints}`}`);
 
 /** An endpoint is closed if its name is unknown, or if the connection was refused or never established. */
 export function parseOpenPorts(stdout: string, endpoints: readonly string[]): { open: string[] } {
   const parts = parseFramedOutput(stdout);
-  const lines = parts.lines("ports", /^\d+ \d+ [\d.]+$/);
+  const lines = parts.lines("ports", /^\d+ \d+ \d+$/);
   if (lines.length !== endpoints.length) parts.reject("ports", "the list is incomplete");
-  const closed = lines.filter((line) => /^\d+ (?:[67] .*|28 [0.]+)$/.test(line)).map((line) => parseInt(line));
+  const closed = lines.filter((line) => /^\d+ (?:[67] .*|28 0)$/.test(line)).map((line) => parseInt(line));
   return { open: endpoints.filter((_endpoint, at) => !closed.includes(at)) };
 }

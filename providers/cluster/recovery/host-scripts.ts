@@ -40,13 +40,18 @@ ${unitCommand("enable", etcdUnit)} && ${unitCommand("--no-block start", etcdUnit
 
 const { nodeKubeconfig, adminKubeconfig } = masterPaths;
 
-/** `expiry KUBECONFIG` prints `valid` or `expired` for the client certificate that it embeds or names, if it can tell. */
+/**
+ * `expiry KUBECONFIG` prints `valid` or `expired` for the client certificate that it embeds or names, `none` if it has
+ * none, and nothing if that is unknown. OpenSSL 1.0.2 reports expiry only by the exit code that any error has too.
+ */
 const expiryShell = String.raw`expiry() ( cd "$(dirname "$1")" || exit; file=$1
+  grep -q client-certificate "$file"; [ $? != 1 ] || { echo none; exit; }
   field() { sed -n "s/^ *$1: *//p" "$file" | head -n 1 | tr -d "\r\"'"; }
-  { field client-certificate-data | base64 -d; cat "$(field client-certificate)"; } | openssl x509 -noout -checkend 0 |
-    sed -n -e 's/.*will not expire.*/valid/p' -e 's/.*will expire.*/expired/p' ) 2>/dev/null`;
+  pem=$({ field client-certificate-data | base64 -d; cat "$(field client-certificate)"; } | openssl x509) || exit
+  if printf '%s\n' "$pem" | openssl x509 -noout -checkend 0 >/dev/null; then echo valid; else echo expired; fi ) 2>/dev/null`;
 
-export const renewKubeconfigCommand = `cp -b ${adminKubeconfig} ${nodeKubeconfig}`;
+/** The backslash bypasses root's alias `cp -i`, if a user pastes this. */
+export const renewKubeconfigCommand = String.raw`\cp -b ${adminKubeconfig} ${nodeKubeconfig}`;
 
 /** openshift-ansible makes the same copy when it installs a master. */
 export const renewKubeconfigScript = `${expiryShell}
@@ -54,9 +59,12 @@ export const renewKubeconfigScript = `${expiryShell}
 
 /** A running kubelet does not need its kubeconfig's certificate, but a starting one does. */
 export const restartKubeletScript = `${expiryShell}
-can_start() { [ "$(expiry ${nodeKubeconfig})" = expired ] || return 0; fix="Renew it"
-  [ "$(expiry ${adminKubeconfig})" != valid ] || fix="Run '${renewKubeconfigCommand}'"
-  echo "The certificate of ${nodeKubeconfig} has expired. $fix, and then restart the node service." >&2; return 1; }
+can_start() { case "$(expiry ${nodeKubeconfig}) $(expiry ${adminKubeconfig})" in
+    valid* | none*) return 0 ;;
+    "expired valid") why="has expired. Run '${renewKubeconfigCommand}'" ;;
+    expired*) why="has expired. Renew it" ;;
+    *) why="could not be read. Check that it is valid" ;; esac
+  printf '%s\\n' "The certificate of ${nodeKubeconfig} $why, and then restart the node service." >&2; return 1; }
 for unit in ${nodeServiceUnits.join(" ")}; do
   case $(systemctl show -p ActiveState $unit) in
     ActiveState=active | ActiveState=reloading) can_start && systemctl --job-mode=ignore-dependencies restart $unit || exit 1 ;;

@@ -123,12 +123,13 @@ it("a kubelet is restarted only with a valid certificate, and a new master gets 
     await withRealEtcd(String.raw`halt; mkdir -p up work bin; mount -t overlay none -o lowerdir=/etc,upperdir=up,workdir=work /etc
 mkdir -p /etc/origin/node /etc/origin/master; PATH=/mnt/bin:$PATH
 printf '#!/bin/sh\ncase $* in show*origin-node) echo ActiveState=active ;; show*) echo ActiveState=inactive ;; *) echo restarted ;; esac' >bin/systemctl; chmod +x bin/systemctl
-openssl genpkey -algorithm ed25519 -out signer.pem; certificate() { openssl x509 -new -key signer.pem -subj /CN=n -days $1; }
+openssl req -new -newkey rsa:2048 -nodes -subj /CN=n -keyout key.pem -out request.pem 2>/dev/null
+certificate() { openssl x509 -req -in request.pem -signkey key.pem -days $1 2>/dev/null; }
 certificate -1 >/etc/origin/node/old.pem; echo '    client-certificate: "old.pem"' >${nodeKubeconfig}
 ${inShell(restartKubeletScript)}
 echo "    client-certificate-data: $(certificate 1 | base64 -w0)" >${adminKubeconfig}
 ${inShell(restartKubeletScript)}; ${inShell(renewKubeconfigScript)}; ${inShell(restartKubeletScript)}`);
-  assert.match(output, /has expired\. Renew it,.*\n.*has expired\. Run 'cp -b \S+admin\.kubeconfig .*\nrestarted\n$/);
+  assert.match(output, /has expired\. Renew it,.*\n.*has expired\. Run '\\cp -b \S+admin\.kubeconfig .*\nrestarted\n$/);
 });
 
 it("a port counts as open even if its process hangs", async () => {

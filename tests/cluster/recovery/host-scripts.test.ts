@@ -1,22 +1,78 @@
-/** Runs the restart of the node service on a fake host. The stories of `recover` use a real systemd. */
+/** Runs the short scripts of a recovery on a fake host. The stories of `recover` use a real systemd. */
 import assert from "node:assert/strict";
-import { it } from "node:test";
-import { restartKubeletScript } from "../../../providers/cluster/recovery/host-scripts.ts";
-import { FakeShellHost } from "../../support/fake-host.ts";
+import { type TestContext, it } from "node:test";
+import { renewKubeconfigScript, restartKubeletScript } from "../../../providers/cluster/recovery/host-scripts.ts";
+import { openPortsProbe, parseOpenPorts } from "../../../providers/cluster/recovery/survey-scripts.ts";
+import { type FakeHostResult, FakeShellHost } from "../../support/fake-host.ts";
 
-const cases = [
+const kubeconfig = (certificate: string): string =>
+  `    client-certificate-data: ${Buffer.from(certificate).toString("base64")}\n`;
+
+/** Its openssl has the fault of RHEL 7's: `-checkend` prints nothing. A certificate is the word `valid` or `expired`. */
+function createHost(t: TestContext, nodeKubeconfig: string | undefined, show = "echo ActiveState=active") {
+  const host = new FakeShellHost(["dirname", "cp"]);
+  t.after(() => host.remove());
+  host.fake(
+    "systemctl",
+    `case $* in show*origin-node) ${show} ;; show*) echo ActiveState=inactive ;; *) echo "$3" >>"$HERE/restarted" ;; esac`,
+  );
+  host.fake("openssl", "case $* in *-checkend*) grep -qx valid ;; *) grep -x -e valid -e expired ;; esac");
+  host.file("master/admin.kubeconfig", kubeconfig("valid"));
+  if (nodeKubeconfig !== undefined) host.file("node/node.kubeconfig", nodeKubeconfig);
+  const run = (script: string): Promise<FakeHostResult> => host.run(script.replaceAll("/etc/origin", host.folder));
+  return { host, run };
+}
+
+const states = [
   ["a running node service is restarted", "echo ActiveState=active", 0, "origin-node\n"],
   ["a stopped node service stays stopped", "echo ActiveState=inactive", 0, ""],
   ["the step fails if systemd does not answer", "exit 1", 1, ""],
 ] as const;
 
-for (const [title, show, code, restarted] of cases)
+for (const [title, show, code, restarted] of states)
   it(title, async (t) => {
-    const host = new FakeShellHost();
-    t.after(() => host.remove());
-    host.fake(
-      "systemctl",
-      `case $* in show*origin-node) ${show} ;; show*) echo ActiveState=inactive ;; *) echo "$3" >>"$HERE/restarted" ;; esac`,
-    );
-    assert.deepEqual([(await host.run(restartKubeletScript)).code, host.read("restarted")], [code, restarted]);
+    const { host, run } = createHost(t, kubeconfig("valid"), show);
+    assert.deepEqual([(await run(restartKubeletScript)).code, host.read("restarted")], [code, restarted]);
   });
+
+const refused = [
+  ["has expired", kubeconfig("expired"), /has expired\. Run '\\cp -b \S+ \S+', and then restart/],
+  ["does not parse", kubeconfig("damaged"), /could not be read\. Check that it is valid, and then restart/],
+  ["is in a missing file", "    client-certificate: gone.pem\n", /could not be read/],
+  ["is unknown, because the kubeconfig is missing", undefined, /could not be read/],
+] as const;
+
+for (const [title, text, message] of refused)
+  it(`a kubelet keeps running if its certificate ${title}`, async (t) => {
+    const { host, run } = createHost(t, text);
+    const { code, stderr } = await run(restartKubeletScript);
+    assert.deepEqual([code, host.read("restarted")], [1, ""]);
+    assert.match(stderr, message);
+  });
+
+it("a kubelet that logs in with a token is restarted", async (t) => {
+  const { host, run } = createHost(t, "    token: abc\n");
+  assert.deepEqual([(await run(restartKubeletScript)).code, host.read("restarted")], [0, "origin-node\n"]);
+});
+
+for (const [before, after] of [
+  ["expired", "valid"],
+  ["damaged", "damaged"],
+] as const)
+  it(`a node.kubeconfig that is ${before} is ${after} after the renewal`, async (t) => {
+    const { host, run } = createHost(t, kubeconfig(before));
+    assert.deepEqual(
+      [(await run(renewKubeconfigScript)).code, host.read("node/node.kubeconfig")],
+      [0, kubeconfig(after)],
+    );
+  });
+
+it("a silent port is open even if curl rounds the time to connect to zero, as RHEL 7's does", async (t) => {
+  const { host } = createHost(t, undefined);
+  host.fake(
+    "curl",
+    "case $* in *size_request*silent*) echo 78 ;; *size_request*) echo 0 ;; *) echo 0.000 ;; esac; exit 28",
+  );
+  const endpoints = ["silent:2379", "dropping:2379"];
+  assert.deepEqual(parseOpenPorts((await host.run(openPortsProbe(endpoints))).stdout, endpoints).open, ["silent:2379"]);
+});

@@ -122,11 +122,13 @@ const corpus: Record<string, readonly ExpectedLines[]> = {
     },
   ],
   "vault.yml": [linesGone(13)],
-  "nested.yaml": [linesGone(4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 18, 23)],
+  "nested.yaml": [
+    { lines: { ...linesGone(4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 18, 23).lines, 22: ["          hosts: {}"] } },
+  ],
   "aliases.ini": [linesGone(3, 8, 15)],
   "ose.ini": [linesGone(18, 24, 32)],
   "ose-crlf.ini": [linesGone(18, 24, 32)],
-  "ose.yaml": [linesGone(12, 17, 25, 26, 27, 28, 29, 30, 31, 40)],
+  "ose.yaml": [{ lines: { ...linesGone(12, 17, 25, 26, 27, 28, 29, 30, 31, 40).lines, 39: ["          hosts: {}"] } }],
   "ranges.ini": [{ host: hostNamed("late.test.example.com"), lines: { 16: [] } }],
 };
 

@@ -357,7 +357,19 @@ describe("a YAML inventory", () => {
       const after = dropFromInventory(text, leaving, "yaml");
       assert.equal(
         after.text,
-        withLines(text, { 12: [], 17: [], 25: [], 26: [], 27: [], 28: [], 29: [], 30: [], 31: [], 40: [] }),
+        withLines(text, {
+          12: [],
+          17: [],
+          25: [],
+          26: [],
+          27: [],
+          28: [],
+          29: [],
+          30: [],
+          31: [],
+          39: [`          hosts: {}${eol === "CRLF" ? "\r\n" : "\n"}`],
+          40: [],
+        }),
         eol,
       );
       assert.deepEqual(after.dropped, [
@@ -402,7 +414,7 @@ describe("a YAML inventory", () => {
       host("m1"),
       "yaml",
     );
-    assert.equal(text, "masters:\n  hosts:\n  vars:\n    k: m1\n");
+    assert.equal(text, "masters:\n  hosts: {}\n  vars:\n    k: m1\n");
     assert.deepEqual(groupsOfText(text, "yaml"), { all: [], masters: [] });
   });
 
@@ -471,7 +483,10 @@ describe("a YAML inventory", () => {
 
   const shared: [string, string][] = [
     // An anchor that only the host's own lines use is removed with the host.
-    ["a:\n  hosts:\n    m1: &x {k: v}\nb:\n  hosts:\n    m1: *x\n    m2:\n", "a:\n  hosts:\nb:\n  hosts:\n    m2:\n"],
+    [
+      "a:\n  hosts:\n    m1: &x {k: v}\nb:\n  hosts:\n    m1: *x\n    m2:\n",
+      "a:\n  hosts: {}\nb:\n  hosts:\n    m2:\n",
+    ],
     [
       "a:\n  hosts: &h\n    m1:\n    m2:\nb:\n  hosts:\n    <<: *h\n    m3:\n",
       "a:\n  hosts: &h\n    m2:\nb:\n  hosts:\n    <<: *h\n    m3:\n",
@@ -488,7 +503,7 @@ describe("a YAML inventory", () => {
     ],
     [
       "a:\n  hosts:\n    m1: &x\n      k: v\nb:\n  children:\n    c:\n      hosts:\n        m1:\n        m2:\n          <<: *x",
-      "a:\n  hosts:\nb:\n  children:\n    c:\n      hosts:\n        m2:\n          <<: &x\n            k: v\n",
+      "a:\n  hosts: {}\nb:\n  children:\n    c:\n      hosts:\n        m2:\n          <<: &x\n            k: v\n",
     ],
     ["a:\n  hosts:\n    m1: {p: &p !vault '$A'}\n    m2: {q: *p}\n", "a:\n  hosts:\n    m2: {q: &p !vault '$A'}\n"],
     ['a:\n  hosts:\n    "m[1:2]": {k: v}\n', 'a:\n  hosts:\n    "m2": {k: v}\n'],

@@ -19,7 +19,33 @@ export function dropFromYaml(
   const uniquePairs = [...new Map(removedPairs.map((pair) => [pair.start, pair])).values()];
   const deletedPairs = removedPairs.filter((pair) => pair.names.every((name) => names.has(name)));
   const splices = uniquePairs.flatMap((pair) => removeFromEntry(file, pair, names, deletedPairs));
-  return { text: applySplices(file.text, splices), dropped: droppedLocations };
+  const braces = markEmptiedMappings(file.text, deletedPairs);
+  return { text: applySplices(file.text, [...splices, ...braces]), dropped: droppedLocations };
+}
+
+/** Writes `{}` for each block mapping that loses all its entries. Before 2.8, Ansible rejects a bare `hosts:`. */
+function markEmptiedMappings(text: string, deletedPairs: readonly YamlHost[]): Splice[] {
+  const deleted = new Set(deletedPairs.map(({ written }) => written?.pair));
+  const firstEntries = deletedPairs.filter(
+    ({ written }) =>
+      written !== undefined &&
+      written.map.flow !== true &&
+      written.map.items[0] === written.pair &&
+      written.map.items.every((item) => deleted.has(item)),
+  );
+  return [...new Set(firstEntries.map(({ start }) => start))].map((start) => {
+    const offset = endOfContentAbove(text, start);
+    return { from: offset, to: offset, text: " {}" };
+  });
+}
+
+/** Returns where the nearest line above `offset` ends, not counting comments. For a mapping, that is its key or anchor. */
+function endOfContentAbove(text: string, offset: number): number {
+  const end = lineStart(text, offset);
+  if (end === 0) return 0;
+  const start = lineStart(text, end - 1);
+  const [content = ""] = /^(?:"[^"]*"|'[^']*'|.)*?(?=(?:^|\s+)#|\s*$)/.exec(text.slice(start, end)) ?? [];
+  return content === "" ? endOfContentAbove(text, start) : start + content.length;
 }
 
 /** Returns the edits that remove hosts from one YAML entry. @throws Refusal if anything else would change */

@@ -59,7 +59,25 @@ const uniquePairs = (lostPairs: readonly MissingPair[]): MissingPair[] => [
   ...new Map(lostPairs.map((entry) => [entry.pair.start, entry])).values(),
 ];
 
-function undoRemoval(text: string, oldFile: YamlInventory, lostPairs: readonly MissingPair[]): string {
+/** Deletes the `{}` of each empty mapping that gets a host back in block style. */
+function reopenEmptyMappings(
+  text: string,
+  formerLines: readonly KeyedLine[],
+  lostPairs: readonly MissingPair[],
+): string {
+  const blockPairs = lostPairs.filter(({ pair: { written } }) => written !== undefined && written.map.flow !== true);
+  const paths = new Set(blockPairs.map(({ pair }) => formerLines[pair.line - 1]?.path));
+  const isTarget = parseKeyedLines(text).map(({ childPath, path }) => paths.has(childPath ?? path));
+  return joinLines(
+    splitLines(text).map((line, n) =>
+      isTarget[n] === true ? { ...line, body: line.body.replace(/^([^#]*) \{ *\}(?=\s+#|\s*$)/, "$1") } : line,
+    ),
+  );
+}
+
+function undoRemoval(currentText: string, oldFile: YamlInventory, lostPairs: readonly MissingPair[]): string {
+  const formerLines = parseKeyedLines(oldFile.text);
+  const text = reopenEmptyMappings(currentText, formerLines, lostPairs);
   const deletedPairs = lostPairs.filter(({ rest }) => rest.length === 0).map(({ pair }) => pair);
   const splices = uniquePairs(lostPairs).flatMap(({ pair, names }) =>
     removeFromEntry(oldFile, pair, names, deletedPairs),
@@ -71,7 +89,6 @@ function undoRemoval(text: string, oldFile: YamlInventory, lostPairs: readonly M
     baseLines.map(({ key }) => key),
     lines.map(({ key }) => key),
   );
-  const formerLines = parseKeyedLines(oldFile.text);
   const insertions = hunks.map((hunk) => planInsertion(hunk, { baseLines, lines, alignment, formerLines }));
   return joinLines(withInsertions(splitLines(text), insertions));
 }

@@ -173,3 +173,45 @@ describe("property tests for restoring to YAML", () => {
     assert.ok(came > 3 * refused && refused > 0, `${came} came back, ${refused} did not`);
   });
 });
+
+describe("a block mapping that loses its last host", () => {
+  const cases: [what: string, text: string, emptied: string][] = [
+    ["plain", "a:\n  hosts:\n    m1:\n      k: v\n  vars: {}\n", "a:\n  hosts: {}\n  vars: {}\n"],
+    ["without a final newline", "a:\n  hosts:\n    m1:", "a:\n  hosts: {}\n"],
+    ["with CRLF", "a:\r\n  hosts:\r\n    m1:\r\nb:\r\n", "a:\r\n  hosts: {}\r\nb:\r\n"],
+    ["with comments", "a:\n  hosts:  # it's {}\n\n# x\n    # y:\n    m1:\n    # z\n", "a:\n  hosts: {}  # it's {}\n\n# x\n    # y:\n    # z\n"],
+    ["with a quoted key and spaces", 'a:\n  "hosts" : \n    m1:\n', 'a:\n  "hosts" : {} \n'],
+    ["with an anchor", "a:\n  hosts: &h # c\n    m1:\nb:\n  hosts: *h\nc:\n  hosts:\n    <<: *h\n", "a:\n  hosts: &h {} # c\nb:\n  hosts: *h\nc:\n  hosts:\n    <<: *h\n"],
+    ["with an anchor on its own line", "a:\n  hosts:\n    &h\n    m1:\nb:\n  hosts: *h\n", "a:\n  hosts:\n    &h {}\nb:\n  hosts: *h\n"],
+    ["in several groups", "a:\n  hosts:\n    m1:\nb:\n  hosts: {}\nc:\n  hosts:\n    m1: {}\n", "a:\n  hosts: {}\nb:\n  hosts: {}\nc:\n  hosts: {}\n"],
+  ]; // prettier-ignore
+  for (const [what, text, emptied] of cases)
+    it(`becomes {}, and is restored byte for byte: ${what}`, () => {
+      assert.equal(editInventory(text, "yaml", [m1]).text, emptied);
+      assert.equal(restored(emptied, text), text);
+    });
+
+  const two = "etcd:\n  hosts: # both\n    m1: &x {k: v}\n    m2: *x\nmasters:\n  hosts:\n    m1:\n    m2:\n";
+  const [m2, bare] = [host("m2"), "etcd:\n  hosts: # both\nmasters:\n  hosts:\n"];
+  const emptied = bare.replaceAll("hosts:", "hosts: {}");
+
+  it("becomes {} if several hosts leave at once", () =>
+    assert.equal(editInventory(two, "yaml", [m1, m2]).text, emptied));
+
+  it("gets its hosts back one by one, also from the bare `hosts:` that 0.16.0 wrote", () => {
+    const plain = two.replace(" *x", "");
+    for (const now of [emptied, bare])
+      for (const [first, second] of [
+        [m1, m2],
+        [m2, m1],
+      ])
+        assert.equal(restored(restored(now, plain, first), plain, second), plain);
+  });
+
+  it("becomes {} if a host leaves only etcd", () => {
+    const text = "etcd:\n  hosts:\n    m1:\nmasters:\n  hosts:\n    m1:\n";
+    const { text: without } = editInventory(text, "yaml", [{ ...m1, onlyEtcd: true }]);
+    assert.equal(without, "etcd:\n  hosts: {}\nmasters:\n  hosts:\n    m1:\n");
+    assert.equal(restored(without, text), text);
+  });
+});

@@ -1,4 +1,5 @@
 /** Checks that the inventory can be parsed and lists the masters being adopted. Other findings are only notes. */
+import { findCaHolders } from "../actions/ca-holders.ts";
 import { editedInventory, leavesAsNode, leavingHostVars } from "../actions/inventory/leaving.ts";
 import { inventoryReturnNotes } from "../actions/inventory/plan-return.ts";
 import { findMatchingLines, hostPatterns } from "../cluster/host/patterns.ts";
@@ -22,6 +23,7 @@ import { canonicalAddress, withoutReusedAddresses } from "../formats/addresses.t
 import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../formats/inventory/files.ts";
 import { hostsWithTemplatedAddress } from "../formats/inventory/model/host-names.ts";
+import { possibleFirstHosts } from "../formats/inventory/model/move-to-front.ts";
 import { linesOfParagraphs } from "../formats/text/explained-error.ts";
 import { escapeAsOneLine, escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { Refusal, refusalTexts, undefinedIfRefused } from "../formats/text/refusal.ts";
@@ -80,8 +82,14 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     ...unreadFileNotes.map(withHostPrefix),
     ...(world.ansible !== undefined && "agrees" in world.ansible ? ansibleMessages : []),
   ];
+  const unclearGroups = unclearFirstHosts(world.inventory, world, change);
+  // The etcd CA is handed over to one host only, which must be the host where the playbooks look for it.
+  const orderRefusals = unclearGroups.filter(
+    ({ about }) => about === "etcd" && findCaHolders(world, change, "etcd").handOvers.length > 0,
+  );
   const notes = [
     ...[
+      ...refusalTexts(unclearGroups.filter((refusal) => !orderRefusals.includes(refusal))),
       ...inventoryFileNotes(world.inventory, world, change),
       ...repeatedVariableNotes(texts.read()),
       ...unreadFileNotes,
@@ -99,8 +107,29 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   const unlistedNotes = refusalTexts(
     unlistedRefusals.filter((refusal) => !isRefused(refusal) && !halfRestoredMasters(change).includes(refusal.about)),
   );
-  return { refusals: unlistedRefusals.filter(isRefused), notes: [...unlistedNotes, ...notes], routine: routineNotes };
+  return {
+    refusals: [...unlistedRefusals.filter(isRefused), ...orderRefusals],
+    notes: [...unlistedNotes, ...notes],
+    routine: routineNotes,
+  };
 };
+
+/** Finds the CA groups whose first host, once the leaving hosts are removed, depends on Ansible's version. */
+function unclearFirstHosts(facts: InventoryFacts, world: World, change: Change): Refusal[] {
+  const after = undefinedIfRefused(() =>
+    noHostLeaves(change) ? facts.texts.read() : editedInventory(facts, world, change).after,
+  );
+  return ["masters", "etcd"].flatMap((group) => {
+    const hosts = after === undefined ? [] : possibleFirstHosts(after.inventory, after.resolved, group);
+    if (hosts.length < 2) return [];
+    const explanation = {
+      summary: `The first host of [${group}] in the inventory depends on Ansible's version.`,
+      details: `${noHostLeaves(change) ? "It" : "After this change, it"} can be any of ${truncatedList(hosts, 4)}, because Ansible before 2.8 reads child groups first, in no fixed order. openshift-ansible looks for the CA on the first host.`,
+      fix: `List all of the group's hosts directly in [${group}], with the host that has the CA first, and take the child groups out of [${group}].`,
+    };
+    return new Refusal("first-in-other-group", explanation, { about: group });
+  });
+}
 
 function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
   const { notRead = [], named = [], unreadableFiles = [], through } = inventory;

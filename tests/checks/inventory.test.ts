@@ -68,3 +68,33 @@ it("a duplicate YAML variable is reported with its lines, the last value wins, a
   const [step] = planInventory(twice, change);
   assert.equal(step?.do === "edit-inventory" && step.edit.after, staying);
 });
+
+describe("a group whose first host depends on Ansible's version", () => {
+  const lines = (...numbers: number[]): string => numbers.map((n) => `${master(n)}\n`).join("");
+  const masters = `[masters]\n${lines(0, 1, 2, 3)}`;
+  const withChild = (own: number[], child: number[]): string =>
+    `${masters}[etcd]\n${lines(...own)}[etcd:children]\nmore\n[more]\n${lines(...child)}`;
+  const twoChildren = `[a]\n${lines(0, 1)}[b]\n${lines(2, 3)}[masters:children]\na\nb\n[etcd]\n${lines(0, 1, 2, 3)}`;
+  const cases: [what: string, text: string, leaving: number[], expected: "note" | "refusal" | "nothing"][] = [
+    ["own hosts and a child group", withChild([0, 1], [2, 3]), [], "note"],
+    ["two child groups", twoChildren, [], "note"],
+    ["only one child group", `${masters}[etcd:children]\nmasters\n`, [0], "nothing"],
+    ["the same first host everywhere", withChild([0, 1, 2], [0, 1, 3]), [0], "nothing"],
+    ["the etcd CA stays where it is", withChild([0, 1], [2, 3]), [3], "note"],
+    ["the etcd CA would move", withChild([0, 1], [2, 3]), [0], "refusal"],
+    ["the first hosts differ only afterwards", withChild([0, 1], [0, 2, 3]), [0], "refusal"],
+    ["the first hosts differ only beforehand", withChild([0], [1, 2, 3]), [0], "nothing"],
+    ["every master gets OpenShift's CA", twoChildren, [0], "note"],
+  ];
+  for (const [what, text, leaving, expected] of cases)
+    it(`${what}: ${expected}`, () => {
+      const plan = removalPlanOf(4, leaving);
+      const result = judge({ ...plan.world, inventory: inventoryOfFile("/h", text) }, plan.change, mastersOf(4));
+      const count = (messages: readonly string[]): number =>
+        messages.filter((message) => /depends on Ansible's version.*any of master-.*directly in/s.test(message)).length;
+      assert.deepEqual(
+        [count(result.notes), count(result.refusals)],
+        [Number(expected === "note"), Number(expected === "refusal")],
+      );
+    });
+});

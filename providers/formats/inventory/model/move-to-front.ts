@@ -60,3 +60,16 @@ export function groupWithDescendants(resolved: ResolvedInventory, group: string)
     for (const child of resolved.groups.get(each)?.children ?? []) visitedGroups.add(child);
   return [...visitedGroups];
 }
+
+/**
+ * Returns every host that some version of Ansible may see first in a group. Before 2.8, the child groups come before
+ * the group's own hosts, and in no fixed order (`Group._get_hosts` iterates over a set).
+ */
+export function possibleFirstHosts(
+  inventory: Pick<Inventory, "hosts">,
+  resolved: ResolvedInventory,
+  group: string,
+): string[] {
+  const firstHostOf = (each: string): string | undefined => inventory.hosts.find((entry) => entry.group === each)?.name;
+  return [...new Set(groupWithDescendants(resolved, group).flatMap((each) => firstHostOf(each) ?? []))];
+}

@@ -1,4 +1,5 @@
 /** Reads the git state of inventory files, and commits edits to them. */
+import { QueryFailed } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { parseFramedOutput } from "../host/sections.ts";
@@ -37,8 +38,10 @@ ${paths.map((path, index) => sh`look ${index} ${path}`).join("\n")}`);
 export function parseGitFacts(stdout: string, pathCount: number): (GitFacts | undefined)[] {
   const sections = parseFramedOutput(stdout);
   return Array.from({ length: pathCount }, (_, index) => {
-    const state = sections.text(`state:${index}`);
-    if (state !== "clean" && state !== "changed" && state !== "untracked") return undefined;
+    const state = sections.bytes(`state:${index}`)?.toString("utf8");
+    if (state === undefined) return undefined;
+    if (state !== "clean" && state !== "changed" && state !== "untracked")
+      throw new QueryFailed("could not understand the file's git state");
     const head = sections.get(`head:${index}`);
     return { top: sections.text(`top:${index}`), state, ...(head.state === "present" && { head: head.bytes }) };
   });
@@ -51,11 +54,14 @@ export interface InventoryCommit {
   readonly message: string;
 }
 
-/** Commits the files with the user's git settings (author, hooks, signing). Succeeds if there is nothing to commit. */
+/**
+ * Commits the files with the user's git settings (author, hooks, signing). Succeeds if there is nothing to commit.
+ * Each file is compared separately, because RHEL 7's `git diff --quiet` stops at a file that was only touched.
+ */
 export const commitScript = ({ top, paths, message }: InventoryCommit, home: string): string =>
   gitShell +
   sh`
 export HOME=${home} GIT_TERMINAL_PROMPT=0 GIT_EDITOR=:
-so() { git_in ${top} diff --quiet HEAD -- ${paths}; }
+so() { for file in ${paths}; do git_in ${top} diff --quiet HEAD -- "$file" || return; done; }
 ! so || exit 0
 git_in ${top} commit -q -m ${message} -o -- ${paths} >&2 && so`;

@@ -1,7 +1,7 @@
 /** Tests with real git that an inventory's work tree is reported, and that edits are committed only on request. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
@@ -51,7 +51,7 @@ afterEach(() => rmSync(home, { recursive: true }));
 const put = (name: string, text: string, mode = 0o644) => writeFileSync(join(tree, name), text, { mode });
 function git(...words: string[]): string {
   const env = { PATH: process.env["PATH"], HOME: home, GIT_CONFIG_NOSYSTEM: "1" };
-  return execFileSync("git", ["-C", tree, ...words], { encoding: "utf8", env });
+  return execFileSync("git", words, { cwd: tree, encoding: "utf8", env });
 }
 
 const { world, change } = removalPlanOf(4, [3]);
@@ -109,6 +109,14 @@ describe("an inventory in a git work tree", () => {
     await applySteps(again);
     assert.equal(git("status", "--porcelain", "--", "hosts"), "");
     assert.deepEqual(await planInTree(), []);
+  });
+
+  it("commits a changed file that follows a file that was only touched", async () => {
+    utimesSync(join(tree, "hosts"), 1, 1);
+    put("other", "changed\n");
+    const commit = { top: tree, paths: [join(tree, "hosts"), join(tree, "other")], message: "both" };
+    await localRunner.run(commitScript(commit, home), { what: "committing", deadline: 60 });
+    assert.equal(git("status", "--porcelain"), "");
   });
 
   it("if git rejects the commit, keeps the edit, still plans the commit, and reports the reason", async () => {

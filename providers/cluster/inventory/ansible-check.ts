@@ -1,8 +1,10 @@
 /** Compares what `ansible-inventory` lists before and after an edit. Values are compared, but never shown. */
+import { z } from "zod";
 import { sortedKeysJson, sumOf } from "../../formats/collections.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { quote } from "../../formats/text/quote.ts";
 import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
+import { parseJsonAs } from "../api/json.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { type Section, parseFramedOutput, printedBy } from "../host/sections.ts";
 import type { InventoryFacts } from "./facts.ts";
@@ -95,27 +97,26 @@ interface AnsibleInventoryList {
   readonly variables: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 }
 
-function parseInventoryList(part: Section): AnsibleInventoryList | string {
+const namesSchema = z.array(z.string()).default([]);
+const inventoryListSchema = z
+  .object({ _meta: z.object({ hostvars: z.record(z.string(), z.record(z.string(), z.unknown())) }) })
+  .catchall(z.object({ hosts: namesSchema, children: namesSchema }));
+
+/** Parses the output of `ansible-inventory --list`, or returns why it cannot be used. */
+export function parseInventoryList(part: Section): AnsibleInventoryList | string {
   // The output is never quoted, because it has the values of variables.
   if ("exit" in part)
     return part.exit === 124 ? `timed out after ${ansibleTimeoutSeconds} s` : `exit status ${part.exit}`;
   if (part.state !== "present") return "no response";
-  try {
-    const { _meta, ...groups } = JSON.parse(printedBy(part)) as Record<string, ListedGroup>;
-    return {
-      groups: new Map(
-        Object.entries(groups).map(([name, { hosts = [], children = [] }]) => [name, { hosts, children }]),
-      ),
-      variables: _meta?.hostvars ?? {},
-    };
-  } catch {
-    return "its output is not valid JSON";
-  }
-}
-interface ListedGroup {
-  readonly hosts?: readonly string[];
-  readonly children?: readonly string[];
-  readonly hostvars?: AnsibleInventoryList["variables"];
+  const list = parseJsonAs(printedBy(part), inventoryListSchema);
+  if (list === undefined) return "its output is not an inventory in JSON";
+  const { _meta, ...groups } = list;
+  const hosts = Object.values(groups).flatMap((group) => group.hosts);
+  if (hosts.length === 0) return "it found no hosts";
+  // Before 2.8, Ansible reads a YAML file that it rejects as INI, takes each `key:` for a host, and succeeds.
+  if (hosts.some((host) => /[^:]:$/.test(host)))
+    return "it read a YAML file as INI; before Ansible 2.8, an empty `hosts:`, `vars:` or `children:` needs `{}`";
+  return { groups: new Map(Object.entries(groups)), variables: _meta.hostvars };
 }
 
 function unexpectedDifference(

@@ -48,3 +48,21 @@ it("the user's locale is not passed to the shell", () => {
   assert.equal(environmentAsInput({ ...locale, LANG_SERVER: "a" }), environmentAsInput({ LANG_SERVER: "a" }));
   assert.match(environmentAsInput({ LANG_SERVER: "a" }), /LANG_SERVER=a/);
 });
+
+describe("an answer of Ansible that cannot be true", () => {
+  const _meta = { hostvars: { m: {} } };
+  for (const [what, list, reason] of [
+    ["an empty object", {}, /not an inventory/],
+    ["no variables", { masters: { hosts: ["m"] } }, /not an inventory/],
+    ["a group in another format", { _meta, masters: ["m"] }, /not an inventory/],
+    ["no hosts", { _meta, all: { children: ["ungrouped"] } }, /no hosts/],
+    ["YAML keys as hosts", { _meta, masters: { hosts: ["m"] }, ungrouped: { hosts: ["all:", "m:"] } }, /as INI/],
+  ] as const)
+    it(`neither verifies an edit nor gives variables: ${what}`, async (t) => {
+      const host = hostWithLocales(t, "C.utf8");
+      host.fake("ansible-inventory", `echo '${JSON.stringify(list)}'`);
+      const verdict = parseAnsibleVerdict((await host.run(checkScript)).stdout, noRemovals);
+      assert.match("unanswered" in verdict ? verdict.unanswered : JSON.stringify(verdict), reason);
+      assert.equal(parseAnsibleVariables((await host.run(ansibleVariablesScript("hosts", "."))).stdout).size, 0);
+    });
+});

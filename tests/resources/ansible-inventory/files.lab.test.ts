@@ -488,10 +488,24 @@ describe("checking an edit with ansible-inventory", () => {
     assert.deepEqual(readdirSync(join(folder, "d")).toSorted(), ["01 masters", "02.yml", "sub"]);
   });
 
+  it("confirms an edit that empties a YAML group", { skip: withoutAnsible }, async () => {
+    const text = "masters:\n  hosts:\n    master-[0:3].example.com:\nspare:\n  hosts:\n    master-3.example.com:\n";
+    assert.deepEqual(await checkWithAnsible(put("hosts.yml", text)), { agrees: true });
+  });
+
   it("is skipped if there is nothing to edit", async () => {
     const path = put("hosts", inventoryText(3));
     assert.equal(await checkWithAnsible(path), undefined);
   });
+
+  /** Returns a command that prints these groups as `ansible-inventory --list` does. */
+  const list = (hostsByGroup: Readonly<Record<string, readonly string[]>>, hostvars: object = {}): string => {
+    const groups = Object.entries(hostsByGroup).map(([name, hosts]) => [name, { hosts }] as const);
+    return sh`echo ${JSON.stringify({ _meta: { hostvars }, ...Object.fromEntries(groups) })}`;
+  };
+  const beforeAndAfter = (before: string, after: string): string =>
+    `case $* in *after*) ${after} ;; *) ${before} ;; esac`;
+  const [m1, m3] = ["m1", "master-3.example.com"];
 
   const answers: [what: string, program: string, says: object][] = [
     [
@@ -502,26 +516,26 @@ describe("checking an edit with ansible-inventory", () => {
     [
       "does not print JSON",
       "echo canary",
-      { unanswered: "Ansible could not read the current inventory (its output is not valid JSON)" },
+      { unanswered: "Ansible could not read the current inventory (its output is not an inventory in JSON)" },
     ],
     [
       "cannot read the edited inventory",
-      "case $* in *after*) exit 4 ;; esac; echo '{}'",
+      beforeAndAfter(list({ masters: [m1] }), "exit 4"),
       { difference: "Ansible could not read an edited test copy of the inventory (exit status 4)" },
     ],
     [
       "still lists the host",
-      `echo '{"masters": {"hosts": ["master-3.example.com"]}}'`,
+      list({ masters: [m3] }),
       { difference: "master-3.example.com would still be in the group masters" },
     ],
     [
       "loses another host",
-      `case $* in *after*) echo '{}' ;; *) echo '{"masters": {"hosts": ["m1"]}}' ;; esac`,
+      beforeAndAfter(list({ masters: ["m0", m1] }), list({ masters: ["m0"] })),
       { difference: "m1 would be removed from the group masters" },
     ],
     [
       "shows a changed variable",
-      `case $* in *after*) v=1 ;; *) v=canary ;; esac; printf '{"_meta": {"hostvars": {"m1": {"k": "%s"}}}}' $v`,
+      beforeAndAfter(list({ a: [m1] }, { m1: { k: "canary" } }), list({ a: [m1] }, { m1: { k: "1" } })),
       { difference: "the value of k would change for m1" },
     ],
   ];
@@ -577,20 +591,29 @@ describe("checking an edit with ansible-inventory", () => {
       assert.deepEqual(await back(put("hosts.yml", yaml(masters.slice(0, 3))), yaml(masters)), agreed);
     });
 
+    it("does not object to filling the bare `hosts:` that 0.16.0 wrote", { skip: withoutAnsible }, async () => {
+      const others = "masters:\n  hosts:\n    master-[0:2].example.com:\n";
+      const verdict = await back(
+        put("hosts.yml", `${others}lb:\n  hosts:\n`),
+        `${others}    ${m3}:\nlb:\n  hosts:\n    ${m3}:\n`,
+      );
+      assert.ok(verdict !== undefined && !("difference" in verdict), JSON.stringify(verdict));
+    });
+
     const differences: [what: string, program: string, says: string][] = [
       [
         "the host would not be added",
-        `echo '{"etcd": {"hosts": ["master-3.example.com"]}}'`,
+        list({ etcd: [m3] }),
         "master-3.example.com would still be missing from the inventory",
       ],
       [
         "the host would leave another group",
-        `case $* in *after*) echo '{"a": {"hosts": ["master-3.example.com"]}, "c": {"hosts": ["master-3.example.com"]}}' ;; *) echo '{"b": {"hosts": ["master-3.example.com"]}}' ;; esac`,
+        beforeAndAfter(list({ b: [m3] }), list({ a: [m3], c: [m3] })),
         "master-3.example.com would be removed from the group b",
       ],
       [
         "another host would be added with it",
-        `case $* in *after*) echo '{"a": {"hosts": ["m9", "master-3.example.com"]}}' ;; *) echo '{}' ;; esac`,
+        beforeAndAfter(list({ a: [m1] }), list({ a: [m1, "m9", m3] })),
         "m9 would be added to the group a",
       ],
     ];

@@ -1,13 +1,11 @@
 /** Reads host variables through `ansible-inventory`, which has access to the vault password and `ansible.cfg`. */
-import { z } from "zod";
 import type { VariableValue, Variables } from "../../../formats/inventory/model/inventory.ts";
 import { hiddenValue, keepUsedVariables } from "../../../formats/inventory/variables.ts";
 import { sh } from "../../../formats/text/quote.ts";
 import { cleanupOnExit } from "../../../formats/text/shell-cleanup.ts";
-import { parseJsonAs } from "../../api/json.ts";
 import { withFramedOutput } from "../../host/framed-output.ts";
-import { parseFramedOutput, printedBy } from "../../host/sections.ts";
-import { ansibleInventoryShell } from "../ansible-check.ts";
+import { parseFramedOutput } from "../../host/sections.ts";
+import { ansibleInventoryShell, parseInventoryList } from "../ansible-check.ts";
 
 /**
  * Runs no inventory scripts, and never prompts for a password. Ansible's log is disabled, because it would record the
@@ -33,16 +31,11 @@ export const environmentAsInput = (environment: Readonly<Record<string, string |
     .map(([name, value = ""]) => sh`command export ${`${name}=${value}`}\n`)
     .join("");
 
-const inventoryListSchema = z.object({
-  _meta: z.object({ hostvars: z.record(z.string(), z.record(z.string(), z.unknown())) }),
-});
-
 /** Returns the variables of each host. The result is empty if Ansible is not installed or failed. */
 export function parseAnsibleVariables(stdout: string): Map<string, Variables> {
-  const part = parseFramedOutput(stdout).get("list");
-  const { _meta: meta } = (part.state === "present" && parseJsonAs(printedBy(part), inventoryListSchema)) || {};
+  const list = parseInventoryList(parseFramedOutput(stdout).get("list"));
   return new Map(
-    Object.entries(meta?.hostvars ?? {}).map(([host, variables]) => [
+    Object.entries(typeof list === "string" ? {} : list.variables).map(([host, variables]) => [
       host,
       keepUsedVariables(Object.entries(variables).map(([name, value]) => [name, toVariableValue(value)])),
     ]),

@@ -9,7 +9,6 @@ import {
   etcdHostsIn,
   everyHost,
   floatingAddress,
-  hostImage,
   hostPairs,
   isMasterName,
   labNetwork,
@@ -19,6 +18,7 @@ import {
   sshNetwork,
   stateFolder,
 } from "./cluster.ts";
+import { hostImageWith } from "./host-tools.ts";
 import { type Programs, suppliedPrograms, programVolumes } from "./programs.ts";
 import type { Shape } from "./shapes.ts";
 
@@ -83,9 +83,10 @@ export async function startHosts(
       "-c",
       `podman network exists ${name} || podman network create ${name} --internal --disable-dns --subnet ${subnet} --gateway ${gateway}`,
     ]);
+  const image = await hostImageWith(programs.tools);
   await Promise.all(
     Object.entries(hosts).map(([host, address]) =>
-      startHost({ host, address, ssh: sshAddress(address, shape), called: called(host) }, programs, trees, data),
+      startHost({ host, address, ssh: sshAddress(address, shape), called: called(host), image }, programs, trees, data),
     ),
   );
   // A bridge otherwise takes the lowest MAC of its ports, which may change whenever a host is added or removed.
@@ -115,7 +116,7 @@ function macOf(address: string): string {
 const attachment = (network: string, address: string): string => `${network}:ip=${address},mac=${macOf(address)}`;
 
 async function startHost(
-  { host, address, ssh, called }: Readonly<Record<"host" | "address" | "ssh" | "called", string>>,
+  { host, address, ssh, called, image }: Readonly<Record<"host" | "address" | "ssh" | "called" | "image", string>>,
   programs: Programs,
   trees: string,
   data: string | undefined,
@@ -152,7 +153,7 @@ async function startHost(
     "--stop-signal",
     "SIGRTMIN+3",
     ...volumes,
-    hostImage,
+    image,
     "/sbin/init",
   );
   const etcd = data === undefined ? [] : globSync(`${host}.*.tar`, { cwd: data }).map((name) => join(data, name));

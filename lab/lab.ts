@@ -1,6 +1,6 @@
 /**
- * `npm run lab -- up [--masters 3..7] [--etcd 3.2.32|3.3.25|3.4] [--shape NAME,…] [--programs FOLDER] [--grace SECONDS]
- * | down | reset | etcdctl32 | etcd-in-pod | lose <master> | new-machine <master> | scale-up | nodes | status
+ * `npm run lab -- up [--masters 3..7] [--etcd 3.2.32|3.3.25|3.4] [--shape NAME,…] [--programs FOLDER] [--tools FOLDER]
+ * [--grace SECONDS] | down | reset | etcdctl32 | etcd-in-pod | lose <master> | new-machine <master> | scale-up | nodes | status
  * | break <master> <kind> | cure <master> <kind> | ssh <host> [command…] | env`
  */
 import { spawnSync } from "node:child_process";
@@ -27,11 +27,12 @@ import { keepEtcdOnlyInPods } from "./etcd-in-pod.ts";
 import { oldEtcd } from "./etcd32.ts";
 import { initialStateFolder, makeInitialState } from "./golden.ts";
 import { checkLabHealth, isHealthy, waitHealthy } from "./health.ts";
+import { requireTools, toolsVariable } from "./host-tools.ts";
 import { containerName, hostExists, podman, removeHosts, startHosts } from "./hosts.ts";
 import { takeLab, useLab } from "./lab-lock.ts";
 import { loseMachine, newMachineFor } from "./new-machine.ts";
 import { addNodes, hasAddedNodes, simulateWorkers } from "./nodes.ts";
-import { type EtcdVersion, etcdVersions, programsIn, versionsScript } from "./programs.ts";
+import { type EtcdVersion, etcdVersions, programsIn, programsVariable, versionsScript } from "./programs.ts";
 import { scaleUpMaster } from "./scale-up.ts";
 import { labShapes, parseShapes } from "./shapes.ts";
 import { sicknesses } from "../simulator/model/sicknesses.ts";
@@ -56,10 +57,10 @@ export async function startLab(options: Omit<LabOptions, "etcd"> & { etcd?: Etcd
   return resetLab({ ...options, etcd });
 }
 
-/** `npm run test:lab -- --programs FOLDER` passes the folder to the test processes in this variable. */
+/** `npm run test:lab` passes the folders of `--programs` and `--tools` to the test processes in variables. */
 function withTestPrograms(options: LabOptions): LabOptions {
-  const programs = process.env["OPENSHIFT_MASTERS_TEST_PROGRAMS"];
-  return programs === undefined ? options : { programs, ...options };
+  const [programs, tools] = [process.env[programsVariable], process.env[toolsVariable]];
+  return { ...(programs !== undefined && { programs }), ...(tools !== undefined && { tools }), ...options };
 }
 
 /** Creates and caches the initial state for `reset`, and leaves no host running. The lab must have been built. */
@@ -134,8 +135,9 @@ async function changeHealth(title: string, change: typeof breakHost, [host = "",
 }
 
 async function showStatus(): Promise<number> {
-  const { shape = [], etcd = "3.2.32" } = savedOptions();
+  const { shape = [], etcd = "3.2.32", tools } = savedOptions();
   const hosts = labHostsSoFar();
+  if (tools !== undefined) console.log(`every host has the tools of ${tools}`);
   for (const [host, address] of Object.entries({ ...hosts, ...(hasAddedNodes() ? workerHosts : {}) })) {
     const runs = await hostExists(host);
     console.log(`${host}.${domain}\t${address}\t${runs ? "running" : "not running"}`);
@@ -178,6 +180,7 @@ async function labCommand(): Promise<number> {
       etcd: { type: "string", default: etcdVersions[0] },
       shape: { type: "string", default: "" },
       programs: { type: "string" },
+      tools: { type: "string" },
     },
   });
   const master = positionals.join(" ");
@@ -189,6 +192,7 @@ async function labCommand(): Promise<number> {
         etcd: etcdVersion(values.etcd),
         shape: parseShapes(values.shape),
         ...(values.programs === undefined ? {} : { programs: values.programs }),
+        ...(values.tools === undefined ? {} : { tools: requireTools(values.tools) }),
       });
       showProgress(
         `the stack 'lab' is in ${workFolder}; try: eval "$(npm run -s lab -- env)"; pulumi stack select --create lab; pulumi up`,
@@ -243,7 +247,7 @@ async function labCommand(): Promise<number> {
       return 0;
     default:
       throw new Failed(
-        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | etcd-in-pod | lose <master> | new-machine <master> | scale-up | nodes | status | break <master> <kind> | cure <master> <kind> | ssh <host> [command…] | env`,
+        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--tools FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | etcd-in-pod | lose <master> | new-machine <master> | scale-up | nodes | status | break <master> <kind> | cure <master> <kind> | ssh <host> [command…] | env`,
       );
   }
 }

@@ -29,10 +29,15 @@ const replaceablePrograms = {
 type Program = keyof typeof replaceablePrograms;
 const replaceableNames = Object.keys(replaceablePrograms) as Program[];
 
+/** `--programs` passes the folder to the test processes in this variable. */
+export const programsVariable = "OPENSHIFT_MASTERS_TEST_PROGRAMS";
+
 export interface Programs {
   readonly etcd: EtcdVersion;
   /** The absolute path of a folder with programs that replace the lab's own. */
   readonly folder?: string;
+  /** The absolute path of a folder with tools for /usr/bin. They do not change the cluster's initial state. */
+  readonly tools?: string;
 }
 
 /** Lists the programs in the folder that the lab can use. Throws Failed if there is none, or one is not executable. */

@@ -25,6 +25,7 @@ import {
   workFolder,
 } from "./cluster.ts";
 import type { LabKind } from "./golden.ts";
+import { requireTools } from "./host-tools.ts";
 import { type EtcdVersion, type Programs, programsIn } from "./programs.ts";
 import type { Shape } from "./shapes.ts";
 
@@ -53,6 +54,8 @@ export interface LabOptions {
   shape?: readonly Shape[];
   /** A folder with programs that replace the lab's own. */
   programs?: string;
+  /** A folder with tools that cover /usr/bin of every host. */
+  tools?: string;
 }
 const optionsFile = join(workFolder, "lab.json");
 const mastersFile = join(workFolder, "masters-so-far");
@@ -65,11 +68,14 @@ export function savedOptions(): LabOptions {
 
 export const saveLabOptions = (options: LabOptions): void => writeFileSync(optionsFile, JSON.stringify(options));
 
-/** @throws Failed if `programs` is not a valid folder of programs */
-function programsOf({ etcd = "3.2.32", programs }: LabOptions): Programs {
-  if (programs === undefined) return { etcd };
-  programsIn(programs);
-  return { etcd, folder: resolve(programs) };
+/** @throws Failed if `programs` or `tools` is not a valid folder */
+function programsOf({ etcd = "3.2.32", programs, tools }: LabOptions): Programs {
+  if (programs !== undefined) programsIn(programs);
+  return {
+    etcd,
+    ...(programs !== undefined && { folder: resolve(programs) }),
+    ...(tools !== undefined && { tools: requireTools(tools) }),
+  };
 }
 
 export const labKindOf = (options: LabOptions): LabKind => {

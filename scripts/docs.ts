@@ -1,4 +1,7 @@
-/** `npm run docs` generates the command reference and the stack's schema. `--picture` also records the README's picture. */
+/**
+ * `npm run docs` generates the command reference, the stack's schema and the golden files of the host scripts. `--picture`
+ * also records the README's picture.
+ */
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,6 +9,7 @@ import { parseArgs, promisify } from "node:util";
 import { programRoot } from "../providers/formats/text/own-command.ts";
 import { Failed } from "../tools/command.ts";
 import { main, withProgress } from "../tools/progress.ts";
+import { writeGoldenScripts } from "./golden-scripts.ts";
 import { generatedManualFiles } from "./manual/generated-files.ts";
 import { renderTerminal } from "./manual/terminal-picture.ts";
 
@@ -21,6 +25,7 @@ async function recordDemo(): Promise<string> {
 await main(async () => {
   const { values } = parseArgs({ options: { picture: { type: "boolean" } } });
   for (const [path, text] of Object.entries(generatedManualFiles())) writeFileSync(join(programRoot, path), text);
+  writeGoldenScripts();
   if (values.picture === true) {
     const title = "The demo kills a retirement half-way, and the next run finishes it";
     writeFileSync(

@@ -2,25 +2,35 @@
  * `npm run test:lab` installs what the tests need, and then runs the local tests and the main lab scenarios (stories),
  * or only those given as arguments. `--check` also runs `npm run check`, after shellcheck is installed.
  * `npm run test:all` passes `--all`, which runs `npm test`, the checks, the local tests and every story, except those
- * whose recorded result already counts for a release.
+ * whose recorded result already counts for a release. With `--tools`, it runs what a release needs on RHEL 7's tools.
  */
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { buildLab } from "../lab/build.ts";
+import { requireTools, toolsVariable } from "../lab/host-tools.ts";
 import { prepareLab, removeLab } from "../lab/lab.ts";
-import { programsIn } from "../lab/programs.ts";
+import { programsIn, programsVariable } from "../lab/programs.ts";
 import { commandLog } from "../lab/stack.ts";
 import { Failed } from "../tools/command.ts";
 import { main, showProgress } from "../tools/progress.ts";
 import { cacheFolder, compiledModules } from "../tools/requirements.ts";
 import { runChecks } from "./check.ts";
 import { runWithOldTools } from "./testing/old-tools.ts";
-import { TestResults, allTestParts, localParts } from "./testing/results.ts";
+import { TestResults, allTestParts, localParts, onRhel7, rhel7Parts } from "./testing/results.ts";
+import { requireRhel7Versions } from "./testing/rhel7.ts";
 import { fileTimeouts, runFiles, runLocalFiles } from "./testing/run-files.ts";
 import { runQuickTests } from "./testing/run-quick.ts";
 import { selectLabTests } from "./testing/selection.ts";
-import { hostScriptTests, mainStories, storyName, testFilesOf, tierPatterns } from "./testing/tiers.ts";
+import {
+  hostScriptTests,
+  mainStories,
+  rhel7Stories,
+  rhel7Tests,
+  storyName,
+  testFilesOf,
+  tierPatterns,
+} from "./testing/tiers.ts";
 
 /** Runs a story. If it fails, the output of its commands is saved, because the next story deletes the lab's folder. */
 async function runStory(path: string, minutes: number): Promise<boolean> {
@@ -36,12 +46,13 @@ async function runStory(path: string, minutes: number): Promise<boolean> {
 
 function parseOptions() {
   const flag = { type: "boolean", default: false } as const;
-  const options = { all: flag, check: flag, list: flag, "full-grid": flag, programs: { type: "string" } } as const;
+  const folder = { type: "string" } as const;
+  const options = { all: flag, check: flag, list: flag, "full-grid": flag, programs: folder, tools: folder } as const;
   try {
     return parseArgs({ options, allowPositionals: true });
   } catch {
     throw new Failed(
-      "usage: npm run test:lab -- [STORY… | PATH…] [--programs FOLDER] [--full-grid] [--check] | --list",
+      "usage: npm run test:lab -- [STORY… | PATH…] [--programs FOLDER] [--tools FOLDER] [--full-grid] [--check] | --list",
     );
   }
 }
@@ -56,8 +67,9 @@ function setTestEnvironment(options: Options, runsWholeStories: boolean): void {
   if (options.programs !== undefined) {
     const folder = resolve(process.env["INIT_CWD"] ?? ".", options.programs);
     programsIn(folder);
-    process.env["OPENSHIFT_MASTERS_TEST_PROGRAMS"] = folder;
+    process.env[programsVariable] = folder;
   }
+  if (options.tools !== undefined) process.env[toolsVariable] = requireTools(options.tools);
   process.env["NODE_COMPILE_CACHE"] = compiledModules();
 }
 
@@ -95,7 +107,7 @@ const runUnrecorded: PartRunner = (_part, work) => work();
 
 /** Only `npm run test:all` records results, and only with the default programs and faults. */
 const isRecorded = (options: Options): boolean =>
-  options.all && options.programs === undefined && !options["full-grid"];
+  options.all && options.programs === undefined && options.tools === undefined && !options["full-grid"];
 
 /** Installs what the tests need. The main story's cluster is created while the Pulumi CLI may be compiling. */
 const buildAndPrepareLab = (): Promise<unknown> => buildLab("3.2.32", (etcd) => prepareLab({ masters: 5, etcd }));
@@ -113,6 +125,19 @@ async function runEverything(options: Options): Promise<boolean> {
     await runStories(testFilesOf("story", "grid"), options, runPart),
   ];
   if (isRecorded(options)) console.log(results.format(allTestParts()));
+  return passed.every(Boolean);
+}
+
+/** Runs the parts that have not passed with the current host scripts. */
+async function runOnRhel7(tools: string, options: Options): Promise<boolean> {
+  setTestEnvironment(options, true);
+  requireRhel7Versions(requireTools(tools), process.env[programsVariable]);
+  await buildLab("3.2.32");
+  const results = new TestResults();
+  const runPart: PartRunner = async (part, work) =>
+    results.hasPassedWithCurrentScripts(onRhel7(part)) || results.record(onRhel7(part), work);
+  const passed = [await runLocalParts(rhel7Tests(), false, runPart), await runStories(rhel7Stories, options, runPart)];
+  console.log(results.format(rhel7Parts));
   return passed.every(Boolean);
 }
 
@@ -134,8 +159,9 @@ async function runSelected(files: readonly string[], options: Options): Promise<
 async function runMainTests(options: Options): Promise<boolean> {
   setTestEnvironment(options, false);
   await buildAndPrepareLab();
+  const files = options.tools === undefined ? [...testFilesOf("local"), ...hostScriptTests()] : rhel7Tests();
   const passed = [
-    await runLocalParts([...testFilesOf("local"), ...hostScriptTests()], options.check, runUnrecorded),
+    await runLocalParts(files, options.check, runUnrecorded),
     await runStories(mainStories, options, runUnrecorded),
   ];
   return passed.every(Boolean);
@@ -148,5 +174,6 @@ await main(async () => {
     return 0;
   }
   if (positionals.length > 0) return (await runSelected(selectLabTests(positionals), options)) ? 0 : 1;
+  if (options.all && options.tools !== undefined) return (await runOnRhel7(options.tools, options)) ? 0 : 1;
   return (await (options.all ? runEverything(options) : runMainTests(options))) ? 0 : 1;
 });

@@ -1,5 +1,6 @@
-/** `npm test [-- PATH… | TITLE] [--watch | --old-tools]` runs the tests that need only Node and a shell. */
+/** `npm test [-- PATH… | TITLE] [--watch | --old-tools | --tools FOLDER]` runs the tests that need only Node and a shell. */
 import { parseArgs } from "node:util";
+import { requireTools, toolsVariable } from "../lab/host-tools.ts";
 import { Failed } from "../tools/command.ts";
 import { main } from "../tools/progress.ts";
 import { compiledModules } from "../tools/requirements.ts";
@@ -9,12 +10,13 @@ import { selectQuickTests } from "./testing/selection.ts";
 import { hostScriptTests } from "./testing/tiers.ts";
 
 await main(async () => {
-  const { values, positionals } = parseArgs({ strict: false });
-  if (!["", "watch", "old-tools"].includes(Object.keys(values).join()))
-    throw new Failed("usage: npm test -- [PATH… | TITLE] [--watch | --old-tools]");
+  const { values, positionals } = parseArgs({ strict: false, options: { tools: { type: "string" } } });
+  if (!["", "watch", "old-tools", "tools"].includes(Object.keys(values).join()))
+    throw new Failed("usage: npm test -- [PATH… | TITLE] [--watch | --old-tools | --tools FOLDER]");
   const selection = selectQuickTests(positionals);
   process.env["NODE_COMPILE_CACHE"] = compiledModules();
-  if (values["old-tools"] !== undefined)
+  if (values.tools !== undefined) process.env[toolsVariable] = requireTools(String(values.tools));
+  if ("old-tools" in values || "tools" in values)
     return (await runWithOldTools(positionals.length > 0 ? selection : { files: hostScriptTests() })) === true ? 0 : 1;
   if (values["watch"] === undefined) return (await runQuickTests(selection, positionals.length > 0)) ? 0 : 1;
   await watchQuickTests(selection);

@@ -1,7 +1,9 @@
-/** Runs tests with the oldest tools that conda-forge has, which are the closest to those of RHEL 7. */
+/** Runs tests with RHEL 7's tools from a folder, or else with the oldest tools that conda-forge has. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
+import { toolsVariable } from "../../lab/host-tools.ts";
+import { sh } from "../../providers/formats/text/quote.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { Failed, runCommand } from "../../tools/command.ts";
 import { type PinnedPackage, condaTool, installCondaEnvironment } from "../../tools/conda.ts";
@@ -29,46 +31,69 @@ const oldPackages = [
   pin("tar", "1.32", "hd4ba37b_0", "d45c3234741d74074d8c62ff1776d4b81a3dbd155fc8f990727079b80d4361f2"),
 ];
 
-/** This variable is set for the tests' processes, and for the programs that inherit their environment. */
+/** This variable is set for the tests' processes. It has the folder in which this machine's /usr/bin stays available. */
 export const oldToolsVariable = "OPENSHIFT_MASTERS_TEST_OLD_TOOLS";
 
-/**
- * Covers this machine's programs with the old ones in the folder `$0`. A PATH would not be enough, because scripts call
- * /bin/sh, set their own PATH, or are started by sshd. The old bash also replaces dash, which tests start by name.
- *
- * `cp` and the login shell `bash` stay, because conda-forge's builds lack what RHEL's have: extended attributes, and
- * reading .bashrc under sshd. Fixtures need a new OpenSSL. They inherit the test's environment, and scripts do not.
- */
-const mountScript = String.raw`top=$0/top
-mount --mkdir -t tmpfs -o mode=755 old-tools "$top"
-cp -p /usr/bin/bash /usr/bin/cp "$top"
-for shell in sh dash; do cp -p "$0/bin/bash" "$top/$shell"; done
-cp -p /usr/bin/openssl "$top/openssl-new"
-cp -p "$0/bin/openssl" "$top/openssl-old"
-printf '%s\n' '#!/bin/sh' '[ -z "$${oldToolsVariable}" ] || exec /usr/bin/openssl-new "$@"' \
-  'exec /usr/bin/openssl-old "$@"' >"$top/openssl"
-chmod 755 "$top/openssl"
-ln -sf /etc/ssl/certs/ca-certificates.crt "$0/ssl/cacert.pem"
-mount -t overlay -o "ro,lowerdir=$0/lib:/usr/lib" old-tools /usr/lib
-mount -t overlay -o "ro,lowerdir=$top:$0/bin:/usr/bin" old-tools /usr/bin
-${oldToolsVariable}=1 exec "$@"`;
+const machineBin = "/usr/lib/machine-bin";
 
-/** Installs the old tools, and returns the arguments with which `unshare` runs a command in their mount namespace. */
-async function prepareOldTools(): Promise<string[]> {
+/**
+ * Covers this machine's programs with those in the folder `$0`. A PATH would not be enough, because scripts call /bin/sh,
+ * set their own PATH, or are started by sshd. The old bash also replaces dash, which tests start by name. The programs
+ * in `$kept` stay. As on RHEL 7, the locale C.UTF-8 is absent, and en_US.UTF-8 is there.
+ */
+const mountScript = `mount --mkdir -t tmpfs -o mode=755 old-tools "$top"
+mkdir -p "$top/bin" "$top/sbin" "$top/lib/machine-bin" "$top/lib/locale"
+for name in $kept; do cp -p "/usr/bin/$name" "$top/bin"; done
+if [ -e "$0/bin/bash" ]; then for shell in sh dash; do cp -p "$0/bin/bash" "$top/bin/$shell"; done; fi
+for name in $(ls "$0/bin"); do [ ! -f "/usr/sbin/$name" ] || ln -s "../bin/$name" "$top/sbin"; done
+cp -R /usr/lib/locale/C.utf8 "$top/lib/locale/en_US.utf8"
+mknod "$top/lib/locale/C.utf8" c 0 0
+lib=; [ ! -d "$0/lib" ] || lib=$0/lib:
+mount -t overlay -o "ro,lowerdir=$top/lib:$lib/usr/lib" old-tools /usr/lib
+mount --bind /usr/bin ${machineBin}
+mount -t overlay -o "ro,lowerdir=$top/sbin:/usr/sbin" old-tools /usr/sbin
+mount -t overlay -o "ro,lowerdir=$top/bin:$0/bin:/usr/bin" old-tools /usr/bin
+exec env -u LC_ALL -u LC_CTYPE LANG=en_US.UTF-8 ${oldToolsVariable}=${machineBin} "$@"`;
+
+/** Returns the arguments with which `unshare` runs a command in a mount namespace with the tools of a folder. */
+export const argsWithTools = (folder: string, kept: readonly string[] = []): string[] => [
+  ...["--mount", "--propagation", "private", "sh", "-ec"],
+  sh`top=${join(cacheFolder(), "old-tools-mount")} kept=${kept.join(" ")}\n` + mountScript,
+  folder,
+];
+
+/** `cp` and the login shell `bash` stay, because these builds lack extended attributes, and .bashrc under sshd. */
+async function prepareCondaTools(): Promise<string[]> {
   const tool = condaTool();
   if (tool === undefined) throw new Failed("They need Linux on x86-64, and micromamba, mamba or conda on PATH.");
   const prefix = join(cacheFolder(), `old-tools-${sha256Hex(JSON.stringify(oldPackages)).slice(0, 12)}`);
   await installCondaEnvironment(oldPackages, prefix, tool);
-  const args = ["--mount", "--propagation", "private", "sh", "-ec", mountScript, prefix];
+  await runCommand("ln", ["-sf", "/etc/ssl/certs/ca-certificates.crt", join(prefix, "ssl/cacert.pem")]);
+  const args = argsWithTools(prefix, ["bash", "cp"]);
   await runCommand("unshare", [...args, "sh", "-c", ":"], { as: "Mounting them, which needs root," });
   return args;
 }
 
-/** Returns whether the tests have passed. If the old tools are not available, reports why, and returns undefined. */
+async function runInNamespace(args: readonly string[], tools: string, selection: TestSelection): Promise<boolean> {
+  showProgress(`testing with old tools: ${tools}`);
+  const entry = join(import.meta.dirname, "old-tools-process.ts");
+  const command = [process.execPath, ...process.execArgv, entry, JSON.stringify(selection)];
+  const child = spawn("unshare", [...args, ...command], { stdio: "inherit" });
+  await once(child, "exit");
+  showProgress(`testing with old tools: ${child.exitCode === 0 ? "passed" : "FAILED"}`);
+  return child.exitCode === 0;
+}
+
+/**
+ * Returns whether the tests have passed with the tools of `--tools`, or else with conda-forge's. If those are not
+ * available, reports why, and returns undefined.
+ */
 export async function runWithOldTools(selection: TestSelection): Promise<boolean | undefined> {
+  const given = process.env[toolsVariable];
+  if (given !== undefined) return runInNamespace(argsWithTools(given), given, selection);
   let args: string[];
   try {
-    args = await prepareOldTools();
+    args = await prepareCondaTools();
   } catch (error) {
     if (!(error instanceof Failed)) throw error;
     const warn = () => showProgress(`NOT TESTED with old tools, because they are not available. ${error.message}`);
@@ -77,11 +102,5 @@ export async function runWithOldTools(selection: TestSelection): Promise<boolean
     process.once("exit", warn);
     return undefined;
   }
-  showProgress(`testing with old tools: ${oldPackages.map(({ name, version }) => `${name} ${version}`).join(", ")}`);
-  const entry = join(import.meta.dirname, "old-tools-process.ts");
-  const command = [process.execPath, ...process.execArgv, entry, JSON.stringify(selection)];
-  const child = spawn("unshare", [...args, ...command], { stdio: "inherit" });
-  await once(child, "exit");
-  showProgress(`testing with old tools: ${child.exitCode === 0 ? "passed" : "FAILED"}`);
-  return child.exitCode === 0;
+  return runInNamespace(args, oldPackages.map(({ name, version }) => `${name} ${version}`).join(", "), selection);
 }

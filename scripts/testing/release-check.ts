@@ -36,5 +36,12 @@ export async function checkRelease(checkout: string, results: TestResults, parts
       details: `These have failed, have not run, or must run again: ${missing.join(", ")}.`,
       fix: "Run `npm run test:all`, and commit its results. It skips the parts that already count.",
     });
+  const scripts = results.scriptsNotPassedOnRhel7();
+  if (scripts.length > 0)
+    throw new Refusal("release", {
+      summary: "Not every host script has passed on RHEL 7's tools.",
+      details: `These are new or have changed: ${scripts.join(", ")}.`,
+      fix: "Run `npm run test:all -- --tools FOLDER --programs FOLDER`, and commit its results. lab/README.md says how to fill the folders.",
+    });
   return version;
 }

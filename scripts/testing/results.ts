@@ -1,13 +1,23 @@
-/** Records at which commit each part of `npm run test:all` last ran. The record is committed, for other machines. */
+/**
+ * Records at which commit each part of `npm run test:all` last ran, and which host scripts have passed on RHEL 7's tools.
+ * The record is committed, for other machines.
+ */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { sumOf } from "../../providers/formats/collections.ts";
+import { filterKeys, sumOf } from "../../providers/formats/collections.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { codeFolder } from "../../providers/formats/text/own-command.ts";
+import { truncatedList } from "../../providers/formats/text/quote.ts";
 import { showProgress } from "../../tools/progress.ts";
-import { hasSourceOf, headCommit, isSincePreviousRelease } from "./source-tree.ts";
-import { mainStories, storyName, testFilesOf } from "./tiers.ts";
+import {
+  hasSourceOf,
+  headCommit,
+  hostScriptHashes,
+  isSincePreviousRelease,
+  scriptsChangedSince,
+} from "./source-tree.ts";
+import { mainStories, rhel7Stories, storyName, testFilesOf } from "./tiers.ts";
 
 /** The parts that need no running lab. Every story is a part too, under its own name. */
 export const localParts = { quick: "npm test", checks: "npm run check", local: "local tests" } as const;
@@ -17,12 +27,22 @@ export const allTestParts = (): string[] => [
   ...testFilesOf("story", "grid").map(storyName),
 ];
 
+export const onRhel7 = (part: string): string => `${part} on RHEL 7`;
+
+/** No test knows which scripts it runs, so a script has passed only once all of these parts have passed with it. */
+export const rhel7Parts: readonly string[] = [localParts.local, ...rhel7Stories.map(storyName)].map(onRhel7);
+
 const ciParts: readonly string[] = [...Object.values(localParts), ...mainStories.map(storyName)];
 
 const resultSchema = z.object({ passed: z.boolean(), commit: z.string().regex(/^[0-9a-f]+$/), seconds: z.number() });
-const recordSchema = z.object({ parts: z.record(z.string(), resultSchema) });
+const recordSchema = z.object({
+  parts: z.record(z.string(), resultSchema).default({}),
+  /** The hash with which each script has last passed. */
+  scriptsOnRhel7: z.record(z.string(), z.string()).default({}),
+});
 
 type Result = z.infer<typeof resultSchema>;
+type ResultRecord = z.infer<typeof recordSchema>;
 
 /** What a part's latest result means for a release: whether it is enough, and how the table describes it. */
 const statuses = {
@@ -46,12 +66,37 @@ export class TestResults {
     this.#file = join(checkout, "tests/results.json");
   }
 
-  #read(): Record<string, Result> {
-    return existsSync(this.#file) ? recordSchema.parse(JSON.parse(readFileSync(this.#file, "utf8"))).parts : {};
+  #read(): ResultRecord {
+    return recordSchema.parse(existsSync(this.#file) ? JSON.parse(readFileSync(this.#file, "utf8")) : {});
+  }
+
+  /** Lists the host scripts whose current text has not passed on RHEL 7's tools. */
+  scriptsNotPassedOnRhel7(): string[] {
+    const passed = this.#read().scriptsOnRhel7;
+    return Object.entries(hostScriptHashes(this.#checkout)).flatMap(([name, hash]) =>
+      passed[name] === hash ? [] : name,
+    );
+  }
+
+  hasPassedWithCurrentScripts(part: string): boolean {
+    const result = this.#read().parts[part];
+    return result?.passed === true && scriptsChangedSince(this.#checkout, result.commit).length === 0;
+  }
+
+  /** Adds the scripts with which all of RHEL 7's parts have passed to the record, and forgets those that are gone. */
+  #scriptsOnRhel7({ parts, scriptsOnRhel7 }: ResultRecord): ResultRecord["scriptsOnRhel7"] {
+    const hashes = hostScriptHashes(this.#checkout);
+    const open = rhel7Parts.flatMap((part) =>
+      parts[part]?.passed === true ? scriptsChangedSince(this.#checkout, parts[part].commit) : Object.keys(hashes),
+    );
+    return {
+      ...filterKeys(scriptsOnRhel7, (name) => name in hashes),
+      ...filterKeys(hashes, (name) => !open.includes(name)),
+    };
   }
 
   statusOf(part: string): PartStatus {
-    const result = this.#read()[part];
+    const result = this.#read().parts[part];
     if (result === undefined) return "missing";
     if (!result.passed) return "failed";
     if (hasSourceOf(this.#checkout, result.commit)) return "current";
@@ -79,13 +124,16 @@ export class TestResults {
 
   #write(part: string, result: Result): void {
     mkdirSync(dirname(this.#file), { recursive: true });
-    writeFileSync(`${this.#file}.part`, `${JSON.stringify({ parts: { ...this.#read(), [part]: result } }, null, 2)}\n`);
+    const record = this.#read();
+    record.parts[part] = result;
+    if (rhel7Parts.includes(part)) record.scriptsOnRhel7 = this.#scriptsOnRhel7(record);
+    writeFileSync(`${this.#file}.part`, `${JSON.stringify(record, null, 2)}\n`);
     renameSync(`${this.#file}.part`, this.#file);
   }
 
   /** Formats a table with the commit, the duration and the status of each part. */
   format(parts: readonly string[]): string {
-    const results = this.#read();
+    const results = this.#read().parts;
     const width = Math.max(...parts.map((part) => part.length));
     const rows = parts.map((part) => ({ part, result: results[part], ...statuses[this.statusOf(part)] }));
     const counted = rows.filter((row) => row.counts);
@@ -96,6 +144,7 @@ export class TestResults {
         return `${part.padEnd(width)}  ${run.padEnd(26)}  ${text}`;
       }),
       `${counted.length} of ${parts.length} count for a release, and took ${total}.`,
+      `Host scripts that have not passed on RHEL 7's tools: ${truncatedList(this.scriptsNotPassedOnRhel7(), 10) || "none"}.`,
     ].join("\n");
   }
 }

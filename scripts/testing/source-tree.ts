@@ -1,9 +1,10 @@
 /** Reads the content of the checkout, whether or not it is committed, and compares it with earlier commits. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, globSync, readFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { codeFolder } from "../../providers/formats/text/own-command.ts";
+import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 
 /** The documentation, and the results that tests record. */
 const isNotSource = /^docs\/|^tests\/(?:grid\/faults|results)\.json(?:\.part)?$|^(?!tests\/).*\.md$/;
@@ -55,6 +56,22 @@ export function hasSourceOf(checkout: string, commit: string): boolean {
     const current = existsSync(join(checkout, path)) ? readFileSync(join(checkout, path), "utf8") : "";
     return codeBlocks(current) === codeBlocks(queryGit(checkout, "show", `${commit}:${path}`));
   });
+}
+
+export const goldenScriptsFolder = "tests/fixtures/host-scripts";
+
+/** Maps the name of each host script to the hash of its golden file. */
+export const hostScriptHashes = (checkout: string): Record<string, string> =>
+  Object.fromEntries(
+    globSync(`${goldenScriptsFolder}/*.sh`, { cwd: checkout })
+      .sort()
+      .map((path) => [basename(path, ".sh"), sha256Hex(readFileSync(join(checkout, path))).slice(0, 12)]),
+  );
+
+/** Lists the host scripts that are new or have changed since the commit. That is all of them if the clone lacks it. */
+export function scriptsChangedSince(checkout: string, commit: string): string[] {
+  const changed = queryGit(checkout, "diff", "--name-only", "--no-renames", commit, "--", goldenScriptsFolder);
+  return Object.keys(hostScriptHashes(checkout)).filter((name) => changed?.includes(`/${name}.sh`) ?? true);
 }
 
 /**

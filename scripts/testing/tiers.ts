@@ -50,6 +50,19 @@ const withoutHostScripts =
 export const hostScriptTests = (): string[] =>
   testFilesOf("quick").filter((path) => !withoutHostScripts.test(path) && runsScripts(path));
 
+/** These tests need programs that RHEL 7 lacks: the drill's sandbox, a browser, and the tools of a developer. */
+const beyondRhel7 =
+  /^tests\/(?:backup\/drill\/apply-sandbox|commands\/(?:documents-in-browser|tutorial)|scripts\/(?!old-tools)|tools\/)/;
+
+/** Returns the tests that run with the tools of `--tools`, apart from the stories. */
+export const rhel7Tests = (): string[] =>
+  [...testFilesOf("local"), ...hostScriptTests()].filter((path) => !beyondRhel7.test(path));
+
+/** The stories that a release needs on RHEL 7's tools. They retire, restore, replace, recover and rebuild. */
+export const rhel7Stories: readonly string[] = ["first-master", "replace", "recover", "rebuild"].map(
+  (name) => `tests/lab/${name}.test.ts`,
+);
+
 /** The stories that `npm run test:lab` runs without arguments. */
 export const mainStories = ["tests/lab/decommission.test.ts"];
 

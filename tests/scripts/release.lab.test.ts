@@ -6,7 +6,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { checkRelease } from "../../scripts/testing/release-check.ts";
-import { TestResults } from "../../scripts/testing/results.ts";
+import { TestResults, rhel7Parts } from "../../scripts/testing/results.ts";
+import { goldenScriptsFolder } from "../../scripts/testing/source-tree.ts";
 
 const guide = "docs/how-to/restore-a-cluster.md";
 const [passes, fails] = [() => Promise.resolve(true), () => Promise.resolve(false)];
@@ -137,4 +138,29 @@ test("a release is refused with uncommitted changes, without a changelog section
   await assert.rejects(checkRelease(checkout, results, []), /no section "## 1\.2\.3"/);
   git("tag", "v1.2.3");
   await assert.rejects(checkRelease(checkout, results, []), /v1\.2\.3 already exists/);
+});
+
+test("a release is refused while a changed host script has not passed every part on RHEL 7's tools", async (context) => {
+  const { checkout, commit, results } = createCheckout(context);
+  const golden = (name: string): string => `${goldenScriptsFolder}/${name}.sh`;
+  const [first = "", ...others] = rhel7Parts;
+  const releaseAfter = async (parts: readonly string[], run = passes): Promise<string> => {
+    for (const part of parts) await results.record(part, run);
+    commit({ "README.md": parts.join() + run.toString() });
+    return checkRelease(checkout, results, []);
+  };
+  commit({ [golden("reload")]: "1", [golden("drain")]: "1" });
+  await assert.rejects(releaseAfter([first]), /new or have changed: drain, reload\./);
+  commit({ [golden("reload")]: "2" });
+  await assert.rejects(releaseAfter(others), /new or have changed: reload\./);
+  assert.deepEqual(
+    rhel7Parts.filter((part) => results.hasPassedWithCurrentScripts(part)),
+    others,
+  );
+  await assert.rejects(releaseAfter([first], fails), /new or have changed: reload\./);
+  assert.equal(await releaseAfter([first]), "1.2.3");
+  commit({ "index.ts": "2" });
+  assert.equal(await checkRelease(checkout, results, []), "1.2.3");
+  commit({ [golden("drain")]: "2", [golden("new")]: "1" });
+  await assert.rejects(checkRelease(checkout, results, []), /new or have changed: drain, new\./);
 });

@@ -8,6 +8,7 @@ import { snapshotScript, v2BackupScript } from "../../../providers/cluster/etcd/
 import { backupLocation } from "../../../providers/formats/backup-names.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { blocksOf } from "../../lab/document.ts";
+import { machineTool } from "../../support/machine-tool.ts";
 
 const blocks = blocksOf(join(import.meta.dirname, "../../../docs/how-to/restore-a-cluster.md"));
 const blockWith = (words: string): string =>
@@ -33,7 +34,7 @@ it("the guide restores both stores into the configured folders, and notices if e
   const script = `exec 2>&1; ip link set lo up && mount -t tmpfs none /mnt || exit
 mkdir -p /etc/etcd /etc/origin/node/pods-stopped /root/etcd-rebuild /mnt/ssd '/mnt/data disk'
 mount -t tmpfs none '/mnt/data disk'; cd /etc/etcd; ${sh`printf %s ${conf}`} >etcd.conf
-openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=m -addext subjectAltName=IP:127.0.0.1 -keyout peer.key -out peer.crt 2>/dev/null; cp peer.crt ca.crt
+${machineTool("openssl")} req -x509 -newkey rsa:2048 -nodes -subj /CN=m -addext subjectAltName=IP:127.0.0.1 -keyout peer.key -out peer.crt 2>/dev/null; cp peer.crt ca.crt
 ${blockWith("etcd_conf()").split(/END'?\n/)[1] ?? ""}
 start() { (set -a; etcd_conf; exec etcd) >/dev/null 2>&1 & pid=$!; }; halt() { kill $pid; wait $pid; }
 start; soon etcd3 $my_url put key saved; etcd2 $my_url set /flannel x
@@ -46,7 +47,7 @@ echo '    path: "/mnt/"' >/etc/origin/node/pods-stopped/etcd.yaml
 (data=/mnt/unused; wal=; ${restore}${verify}halt)
 ${restore}${verify}etcd3 $my_url get key
 ${blockWith("--force-new-cluster")}ls /mnt/ssd`.replaceAll(/\/(?:etc\/etcd|etc\/origin|root\/etcd-rebuild)/g, "/mnt$&");
-  const { stdout } = spawnSync("unshare", ["-nmpf", "--kill-child", "bash", "-c", script], {
+  const { stdout } = spawnSync(machineTool("unshare"), ["-nmpf", "--kill-child", "bash", "-c", script], {
     encoding: "utf8",
     timeout: 120_000,
     killSignal: "SIGKILL",

@@ -14,6 +14,7 @@ import { masterProbe } from "../../../providers/cluster/master/probe.ts";
 import { masterPaths, volumeFolderName } from "../../../providers/cluster/paths.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { sshCommandLine } from "../../../providers/remote/ssh/command-line.ts";
+import { machineTool } from "../../support/machine-tool.ts";
 
 /** `hang` mounts a FUSE file system whose server never answers. `pod` listens on a port, and has its own /mnt/private. */
 const prelude = String.raw`set -e; mount -t tmpfs none /mnt; cd /mnt; mkdir bin private; cp -a /etc etc; mount --bind etc /etc
@@ -28,7 +29,7 @@ pod() { mkfifo up; export -f fake
 async function runInNamespace(setup: string, script: string): Promise<string> {
   const args = ["-mnpf", "--mount-proc", "bash", "-c", `${prelude}\n${setup}\nsh -c "$0" | cat`, script];
   const env = { ...process.env, NODE: process.execPath, LC_ALL: "C" };
-  return (await promisify(execFile)("unshare", args, { env })).stdout;
+  return (await promisify(execFile)(machineTool("unshare"), args, { env })).stdout;
 }
 
 async function fitnessAfter(setup: string, asked: Partial<FitnessQuery>): Promise<FitnessFacts> {

@@ -19,6 +19,7 @@ import {
 } from "../../../providers/cluster/recovery/survey-scripts.ts";
 import { ifKnown } from "../../../providers/formats/facts.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
+import { machineTool } from "../../support/machine-tool.ts";
 
 const conf = 'ETCD_DATA_DIR="/mnt/data disk"\nETCD_WAL_DIR=/mnt/ssd/wal\n';
 const folders = findEtcdFolders(conf, "shell", []);
@@ -41,7 +42,8 @@ start() { etcd --name m --data-dir "$data" --wal-dir /mnt/ssd/wal --quota-backen
 halt() { kill $pid; wait $pid; } 2>/dev/null
 start; v3 put key saved`;
   const options = { encoding: "utf8", timeout: 120_000, killSignal: "SIGKILL" } as const;
-  return spawnSync("unshare", ["-nmpf", "--kill-child", "bash", "-c", `${setup}\n${script}`], options).stdout;
+  return spawnSync(machineTool("unshare"), ["-nmpf", "--kill-child", "bash", "-c", `${setup}\n${script}`], options)
+    .stdout;
 }
 
 it("a member without a quorum is rebuilt on a copy, and its old data and log stay as they were", async () => {

@@ -17,12 +17,15 @@ export const flannelRestartCommand = "systemctl --job-mode=ignore-dependencies r
 /** Allows 30 seconds to stop, 60 to start, 30 to abort a hanging start, and some time for systemd itself. */
 export const flannelRestartTimeout = 150;
 
-/** Restarts flanneld, and prints the state of flanneld and its dependent units before and after the restart. */
+/**
+ * Restarts flanneld, and prints the state of flanneld and its dependent units before and after the restart. It asks only
+ * for properties that every type of unit has, because RHEL 7's systemctl fails at a unit that lacks one, such as MainPID.
+ */
 export const flannelRestartScript = (units: readonly string[]): string =>
   withFramedOutput(`drop=/run/systemd/system/flanneld.service.d
 once() { mkdir -p $drop && printf '[Service]\\nRestart=no\\nTimeoutStartSec=60\\nTimeoutStopSec=15\\n' >$drop/zz-once.conf && systemctl daemon-reload; }
 as_before() { rm -f $drop/zz-once.conf; rmdir $drop 2>/dev/null; systemctl daemon-reload; }
-units() { systemctl show -p Id -p ActiveState -p MainPID -p ActiveEnterTimestampMonotonic flanneld.service ${units.map(quote).join(" ")}; }
+units() { systemctl show -p Id -p ActiveState -p ActiveEnterTimestampMonotonic flanneld.service ${units.map(quote).join(" ")}; }
 subnet() { if_present sed -n 's/^FLANNEL_SUBNET=//p' /run/flannel/subnet.env; }
 ${cleanupOnExit("as_before")}
 part before units

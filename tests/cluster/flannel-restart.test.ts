@@ -1,7 +1,7 @@
 /**
  * Runs the script that restarts flanneld without docker on a fake host. The fake systemctl behaves like systemd 219: a
  * restart also restarts dependent units unless the job ignores dependencies, and a retry after a failed start always
- * restarts them. The lab tests use a real systemd.
+ * restarts them. `show` fails silently at a unit that lacks a requested property. The lab tests use a real systemd.
  */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
@@ -37,9 +37,10 @@ drop="$HERE/run/systemd/system/flanneld.service.d/zz-once.conf"
 case $* in
   daemon-reload) if [ -e "$drop" ]; then echo no; else echo on-failure; fi >"$HERE/restart"; [ ! -e "$HERE/deaf" ] || echo on-failure >"$HERE/restart" ;;
   "show -p Restart flanneld.service") echo "Restart=$(cat "$HERE/restart")" ;;
-  show*) for unit in flanneld.service docker.service; do
+  show*) for unit; do
+      case $unit in *.service) ;; *.target) case $* in *MainPID*) exit 1 ;; esac ;; *) continue ;; esac
       state=active; [ ! -e "$HERE/$unit.failed" ] || state=failed
-      printf 'Id=%s\\nActiveState=%s\\nMainPID=%s\\nActiveEnterTimestampMonotonic=%s\\n\\n' $unit $state "$(cat "$HERE/$unit")" "$(cat "$HERE/$unit")"; done ;;
+      printf 'Id=%s\\nActiveState=%s\\nActiveEnterTimestampMonotonic=%s\\n\\n' $unit $state "$(cat "$HERE/$unit")"; done ;;
   *restart*) case $* in *ignore-dependencies*) [ ! -e "$HERE/old" ] || again docker.service ;; *) again docker.service ;; esac
     [ ! -e "$HERE/renumbers" ] || echo FLANNEL_SUBNET=10.1.9.1/24 >"$HERE/run/flannel/subnet.env"
     if [ -e "$HERE/breaks" ]; then : >"$HERE/flanneld.service.failed"
@@ -51,13 +52,13 @@ esac`,
   });
   afterEach(() => host.remove());
 
-  const runRestart = async (shell?: string) => {
+  const runRestart = async (shell?: string, units: readonly string[] = [docker]) => {
     // Tests must not write to the real /run.
-    const script = flannelRestartScript([docker]).replaceAll("/run/", `${host.at("run")}/`);
+    const script = flannelRestartScript(units).replaceAll("/run/", `${host.at("run")}/`);
     const { stdout } = await host.run(script, shell);
     assert.equal(host.read("run/systemd/system/flanneld.service.d/zz-once.conf"), "");
     assert.equal(host.read("restart"), "on-failure\n");
-    return evaluateFlannelRestart(stdout, [docker]);
+    return evaluateFlannelRestart(stdout, units);
   };
 
   for (const shell of shells)
@@ -72,6 +73,11 @@ esac`,
         ["daemon-reload", flannelRestartCommand.replace("systemctl ", ""), "daemon-reload"],
       );
     });
+
+  it("accepts a dependent unit that is not a service", async () => {
+    host.file("containers.target", "300");
+    assert.deepEqual(await runRestart(undefined, ["containers.target", docker]), {});
+  });
 
   it("does not retry if flanneld fails to start, so docker keeps running", async () => {
     host.file("breaks", "");

@@ -72,7 +72,16 @@ export function parseSudoError(stderr: string, user: string): { seen: string; re
       seen: "sudo requires a terminal",
       remedy: `Add \`Defaults:${user} !requiretty\` to a file in /etc/sudoers.d on the host.`,
     };
-  if (/^(sorry, user|.+ is not (in the sudoers file|allowed to))/im.test(stderr) && /sudo/.test(stderr))
+  if (/^sudo: PAM account management error/m.test(stderr))
+    return {
+      seen: `PAM does not allow ${user} to use sudo`,
+      remedy: `See /var/log/secure on the host for the rule that denies it. ${rootLoginHint}`,
+    };
+  if (
+    /^Sorry, user .+ (is not allowed to execute|may not run sudo)| is not (in the sudoers file|allowed to run sudo)/m.test(
+      stderr,
+    )
+  )
     return { seen: `sudo does not allow ${user} to run commands as root`, remedy: sudoersHint };
   if (/sudo: (command )?not found/.test(stderr))
     return {

@@ -4,7 +4,7 @@ import { execFile, execFileSync } from "node:child_process";
 import { type Server, createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, test } from "node:test";
-import { sshCommandLine } from "../../../providers/remote/ssh/command-line.ts";
+import { parseSudoError, sshCommandLine } from "../../../providers/remote/ssh/command-line.ts";
 
 const asSent = (script: string): string => sshCommandLine(script, { become: false, stdin: false, deadline: 20 });
 const run = (shell: string, script: string, env: Record<string, string>): string =>
@@ -70,4 +70,19 @@ test("curl connects directly, even if the host's profile sets a proxy", async ()
     ),
   );
   assert.equal(output, "ok");
+});
+
+test("the refusals of sudo 1.8.23 are recognized, and a script's own errors are not", () => {
+  const table: [stderr: string, seen: RegExp][] = [
+    ["sudo: a password is required", /requires a password/],
+    ["sudo: sorry, you must have a tty to run sudo", /requires a terminal/],
+    ["sudo: account validation failure, is your account locked?", /expired or locked/],
+    ["sudo: Password expired, contact your system administrator", /expired or locked/],
+    ["sudo: PAM account management error: Permission denied", /PAM does not allow ops/],
+    ["ops is not in the sudoers file.  This incident will be reported.", /sudo does not allow ops/],
+    ["ops is not allowed to run sudo on lb-0.  This incident will be reported.", /sudo does not allow ops/],
+    ["Sorry, user ops is not allowed to execute '/bin/sh -c true' as root on lb-0.", /sudo does not allow ops/],
+    ["sudo: unable to resolve host lb-0\nthe pod is not allowed to run as root", /^none$/],
+  ];
+  for (const [stderr, seen] of table) assert.match(parseSudoError(`${stderr}\n`, "ops")?.seen ?? "none", seen, stderr);
 });

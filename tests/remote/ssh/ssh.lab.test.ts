@@ -635,7 +635,7 @@ describe("becoming root", () => {
       ],
       ["sudo: sorry, you must have a tty to run sudo", /sudo requires a terminal.*!requiretty/],
       [
-        "Sorry, user ops is not allowed to execute '/bin/sh' as root on lb-0. (sudo)",
+        "Sorry, user ops is not allowed to execute '/bin/sh' as root on lb-0.",
         /does not allow .* to run commands as root/,
       ],
     ];

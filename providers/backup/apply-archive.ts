@@ -274,7 +274,8 @@ function manualRestoreCommands(place: BackupLocation, received: HashedCopy): str
     `${decryptCommand}sha256sum ${place.file}   # must be ${received.sha256}`,
     `tar -t${gzipFlag}vf ${place.file}   # list the contents first; the paths are relative to /`,
     `mkdir -m 700 /root/restore && tar -x${gzipFlag}pf ${place.file} -C /root/restore --numeric-owner --xattrs --xattrs-include='*' --acls --selinux`,
-    "cp -a /root/restore/etc/<path> /etc/<path>   # for each file that you need; run as root on the host that was backed up",
+    // Root's shell aliases cp to `cp -i`. A backslash would bypass that too, but JSON doubles it.
+    "command cp -a /root/restore/etc/<path> /etc/<path>   # for each file that you need; run as root on the host that was backed up",
     "restorecon -R /etc   # only if SELinux is enabled; then restart the services that read the restored files, and delete /root/restore",
   ];
 }

@@ -23,5 +23,6 @@ export const masterLogsCommand = (pod: "api" | "controllers" | "etcd"): string =
 export const etcdLogsCommand = (isService: boolean): string =>
   isService ? `journalctl -u ${etcdUnit}` : masterLogsCommand("etcd");
 
+/** `-n` also overrides the alias `mv -i` in root's shell on RHEL 7. */
 export const enableManifestCommand = (manifest: string): string =>
-  `mv ${masterPaths.disabled}/${manifest} ${masterPaths.pods}/${manifest}`;
+  `mv -n ${masterPaths.disabled}/${manifest} ${masterPaths.pods}/${manifest}`;

@@ -131,7 +131,8 @@ function fileDifferences(
   // A folder that a command mentions covers everything in it.
   const isNamed = (path: string): boolean => path !== "" && (words.has(path) || isNamed(path.replace(/\/[^/]*$/, "")));
   // The folder that a file is moved out of changes too.
-  const isLeft = (path: string): boolean => commands.some((command) => new RegExp(`^mv ${path}/[^/ ]+ `).test(command));
+  const isLeft = (path: string): boolean =>
+    commands.some((command) => new RegExp(`^mv (-n )?${path}/[^/ ]+ `).test(command));
   // Disabling a service removes its symlink.
   const isLink = (path: string) => path.endsWith(".target.wants") && words.has("/disable");
   return [

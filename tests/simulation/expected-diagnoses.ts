@@ -17,7 +17,7 @@ const openings: Record<Sickness | "lost quorum", RegExp> = {
   "api-down": /API server on master-1\S+ is not ready.*`master-logs api api`/,
   "etcd-cert-expired": /etcd certificates of master-1\S+ have expired.*openshift-etcd\/redeploy-certificates/,
   "mount-hung": /mount on master-1\S+ does not respond.*`umount -f -l /,
-  "stray-manifest": /master-1\S+ has a second manifest.*`mv -b \S+apiserver\.yaml\.bak/,
+  "stray-manifest": /master-1\S+ has a second manifest.*`mv -bf \S+apiserver\.yaml\.bak/,
   partitioned: /master-1\S+ cannot reach any etcd member.*`iptables -S`/,
   "lost quorum": /^etcd has lost its quorum: 1 of 3 members is left\. Run `[^`]*recover`/,
 };

@@ -46,7 +46,7 @@ const states: Readonly<Record<string, DegradedState>> = {
   "controllers that are disabled": {
     part: "controllers",
     change: ({ cluster }) => disableControllers(cluster, m1),
-    text: /The controllers on master-1\S+ are disabled\. If nobody .* run `mv \S+disabled\/controller\.yaml /,
+    text: /The controllers on master-1\S+ are disabled\. If nobody .* run `mv -n \S+disabled\/controller\.yaml /,
   },
   "controllers that crash": {
     part: "controllers",

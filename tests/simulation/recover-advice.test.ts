@@ -290,7 +290,7 @@ describe("the survey finds", () => {
     const stack = await adoptedStack({ masters: 4, flannel: false });
     const machine = stack.cluster.machine(fourth);
     stack.cluster.startService(machine, "etcd");
-    const advice = /both as a service and as the static pod.*`mv -b \S+etcd\.yaml \/root\//;
+    const advice = /both as a service and as the static pod.*`mv -bf \S+etcd\.yaml \/root\//;
     assert.match(oneLineOf(diagnosisText(await stack.doctor())), advice);
     await assertRecoveryRefused(stack, fromSet(stack, { rollBack: true }), "etcd-twice", advice);
     assert.match(oneLineOf(await refusalOfUp(stack.copy().deleteLine(fourth))), advice);

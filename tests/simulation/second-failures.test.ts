@@ -143,7 +143,7 @@ describe("a quorum that is lost while the leaving leader is stopped", () => {
   it("[slow] is restored without a member list only if the member cannot have been removed", async () => {
     await recover(await withoutQuorum(), { probes: silentMembers });
     const { refusal } = await (await withoutQuorum({ masters: 3 })).up({ probes: silentMembers });
-    assert.match(oneLineOf(refusal), /run this on master-0.example.com: mv \S+disabled\/etcd.yaml/);
+    assert.match(oneLineOf(refusal), /run this on master-0.example.com: mv -n \S+disabled\/etcd.yaml/);
     assert.doesNotMatch(refusal, lastResort);
   });
 

@@ -198,7 +198,7 @@ it("[slow] a master that is cut off is not restored, even without a member", asy
 it("a disabled API server is refused with the command that starts it", async () => {
   const stack = await adoptedStack();
   stack.cluster.setManifest(stack.cluster.machine(m1), "apiserver.yaml", "disabled");
-  assert.match(await refusalOfUp(stack), /is disabled.* `mv \S+\/disabled\/apiserver\.yaml/);
+  assert.match(await refusalOfUp(stack), /is disabled.* `mv -n \S+\/disabled\/apiserver\.yaml/);
 });
 
 it("after a query of the cluster has failed, the other masters are asked at the same time", async () => {
@@ -257,7 +257,7 @@ it("doctor names a copy of a manifest, and how to move it", async () => {
     masters.map(({ answer }) => answer),
     ["no", "no", "no", "no"],
   );
-  assert.match(masters[1]?.against.join() ?? "", /mv -b \/etc\/origin\/node\/pods\/apiserver\.yaml\.bak/);
+  assert.match(masters[1]?.against.join() ?? "", /mv -bf \/etc\/origin\/node\/pods\/apiserver\.yaml\.bak/);
 });
 
 describe("an edit that no API server has loaded", () => {

@@ -298,12 +298,12 @@ function* configProblems({ name, work, facts: { manifests, missingFiles }, host 
       variant: copies.join(),
       summary: `${name} has a second manifest for a control plane pod: ${listPaths(copies)}.`,
       details: `The kubelet loads every file in ${masterPaths.pods}, whatever its extension. It would run the pod from the copy.`,
-      fix: `On ${name}, run \`${escapeAsOneLine(sh`mv -b ${copies.map((file) => `${masterPaths.pods}/${file}`)} /root/`)}\`. The pod may then restart.`,
+      fix: `On ${name}, run \`${escapeAsOneLine(sh`mv -bf ${copies.map((file) => `${masterPaths.pods}/${file}`)} /root/`)}\`. The pod may then restart.`,
     };
   const touchesEtcd = work.needs.some((need) => "manifest" in need && need.manifest === etcdPod.manifest);
   if (touchesEtcd && hasEtcdService(host) && host.pods.includes(etcdPod.manifest)) {
     const isServing = host.etcdService?.active === true && host.etcdService.isStarting !== true;
-    const command = isServing ? `mv -b ${etcdManifest} /root/` : unitCommand("disable --now", etcdUnit);
+    const command = isServing ? `mv -bf ${etcdManifest} /root/` : unitCommand("disable --now", etcdUnit);
     yield {
       code: "etcd-twice",
       variant: command,

@@ -183,7 +183,7 @@ function otherCopy(
   const after = /\.before-recovery-.*-after-(.*)$/.exec(path)?.[1];
   if (after === undefined) {
     const position = knownRecoveries(world).length === 0 ? { revision, clusterId } : undefined;
-    const moving = `To use it, run \`${sh`mkdir -p ${folders.data} && mv -T ${path} ${folders.member}`}\` on ${host}.`;
+    const moving = `To use it, run \`${sh`mkdir -p ${folders.data} && mv -fT ${path} ${folders.member}`}\` on ${host}.`;
     return { ...copy, revision, position, ...(!facts.etcdData && clusterId && { howToUse: moving }) };
   }
   const position = { revision, clusterId, recovery: after === "none" ? undefined : after };

@@ -13,6 +13,7 @@ import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { runCommand } from "../tools/command.ts";
 import { buildOutputs, labNetwork } from "./cluster.ts";
 import { bridgeOf } from "./hosts.ts";
+import { withoutOldHaproxyReloads } from "./reloads.ts";
 import { sendAtFixedRate } from "./steady-client.ts";
 
 /** This machine adds these addresses while the load runs, so that `balance source` picks different servers. */
@@ -25,6 +26,8 @@ export interface LoadResult {
   readonly connections: number;
   readonly perSecond: number;
   readonly failed: readonly string[];
+  /** The connections that a reload of haproxy 1.5 dropped. They are not in `failed`. */
+  readonly droppedAtReloads: number;
   /** The longest response time in ms. It excludes the time that a request was queued for a keep-alive connection. */
   readonly slowest: number;
   /** The requests that the API server answers from etcd. They may be delayed while etcd changes its leader. */
@@ -91,7 +94,9 @@ export async function startLoad(
       clients.endWatches();
       await end();
       await ip("del");
-      return { ...clients.seen, perSecond: clients.seen.requests / seconds };
+      const failed = await withoutOldHaproxyReloads(clients.seen.failed);
+      const droppedAtReloads = clients.seen.failed.length - failed.length;
+      return { ...clients.seen, failed, droppedAtReloads, perSecond: clients.seen.requests / seconds };
     },
   };
 }
@@ -249,6 +254,6 @@ const isShuttingDown = (response: IncomingMessage): boolean =>
   response.statusCode === 503 && response.headers["retry-after"] !== undefined;
 
 export const describeLoad = (seen: LoadResult): string =>
-  `${seen.requests} requests (${seen.perSecond.toFixed(0)}/s, ${seen.connections} new TLS connections), ${seen.failed.length} failed, slowest ${seen.slowest} ms; ` +
+  `${seen.requests} requests (${seen.perSecond.toFixed(0)}/s, ${seen.connections} new TLS connections), ${seen.failed.length} failed, ${seen.droppedAtReloads} dropped at reloads of haproxy 1.5, slowest ${seen.slowest} ms; ` +
   `${seen.reads.requests} of them read from etcd, slowest ${seen.reads.slowest} ms; ` +
   `${seen.watches} watches; ended by the API: ${seen.ended.kept} kept connections, ${seen.ended.watches} watches`;

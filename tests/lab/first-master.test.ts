@@ -1,0 +1,110 @@
+/**
+ * The installed package retires the first master under load, and restores it. The inventory and its variable files are
+ * on another host. With `--tools`, that host also has Ansible and git, and this is the main story on RHEL 7's tools.
+ */
+import assert from "node:assert/strict";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { everyHost } from "../../lab/cluster.ts";
+import { resetLab } from "../../lab/lab.ts";
+import { stackFiles } from "../../lab/stack.ts";
+import { sh } from "../../providers/formats/text/quote.ts";
+import { caFilesOn } from "./authorities.ts";
+import { folderWithPackage, inventoryOfLab, shellIn, withShortDrain } from "./installed.ts";
+import { underClientLoad } from "./members.ts";
+import { assertServing } from "./replacements.ts";
+import { assertSucceeded, memberIdsOn, outputOn, runScriptOn } from "./stack.ts";
+
+const admin = "node-0";
+const staying = ["master-1", "master-2", "master-3"];
+const inventory = inventoryOfLab().replaceAll(/ ansible_host=.*|^ansible_(?:user|ssh_private_key_file)=.*\n/gm, "");
+
+const hasProgram = async (name: string): Promise<boolean> =>
+  (await runScriptOn(admin, `command -v ${name}`)).code === 0;
+
+async function writeInventory(withGit: boolean): Promise<void> {
+  const files = sh`set -e; mkdir -p /etc/ansible/group_vars /etc/ansible/host_vars; cd /etc/ansible
+printf %s ${inventory} >hosts
+printf '# Zürich\\nansible_user: root\\n' >group_vars/OSEv3.yml
+echo 'openshift_node_group_name: node-config-master' >host_vars/master-1.example.com.yml`;
+  const git =
+    "git init -q; git config user.name ops; git config user.email ops@example.com; git add .; git commit -qm hosts";
+  assertSucceeded(await runScriptOn(admin, withGit ? `${files}\n${git}` : files));
+}
+
+/** Runs `work` while the installed package has this text in place of another. */
+async function withPatchedPackage(
+  where: string,
+  text: string,
+  patch: string,
+  work: () => Promise<void>,
+): Promise<void> {
+  const originals = globSync(join(where, "node_modules/openshift-masters/dist/**/*.{js,cjs,mjs}"))
+    .map((path) => [path, readFileSync(path, "utf8")] as const)
+    .filter(([, source]) => source.includes(text));
+  assert.notDeepEqual(originals, []);
+  for (const [path, source] of originals) writeFileSync(path, source.replaceAll(text, patch));
+  await work().finally(() => originals.forEach(([path, source]) => writeFileSync(path, source)));
+}
+
+test("the installed package retires and restores the first master", async (story) => {
+  const [where] = await Promise.all([folderWithPackage("first-master"), resetLab({ masters: 4 })]);
+  const { typed, failed } = shellIn(where);
+  const own = (words: string): Promise<string> => typed(`npx openshift-masters ${words} 2>&1`);
+  const [hasAnsible, hasGit] = [await hasProgram("ansible-inventory"), await hasProgram("git")];
+  await writeInventory(hasGit);
+  await own(`init --yes --key ${stackFiles.key} --inventory ${everyHost[admin] ?? ""}:/etc/ansible/hosts`);
+  await own(`config set --path inventory.commit ${String(hasGit)}`);
+  const config = join(where, "Pulumi.prod.yaml");
+  const whole = `${withShortDrain(readFileSync(config, "utf8"))}  openshift-masters:backup: { programs: ${stackFiles.programs} }
+  openshift-masters:credentials: destroy
+  openshift-masters:etcHosts: clean\n`;
+  writeFileSync(config, whole);
+  assert.match(await own("up"), /Adopt 4 masters/);
+  assert.match(await own("doctor"), /master-0 +yes/);
+  const authorities = await caFilesOn("master-0");
+  writeFileSync(config, whole.replace(/^ +master-0\.example\.com:.*\n/m, ""));
+
+  await story.test("the preview refuses if ps prints only one column", async () => {
+    const isOldPs = (await outputOn("lb-0", "ps --version")).includes(" 3.3.10");
+    const oneColumn = isOldPs ? "ps -eo pid=,ppid=,etimes=" : "ps -eo pid=";
+    await withPatchedPackage(where, "ps -e -o pid= -o ppid= -o etimes=", oneColumn, async () => {
+      const refusal = (await failed("npx openshift-masters preview")).replace(/\s+/g, " ");
+      assert.match(refusal, /lb-0\.example\.com accepts a login, but could not be read.* not three numbers/);
+    });
+  });
+
+  await story.test("the retirement fails no request, and edits the inventory", async () => {
+    const plan = (await own("plan")).replace(/\s+/g, " ");
+    assert.match(plan, hasAnsible ? /`ansible-inventory` verified on a copy/ : /Ansible is not installed/);
+    assert.doesNotMatch(plan, /[Nn]ot checked|Could not/);
+    await underClientLoad("the first master is retired", staying, async () =>
+      assert.match(await own("up"), /master-0\.example\.com is retired/),
+    );
+    assert.equal((await memberIdsOn("master-1")).length, 3);
+    await assertServing(staying);
+    assert.equal(await caFilesOn("master-1"), authorities);
+    assert.equal(await outputOn(admin, "cat /etc/ansible/hosts"), inventory.replace("master-0.example.com\n", ""));
+    if (hasGit)
+      assert.equal(await outputOn(admin, "cd /etc/ansible; git show --format=%an --name-only"), "ops\n\nhosts\n");
+    const [, run = ""] = /^(\S+) .* done\n +to retire: master-0\.example\.com/m.exec(await own("record")) ?? [];
+    assert.match(await own(`record ${run} --journals`), /remove etcd member/);
+  });
+
+  await story.test("the restore fails no request, and puts the inventory back", async () => {
+    writeFileSync(config, whole);
+    await underClientLoad("the first master is restored", staying, async () =>
+      assert.match(await own("up"), /master-0\.example\.com is restored/),
+    );
+    assert.equal((await memberIdsOn("master-0")).length, 4);
+    await assertServing(["master-0", ...staying]);
+    assert.equal(await outputOn(admin, "cat /etc/ansible/hosts"), inventory);
+    assert.match(await own("preview"), /Nothing to do/);
+  });
+
+  await story.test("a new backup passes its drill", async () => {
+    await own("backup");
+    assert.match(await own("drill"), /passed the test boot/);
+  });
+});

@@ -52,7 +52,7 @@ export function parseMachineLine(stdout: string): MachineIdentity {
 export const parseIdentity = (sections: Sections): IdentityFacts => ({
   ...parseMachine(sections),
   hostname: sections.trimmed("hostname"),
-  time: sections.number("time"),
+  time: sections.positive("time"),
 });
 
 /** Parses the output of `systemctl show`, which has a LoadState even for a unit that does not exist. */
@@ -63,9 +63,13 @@ export function parseUnitSection(sections: Sections, name: string): UnitProperti
   return properties;
 }
 
+const activeStates = ["active", "activating", "reloading", "deactivating", "inactive", "failed"];
+
 export function parseServiceFacts(sections: Sections, unit: string): ServiceFacts | undefined {
   const properties = parseUnitSection(sections, `service:${unit}`);
   if (properties.get("LoadState") !== "loaded") return undefined;
+  if (!activeStates.includes(properties.get("ActiveState") ?? ""))
+    sections.reject(`service:${unit}`, "systemctl did not report whether the unit is active");
   const requiredBy = [...properties]
     .filter(([property]) => ["RequiredBy", "BoundBy", "ConsistsOf"].includes(property))
     .flatMap(([, units]) => units.split(" "))

@@ -21,17 +21,21 @@ export const machineLineShell = (root = ""): string =>
 /**
  * These functions follow `servingInfo.bindAddress`, whose default is 0.0.0.0:8443.
  * - `api_port` prints the port of a master's API, and `api_endpoint ANY` its `address:port`, with ANY for a wildcard.
+ *   If master-config.yaml exists but cannot be read, they print the default as a guess, and fail.
  * - `listeners OPTION…` prints the sockets that `ss -ltn` finds. If the API has an address of its own, another program
- *   may use its port on another address. Such a socket is left out.
+ *   may use its port on another address. Such a socket is left out. It fails on output in an unknown format, which would
+ *   otherwise look like a closed port.
  */
 export const apiSocketShell = `
 api_endpoint() { found=$(awk '/^[^ #]/ { within = /^servingInfo:/ }
-  within && match($0, /bindAddress: *["\\047]?[^ "\\047,}]*:[0-9]+/) { at = substr($0, RSTART, RLENGTH); sub(/^[^:]*: *["\\047]?/, "", at); print at; exit }' ${masterPaths.masterConfig} 2>/dev/null)
-  case \${found:=:${defaultApiPort}} in :* | 0.0.0.0:* | "[::]":*) echo "$1:\${found##*:}" ;; *) echo "$found" ;; esac; }
-api_port() { found=$(api_endpoint ""); echo "\${found##*:}"; }
+  within && match($0, /bindAddress: *["\\047]?[^ "\\047,}]*:[0-9]+/) { at = substr($0, RSTART, RLENGTH); sub(/^[^:]*: *["\\047]?/, "", at); print at; exit }' ${masterPaths.masterConfig} 2>/dev/null) &&
+  [ -f ${masterPaths.masterConfig} ] || [ ! -e ${masterPaths.masterConfig} ]; guessed=$?
+  case \${found:=:${defaultApiPort}} in :* | 0.0.0.0:* | "[::]":*) echo "$1:\${found##*:}" ;; *) echo "$found" ;; esac; return $guessed; }
+api_port() { found=$(api_endpoint ""); guessed=$?; echo "\${found##*:}"; return $guessed; }
 listeners() { sockets=$(timeout 20 ss -ltn "$@") || return
   printf '%s\\n' "$sockets" | awk -v api="$(api_endpoint "")" 'function plain(at) { gsub(/\\[|\\]|::ffff:/, "", at); return tolower(at) }
   BEGIN { port = api; sub(/.*:/, ":", port); isOwn = api ~ /^([0-9.]+|\\[.*\\]):/ }
+  (NR == 1 && !/^State/) || (/LISTEN/ && ($1 != "LISTEN" || $4 !~ /:[0-9]+$/)) { print "unexpected output of ss: " $0 | "cat >&2"; exit 1 }
   $1 == "LISTEN" && !(isOwn && $4 ~ (port "$") && plain($4) != plain(api) && plain($4) !~ /^(\\*|0\\.0\\.0\\.0|::):[0-9]+$/)'; }
 `;
 

@@ -37,6 +37,9 @@ export const summarizeOutput = (output: string): string => escapeControls(lastLi
 export const summarizeSection = (section: Section): string =>
   "unknown" in section ? section.unknown : summarizeOutput(printedBy(section)) || "no response";
 
+export const describeUnexpected = (output: string): string =>
+  output.trim() === "" ? "no output" : `unexpected output: ${summarizeOutput(output)}`;
+
 /** Called for a required section that is unknown. If it returns, the section reads as empty. */
 export type OnUnknown = (reason: string) => void;
 
@@ -108,16 +111,27 @@ export class Sections {
     return [];
   }
 
-  /** Returns 0 for an empty section. */
+  /** Returns 0 for an empty section. Use `positive` unless that is a possible answer. */
   number(name: string): number {
     return Number(this.lines(name, /^-?\d+$/)[0] ?? 0);
   }
 
-  /** Reads a fact that safety does not depend on. If it is unknown, `what` is added to `notChecked`. */
-  optional(name: string, what: string): string | undefined {
+  /** Reads a number that cannot be empty or zero, such as a time. Returns 0 only if the section is absent. */
+  positive(name: string): number {
+    const value = this.number(name);
+    if (value <= 0 && this.get(name).state === "present") this.reject(name, describeUnexpected(this.text(name)));
+    return value;
+  }
+
+  /**
+   * Reads a fact that safety does not depend on. If it is unknown, `what` is added to `notChecked`.
+   * @param format output that does not match is unknown
+   */
+  optional(name: string, what: string, format = /^/): string | undefined {
     const section = this.get(name);
-    if (!("unknown" in section)) return printedBy(section);
-    this.addNotChecked(what, section.unknown);
+    const text = printedBy(section);
+    if (section.state === "absent" || (section.state === "present" && format.test(text))) return text;
+    this.addNotChecked(what, "unknown" in section ? section.unknown : describeUnexpected(text));
     return undefined;
   }
 

@@ -12,7 +12,7 @@ import {
   parseMembers,
 } from "../../formats/etcd/etcdctl-output.ts";
 import type { FileFacts, PartlyKnown } from "../../formats/facts.ts";
-import { clientUrls } from "../../formats/master-config.ts";
+import { clientUrls, servingPortOf } from "../../formats/master-config.ts";
 import { parseRecoveryRecord, type RecoveryRecord } from "../../formats/recovery-record.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -157,6 +157,22 @@ export const expiredCertificatePaths = ({ certificates, identity }: MasterFacts)
 export const hasRunningControllers = ({ listeners, pods }: MasterFacts): boolean =>
   pods.includes(controllersPod.manifest) && listeners.some(({ port }) => port === controllersPod.port);
 
+/** An API server that is ready must have a socket and a process. Returns what the host's tools fail to show. */
+export function findUnseenApi({
+  readiness,
+  listeners,
+  apiPort,
+}: Pick<MasterFacts, "readiness" | "listeners" | "apiPort">): { part: "port" | "process"; reason: string } | undefined {
+  const listener = listeners.find(({ port }) => port === apiPort);
+  if (!readiness.ready || (listener?.since ?? 0) > 0) return undefined;
+  return listener === undefined
+    ? { part: "port", reason: `\`ss -ltn 'sport = :${apiPort}'\` does not show its port` }
+    : {
+        part: "process",
+        reason: "`ss -ltnp` does not show its process, or `ps -o etimes= -p PID` does not show its age",
+      };
+}
+
 export const isManifestDisabled = ({ pods, disabledPods }: MasterFacts, manifest: string): boolean =>
   disabledPods.includes(manifest) && !pods.includes(manifest);
 
@@ -179,6 +195,18 @@ const configPathBySection = {
   manifest: `${masterPaths.pods}/etcd.yaml`,
 };
 
+/** The free space is the number before the percentage. The line is not split, as a device name may have spaces. */
+const dfPattern = /^\S.*?\s(\d+)\s+\d+%\s|^(?:unusable|squashed)$/m;
+
+/** The script finds the port only in the usual YAML styles, so the parsed file has the last word. */
+function parseApiPort(parts: Sections, masterConfig: FileFacts | undefined): number {
+  const isGuess = parts.get("api-port").state === "unreadable";
+  const found = isGuess ? 0 : parts.positive("api-port");
+  if (isGuess)
+    parts.addNotChecked(`whether its API server uses port ${defaultApiPort}`, "could not read master-config.yaml");
+  return servingPortOf(masterConfig?.text ?? "") ?? (found || defaultApiPort);
+}
+
 /** Parses the output of `masterProbe`. @throws QueryFailed if a fact that a plan depends on is unknown */
 export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterFacts {
   const parts = parseFramedOutput(stdout, onUnknown);
@@ -189,10 +217,8 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     unreadable.push(`${path} ${state === "large" ? "is larger than 4 MiB" : "is not a readable file"}`);
     return undefined;
   };
-  const dfLine = parts.optional("free", "the free space for its backup") ?? "";
-  // The free space is the number before the percentage. The line is not split, as a device name may have spaces.
-  const [, freeKiB = /^(?:unusable|squashed)$/m.test(dfLine) ? "0" : undefined] =
-    /^\S.*?\s(\d+)\s+\d+%\s/.exec(dfLine) ?? [];
+  const dfLine = parts.optional("free", "the free space for its backup", dfPattern) ?? "";
+  const [, freeKiB = dfLine === "" ? undefined : "0"] = dfPattern.exec(dfLine) ?? [];
   const configFiles = {
     etcdConf: file("etcd.conf"),
     masterConfig: file("master-config"),
@@ -215,6 +241,16 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
   const isEtcdPodMoved =
     parts.lines("pods-stopped").includes(etcdPod.manifest) && ![...pods, ...disabledPods].includes(etcdPod.manifest);
   const restartRequested = restartRequestedAt(manifestText(apiPod.manifest));
+  const apiFacts = {
+    listeners: parts.lines("started", /^\d+ \d+ -?\d+$/).map((line) => ({
+      port: Number(line.split(" ")[0]),
+      since: Number(line.split(" ")[2]),
+    })),
+    readiness: parseReadiness(parts.text("ready")),
+    apiPort: parseApiPort(parts, configFiles.masterConfig),
+  };
+  const unseen = findUnseenApi(apiFacts);
+  if (unseen) parts.addNotChecked("whether its API server has loaded the current configuration", unseen.reason);
   return {
     identity: {
       ...parseIdentity(parts),
@@ -230,13 +266,10 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     ...parseStoredData(parts),
     ...parseRecovery(parts),
     ...(finishedIds.length > 0 && { finished: finishedIds }),
-    configChanged: parts.number("config-mtime"),
+    configChanged: configFiles.masterConfig ? parts.positive("config-mtime") : parts.number("config-mtime"),
     ...(apiEtcdUrls && { apiEtcdUrls }),
     ...(restartRequested > 0 && { restartRequested }),
-    listeners: parts.lines("started", /^\d+ \d+ -?\d+$/).map((line) => ({
-      port: Number(line.split(" ")[0]),
-      since: Number(line.split(" ")[2]) || 0,
-    })),
+    ...apiFacts,
     nodeService: nodeServiceUnits.map((unit) => parseServiceFacts(parts, unit)).find(Boolean),
     ...(etcdService && { etcdService }),
     ...(keepalived && { keepalived }),
@@ -251,8 +284,6 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     },
     openssl: parts.trimmed("openssl").startsWith("/"),
     certificates: parseCertificateFacts(parts.text("certificates")),
-    readiness: parseReadiness(parts.text("ready")),
-    apiPort: parts.number("api-port") || defaultApiPort,
     etcd: etcd && { ...etcd, ...parseEtcdExtras(parts, etcd) },
     etcdOutput,
     ...parts.notChecked,
@@ -271,7 +302,7 @@ function parseRecovery(parts: Sections): Pick<MasterFacts, "recovery"> {
 }
 
 export function parseStoredData(parts: Sections): Pick<MasterFacts, "etcdData" | "backupBytes"> {
-  const duLines = parts.optional("backup-size", "the size of its backup")?.split("\n") ?? [];
+  const duLines = parts.optional("backup-size", "the size of its backup", /^(?:\d+\t.*\n?)*$/)?.split("\n") ?? [];
   return {
     etcdData: parts.trimmed("etcd-data") === "there",
     backupBytes: sumOf(duLines, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
@@ -310,7 +341,9 @@ function parseEtcdExtras(parts: Sections, { healthy }: MemberFacts): Pick<EtcdFa
   const version = parts.optional("etcdctl", "the version of etcdctl") ?? "";
   // This is how etcdctl reports that the server has the v2 API turned off.
   const hasV2Api = !/response is invalid json|status code 404/.test(printedBy(parts.get("v2")));
-  const v2Keys = healthy && hasV2Api ? parts.optional("v2", "whether etcd has v2 keys to back up") : "";
+  // master-exec may lose the exit code, so an error must not pass for an empty list of keys.
+  const v2Keys =
+    healthy && hasV2Api ? parts.optional("v2", "whether etcd has v2 keys to back up", /^\s*$|(?:^|\n)\//) : "";
   return { etcdctl: /^etcdctl version: (\d+\.\d+\.\d+)/m.exec(version)?.[1] ?? "", v2: /^\//m.test(v2Keys ?? "") };
 }
 

@@ -20,14 +20,19 @@ stale() { at=$(TZ=UTC systemctl show -p ActiveEnterTimestamp flanneld.service) |
 part stale:flanneld stale
 `;
 
-/** `started PORT…` prints `port pid start-time` for each listening port, or `port 0 0` if ss shows no process. */
-const listenersShell = String.raw`
+/**
+ * `started ETCD API CONTROLLERS` prints `port pid start-time` for each of these ports that listens, or `port 0 0` if ss
+ * or ps shows no plausible process. The API's port must also pass the filter with which the steps wait for a port.
+ */
+export const listenersShell = String.raw`
 started() { now=$(date +%s); { listeners -p || echo "ss failed with status $?" >&2; } | awk -v ports="$*" 'BEGIN { n = split(ports, port, " ") }
   { at = $4; sub(/.*:/, "", at); for (i = 1; i <= n; i++) if (at == port[i]) {
       listens[i] = 1; if (!(i in pid) && match($0, /pid=[0-9]+/)) pid[i] = substr($0, RSTART + 4, RLENGTH - 4) } }
-  END { for (i = 1; i <= n; i++) if (i in listens) print port[i], (i in pid) ? pid[i] : 0 }' | while read -r port pid; do
+  END { if (NR == 0) print "ss shows no listening socket, not even that of sshd" | "cat >&2"
+    for (i = 1; i <= n; i++) if (i in listens) print port[i], (i in pid) ? pid[i] : 0 }' | while read -r port pid; do
+    [ "$port" != "$2" ] || [ -n "$(listeners "sport = :$port")" ] || continue
     age=; [ "$pid" = 0 ] || age=$(ps -o etimes= -p "$pid")
-    if [ -n "$age" ]; then echo "$port $pid $((now - age))"; else echo "$port 0 0"; fi; done; }
+    if { [ "$age" -ge 0 ] && [ "$age" -lt "$now" ]; } 2>/dev/null; then echo "$port $pid $((now - age))"; else echo "$port 0 0"; fi; done; }
 `;
 
 /**
@@ -84,8 +89,7 @@ ${storedDataShell()}
 finished() { ! exists ${masterPaths.finished} || tail -c 131072 ${masterPaths.finished}; }
 part finished finished
 file recovery ${masterPaths.recovery}
-port=$(api_port)
-value api-port "$port"
+if port=$(api_port); then value api-port "$port"; else frame api-port unreadable; fi
 listening=$(started 2379 "$port" 8444 2>&1)
 value started "$listening"
 ${loadedConfigShell}

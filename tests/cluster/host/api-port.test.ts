@@ -1,7 +1,7 @@
 /** Tests reading the API's address and port from master-config.yaml, in each YAML style that users and OpenShift write. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
@@ -49,4 +49,12 @@ for (const shell of ["dash", "bash"])
         );
       });
     it("uses 8443 if the file is missing", () => assert.equal(portIn(shell), "8443\n"));
+    it("fails if the file cannot be read", () => {
+      assert.equal(portIn(shell, "", "awk() { return 2; }; api_port || echo guessed"), "8443\nguessed\n");
+      mkdirSync(`${path}.d`, { recursive: true });
+      assert.equal(
+        portIn(shell, undefined, `ln -s ${path}.d ${path}; api_port || echo guessed; rm ${path}`),
+        "8443\nguessed\n",
+      );
+    });
   });

@@ -119,6 +119,30 @@ describe("parseMasterFacts", () => {
 
   it("has no facts for empty output", () => assert.throws(() => parseMasterFacts(""), QueryFailed));
 
+  describe("an answer that cannot be true", () => {
+    const required = [
+      ["time", ""],
+      ["config-mtime", ""],
+      ["api-port", ""],
+      ["service:origin-node", "LoadState=loaded\nUnitFileState=enabled\n"],
+    ] as const;
+    for (const [name, output] of required)
+      it(`fails the probe in ${name}`, () => assert.throws(() => factsWith({ [name]: output }), QueryFailed));
+    const optional: readonly (readonly [name: string, output: FakePart, gap: RegExp])[] = [
+      ["free", "/dev/vda1 40G 9G 30G 24% /\n", /^the free space .*unexpected output/],
+      ["backup-size", "1.2M\t/etc/origin\n", /^the size of its backup .*unexpected output/],
+      ["v2", ["Error:  client: etcd cluster is unavailable\n", 0], /^whether etcd has v2 keys .*unavailable/],
+      ["api-port", { state: "unreadable" }, /^whether its API server uses port 8443/],
+      ["started", "2379 811 1\n8443 0 0\n", /has loaded the current configuration .*its process/],
+    ];
+    for (const [name, output, gap] of optional)
+      it(`is listed as not checked in ${name}`, () =>
+        assert.match(factsWith({ [name]: output }).notChecked?.join() ?? "", gap));
+  });
+
+  it("takes the API's port from a configuration in a style that the script does not know", () =>
+    assert.equal(factsWith({ "master-config": '{"servingInfo": {"bindAddress": "0.0.0.0:443"}}' }).apiPort, 443));
+
   it("lists an optional fact that is unknown", () =>
     assert.deepEqual(factsWith({ "full-name": ["", 124] }).notChecked, ["its full host name (timed out)"]));
 

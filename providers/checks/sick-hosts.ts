@@ -5,8 +5,10 @@ import {
   forcedClusterProblem,
   willForceNewCluster,
 } from "../actions/fitness/problems.ts";
-import { type MasterFacts, isManifestDisabled } from "../cluster/master/facts.ts";
-import { apiPod } from "../cluster/paths.ts";
+import { disableManifestCommands } from "../actions/static-pods/plan.ts";
+import { queryFailure } from "../cluster/api/facts.ts";
+import { type MasterFacts, findUnseenApi, isManifestDisabled } from "../cluster/master/facts.ts";
+import { apiPod, controllersPod } from "../cluster/paths.ts";
 import { isLeaving, returningHosts, staysAs } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../engine/model/check-result.ts";
 import { stayingEtcdHosts } from "../engine/model/identity.ts";
@@ -41,8 +43,11 @@ function checkHost(
   // During an alarm, no kubelet can update its Node.
   const hasAlarm = (stayingEtcd(world, change)?.etcd.alarms.length ?? 0) > 0;
   const isNotReady = !isHalfway && !hasAlarm && cluster?.nodes.find((node) => node.name === name)?.ready === false;
-  const problemsWith = (needs: readonly HostNeed[]): RefusableFinding[] =>
-    findHostProblems(name, { ...fitness, needs }, host, { isNotReady, pods: cluster?.pods[name] ?? [] });
+  const problemsWith = (needs: readonly HostNeed[]): RefusableFinding[] => [
+    ...findHostProblems(name, { ...fitness, needs }, host, { isNotReady, pods: cluster?.pods[name] ?? [] }),
+    ...(host ? findUnverifiablePods(name, needs, host) : []),
+    ...findUnverifiableHandover(name, fitness, world),
+  ];
   const problems = problemsWith(fitness.needs);
   const isRestarted = fitness.steps.some((step) => step.do === "restart-master");
   const notes = [...noteHungMounts(name, fitness), ...(isRestarted && host ? noteUnloadedEdit(name, host) : [])];
@@ -60,8 +65,40 @@ function checkHost(
   const refusals = problems.map((each, at) =>
     refusalOf(each, { code: each.code, ways: [{ text: textAt(at), remedies }] }),
   );
-  // A Node may become Ready within a minute.
-  return problems.every(({ part }) => part === "node") ? { transient: refusals } : { refusals };
+  // A Node may become Ready within a minute, an API may have started during the probe, and a query may succeed.
+  const mayClear = problems.every(({ part, variant }) => part === "node" || variant === "unverifiable");
+  return mayClear ? { transient: refusals } : { refusals };
+}
+
+/** Steps watch a pod's port, and a restart also its process. A ready API server shows whether the host's tools can. */
+function findUnverifiablePods(name: string, needs: readonly HostNeed[], host: MasterFacts): RefusableFinding[] {
+  const unseen = findUnseenApi(host);
+  const dependsOnIt = (need: HostNeed): boolean =>
+    "manifest" in need &&
+    (unseen?.part === "port" || (need.is === "pod can start" && need.manifest === apiPod.manifest));
+  if (unseen === undefined || !needs.some(dependsOnIt)) return [];
+  const explanation = {
+    summary: `Stopping or starting a pod on ${name} could not be verified.`,
+    details: `The API server on that host is ready, but ${unseen.reason}.`,
+    fix: `Run these checks as root on ${name}, and repair the tool that fails. If they work, report a bug in openshift-masters.`,
+  };
+  return [{ code: "host-check-failed", host: name, variant: "unverifiable", explanation }];
+}
+
+/** Without the leases, the step would stop the controllers and then time out. A failed API has a refusal of its own. */
+function findUnverifiableHandover(name: string, { steps }: HostFitness, world: World): RefusableFinding[] {
+  const cluster = queryFailure(world.cluster, "nodes") === undefined ? ifReachable(world.cluster) : undefined;
+  const waitsForLeases = steps.some((step) => step.do === "disable-manifest" && step.lease);
+  if (!waitsForLeases || cluster === undefined || Object.keys(cluster.controllers).length > 0) return [];
+  const explanation = {
+    summary: `The failover of the controllers from ${name} could not be verified.`,
+    details: `Could not read their leader leases: ${cluster.leaseError ?? "no object in the cluster names a leader"}`,
+    fix: [
+      "Check that `oc get configmaps,endpoints -n kube-system -o yaml` works on the remaining masters, and shows a leader.",
+      `Or stop the controllers yourself, and check that another master takes over. On ${name}, run \`${disableManifestCommands(controllersPod.manifest).join(" && ")}\`.`,
+    ],
+  };
+  return [{ code: "cluster-query-failed", host: name, variant: "unverifiable", explanation }];
 }
 
 const restartLaterAdvice: Advice = {

@@ -32,16 +32,18 @@ export const leaseListSchema = z.object({
   items: z.array(z.object({ metadata: z.object({ name: z.string() }), spec: leaderRecordSchema.prefault({}) })),
 });
 
-/** Parses the leases in a probe's output. Truncated output gives no leases, as a missing one would seem released. */
+/** Parses the leases in a probe's output. Damaged output gives no leases, as a missing one would seem released. */
 export function parseRenewals(sections: Sections): LeaseRenewals {
   const annotationLeases = parseRowsPart(sections.get("leaders"), (row) => ({
     metadata: { name: row.get("name") ?? "" },
-    spec: parseJsonAs(row.get("leader") ?? "", leaderRecordSchema),
+    spec: parseJsonAs(row.get("leader") || "{}", leaderRecordSchema),
   }));
   // 3.11 has no Lease objects, so the annotations are still used if this query fails.
   const leaseObjects =
     sections.get("leases").state === "present" ? parseJsonPart(sections.get("leases"), leaseListSchema) : { items: [] };
   if ("unknown" in annotationLeases || "unknown" in leaseObjects) return {};
+  if (annotationLeases.some(({ metadata, spec }) => spec === undefined && leaseNames.includes(metadata.name)))
+    return {};
   const allLeases = [...annotationLeases, ...leaseObjects.items].map(({ metadata: { name }, spec }) => {
     const { holderIdentity = "", renewTime: renewed = "" } = spec ?? {};
     return { name, holder: hostOfIdentity(holderIdentity), renewed, at: Date.parse(renewed) / 1000 || undefined };

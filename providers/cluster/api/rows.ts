@@ -54,6 +54,9 @@ export const rowsByKindFormat = (kinds: readonly { readonly kind: string; readon
 function rowLines(part: Section): string[] | Unknown {
   if (part.state !== "present") return ocFailure(part);
   const lines = printedBy(part).split("\n");
+  // A warning in the middle of a row splits it, and the rest of its fields would seem to be empty.
+  if (lines.some((line) => !line.startsWith("row&") && /row&|^\S*&\w+=\S*$/.test(line)))
+    return { unknown: "the output of oc was garbled" };
   // Other lines are dropped, because the warnings of `oc` are mixed into the output.
   return lines.includes("end")
     ? lines.filter((line) => line.startsWith("row&"))

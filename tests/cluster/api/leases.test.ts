@@ -31,6 +31,16 @@ describe("the holder of a lease", () => {
       holders([rowOf({ name: openshift }), leaderRowOf(manager, ""), leaderRowOf("cluster-autoscaler", "m1")]),
       {},
     ));
+  it("is found beside an object without the annotation", () =>
+    assert.deepEqual(holders([leaderRowOf(manager, "m1"), rowOf({ name: scheduler })]), { [manager]: "m1" }));
+  it("is unknown for all leases if one annotation cannot be parsed", () =>
+    assert.deepEqual(holders([leaderRowOf(manager, "m1"), rowOf({ name: scheduler, leader: "{holder" })]), {}));
+  it("is unknown for all leases if a warning has split a row, but not if it is between rows", () => {
+    const [first, second, warning] = [leaderRowOf(manager, "m1"), leaderRowOf(scheduler, "m2"), "W1 GET /?a=1&b=2\n"];
+    assert.deepEqual(holders([first, second.replace("&leader", `${warning}&leader`)]), {});
+    assert.deepEqual(holders([first, warning.trim(), second]), {});
+    assert.deepEqual(holders([first, warning, second]), { [manager]: "m1", [scheduler]: "m2" });
+  });
   it("is taken from the latest renewal if the lease is stored twice", () => {
     const [old, fresh] = ["2026-01-01T00:00:00Z", "2026-01-01T00:00:07Z"];
     const rows = [leaderRowOf(manager, "m1", old), leaderRowOf(manager, "m2", fresh), leaderRowOf(manager, "m3")];

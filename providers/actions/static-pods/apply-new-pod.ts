@@ -1,21 +1,26 @@
 /** Makes a static pod a new pod by annotating its manifest. The kubelet starts a new pod without any back-off. */
 import { posix } from "node:path";
+import { apiSocketShell } from "../../cluster/host/probe.ts";
+import { describeUnexpected } from "../../cluster/host/sections.ts";
 import {
   restartAnnotationValue,
   restartRequestedAt,
   withRestartAnnotation,
 } from "../../cluster/master/restart-annotation.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
+import { QueryFailed } from "../../formats/facts.ts";
 import { messageOf, withoutQuotedOutput } from "../../formats/text/explained-error.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import { type RemoteFile, encodeLikeOriginal, readFile, replaceFile } from "../../remote/host/files.ts";
-import type { RemoteHost } from "../../remote/host/host.ts";
+import { type RemoteHost, queryOrThrow } from "../../remote/host/host.ts";
 
 /** Returns the host's clock, in seconds since the epoch. */
-export async function readHostTime(host: RemoteHost): Promise<number> {
-  const { stdout } = await host.ask("date +%s", { what: "reading the clock", deadline: 20 });
-  return Number(/^\d{1,12}$/m.exec(stdout)?.[0] ?? 0);
+export function readHostTime(host: RemoteHost): Promise<number> {
+  return queryOrThrow(host, "date +%s", { what: "reading the clock", deadline: 20 }, (stdout) => {
+    if (!/^[1-9]\d{0,11}$/.test(stdout.trim())) throw new QueryFailed(describeUnexpected(stdout));
+    return Number(stdout);
+  });
 }
 
 const causeOf = (error: unknown): string => withoutQuotedOutput(messageOf(error)).replace(/\n[^]*/, "");
@@ -63,23 +68,25 @@ export async function annotateManifest(
 
 /** A pod of this age may be starting, and has a short back-off at most. */
 const newPodSeconds = 30;
-const noEtcdRuns = "pgrep -x etcd >/dev/null; [ $? = 1 ]";
+/** A starting etcd has no port yet, and pgrep misses one whose program has another name. */
+const noEtcdRuns = `${apiSocketShell}pgrep -x etcd >/dev/null; [ $? = 1 ] && open=$(listeners 'sport = :${etcdPod.port}') && [ -z "$open" ]`;
 
 /**
  * Ends the back-off of a pod that is about to be started. It belongs to the manifest's text, so it would outlast a move
  * to `disabled/` and back. A running pod is never replaced, and a manifest that cannot be edited stays as it is.
- * @returns why a disabled or unreadable manifest keeps its back-off
+ * @returns why a disabled manifest, or one on a host that could not be read, keeps its back-off
  */
 export async function endBackOff(host: RemoteHost, run: string, name: string, root = ""): Promise<string | undefined> {
   const enabledPath = `${root}${masterPaths.pods}/${name}`;
   const read = (path: string) => readFile(host, path).catch(causeOf);
   const [hostTime, enabled, disabled] = await Promise.all([
-    readHostTime(host),
+    readHostTime(host).catch(causeOf),
     read(enabledPath),
     read(`${root}${masterPaths.disabled}/${name}`),
   ]);
   const manifest = enabled ?? disabled;
   if (typeof manifest !== "object") return manifest;
+  if (typeof hostTime === "string") return hostTime;
   if (enabled === undefined)
     return annotateManifest(host, manifest, { run, hostTime, root, onlyIf: sh`[ ! -e ${enabledPath} ]` });
   // A joining member is enabled before it is added, and fails until then.

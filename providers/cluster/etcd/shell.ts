@@ -51,6 +51,7 @@ for from in ${folders}; do [ ! -e "$from" ] || set -- "$@" "$from"; done
 if [ -e ${manifest} ]; then echo 'etcd may still be running: etcd.yaml is still in the static pod folder' >&2; exit 1; fi
 out=$(ss -ltn 'sport = :2379') || exit 1
 if printf '%s' "$out" | grep -q LISTEN; then echo 'etcd may still be running: port 2379 is still open' >&2; exit 1; fi
+case $out in State*) ;; *) echo "etcd may still be running: unexpected output of ss: $out" >&2; exit 1 ;; esac
 for from; do
   if [ -e "$from$suffix" ]; then echo "cannot rename the etcd data folder, because $from$suffix already exists" >&2; exit 1; fi
   mv -T "$from" "$from$suffix" || { echo "If $from is a mount point, set ETCD_WAL_DIR or ETCD_DATA_DIR in etcd.conf to a new folder below it." >&2; exit 1; }

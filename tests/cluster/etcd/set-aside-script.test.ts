@@ -46,6 +46,7 @@ for (const shell of shells)
         () => ss("echo 'LISTEN 0 4096 *:2379'"),
         /^etcd may still be running: port 2379 is still open$/m,
       ],
+      ["ss prints nothing", () => host.fake("ss", ":"), /unexpected output of ss/],
       ["the port cannot be checked", () => ss("exit 3"), /^$/],
       [
         "the target name already exists",

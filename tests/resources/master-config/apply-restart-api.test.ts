@@ -76,6 +76,7 @@ class RestartedApi {
     );
   }
   #answer(what: string): string {
+    if (what === "reading the clock") return "1800000000\n";
     const at = Math.min(Math.floor(this.seconds / 10), this.#states.length - 1);
     const [pid, answer] = this.#states[at] ?? oldApi;
     const now = new Date().toISOString().replace(/\.\d+Z/, "Z");

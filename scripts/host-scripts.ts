@@ -1,6 +1,9 @@
-/** Every script that the program generates for hosts, with sample values, to be checked by shellcheck, dash and bash. */
+/** Every script that the program generates for hosts, with sample values, for the shell checks and the golden files. */
+import { settingsProbe } from "../commands/init/ansible-machine.ts";
 import { recordEndScript } from "../providers/actions/apply-record-end.ts";
+import { memberViewScript } from "../providers/actions/etcd/apply-view.ts";
 import { moveManifestScript } from "../providers/actions/static-pods/apply.ts";
+import { folderLinksScript } from "../providers/backup/collect-credentials.ts";
 import { cleanUpScript, linksScript, restoreScript, statFilesScript } from "../providers/backup/restore/script.ts";
 import { capacityProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
 import {
@@ -115,9 +118,16 @@ import { copyProgramsScript } from "../providers/cluster/recovery/programs.ts";
 import { copyListProbe, diskProbe, openPortsProbe } from "../providers/cluster/recovery/survey-scripts.ts";
 import { backupLocation } from "../providers/formats/backup-names.ts";
 import { InventoryTexts } from "../providers/formats/inventory/texts.ts";
+import { readFileScript } from "../providers/remote/host/files.ts";
 import { replaceScript } from "../providers/remote/host/replace-script.ts";
 import { clearLockScript, inspectLockScript, takeLockScript } from "../providers/remote/lock/script.ts";
 import { journalScript, readJournalScript } from "../providers/remote/record/journal-script.ts";
+import { sshCommandLine } from "../providers/remote/ssh/command-line.ts";
+import {
+  moveHostVarsScript,
+  restoreHostVarsScript,
+  unusedCopyPathScript,
+} from "../providers/resources/ansible-inventory/apply.ts";
 import { portCheckScript, resolveScript } from "../providers/resources/master-return/new-machine/apply-first-start.ts";
 
 const sampleRun = { directory: "/backup", run: "120000-abcdef", date: "20260101" };
@@ -361,4 +371,12 @@ export const hostScripts = (): Record<string, string> => ({
   apiStartScript: apiStartScript(bootedMaster, 60),
   objectCountsProbe: objectCountsProbe(bootedMaster.server),
   memoryUsedScript,
+  sshCommandLine: sshCommandLine("true", { become: true, deadline: 60, stdin: false }),
+  readFileScript: readFileScript(file.path, 1000),
+  settingsProbe: settingsProbe(file.path),
+  memberViewScript: memberViewScript("192.0.2.1"),
+  folderLinksScript: folderLinksScript("", ["etc", "root"]),
+  unusedCopyPathScript: unusedCopyPathScript(file.path),
+  moveHostVarsScript: moveHostVarsScript(`/etc/ansible/host_vars/${sampleHost}`, "/etc/ansible/host_vars/retired-1"),
+  restoreHostVarsScript: restoreHostVarsScript(`/etc/ansible/host_vars/retired-1/${sampleHost}`),
 });

@@ -47,7 +47,7 @@ export async function hostOfRemotePath({ user, host }: RemotePath, choice: LogIn
 const ifMayExist = (path: string): string => `{ exists "${path}" 2>/dev/null; [ $? != 1 ]; }`;
 
 /** Looks for ansible.cfg in the same order as `defaultLoginSettings`. Only an owner can keep a file's owner in an edit. */
-const settingsProbe = (path: string): string =>
+export const settingsProbe = (path: string): string =>
   withFramedOutput(`${sh`path=${path.replace(/^~\//, "")}`}
 case $path in /*) ;; *) path=$HOME/$path ;; esac
 value path "$path"; value home "$HOME"

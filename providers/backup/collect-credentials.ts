@@ -192,6 +192,11 @@ async function planRestore(
   };
 }
 
+export const folderLinksScript = (root: string, folders: readonly string[]): string =>
+  sh`cd ${`${root}/`} && for top in ${folders}; do
+  [ ! -L "$top" ] || printf '%s %s\\n' "$top" "$(readlink -e -- "$top")"
+done`;
+
 /**
  * Resolves the archived files' paths on the host (on Atomic Host, /root and /home are links), and compares the files.
  * Only links directly in `/` are followed, because only root can create those. Tests set `root` as a path prefix.
@@ -203,10 +208,7 @@ export async function locateOnHost(
   root = "",
 ): Promise<{ machine: MachineIdentity; files: ArchivedFile[]; differences: FileDifference[] }> {
   const topFolderOf = ({ entry }: ArchivedFile): string => entry.path.replace(/\/.*/s, "");
-  const script = sh`cd ${`${root}/`} && for top in ${[...new Set(archivedFiles.map(topFolderOf))]}; do
-  [ ! -L "$top" ] || printf '%s %s\\n' "$top" "$(readlink -e -- "$top")"
-done`;
-  const { stdout } = await host.ask(script, {
+  const { stdout } = await host.ask(folderLinksScript(root, [...new Set(archivedFiles.map(topFolderOf))]), {
     what: "locating the folders for the restored files",
     deadline: 30,
     limit: 65_536,

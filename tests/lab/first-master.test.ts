@@ -1,6 +1,6 @@
 /**
  * The installed package retires the first master under load, and restores it. The inventory and its variable files are
- * on another host. With `--tools`, that host also has Ansible and git, and this is the main story on RHEL 7's tools.
+ * on another host. With `--tools`, that host also has Ansible, and this is the main story on RHEL 7's tools.
  */
 import assert from "node:assert/strict";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
@@ -20,18 +20,10 @@ const admin = "node-0";
 const staying = ["master-1", "master-2", "master-3"];
 const inventory = inventoryOfLab().replaceAll(/ ansible_host=.*|^ansible_(?:user|ssh_private_key_file)=.*\n/gm, "");
 
-const hasProgram = async (name: string): Promise<boolean> =>
-  (await runScriptOn(admin, `command -v ${name}`)).code === 0;
-
-async function writeInventory(withGit: boolean): Promise<void> {
-  const files = sh`set -e; mkdir -p /etc/ansible/group_vars /etc/ansible/host_vars; cd /etc/ansible
+const writeInventoryScript = sh`set -e; mkdir -p /etc/ansible/group_vars /etc/ansible/host_vars; cd /etc/ansible
 printf %s ${inventory} >hosts
 printf '# Zürich\\nansible_user: root\\n' >group_vars/OSEv3.yml
-echo 'openshift_node_group_name: node-config-master' >host_vars/master-1.example.com.yml`;
-  const git =
-    "git init -q; git config user.name ops; git config user.email ops@example.com; git add .; git commit -qm hosts";
-  assertSucceeded(await runScriptOn(admin, withGit ? `${files}\n${git}` : files));
-}
+echo 'openshift_node_group_name: node-config-master' >host_vars/master-0.example.com.yml`;
 
 /** Runs `work` while the installed package has this text in place of another. */
 async function withPatchedPackage(
@@ -52,10 +44,10 @@ test("the installed package retires and restores the first master", async (story
   const [where] = await Promise.all([folderWithPackage("first-master"), resetLab({ masters: 4 })]);
   const { typed, failed } = shellIn(where);
   const own = (words: string): Promise<string> => typed(`npx openshift-masters ${words} 2>&1`);
-  const [hasAnsible, hasGit] = [await hasProgram("ansible-inventory"), await hasProgram("git")];
-  await writeInventory(hasGit);
+  const hasAnsible = (await runScriptOn(admin, "command -v ansible-inventory")).code === 0;
+  assertSucceeded(await runScriptOn(admin, writeInventoryScript));
   await own(`init --yes --key ${stackFiles.key} --inventory ${everyHost[admin] ?? ""}:/etc/ansible/hosts`);
-  await own(`config set --path inventory.commit ${String(hasGit)}`);
+  await own("config set --path inventory.moveHostVars true");
   const config = join(where, "Pulumi.prod.yaml");
   const whole = `${withShortDrain(readFileSync(config, "utf8"))}  openshift-masters:backup: { programs: ${stackFiles.programs} }
   openshift-masters:credentials: destroy
@@ -86,8 +78,7 @@ test("the installed package retires and restores the first master", async (story
     await assertServing(staying);
     assert.equal(await caFilesOn("master-1"), authorities);
     assert.equal(await outputOn(admin, "cat /etc/ansible/hosts"), inventory.replace("master-0.example.com\n", ""));
-    if (hasGit)
-      assert.equal(await outputOn(admin, "cd /etc/ansible; git show --format=%an --name-only"), "ops\n\nhosts\n");
+    assert.match(await outputOn(admin, "ls /etc/ansible/host_vars"), /^retired-\S+\n$/);
     const [, run = ""] = /^(\S+) .* done\n +to retire: master-0\.example\.com/m.exec(await own("record")) ?? [];
     assert.match(await own(`record ${run} --journals`), /remove etcd member/);
   });
@@ -100,6 +91,7 @@ test("the installed package retires and restores the first master", async (story
     assert.equal((await memberIdsOn("master-0")).length, 4);
     await assertServing(["master-0", ...staying]);
     assert.equal(await outputOn(admin, "cat /etc/ansible/hosts"), inventory);
+    assert.equal(await outputOn(admin, "ls /etc/ansible/host_vars"), "master-0.example.com.yml\n");
     assert.match(await own("preview"), /Nothing to do/);
   });
 

@@ -22,7 +22,7 @@ export interface MemberView {
   readonly seen: string;
 }
 
-const memberViewScript = (address: string): string =>
+export const memberViewScript = (address: string): string =>
   withFramedOutput(`${etcdShell(address)}
 value via $via
 ${etcdQueries}`);

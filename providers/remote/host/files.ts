@@ -65,7 +65,7 @@ export async function readFile(
 }
 
 /** Prints a file's real path, hash and content. Unlike `test -e`, `stat` distinguishes "no access" from "missing". */
-function readFileScript(path: string, limit: number): string {
+export function readFileScript(path: string, limit: number): string {
   return sh`set -eu
 if ! seen=$(stat -L -c %F -- ${path} 2>&1); then
   case $seen in

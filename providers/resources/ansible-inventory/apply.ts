@@ -26,38 +26,48 @@ export async function replaceInventoryFile(context: StepContext, step: Step<"edi
   });
 }
 
-/** Finds an unused backup name. It must end in `.cfg`, or openshift-ansible would read the copy as an inventory. */
-async function findUnusedCopyPath(machine: ScriptRunner, path: string): Promise<string> {
-  const script = sh`n=1; to=${path}.cfg
+/** Prints an unused backup name. It must end in `.cfg`, or openshift-ansible would read the copy as an inventory. */
+export const unusedCopyPathScript = (path: string): string => sh`n=1; to=${path}.cfg
 while [ -e "$to" ] || [ -L "$to" ]; do n=$((n + 1)); to=${path}.$n.cfg; done
 printf %s "$to"`;
+
+async function findUnusedCopyPath(machine: ScriptRunner, path: string): Promise<string> {
   const options = { what: `finding an unused name for the backup copy ${path}`, deadline: 30 };
-  return (await machine.ask(script, options)).stdout;
+  return (await machine.ask(unusedCopyPathScript(path), options)).stdout;
 }
 
 const inventoryMachine = (context: StepContext, { local, host }: { local: boolean; host: string }): ScriptRunner =>
   local ? localRunner : remoteHostOf(context, host);
 
-/** Moves retired hosts' `host_vars` files into a subfolder. A missing file was already moved by an earlier run. */
-export async function moveHostVars(context: StepContext, step: Step<"move-host-vars">): Promise<void> {
-  for (const path of step.paths) {
-    const folder = posix.join(posix.dirname(path), `retired-${context.session.run}`);
-    const destination = posix.join(folder, posix.basename(path));
-    const script = sh`[ -e ${path} ] || [ -L ${path} ] || exit 0
+/** A missing file was already moved by an earlier run. */
+export function moveHostVarsScript(path: string, folder: string): string {
+  const destination = posix.join(folder, posix.basename(path));
+  return sh`[ -e ${path} ] || [ -L ${path} ] || exit 0
 [ -d ${folder} ] || mkdir -m 700 -- ${folder} || exit 1
 if [ -e ${destination} ] || [ -L ${destination} ]; then echo ${destination} already exists >&2; exit 1; fi
 mv -T -- ${path} ${destination} && [ ! -e ${path} ] && { [ -e ${destination} ] || [ -L ${destination} ]; }`;
-    await inventoryMachine(context, step).run(script, { what: `moving ${path} to ${folder}`, deadline: 30 });
+}
+
+/** Moves retired hosts' `host_vars` files into a subfolder. */
+export async function moveHostVars(context: StepContext, step: Step<"move-host-vars">): Promise<void> {
+  for (const path of step.paths) {
+    const folder = posix.join(posix.dirname(path), `retired-${context.session.run}`);
+    const options = { what: `moving ${path} to ${folder}`, deadline: 30 };
+    await inventoryMachine(context, step).run(moveHostVarsScript(path, folder), options);
   }
+}
+
+export function restoreHostVarsScript(path: string): string {
+  const destination = originalHostVarsPath(path);
+  return sh`if [ -e ${destination} ] || [ -L ${destination} ]; then echo ${destination} already exists >&2; exit 1; fi
+mv -T -- ${path} ${destination} && { rmdir -- ${posix.dirname(path)} 2>/dev/null || :; }`;
 }
 
 /** Moves a returning host's variable files back into `host_vars`, without overwriting any existing file. */
 export async function restoreHostVars(context: StepContext, step: Step<"restore-host-vars">): Promise<void> {
   for (const path of step.paths) {
-    const destination = originalHostVarsPath(path);
-    const script = sh`if [ -e ${destination} ] || [ -L ${destination} ]; then echo ${destination} already exists >&2; exit 1; fi
-mv -T -- ${path} ${destination} && { rmdir -- ${posix.dirname(path)} 2>/dev/null || :; }`;
-    await inventoryMachine(context, step).run(script, { what: `moving ${path} back into host_vars`, deadline: 30 });
+    const options = { what: `moving ${path} back into host_vars`, deadline: 30 };
+    await inventoryMachine(context, step).run(restoreHostVarsScript(path), options);
   }
 }
 

@@ -51,7 +51,7 @@ stamp=${place.stamp}`,
 ${cleanupOnExit("clean")}
 sweep() { for old; do case $old in *-"$stamp".*) ;; *) rm -rf -- "$old" || return ;; esac; done; }
 chmod 700 -- "$folder" && sweep ${unfinishedFileGlobs.join(" ")} && clean && mkdir -- "$work" || die "could not write to $folder"
-left() { df -Pk -- "$1" | { read -r _; read -r _ _ _ k _; echo "$k"; }; }
+left() { df -Pk -- "$1" | sed -En '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p'; }
 room() { has=$(left "$1"); [ "$has" -ge $(($2 * 2)) ] || die "not enough disk space in $1: $has KiB is free, but the backup needs $(($2 * 2)) KiB (twice its size). Free some space there."; }`,
   ].join("\n");
 }

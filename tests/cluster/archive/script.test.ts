@@ -5,10 +5,23 @@ import {
   parsePreparedArchive,
   parseSizeAndHash,
 } from "../../../providers/cluster/archive/script.ts";
+import { beginBackupShell } from "../../../providers/cluster/archive/shell.ts";
 import { type BackupRun, backupLocation, backupNamePattern } from "../../../providers/formats/backup-names.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
+import { FakeShellHost } from "../../support/fake-host.ts";
 
 const run: BackupRun = { directory: "/backup", run: "r-1", date: "20261123" };
+
+for (const device of ["/dev/vda1", "//nas/our backups"])
+  test(`a backup needs free space on ${device}`, async (t) => {
+    const host = new FakeShellHost(["mkdir", "chmod", "id"]);
+    t.after(() => host.remove());
+    host.fake("df", `echo Filesystem; echo '${device}  1000  900  100  90% /backup'`);
+    const begin = beginBackupShell(backupLocation("master", "m", { ...run, directory: host.at("backup") }));
+    const { stdout, stderr } = await host.run(`${begin}\nroom / 50; echo fits; room / 51`);
+    assert.equal(stdout, "fits\n");
+    assert.match(stderr, /100 KiB is free/);
+  });
 
 describe("backup file names", () => {
   test("contain the host, the date and the run, in a folder for the host", () => {

@@ -67,7 +67,9 @@ const activeStates = ["active", "activating", "reloading", "deactivating", "inac
 
 export function parseServiceFacts(sections: Sections, unit: string): ServiceFacts | undefined {
   const properties = parseUnitSection(sections, `service:${unit}`);
-  if (properties.get("LoadState") !== "loaded") return undefined;
+  const active = ["active", "activating", "reloading"].includes(properties.get("ActiveState") ?? "");
+  // A unit keeps running after it is masked, or after its file is deleted.
+  if (properties.get("LoadState") !== "loaded" && !active) return undefined;
   if (!activeStates.includes(properties.get("ActiveState") ?? ""))
     sections.reject(`service:${unit}`, "systemctl did not report whether the unit is active");
   const requiredBy = [...properties]
@@ -76,7 +78,7 @@ export function parseServiceFacts(sections: Sections, unit: string): ServiceFact
     .filter((name) => /^[\w:@.\\-]+\.\w+$/.test(name));
   return {
     unit,
-    active: ["active", "activating", "reloading"].includes(properties.get("ActiveState") ?? ""),
+    active,
     ...(properties.get("ActiveState") === "activating" && { isStarting: true }),
     enabled: properties.get("UnitFileState")?.startsWith("enabled") ?? false,
     stale: unit === "flanneld" && sections.trimmed("stale:flanneld") === "stale",

@@ -189,6 +189,7 @@ describe("parseMasterFacts", () => {
     const cases: [text: string, active: boolean, enabled: boolean][] = [
       ["LoadState=loaded\nActiveState=active\nUnitFileState=enabled\n", true, true],
       ["LoadState=loaded\nActiveState=activating\nUnitFileState=enabled-runtime\n", true, true],
+      ["LoadState=masked\nActiveState=active\nUnitFileState=masked\n", true, false],
       ["LoadState=loaded\nActiveState=failed\nUnitFileState=disabled\n", false, false],
       ["LoadState=loaded\nActiveState=inactive\nUnitFileState=masked\n", false, false],
       ["LoadState=loaded\nActiveState=deactivating\nUnitFileState=\n", false, false],

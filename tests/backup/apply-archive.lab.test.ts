@@ -443,7 +443,7 @@ describe("full disks", () => {
       mkdirSync(directory);
       execFileSync("mount", ["-t", "tmpfs", "-o", mountOptions, "none", directory]);
       t.after(() => unmount(directory));
-      const hurried = tamperedHost({ run: (s) => s.replace('echo "$k"', "echo 999999999") });
+      const hurried = tamperedHost({ run: (s) => s.replace(/^left\(\) .*/m, "left() { echo 999999999; }") });
       const record = await takeArchive(run === "fills-up" ? hurried : host, oc(run, { directory }));
       assert.match(record.noHostCopy ?? "", reason);
       assert.deepEqual([record.path, manifest(record.archive)["path"], await archiveState(record)], ["", "", "there"]);

@@ -23,7 +23,8 @@ import { canonicalAddress, withoutReusedAddresses } from "../formats/addresses.t
 import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../formats/inventory/files.ts";
 import { hostsWithTemplatedAddress } from "../formats/inventory/model/host-names.ts";
-import { possibleFirstHosts } from "../formats/inventory/model/move-to-front.ts";
+import { detectInventoryFormat } from "../formats/inventory/model/inventory.ts";
+import { groupWithDescendants, possibleFirstHosts } from "../formats/inventory/model/move-to-front.ts";
 import { linesOfParagraphs } from "../formats/text/explained-error.ts";
 import { escapeAsOneLine, escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { Refusal, refusalTexts, undefinedIfRefused } from "../formats/text/refusal.ts";
@@ -90,6 +91,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   const notes = [
     ...[
       ...refusalTexts(unclearGroups.filter((refusal) => !orderRefusals.includes(refusal))),
+      ...yamlOrderNotes(texts.read()),
       ...inventoryFileNotes(world.inventory, world, change),
       ...repeatedVariableNotes(texts.read()),
       ...unreadFileNotes,
@@ -129,6 +131,18 @@ function unclearFirstHosts(facts: InventoryFacts, world: World, change: Change):
     };
     return new Refusal("first-in-other-group", explanation, { about: group });
   });
+}
+
+/** Ansible keeps a YAML mapping in a `dict`, which Python 2 orders by hash. Moving a host to the top has no effect. */
+function yamlOrderNotes({ files, resolved }: Inventories): string[] {
+  const groups = ["masters", "etcd"].flatMap((group) => groupWithDescendants(resolved, group));
+  const isAffected = files.some(
+    (file) =>
+      detectInventoryFormat(file) === "yaml" && file.inventory.hosts.some(({ group }) => groups.includes(group)),
+  );
+  const note =
+    "On Python 2, as on RHEL 7, Ansible ignores the order of hosts in a YAML inventory. Before you run a playbook, make sure that `ansible masters --list-hosts` and `ansible etcd --list-hosts` show the host that has the CA first. If they do not, convert the inventory to INI.";
+  return isAffected ? [note] : [];
 }
 
 function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Change): Generator<string> {

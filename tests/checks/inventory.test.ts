@@ -98,3 +98,15 @@ describe("a group whose first host depends on Ansible's version", () => {
       );
     });
 });
+
+it("Python 2's order of hosts is a note if a YAML file lists masters or etcd hosts", () => {
+  const hasNote = (path: string, text: string): boolean => {
+    const { notes, routine = [] } = judge({ ...world, inventory: inventoryOfFile(path, text) }, change, mastersOf(4));
+    return notes.some((note) => note.includes("On Python 2") && !routine.includes(note));
+  };
+  assert.equal(
+    hasNote("/h.yml", "masters:\n  hosts:\n    master-[0:2].example.com:\n    master-3.example.com:\n"),
+    true,
+  );
+  assert.equal(hasNote("/h", inventoryText(4)), false);
+});

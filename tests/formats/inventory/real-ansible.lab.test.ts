@@ -10,11 +10,13 @@ import { fileURLToPath } from "node:url";
 import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import { readInventory } from "../../../providers/formats/inventory/file.ts";
 import { type InventoryFormat, detectInventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
+import { possibleFirstHosts } from "../../../providers/formats/inventory/model/move-to-front.ts";
 import { type ResolvedInventory, resolveInventory } from "../../../providers/formats/inventory/model/resolve.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import {
   type AnsibleCase,
   type AnsibleReading,
+  ansibleAge,
   readWithAnsible,
   withoutAnsible,
 } from "../../resources/ansible-inventory/ansible.ts";
@@ -23,6 +25,13 @@ import { extension, iniInventory, yamlInventory } from "./forms.ts";
 import { mergedVariables } from "./read.ts";
 
 type FormText = readonly [form: InventoryFormat, text: string];
+
+const { isBefore28, isOnPython2 } = ansibleAge();
+
+/** Before 2.8, Ansible rejects a bare `hosts:` or `vars:`. Only inputs are adapted, so an edit must not leave one. */
+const withoutBareKeys = (text: string): string =>
+  isBefore28 ? text.replaceAll(/^( *)(?:hosts|vars):(?=\r?$)(?!\r?\n\1 )/gm, "$& {}") : text;
+const readableYaml = yamlInventory.map(withoutBareKeys);
 
 interface OurResult {
   /** The files in the order in which Ansible reads them. */
@@ -75,11 +84,18 @@ function toAnsibleReading(resolved: ResolvedInventory, seen: Exclude<AnsibleRead
   };
 }
 
-/** For groups nested three levels deep, Ansible has no stable order, because it iterates over a set. */
+/** Ansible iterates over a set for groups nested three levels deep, and before 2.8 for all child groups. */
 function isOrdered(resolved: ResolvedInventory, group: string): boolean {
   const children = resolved.groups.get(group)?.children ?? [];
+  // These two groups are filled from a `dict`.
+  if (isOnPython2 && (group === "all" || group === "ungrouped")) return false;
+  if (isBefore28) return children.length === 0;
   return children.every((child) => (resolved.groups.get(child)?.children ?? []).length === 0);
 }
+
+/** Returns each host's groups and variables, or only its groups if the variables are not certain. */
+const comparable = (hosts: Readonly<Record<string, { groups: readonly string[] }>>, onlyGroups: boolean): object =>
+  onlyGroups ? Object.fromEntries(Object.entries(hosts).map(([name, { groups }]) => [name, groups])) : hosts;
 
 function assertAgrees(ours: OurResult, seen: AnsibleReading): void {
   const shown = ours.files.map(([, text]) => `${JSON.stringify(text)}\n${text}`).join("\n");
@@ -92,12 +108,22 @@ function assertAgrees(ours: OurResult, seen: AnsibleReading): void {
   assert.ok(ours.resolved, `we refuse, Ansible does not: ${ours.why ?? ""}\n${shown}`);
   const { resolved } = ours;
   const mine = toAnsibleReading(resolved, seen);
-  assert.deepEqual(mine.hosts, seen.hosts, shown);
+  // Python 2 reads YAML mappings in hash order, which also decides between two values of one variable.
+  const hasHashOrder = isOnPython2 && ours.files.some(([form]) => form === "yaml");
+  assert.deepEqual(comparable(mine.hosts, hasHashOrder), comparable(seen.hosts, hasHashOrder), shown);
   const orders = (groups: Readonly<Record<string, readonly string[]>>) =>
     Object.fromEntries(
-      Object.entries(groups).map(([name, members]) => [name, isOrdered(resolved, name) ? members : members.toSorted()]),
+      Object.entries(groups).map(([name, members]) => [
+        name,
+        !hasHashOrder && isOrdered(resolved, name) ? members : members.toSorted(),
+      ]),
     );
   assert.deepEqual(orders(mine.groups), orders(seen.groups), shown);
+  const hosts = ours.files.flatMap(([form, text]) => readInventory(text, form).inventory.hosts);
+  for (const group of hasHashOrder ? [] : ["masters", "etcd"]) {
+    const [first] = seen.groups[group] ?? [];
+    assert.ok(first === undefined || possibleFirstHosts({ hosts }, resolved, group).includes(first), shown);
+  }
 }
 
 const who = (name: string, ...addresses: string[]) => ({ name, addresses });
@@ -144,7 +170,7 @@ test("agrees with Ansible on generated INI inventories", { skip: withoutAnsible 
   t.diagnostic(compareWithAnsible(fc.sample(iniInventory, runs), "ini", leaving)),
 );
 test("agrees with Ansible on generated YAML inventories", { skip: withoutAnsible }, (t) =>
-  t.diagnostic(compareWithAnsible(fc.sample(yamlInventory, runs), "yaml", leaving)),
+  t.diagnostic(compareWithAnsible(fc.sample(readableYaml, runs), "yaml", leaving)),
 );
 
 test("agrees with Ansible on inventories with several files", { skip: withoutAnsible }, (t) => {
@@ -152,7 +178,7 @@ test("agrees with Ansible on inventories with several files", { skip: withoutAns
   const [ini, more, yaml] = [
     fc.sample(iniInventory, some),
     fc.sample(iniInventory, { ...some, seed: 7 }),
-    fc.sample(yamlInventory, some),
+    fc.sample(readableYaml, some),
   ];
   const all = ini.flatMap((text, at) => {
     const [first, second, third]: FormText[] = [
@@ -191,7 +217,7 @@ m[1:4] x="{'d': {'e': 4}}"
     ["ini", dicts],
     ["yaml", nested],
     ...fc.sample(iniInventory, some).map((text): FormText => ["ini", text]),
-    ...fc.sample(yamlInventory, some).map((text): FormText => ["yaml", text]),
+    ...fc.sample(readableYaml, some).map((text): FormText => ["yaml", text]),
   ];
   const edits = texts.flatMap(([form, text]) =>
     textAfterEdit(text, () => editInventory(text, form, [who("m1")])).map((now) => [
@@ -211,7 +237,8 @@ m[1:4] x="{'d': {'e': 4}}"
   for (const at of edits.keys()) {
     const { m1, ...rest } = hostsOf(2 * at);
     assert.ok(m1);
-    assert.deepEqual(hostsOf(2 * at + 1), rest);
+    const hasHashOrder = isOnPython2 && edits[at]?.[0]?.[0] === "yaml";
+    assert.deepEqual(comparable(hostsOf(2 * at + 1), hasHashOrder), comparable(rest, hasHashOrder));
   }
   // Check that the merge setting has an effect at all.
   for (const at of [0, 2]) assert.notDeepEqual(hostsOf(at), hostsOf(all.length + at));
@@ -226,12 +253,13 @@ test("`ansible-inventory` gives the same result as Ansible's library", { skip: w
   const { resolved } = readInventory(readFileSync(path, "utf8"), "ini");
   for (const [name, { hosts, children }] of Object.entries(groups)) {
     const ours = resolved.groups.get(name);
-    assert.deepEqual(hosts ?? [], ours?.children.length === 0 ? ours.hosts : [], name);
-    assert.deepEqual(children ?? [], ours?.children, name);
+    // Older versions sort this output.
+    assert.deepEqual(hosts?.toSorted() ?? [], ours?.children.length === 0 ? ours.hosts.toSorted() : [], name);
+    assert.deepEqual(children?.toSorted() ?? [], ours?.children.toSorted(), name);
   }
   const { openshift_node_group_name: group } = _meta.hostvars["master-1.example.com"] ?? {};
   assert.equal(group, "node-config-master");
-  assert.equal(Object.keys(groups).length, 7);
+  assert.equal(Object.keys(groups).filter((name) => name !== "ungrouped").length, 7);
 });
 const fixtures = new URL("../../fixtures/inventory/", import.meta.url);
 test("agrees with Ansible on the fixture inventories", { skip: withoutAnsible }, (t) => {
@@ -239,7 +267,10 @@ test("agrees with Ansible on the fixture inventories", { skip: withoutAnsible },
     const files = readdirSync(fixtures).filter(
       (name) => detectInventoryFormat({ path: name, text: readFileSync(new URL(name, fixtures), "utf8") }) === form,
     );
-    const texts = files.map((name) => readFileSync(new URL(name, fixtures), "utf8"));
+    const texts = files
+      .map((name) => withoutBareKeys(readFileSync(new URL(name, fixtures), "utf8")))
+      // In older versions, only a string can be `!unsafe`.
+      .map((text) => (isBefore28 || isOnPython2 ? text.replace(/ !unsafe$/m, "") : text));
     const hosts = [
       "master-1.example.com",
       "master-0.example.com",

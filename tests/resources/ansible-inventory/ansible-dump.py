@@ -3,8 +3,10 @@ How Ansible reads inventories. From stdin a JSON list of cases: { "files": [[nam
 "folders": whether group_vars and host_vars beside the files count, "merge": whether hash_behaviour is merge }. To stdout, one JSON value for each: { "error": sentence }, or { "hosts": { name: { "groups": [...], "variables": { name: spelt } } },
 "groups": { name: [hosts, in order] }, "values": [spelt, ...] }. A value is spelt with its type, so that 1, "1" and true differ.
 """
+import io
 import json
 import os
+import shutil
 import sys
 import tempfile
 
@@ -17,6 +19,7 @@ os.environ["ANSIBLE_LOCALHOST_WARNING"] = "false"
 from ansible import constants
 from ansible.inventory import manager
 from ansible.inventory.helpers import get_group_vars
+from ansible.module_utils._text import to_text
 from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.yaml.objects import AnsibleVaultEncryptedUnicode
 from ansible.plugins.inventory.ini import InventoryModule
@@ -29,7 +32,9 @@ Display.warning = lambda *_, **__: None
 Display.display = lambda *_, **__: None
 # of every host, whatever the inventory says
 MAGIC = {"inventory_file", "inventory_dir", "inventory_hostname", "inventory_hostname_short", "group_names"}
-vars_of_files = manager.get_vars_from_inventory_sources
+vars_of_files = getattr(manager, "get_vars_from_inventory_sources", None)
+# Python 2 has two types of text
+TEXT = (str, type(u""))
 
 
 def spelt(value):
@@ -41,8 +46,8 @@ def spelt(value):
         return "[" + ", ".join(spelt(each) for each in value) + "]"
     if isinstance(value, (set, frozenset)):
         return "set" + spelt(sorted(value, key=spelt))
-    if isinstance(value, str):
-        return repr(str(value))
+    if isinstance(value, TEXT):
+        return json.dumps(value)
     return type(value).__name__ + " " + repr(value)
 
 
@@ -58,7 +63,7 @@ def seen(case, folder):
     paths = []
     for name, text in case["files"]:
         path = os.path.join(folder, name)
-        with open(path, "w", encoding="utf-8", newline="") as file:
+        with io.open(path, "w", encoding="utf-8", newline="") as file:
             file.write(text)
         paths.append(path)
     # group_vars and host_vars are looked for where there are any: that takes most of the time
@@ -69,7 +74,7 @@ def seen(case, folder):
         merged = combine_vars(get_group_vars(host.get_groups()), host.get_vars())
         hosts[name] = {
             "groups": sorted(group.name for group in host.get_groups()),
-            "variables": {str(k): spelt(v) for k, v in merged.items() if k not in MAGIC},
+            "variables": {u"%s" % (k,): spelt(v) for k, v in merged.items() if k not in MAGIC},
         }
     return {
         "hosts": hosts,
@@ -79,11 +84,13 @@ def seen(case, folder):
 
 
 def answer(case):
-    with tempfile.TemporaryDirectory() as folder:
-        try:
-            return seen(case, folder)
-        except Exception as error:  # whatever it says no with
-            return {"error": "%s: %s" % (type(error).__name__, str(error).replace(folder, ""))}
+    folder = tempfile.mkdtemp()
+    try:
+        return seen(case, folder)
+    except Exception as error:  # whatever it says no with
+        return {"error": "%s: %s" % (type(error).__name__, to_text(error).replace(folder, ""))}
+    finally:
+        shutil.rmtree(folder)
 
 
 json.dump([answer(case) for case in json.load(sys.stdin)], sys.stdout)

@@ -9,6 +9,12 @@ const ansibleProgram = spawnSync("sh", ["-c", "command -v ansible-inventory"], {
 export const withoutAnsible =
   ansibleProgram === "" ? "there is no ansible-inventory here (apt-get install ansible-core)" : false;
 
+/** Returns the ways in which the installed Ansible may differ from a current one. RHEL 7's does in both. */
+export function ansibleAge(): { isBefore28: boolean; isOnPython2: boolean } {
+  const { stdout } = spawnSync("ansible-inventory", ["--version"], { encoding: "utf8" });
+  return { isBefore28: /^\S+ 2\.[0-7]\./.test(stdout), isOnPython2: stdout.includes("python version = 2.") };
+}
+
 /** A file's name and its text. The name's extension decides how Ansible parses the text. */
 export type NameAndText = readonly [name: string, text: string];
 

@@ -43,7 +43,7 @@ import { checkEditsWithAnsible } from "../../../providers/resources/ansible-inve
 import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import { inventoryText, removalPlanOf } from "../../support/world.ts";
-import { withoutAnsible } from "./ansible.ts";
+import { ansibleAge, withoutAnsible } from "./ansible.ts";
 
 let folder: string;
 beforeEach(() => {
@@ -101,7 +101,8 @@ describe("finding an inventory", () => {
   });
 
   it("reads a folder in the same way as Ansible", { skip: withoutAnsible }, async () => {
-    const read = ["01-a", "B.yml", "a", "sub/deeper/z", "sub/x.json", "ü b"];
+    // On Python 2, Ansible crashes if a file in the folder has a name that is not ASCII.
+    const read = ["01-a", "B.yml", "a", "sub/deeper/z", "sub/x.json", ansibleAge().isOnPython2 ? "u b" : "ü b"];
     // prettier-ignore
     const strays = [
       "a.before-101010-abcdef.orig", "a.bak", "a.md", "a.orig", "a.retry", "a.rpm", "a.rst", "a.swp", "a.txt", "a~",

@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "node:test";
 import { poolCommand, poolEnvironment } from "../../components/pool-command.ts";
+import { machineTool } from "../support/machine-tool.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "load-balancers-"));
 const at = (name: string): string => join(folder, name);
@@ -127,7 +128,7 @@ describe("f5.sh", () => {
 
   before(async () => {
     const made = spawnSync(
-      "openssl",
+      machineTool("openssl"),
       `req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=f5 -addext subjectAltName=IP:127.0.0.1 -keyout ${at("key.pem")} -out ${at("cert.pem")}`.split(
         " ",
       ),

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
+import { machineTool } from "../../support/machine-tool.ts";
 
 /** Updates the manifest to match the modified file, as if the backup had been created that way. */
 export function updateManifest(archive: string): void {
@@ -28,7 +29,7 @@ export function repackBackup(archive: string, script: string): void {
 
 /** Returns shell code that creates a CA as `<stem>.crt` and `<stem>.key`. */
 export const newCaShell = (stem: string, name: string): string =>
-  `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${stem}.key -out ${stem}.crt -subj /CN=${name} -days 900`;
+  `${machineTool("openssl")} req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${stem}.key -out ${stem}.crt -subj /CN=${name} -days 900`;
 
 export function flipByteIn(path: string, at: number): void {
   const bytes = readFileSync(path);

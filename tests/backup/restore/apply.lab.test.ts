@@ -105,7 +105,7 @@ const walk = (at: string): string =>
     "sh",
     [
       "-c",
-      `cd "$1"; find . -printf '%p|%y|%m|%U:%G|%l\\0' | sort -z; find . -type f -print0 | sort -z | xargs -0r sha256sum -z`,
+      `cd "$1"; find . -printf '%p|%y|%m|%U:%G|%l\\0' | sort -z; find . -type f -print0 | sort -z | xargs -0r sha256sum`,
       "walk",
       at,
     ],

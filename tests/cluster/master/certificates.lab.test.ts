@@ -9,6 +9,7 @@ import { after, describe, it } from "node:test";
 import { existsShell } from "../../../providers/cluster/host/framed-output.ts";
 import { certificatesShell, parseCertificateFacts } from "../../../providers/cluster/master/certificates.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
+import { machineTool } from "../../support/machine-tool.ts";
 import { selfSignedPem } from "./self-signed.ts";
 
 const host = new FakeShellHost(["openssl"]);
@@ -63,7 +64,7 @@ it("reads the names of the API's certificate, and ignores later certificates in 
     ["-addext", "subjectAltName=DNS:lb-0.example.com,IP:192.168.55.5,IP:fd00::5"],
   ];
   const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", name];
-  const pem = execFileSync("openssl", ["req", "-x509", ...key, "-subj", "/CN=m", ...args], {
+  const pem = execFileSync(machineTool("openssl"), ["req", "-x509", ...key, "-subj", "/CN=m", ...args], {
     stdio: "pipe",
   }).toString();
   const [api, etcd] = parseCertificateFacts(

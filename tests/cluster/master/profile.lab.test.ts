@@ -20,6 +20,7 @@ import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import { fc } from "../../support/fast-check.ts";
 import { changeWithout, decodeProbeOutput, probeOutput } from "../../support/world.ts";
+import { machineTool } from "../../support/machine-tool.ts";
 import { selfSignedPem } from "./self-signed.ts";
 
 const fakeHost = new FakeShellHost(["sha256sum"]);
@@ -115,7 +116,7 @@ it("reads files that will be restored from the archive, following its links, and
   const keyFiles = [`${inArchive}/keys.yaml`, fakeHost.file(`tree${inArchive}/keys.yaml`, keys)];
   const archive = fakeHost.at("m-20260101-000000-abcdef.tar.gz");
   const pack = `ln a.key b.key; ln -s ../real linked; ln -s linked/dated.pem current.pem; ln -s loop loop
-cd ../../..; tar --sort=name -czf ${archive} etc/origin`;
+cd ../../..; ${machineTool("tar")} --sort=name -czf ${archive} etc/origin`;
   execFileSync("sh", ["-ec", pack], { cwd: fakeHost.at("tree", inArchive) });
   const entries: ArchiveEntry[] = [];
   await readEntries(await openTar(archive), { each: (entry) => entries.push(entry) });

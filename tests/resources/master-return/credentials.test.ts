@@ -14,6 +14,7 @@ import type { FactSource } from "../../../providers/engine/lifecycle/fact-access
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
 import { changeWithout, master } from "../../support/world.ts";
 import { CredentialTree } from "../retirement-report/credential-tree.ts";
+import { machineTool } from "../../support/machine-tool.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "return-credentials-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -25,7 +26,7 @@ async function archived(name: string, year: number, machineId = "ab"): Promise<s
   mkdirSync(join(folder, name), { recursive: true });
   const script = `cd "$(mktemp -d -p .)" && mkdir -p etc/origin/master && cd etc/origin/master
 echo ${year} >master-config.yaml && echo secret >a.key && ln a.key master.server.key && echo public >ca.crt
-cd ../../.. && tar --sort=name -cf "$1" etc/origin`;
+cd ../../.. && ${machineTool("tar")} --sort=name -cf "$1" etc/origin`;
   execFileSync("sh", ["-c", script, "sh", archive], { cwd: folder });
   const entries: ArchiveEntry[] = [];
   await readEntries(await openTar(archive), { each: (entry) => entries.push(entry) });

@@ -30,6 +30,7 @@ import { storeBackup } from "../../backup/stored-files.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import { rowsPart } from "../../support/oc-output.ts";
 import { changeWithout, emptyHostParts, probeOutput, sha256OfText } from "../../support/world.ts";
+import { machineTool } from "../../support/machine-tool.ts";
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), "new-machine-")));
 const machine = "0123456789abcdef0123456789abcdef";
@@ -73,7 +74,7 @@ async function archived(name: string, year: number, more = ""): Promise<string> 
   const names =
     "etc/origin etc/sysconfig etc/pki etc/cni etc/multipath.conf srv/audit etc/systemd/system/* usr/local/bin/*";
   const paths = shell(`${oldMaster}\n${more}\nls -d ${names} 2>/dev/null || :`, tree).trim().split("\n");
-  shell(`tar --sort=name -czf ${archive} *.txt ${paths.join(" ")}`, tree);
+  shell(`${machineTool("tar")} --sort=name -czf ${archive} *.txt ${paths.join(" ")}`, tree);
   const entries: ArchiveEntry[] = [];
   await readEntries(await openTar(archive), { each: (entry) => entries.push(entry) });
   const about = {
@@ -132,7 +133,7 @@ describe("the archive", () => {
       "alone",
       2025,
       `put etc/origin/master/master-config.yaml 'servingInfo: { bindAddress: "[::]:443" }'
-      certificate() { openssl req -x509 -newkey ed25519 -nodes -keyout k.pem -subj /CN=n -days $1 2>/dev/null; }
+      certificate() { openssl req -x509 -newkey rsa:2048 -nodes -keyout k.pem -subj /CN=n -days $1 2>/dev/null; }
       put etc/origin/master/admin.kubeconfig "    client-certificate-data: $(certificate 2 | base64 -w0)"
       put etc/origin/node/node.kubeconfig '    client-certificate: certificates/own.pem'
       cd etc/origin/node/certificates; certificate 3 >c.pem; ln -s /etc/origin/node/certificates/c.pem own.pem

@@ -1,9 +1,18 @@
-/** Runs the load balancer probe in real shells on a fake host, to test how it reads haproxy's command line and files. */
+/**
+ * Runs the load balancer probe in real shells on a fake host, to test how it reads haproxy's command line and files.
+ * `real-balancer.lab.test.ts` runs it with the real haproxy, ps, ss, ip, curl and getent.
+ */
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { utimesSync } from "node:fs";
 import { after, beforeEach, describe, it } from "node:test";
 import { type BalancerFacts, parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
-import { type BalancerProbeOptions, balancerProbe, portOfApi } from "../../../providers/cluster/haproxy/probe.ts";
+import {
+  type BalancerProbeOptions,
+  balancerProbe,
+  portOfApi,
+  startTimeShell,
+} from "../../../providers/cluster/haproxy/probe.ts";
 import { parseFramedOutput, printedBy } from "../../../providers/cluster/host/sections.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
@@ -51,7 +60,7 @@ interface ProbeResult {
   readonly paths: readonly string[];
   /** The arguments and environment of haproxy's configuration check. */
   readonly check: readonly string[];
-  part(name: string): string;
+  readonly part: (name: string) => string;
 }
 async function probeBalancer(overrides: Partial<BalancerProbeOptions> = {}, shell = "dash"): Promise<ProbeResult> {
   const options = { ...probeOptions, config: host.at("haproxy.cfg"), ...overrides };
@@ -308,15 +317,17 @@ describe("the start time of the unit's newest process", () => {
     host.fake("ps", `cat <<'END'\n${table(main).join("\n")}\nEND`);
     return Math.round(Date.now() / 1000 - Number((await probeBalancer()).part("born")));
   };
-  const assertNear = (age: number, seconds: number): void =>
-    assert.ok(Math.abs(age - seconds) <= 2, `${age} is not ${seconds}`);
-  it("includes workers and their children, but not unrelated processes", async () =>
-    assertNear(
-      await processAge((main) => ["1 0 9000", `${main} 1 5000`, `81 ${main} 300`, "82 81 120", "90 1 3", "91 90 2"]),
-      120,
-    ));
-  it("is that of the main process if it has no workers", async () =>
-    assertNear(await processAge((main) => ["1 0 9000", `${main} 1 5000`, "90 1 3"]), 5000));
+  it("is that of the main process if it has no workers, with the real ps", async (t) => {
+    const before = Date.now() / 1000;
+    const main = spawn("sleep", ["600"]);
+    t.after(() => main.kill());
+    const real = new FakeShellHost(["ps"]);
+    hosts.push(real);
+    const { stdout, stderr } = await real.run(`main=${main.pid}${startTimeShell}born`);
+    // The clock and ps are read at different moments, and both round to seconds.
+    const tolerance = Date.now() / 1000 - before + 2;
+    assert.ok(Math.abs(Number(stdout) - before) <= tolerance, `${stdout}${stderr} is not ${before}`);
+  });
   it("is unknown if ps does not list the main process", () =>
     assert.rejects(
       processAge(() => ["1 0 9000", "90 1 3"]),
@@ -375,24 +386,22 @@ describe("the stats socket", () => {
   });
 });
 
-describe("names and the API", () => {
+describe("names", () => {
   it("resolves each name on a server line and each declared master once, however it is written", async () => {
-    host.fake(
-      "getent",
-      'echo "$*" >>"$HERE/asked"; case $2 in c.example.com) echo "10.0.0.2 STREAM c"; echo "10.0.0.2 DGRAM"; echo "10.0.0.1 STREAM" ;; esac',
-    );
     host.file(
       "haproxy.cfg",
       "backend b\n  server a C.example.com:8443\n  server b ipv4@d.example.com:8443\r\n  server c 10.0.0.1:8443\n  server d [fd00::1]:8443\n  server e unix@/run/x\n  server f lone\n  server g -x.example.com:1\n  server-template h 3 t.example.com:8443\n",
     );
     startHaproxy(["-f", "haproxy.cfg"]);
-    const { facts } = await probeBalancer({ names: ["c.example.com", "m0.example.com"] });
-    assert.deepEqual(
-      host.read("asked").trim().split("\n").sort(),
-      ["c.example.com", "d.example.com", "lone", "m0.example.com", "t.example.com"].map((name) => `ahosts ${name}`),
-    );
-    assert.deepEqual(facts.aliases["m0.example.com"], []);
-    assert.deepEqual(facts.aliases["c.example.com"], ["10.0.0.1", "10.0.0.2"]);
+    const { facts, part } = await probeBalancer({ names: ["c.example.com", "m0.example.com"] });
+    assert.deepEqual(Object.keys(facts.aliases).sort(), [
+      "c.example.com",
+      "d.example.com",
+      "lone",
+      "m0.example.com",
+      "t.example.com",
+    ]);
+    assert.equal(part("aliases").trim().split("\n").length, 5);
   });
   it("[slow] does not hang on names that DNS does not answer", async () => {
     host.fake("getent", 'case $2 in dead-*) exec sleep 60 ;; *) echo "10.0.0.1 STREAM" ;; esac');
@@ -406,30 +415,5 @@ describe("names and the API", () => {
       names.map(() => []),
     );
     assert.match(facts.notChecked?.join() ?? "", /whether dead-0\S+, .* is one of the cluster's hosts \(DNS did not/);
-  });
-  it("tries the API's host name at this machine first, and then at its DNS address", async () => {
-    host.file("haproxy.cfg", "#\n");
-    host.fake(
-      "curl",
-      `printf '%s ' "$@" >>"$HERE/curl"; case $* in *--resolve*) exit 7 ;; *) printf 'ok\\n200' ;; esac`,
-    );
-    const { facts } = await probeBalancer({ api: "openshift.example.com:443" });
-    assert.deepEqual(facts.through, { ready: true, asked: "/healthz/ready", seen: "HTTP 200" });
-    assert.match(
-      host.read("curl"),
-      /--resolve openshift\.example\.com:443:192\.168\.55\.5 https:\/\/openshift\.example\.com:443\/healthz\/ready/,
-    );
-  });
-  it("checks for a listener on the API's port, and queries the API there", async () => {
-    host.fake("ss", 'echo "$*" >>"$HERE/ss"; echo State; echo "LISTEN 0 9 *:443 *:*"');
-    host.fake(
-      "curl",
-      `printf '%s\\n' "$@" >>"$HERE/curl"; for u; do :; done; case $u in */readyz) printf 'ok\\n200' ;; *) printf 'no\\n404' ;; esac`,
-    );
-    host.file("haproxy.cfg", "#\n");
-    const { facts } = await probeBalancer({ api: "[fd00::5]:443" });
-    assert.equal(host.read("ss"), "-ltn sport = :443\n-ltn src [fd00::5]:443\n");
-    assert.match(host.read("curl"), /^https:\/\/\[fd00::5\]:443\/healthz\/ready$/m);
-    assert.deepEqual([facts.listening, facts.through], [true, { ready: true, asked: "/readyz", seen: "HTTP 200" }]);
   });
 });

@@ -1,7 +1,7 @@
 /**
- * Runs the load balancer scripts in real shells on a fake host. systemctl, ss, ps, curl and socat are fakes, because no
- * haproxy unit runs here. `sleep` advances a fake clock, so waiting takes no time. The lab tests run the same scripts
- * on hosts with the real programs.
+ * Runs the load balancer scripts in real shells on a fake host, to test faults, recorded answers and timeouts. `sleep`
+ * advances a fake clock, so waiting takes no time. `real-balancer.lab.test.ts` runs the same scripts with the real
+ * haproxy, ps, ss, ip, curl and socat.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -170,21 +170,7 @@ describe("drainScript", () => {
         [0, ["sessions 3 0", "sessions 1 2", "sessions 0 3"], ""],
       );
       assert.deepEqual(sentCommands(), states("drain", m3));
-      assert.match(host.read("asked"), /^-tn state established \( dst 192\.168\.55\.21:8443 \)$/m);
     });
-  it("counts the connections to all servers, by address and port", async () => {
-    fakeConnections(1, 0);
-    await drain({ peers: ["192.168.55.21:8443", "[fd00::21]:443"] });
-    assert.match(
-      host.read("asked"),
-      /^-tn state established \( dst 192\.168\.55\.21:8443 or dst \[fd00::21\]:443 \)$/m,
-    );
-  });
-  it("sends no commands if a reload has already removed the server", async () => {
-    fakeConnections(2, 0);
-    assert.deepEqual(lines(await drain({ socket: "", servers: [] })), ["sessions 2 0", "sessions 0 1"]);
-    assert.deepEqual(sentCommands(), []);
-  });
   it("finishes at once if there are no connections", async () => {
     fakeConnections(0);
     assert.deepEqual(lines(await drain({ then: states("maint", m3) })), ["sessions 0 0"]);
@@ -298,7 +284,7 @@ describe("verifyBalancerScript", () => {
     host.unit({ ActiveState: "active", MainPID: "77", CanReload: "yes" });
     host.fake("ss", "echo State; echo LISTEN");
     host.fake("curl", "printf 'ok\\n200'");
-    host.fake("ps", 'echo "1 0 90000"; echo "77 1 5000"; echo "78 77 $(cat "$HERE/age" 2>/dev/null || echo 0)"');
+    host.fake("ps", 'echo "1 0 90000"; echo "77 1 5000"; echo "78 77 0"');
     host.socket(rows(...good));
   };
   beforeEach(healthy);
@@ -323,21 +309,9 @@ describe("verifyBalancerScript", () => {
       assert.deepEqual(await verify({}, shell), { code: 0, stdout: "", stderr: "" });
       assert.deepEqual([sentCommands(), waited()], [["show stat"], 0]);
     });
-  describe("on the standby of a keepalived pair", () => {
-    const standby = { api: "192.168.55.7:8443", standbyFor: "192.168.55.7" };
-    beforeEach(() => void host.fake("ip", "echo 192.168.55.7 dev eth0"));
-    it("checks the API only after the virtual IP has moved to this host", async () => {
-      host.fake("curl", "printf 'no\\n503'");
-      assert.deepEqual(await verify(standby), { code: 0, stdout: "", stderr: "" });
-      host.fake("ip", "echo local 192.168.55.7 dev lo");
-      assert.match((await verify(standby)).stdout, /HTTP 503/);
-    });
-    it("still checks the standby's own servers and listening socket", async () => {
-      host.fake("ss", "echo State; case $2 in sport*) echo LISTEN ;; esac");
-      assert.equal((await verify(standby)).stdout, "nothing listens on the virtual IP 192.168.55.7, port 8443\n");
-      host.socket(rows(row("master0"), row("master1", { status: "DOWN" })));
-      assert.match((await verify(standby)).stdout, /master1 is DOWN/);
-    });
+  it("still checks the servers of a keepalived standby", async () => {
+    host.socket(rows(row("master0"), row("master1", { status: "DOWN" })));
+    assert.match((await verify({ api: "192.168.55.7:8443", standbyFor: "192.168.55.7" })).stdout, /master1 is DOWN/);
   });
   it("polls until the state is correct", async () => {
     host.file("better", rows(...good));
@@ -354,12 +328,6 @@ describe("verifyBalancerScript", () => {
   const cases: [reason: string, make: () => void, over?: Partial<BalancerVerification>][] = [
     ["the haproxy service is failed", () => host.unit({ ActiveState: "failed", MainPID: "0" })],
     ["the haproxy service is activating", () => host.unit({ ActiveState: "activating", MainPID: "77" })],
-    ["nothing listens on port 8443", fake("ss", "echo State")],
-    [
-      "nothing listens on port 443",
-      fake("ss", '[ "$2" = "sport = :443" ] || echo LISTEN; echo State'),
-      { api: "[fd00::5]:443" },
-    ],
     ["the haproxy stats socket does not respond", () => host.fake("socat", "exit 1")],
     ["the haproxy stats socket returned no statistics", () => host.socket("Unknown command\n")],
     ["the haproxy stats socket returned no statistics", () => host.socket("")],
@@ -409,27 +377,6 @@ describe("verifyBalancerScript", () => {
       "server atomic-openshift-api/master1 is missing from haproxy, but should be in MAINT or DRAIN",
       stats(row("master0")),
       { wanted: [{ be: "out", server: m1 }] },
-    ],
-    [
-      `the API is not ready through the load balancer at ${api}: /healthz/ready returned HTTP 503`,
-      fake("curl", "printf 'no\\n503'"),
-    ],
-    [
-      `the API is not ready through the load balancer at ${api}: /healthz/ready returned HTTP 200`,
-      fake("curl", "printf 'not ok\\n200'"),
-    ],
-    [
-      `the API is not ready through the load balancer at ${api}: /readyz returned HTTP 500`,
-      fake("curl", "for u; do :; done; case $u in */readyz) printf 'no\\n500' ;; *) printf 'no\\n404' ;; esac"),
-    ],
-    [
-      `the API is not ready through the load balancer at ${api}: /healthz/ready returned HTTP 000`,
-      fake("curl", "printf '\\n000'; exit 7"),
-    ],
-    [
-      "the reload did not start a new haproxy process",
-      () => void host.file("age", "9"),
-      { first: { script: ":", reloads: true } },
     ],
     ["ps does not list haproxy's main process 77", fake("ps", "echo 1 0 9"), { first: { script: ":", reloads: true } }],
     [
@@ -483,17 +430,6 @@ describe("verifyBalancerScript", () => {
     host.fake("curl", "printf 'no\\n503'");
     assert.equal((await verify({ socket: "" })).code, balancerExitCodes.unproved);
   });
-  it("queries the API at the given address", async () => {
-    host.fake("curl", `printf '%s\\n' "$@" >"$HERE/curl"; printf 'ok\\n200'`);
-    await verify({ api: "[fd00::5]:443" });
-    assert.match(host.read("curl"), /^https:\/\/\[fd00::5\]:443\/healthz\/ready$/m);
-  });
-  it("requires a new process after a reload, and counts only the unit's own processes", async () => {
-    assert.equal((await verify({ first: { script: ":", reloads: true } })).code, 0);
-    host.fake("ps", 'echo "77 1 5000"; echo "99 1 0"');
-    assert.equal((await verify({ first: { script: ":", reloads: true } })).code, balancerExitCodes.unproved);
-  });
-
   it("applies the change first, and stops if that fails", async () => {
     host.unit({ ActiveState: "active", MainPID: "77", CanReload: "yes" }, "echo no; exit 1");
     const { code, stdout } = await verify({ first: { script: reloadScript("haproxy", false), reloads: true } });

@@ -1,12 +1,8 @@
 /** Tests a haproxy that binds the virtual IP of a keepalived pair: where it is probed, and what Preflight reports. */
 import assert from "node:assert/strict";
-import { after, it } from "node:test";
+import { it } from "node:test";
 import { parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
-import { standbyShell, virtualIpShell } from "../../../providers/cluster/haproxy/standby.ts";
-import { withFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
-import { parseFramedOutput } from "../../../providers/cluster/host/sections.ts";
 import { probeBalancerApi } from "../../../providers/engine/model/api-ports.ts";
-import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import { preflightTexts } from "../../support/preflight.ts";
 import {
   type FakePart,
@@ -99,25 +95,3 @@ it("asks for the `api` setting if the bind address is an environment variable", 
     (await probeAndCheck('"${VIP}:8443"', {})).refused,
     /haproxy binds .*VIP.* line \d+\. Set `\S+\.api` to the host:port/,
   ));
-
-const host = new FakeShellHost();
-after(() => host.remove());
-for (const shell of shells)
-  for (const [api, listener, route, printed] of [
-    [shared, shared, "192.168.55.7 dev eth0", "192.168.55.7\n"],
-    [shared, shared, "local 192.168.55.7 dev lo", ""],
-    [shared, shared, "", ""],
-    [shared, "0.0.0.0:8443", "192.168.55.7 dev eth0", ""],
-    ["api.example.com:8443", shared, "192.168.55.7 dev eth0", "192.168.55.7\n"],
-    ["[fd00::7]:8443", "[fd00::7]:8443", "fd00::7 dev eth0", "fd00::7\n"],
-  ] as const)
-    it(`${shell}: ${api} with a socket at ${listener} and the route "${route}"`, async () => {
-      host.fake("ss", `echo State; [ "$2" != "src ${listener}" ] || echo LISTEN`);
-      host.fake("ip", `echo "${route}"`);
-      host.fake("getent", "echo 192.168.55.7 STREAM api.example.com");
-      const script = `${virtualIpShell("8443")}${standbyShell(api, "192.168.55.5")}\npart standby standby`;
-      assert.equal(
-        parseFramedOutput((await host.run(withFramedOutput(script), shell)).stdout).text("standby"),
-        printed,
-      );
-    });

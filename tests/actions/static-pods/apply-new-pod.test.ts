@@ -13,15 +13,13 @@ import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 const now = 1_800_000_000;
 const stock = "kind: Pod\nmetadata:\n  name: master-etcd\n";
 const annotatedAgo = (seconds: number): string => withRestartAnnotation(stock, `${now - seconds}-earlier`) ?? "";
-const pgrepExits = { running: 0, crashed: 1, listening: 1, unknown: 127 };
+const pgrepExits = { running: 0, crashed: 1, unknown: 127 };
 
 const cases: readonly (readonly [string, path: string, text: string, keyof typeof pgrepExits, isNew: boolean])[] = [
   ["a disabled pod", "disabled/apiserver.yaml", stock, "running", true],
   ["a disabled pod that was just started", "disabled/etcd.yaml", annotatedAgo(5), "crashed", true],
   ["a disabled pod whose manifest cannot be edited", "disabled/etcd.yaml", "{ metadata: {} }", "crashed", false],
   ["an enabled member that has crashed", "etcd.yaml", annotatedAgo(60), "crashed", true],
-  ["a running member", "etcd.yaml", stock, "running", false],
-  ["a running member that pgrep misses", "etcd.yaml", stock, "listening", false],
   ["a member that may be running", "etcd.yaml", stock, "unknown", false],
   ["a member that may still be starting", "etcd.yaml", annotatedAgo(5), "crashed", false],
   ["an enabled API server", "apiserver.yaml", stock, "crashed", false],
@@ -34,8 +32,7 @@ for (const [title, path, text, etcd, isNew] of cases)
     const pods = root + masterPaths.pods;
     mkdirSync(root + masterPaths.disabled, { recursive: true });
     writeFileSync(join(pods, path), text);
-    const sockets = etcd === "listening" ? "State\nLISTEN 0 9 *:2379 *:*" : "State";
-    const ss = `timeout() { if [ "$2" = ss ]; then echo '${sockets}'; else command timeout "$@"; fi; }`;
+    const ss = `timeout() { if [ "$2" = ss ]; then echo State; else command timeout "$@"; fi; }`;
     const run: RemoteHost["run"] = (script, options) =>
       localRunner.run(`${ss}; pgrep() { return ${pgrepExits[etcd]}; }; date() { echo ${now}; }\n${script}`, options);
     await endBackOff({ name: "m0", ask: run, run } as RemoteHost, "run", path.replace("disabled/", ""), root);

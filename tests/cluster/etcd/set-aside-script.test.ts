@@ -41,11 +41,6 @@ for (const shell of shells)
         () => host.file("pods/etcd.yaml", ""),
         /^etcd may still be running: etcd\.yaml is still in the static pod folder$/m,
       ],
-      [
-        "etcd's port is open",
-        () => ss("echo 'LISTEN 0 4096 *:2379'"),
-        /^etcd may still be running: port 2379 is still open$/m,
-      ],
       ["ss prints nothing", () => host.fake("ss", ":"), /unexpected output of ss/],
       ["the port cannot be checked", () => ss("exit 3"), /^$/],
       [

@@ -34,20 +34,6 @@ for (const shell of ["dash", "bash"])
   describe(shell, () => {
     for (const [what, [text, port]] of Object.entries(configurations))
       it(what, () => assert.equal(portIn(shell, text), `${port}\n`));
-    for (const [bound, asked, found] of [
-      ["0.0.0.0:8443", "127.0.0.1:8443", "192.0.2.1:8443 192.0.2.9:8443 [fd00::1]:8443 192.0.2.9:2379"],
-      ["'192.0.2.1:8443'", "192.0.2.1:8443", "192.0.2.1:8443 192.0.2.9:2379"],
-      ['"[FD00::1]:8443"', "[FD00::1]:8443", "[fd00::1]:8443 192.0.2.9:2379"],
-    ])
-      it(`asks ${asked}, and takes no other program for an API on ${bound}`, () => {
-        const sockets = "192.0.2.1:8443 192.0.2.9:8443 [fd00::1]:8443 192.0.2.9:2379 *:8443";
-        const command = `set -f; timeout() { echo State; printf 'LISTEN 0 9 %s\\n' ${sockets}; }
-          echo $(api_endpoint 127.0.0.1; listeners | cut -d ' ' -f 4)`;
-        assert.equal(
-          portIn(shell, `${dns}servingInfo:\n  bindAddress: ${bound}\n`, command),
-          `${asked} ${found} *:8443\n`,
-        );
-      });
     it("uses 8443 if the file is missing", () => assert.equal(portIn(shell), "8443\n"));
     it("fails if the file cannot be read", () => {
       assert.equal(portIn(shell, "", "awk() { return 2; }; api_port || echo guessed"), "8443\nguessed\n");

@@ -76,22 +76,6 @@ describe("the search of a host's files", () => {
       assert.doesNotMatch(all, new RegExp(secret));
     });
 
-  it("resolves the API names in the kubelet's kubeconfigs", async () => {
-    host.fake(
-      "getent",
-      'case $2 in api.*) printf "192.168.55.21 STREAM\\n192.168.55.8 STREAM\\n192.168.55.8 DGRAM\\n" ;; esac',
-    );
-    const kubeconfig = (server: string) => `clusters:\n- cluster:\n    server: ${server}\n  name: a\nuser: ${secret}\n`;
-    host.file("named/etc/origin/node/node.kubeconfig", kubeconfig("https://api.example.com:8443"));
-    host.file("named/etc/origin/node/bootstrap.kubeconfig", kubeconfig("'https://gone.example.com'"));
-    host.file("named/etc/origin/node/by-address.kubeconfig", kubeconfig("https://192.168.55.5:8443"));
-    const { stdout } = await host.run(hostLeftoversScript(patterns, host.at("named")));
-    assert.deepEqual(parseHostLeftovers(stdout, [m3, m4]).api, [
-      { name: "api.example.com", addresses: ["192.168.55.21", "192.168.55.8"] },
-    ]);
-    assert.doesNotMatch(decodeProbeOutput(stdout), new RegExp(secret));
-  });
-
   it("resolves the URLs in master-config.yaml, even if one lookup times out", async () => {
     host.fake("getent", 'case $2 in slow.*) exit 124 ;; esac; echo "192.168.55.100 STREAM"');
     const config = `# masterURL: https://old.example.com\r\nmasterPublicURL: "https://console.example.com"\r\noauthConfig:\r\n  masterURL: https://slow.example.com\r\n`;

@@ -179,7 +179,9 @@ const build = {
 
 /** Each key is the name of the function that generates the script. */
 export const hostScripts = (): Record<string, string> => ({
-  ansibleCheckScript: ansibleCheckScript([{ path: file.path, before: Buffer.from("a"), after: Buffer.from("b") }]),
+  ansibleCheckScript: ansibleCheckScript([
+    { path: `${file.path}.yml`, before: Buffer.from("a"), after: Buffer.from("b") },
+  ]),
   balancerProbe: balancerProbe({
     config: "/etc/haproxy/haproxy.cfg",
     service: "haproxy",

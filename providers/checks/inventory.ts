@@ -15,7 +15,12 @@ import {
   leavingMasters,
   stayingMasters,
 } from "../engine/model/change-hosts.ts";
-import { type PreflightCheck, capitalizeReason, catchRefusals } from "../engine/model/check-result.ts";
+import {
+  type PreflightCheck,
+  type PreflightResult,
+  capitalizeReason,
+  catchRefusals,
+} from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
@@ -24,7 +29,7 @@ import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.t
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../formats/inventory/files.ts";
 import { hostsWithTemplatedAddress } from "../formats/inventory/model/host-names.ts";
 import { detectInventoryFormat } from "../formats/inventory/model/inventory.ts";
-import { groupWithDescendants, possibleFirstHosts } from "../formats/inventory/model/move-to-front.ts";
+import { possibleFirstHosts } from "../formats/inventory/model/move-to-front.ts";
 import { linesOfParagraphs } from "../formats/text/explained-error.ts";
 import { escapeAsOneLine, escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { Refusal, refusalTexts, undefinedIfRefused } from "../formats/text/refusal.ts";
@@ -83,6 +88,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     ...unreadFileNotes.map(withHostPrefix),
     ...(world.ansible !== undefined && "agrees" in world.ansible ? ansibleMessages : []),
   ];
+  const yamlOrder = checkYamlOrder(world.inventory, world, change);
   const unclearGroups = unclearFirstHosts(world.inventory, world, change);
   // The etcd CA is handed over to one host only, which must be the host where the playbooks look for it.
   const orderRefusals = unclearGroups.filter(
@@ -91,7 +97,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   const notes = [
     ...[
       ...refusalTexts(unclearGroups.filter((refusal) => !orderRefusals.includes(refusal))),
-      ...yamlOrderNotes(texts.read()),
+      ...(yamlOrder.notes ?? []),
       ...inventoryFileNotes(world.inventory, world, change),
       ...repeatedVariableNotes(texts.read()),
       ...unreadFileNotes,
@@ -110,7 +116,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     unlistedRefusals.filter((refusal) => !isRefused(refusal) && !halfRestoredMasters(change).includes(refusal.about)),
   );
   return {
-    refusals: [...unlistedRefusals.filter(isRefused), ...orderRefusals],
+    refusals: [...unlistedRefusals.filter(isRefused), ...orderRefusals, ...(yamlOrder.refusals ?? [])],
     notes: [...unlistedNotes, ...notes],
     routine: routineNotes,
   };
@@ -133,16 +139,26 @@ function unclearFirstHosts(facts: InventoryFacts, world: World, change: Change):
   });
 }
 
-/** Ansible keeps a YAML mapping in a `dict`, which Python 2 orders by hash. Moving a host to the top has no effect. */
-function yamlOrderNotes({ files, resolved }: Inventories): string[] {
-  const groups = ["masters", "etcd"].flatMap((group) => groupWithDescendants(resolved, group));
-  const isAffected = files.some(
-    (file) =>
-      detectInventoryFormat(file) === "yaml" && file.inventory.hosts.some(({ group }) => groups.includes(group)),
-  );
-  const note =
-    "On Python 2, as on RHEL 7, Ansible ignores the order of hosts in a YAML inventory. Before you run a playbook, make sure that `ansible masters --list-hosts` and `ansible etcd --list-hosts` show the host that has the CA first. If they do not, convert the inventory to INI.";
-  return isAffected ? [note] : [];
+/** Python 2 orders a YAML mapping by hash, so Ansible's first etcd host need not be the one that gets the CA. */
+function checkYamlOrder(facts: InventoryFacts, world: World, change: Change): Partial<PreflightResult> {
+  if (findCaHolders(world, change, "etcd").handOvers.length === 0) return {};
+  const after = undefinedIfRefused(() => editedInventory(facts, world, change).after);
+  if (!after?.files.some((file) => detectInventoryFormat(file) === "yaml")) return {};
+  const [ours, ...others] = possibleFirstHosts(after.inventory, after.resolved, "etcd");
+  const theirs = world.ansible !== undefined && "agrees" in world.ansible ? world.ansible.firstEtcdHost : undefined;
+  if (ours === undefined || others.length > 0 || theirs === ours) return {};
+  const cause = "On Python 2, as on RHEL 7, Ansible ignores the order of hosts in a YAML inventory.";
+  if (theirs === undefined)
+    return {
+      notes: [`${cause} Before you run a playbook, make sure that \`ansible etcd --list-hosts\` shows ${ours} first.`],
+    };
+  const host = escapeControls(theirs);
+  const explanation = {
+    summary: `etcd's CA would go to ${ours}, but openshift-ansible would look for it on ${host}.`,
+    details: `${cause} After this change, it puts ${host} first in [etcd].`,
+    fix: `In the inventory, move ${host} above ${ours}, so that it gets the CA. Or convert the inventory to INI, which keeps its order.`,
+  };
+  return { refusals: [new Refusal("first-in-other-group", explanation, { about: "etcd" })] };
 }
 
 function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Change): Generator<string> {

@@ -50,9 +50,9 @@ const withoutHostScripts =
 export const hostScriptTests = (): string[] =>
   testFilesOf("quick").filter((path) => !withoutHostScripts.test(path) && runsScripts(path));
 
-/** These tests need programs that RHEL 7 lacks: the drill's sandbox, a browser, and the tools of a developer. */
+/** These tests run Pulumi, a browser, a developer's tools or the drill's sandbox, and no script for a host. */
 const beyondRhel7 =
-  /^tests\/(?:backup\/drill\/apply-sandbox|commands\/(?:documents-in-browser|tutorial)|scripts\/(?!old-tools)|tools\/)/;
+  /^tests\/(?:components\/|tools\/|scripts\/(?!old-tools)|installation|examples\/(?:machines|snapshot)|backup\/drill\/apply-sandbox|commands\/(?:documents-in-browser|tutorial|up-in-terminal))/;
 
 /** Returns the tests that run with the tools of `--tools`, apart from the stories. */
 export const rhel7Tests = (): string[] =>

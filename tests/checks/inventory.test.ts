@@ -1,6 +1,7 @@
 /** Tests Preflight's notes about an inventory with templates, duplicate variables, or lines left by a scale-up. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import type { AnsibleVerdict } from "../../providers/cluster/inventory/ansible-check.ts";
 import { isLeaving } from "../../providers/engine/model/change-hosts.ts";
 import { inventoryReturnNotes } from "../../providers/actions/inventory/plan-return.ts";
 import { planInventory } from "../../providers/actions/inventory/plan.ts";
@@ -99,14 +100,22 @@ describe("a group whose first host depends on Ansible's version", () => {
     });
 });
 
-it("Python 2's order of hosts is a note if a YAML file lists masters or etcd hosts", () => {
-  const hasNote = (path: string, text: string): boolean => {
-    const { notes, routine = [] } = judge({ ...world, inventory: inventoryOfFile(path, text) }, change, mastersOf(4));
-    return notes.some((note) => note.includes("On Python 2") && !routine.includes(note));
-  };
-  assert.equal(
-    hasNote("/h.yml", "masters:\n  hosts:\n    master-[0:2].example.com:\n    master-3.example.com:\n"),
-    true,
-  );
-  assert.equal(hasNote("/h", inventoryText(4)), false);
+describe("a YAML inventory, whose order Ansible ignores on Python 2", () => {
+  /** Returns how many notes and refusals the order causes. */
+  function countFor(leaving: number, order: readonly number[], ansible: AnsibleVerdict): number[] {
+    const hosts = order.map((n) => `    ${master(n)}:\n`).join("");
+    const inventory = inventoryOfFile("/h.yml", `masters:\n  hosts:\n${hosts}etcd:\n  hosts:\n${hosts}`);
+    const plan = removalPlanOf(4, [leaving]);
+    const { notes, refusals } = judge({ ...plan.world, inventory, ansible }, plan.change, mastersOf(4));
+    return [notes, refusals].map((messages) => messages.filter((message) => message.includes("On Python 2")).length);
+  }
+  const secondIsFirst = { agrees: true, firstEtcdHost: master(2) } as const;
+
+  it("is refused if the etcd CA would go to another host than Ansible's first, until that host is moved up", () => {
+    assert.deepEqual(countFor(0, [0, 1, 2, 3], secondIsFirst), [0, 1]);
+    assert.deepEqual(countFor(0, [0, 2, 1, 3], secondIsFirst), [0, 0]);
+  });
+  it("does not matter if the CA stays", () => assert.deepEqual(countFor(3, [0, 1, 2, 3], secondIsFirst), [0, 0]));
+  it("gets a note if Ansible could not be asked", () =>
+    assert.deepEqual(countFor(0, [0, 1, 2, 3], { unanswered: "not installed" }), [1, 0]));
 });

@@ -47,9 +47,9 @@ test("the installed package retires and restores the first master", async (story
   const hasAnsible = (await runScriptOn(admin, "command -v ansible-inventory")).code === 0;
   assertSucceeded(await runScriptOn(admin, writeInventoryScript));
   await own(`init --yes --key ${stackFiles.key} --inventory ${everyHost[admin] ?? ""}:/etc/ansible/hosts`);
-  await own("config set --path inventory.moveHostVars true");
   const config = join(where, "Pulumi.prod.yaml");
-  const whole = `${withShortDrain(readFileSync(config, "utf8"))}  openshift-masters:backup: { programs: ${stackFiles.programs} }
+  const written = withShortDrain(readFileSync(config, "utf8")).replace(/:inventory: \{/, "$& moveHostVars: true,");
+  const whole = `${written}  openshift-masters:backup: { programs: ${stackFiles.programs} }
   openshift-masters:credentials: destroy
   openshift-masters:etcHosts: clean\n`;
   writeFileSync(config, whole);

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { sortedKeysJson, sumOf } from "../../formats/collections.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
+import { detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
 import { quote } from "../../formats/text/quote.ts";
 import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import { parseJsonAs } from "../api/json.ts";
@@ -11,7 +12,13 @@ import type { InventoryFacts } from "./facts.ts";
 
 /** The result of checking an inventory edit with Ansible: it agrees, it found a difference, or it could not be run. */
 export type AnsibleVerdict = (
-  { readonly agrees: true } | { readonly difference: string } | { readonly unanswered: string }
+  | {
+      readonly agrees: true;
+      /** The host that Ansible puts first in `[etcd]` after the edit. Only asked for YAML, whose order Python 2 loses. */
+      readonly firstEtcdHost?: string;
+    }
+  | { readonly difference: string }
+  | { readonly unanswered: string }
 ) & {
   /** The hosts that the edit adds back to the inventory. Undefined if the edit only removes hosts. */
   readonly back?: readonly string[];
@@ -34,10 +41,10 @@ export interface ExpectedHosts {
 export const ansibleTimeoutSeconds = 60;
 
 /**
- * Runs `ansible-inventory` in an installed UTF-8 locale, without which ansible-core does not start. RHEL 7 lacks
+ * Runs the Ansible command that follows in an installed UTF-8 locale, without which ansible-core does not start. RHEL 7 lacks
  * C.UTF-8, and bash warns on stderr when it is given a missing locale, so the shell itself must never set one.
  */
-export const ansibleInventoryShell = `env LC_ALL="$(locale -a 2>/dev/null | grep -aixE -m 1 '(C|en_US)\\.utf-?8' || echo C.UTF-8)" timeout ${ansibleTimeoutSeconds} ansible-inventory`;
+export const asAnsibleShell = `env LC_ALL="$(locale -a 2>/dev/null | grep -aixE -m 1 '(C|en_US)\\.utf-?8' || echo C.UTF-8)" timeout ${ansibleTimeoutSeconds}`;
 
 /** A file's content before and after the edit. Ansible selects a parser by the extension of `path`. */
 export interface FileBeforeAndAfter {
@@ -59,8 +66,9 @@ export function ansibleCheckScript(files: readonly FileBeforeAndAfter[]): string
     files
       .map((file, index) => `head -c ${file[folder].length} > ${quote(`${folder}/${names[index] ?? ""}`)}`)
       .join("\n");
-  const listCommand = (folder: "before" | "after") =>
-    `ask ${folder} ${names.map((name) => `-i ${quote(`${folder}/${name}`)}`).join(" ")}`;
+  const inventoryArgs = (folder: "before" | "after") =>
+    names.map((name) => `-i ${quote(`${folder}/${name}`)}`).join(" ");
+  const hasYaml = files.some(({ path, after }) => detectInventoryFormat({ path, text: after.toString() }) === "yaml");
   return withFramedOutput(`if ! command -v ansible-inventory >/dev/null 2>&1; then frame before absent; exit 0; fi
 umask 077
 dir=$(mktemp -d) || exit 1
@@ -71,12 +79,13 @@ ${writeFilesShell("after")}
 unset ANSIBLE_INVENTORY ANSIBLE_VAULT_PASSWORD_FILE
 export HOME="$dir" ANSIBLE_CONFIG="$dir/ansible.cfg" ANSIBLE_LOCAL_TEMP="$dir/tmp" ANSIBLE_INVENTORY_ENABLED=yaml,ini
 export ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true
-ask() { n=$1; shift; ${ansibleInventoryShell} "$@" --list >"$n.out" 2>/dev/null </dev/null; echo $? >"$n.exit"; }
-${listCommand("before")} &
-${listCommand("after")} &
+ask() { n=$1; shift; ${asAnsibleShell} "$@" >"$n.out" 2>/dev/null </dev/null; echo $? >"$n.exit"; }
+ask before ansible-inventory ${inventoryArgs("before")} --list &
+ask after ansible-inventory ${inventoryArgs("after")} --list &
+${hasYaml ? `ask etcd ansible ${inventoryArgs("after")} --list-hosts etcd &` : ""}
 wait
 result() { cat "$1.out" && return "$(cat "$1.exit")"; }
-for n in before after; do checked "$n" result "$n"; done`);
+for n in before after${hasYaml ? " etcd" : ""}; do checked "$n" result "$n"; done`);
 }
 
 export function parseAnsibleVerdict(stdout: string, expected: ExpectedHosts): AnsibleVerdict {
@@ -89,7 +98,9 @@ export function parseAnsibleVerdict(stdout: string, expected: ExpectedHosts): An
   if (typeof after === "string")
     return { difference: `Ansible could not read an edited test copy of the inventory (${after})` };
   const difference = unexpectedDifference(before, after, expected);
-  return difference === undefined ? { agrees: true } : { difference };
+  if (difference !== undefined) return { difference };
+  const firstEtcdHost = /^ *hosts \(\d+\):\n +(\S+)$/m.exec(printedBy(sections.get("etcd")))?.[1];
+  return { agrees: true, ...(firstEtcdHost !== undefined && { firstEtcdHost }) };
 }
 
 interface AnsibleInventoryList {

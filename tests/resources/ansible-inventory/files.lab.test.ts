@@ -485,13 +485,25 @@ describe("checking an edit with ansible-inventory", () => {
       "d/sub/03": "[OSEv3:children]\nmasters\netcd\n[OSEv3:vars]\nx=Grüße\n",
     };
     for (const [name, text] of Object.entries(texts)) put(name, text, 0o755);
-    assert.deepEqual(await checkWithAnsible(join(folder, "d")), { agrees: true });
+    assert.deepEqual(await checkWithAnsible(join(folder, "d")), {
+      agrees: true,
+      firstEtcdHost: "master-0.example.com",
+    });
     assert.deepEqual(readdirSync(join(folder, "d")).toSorted(), ["01 masters", "02.yml", "sub"]);
   });
 
   it("confirms an edit that empties a YAML group", { skip: withoutAnsible }, async () => {
     const text = "masters:\n  hosts:\n    master-[0:3].example.com:\nspare:\n  hosts:\n    master-3.example.com:\n";
     assert.deepEqual(await checkWithAnsible(put("hosts.yml", text)), { agrees: true });
+  });
+
+  it("reports the etcd host that Ansible puts first, which on Python 2 is not the file's", async () => {
+    const hosts = [0, 1, 2, 3].map((n) => `    master-${n}.example.com:\n`).join("");
+    const firstEtcdHost = `master-${ansibleAge().isOnPython2 ? 1 : 0}.example.com`;
+    assert.deepEqual(await checkWithAnsible(put("hosts.yml", `etcd:\n  hosts:\n${hosts}`)), {
+      agrees: true,
+      firstEtcdHost,
+    });
   });
 
   it("is skipped if there is nothing to edit", async () => {
@@ -589,7 +601,10 @@ describe("checking an edit with ansible-inventory", () => {
     it("confirms the edit of INI and YAML files", { skip: withoutAnsible }, async () => {
       const agreed = { agrees: true, back: ["master-3.example.com"] };
       assert.deepEqual(await back(put("hosts", inventoryText(3)), inventoryText(4)), agreed);
-      assert.deepEqual(await back(put("hosts.yml", yaml(masters.slice(0, 3))), yaml(masters)), agreed);
+      assert.deepEqual(await back(put("hosts.yml", yaml(masters.slice(0, 3))), yaml(masters)), {
+        ...agreed,
+        firstEtcdHost: m3,
+      });
     });
 
     it("does not object to filling the bare `hosts:` that 0.16.0 wrote", { skip: withoutAnsible }, async () => {

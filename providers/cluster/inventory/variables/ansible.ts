@@ -5,7 +5,7 @@ import { sh } from "../../../formats/text/quote.ts";
 import { cleanupOnExit } from "../../../formats/text/shell-cleanup.ts";
 import { withFramedOutput } from "../../host/framed-output.ts";
 import { parseFramedOutput } from "../../host/sections.ts";
-import { ansibleInventoryShell, parseInventoryList } from "../ansible-check.ts";
+import { asAnsibleShell, parseInventoryList } from "../ansible-check.ts";
 
 /**
  * Runs no inventory scripts, and never prompts for a password. Ansible's log is disabled, because it would record the
@@ -18,7 +18,7 @@ dir=$(mktemp -d) || exit 1
 ${cleanupOnExit('rm -rf -- "$dir"')}
 export ANSIBLE_LOCAL_TEMP="$dir" ANSIBLE_LOG_PATH=/dev/null ANSIBLE_ASK_VAULT_PASS=false
 export ANSIBLE_INVENTORY_ENABLED=yaml,ini ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_EXPORT=false
-list() { ${sh`cd -- ${folder}`} && ${ansibleInventoryShell} ${sh`-i ${path} --list`} 2>/dev/null </dev/null; }
+list() { ${sh`cd -- ${folder}`} && ${asAnsibleShell} ansible-inventory ${sh`-i ${path} --list`} 2>/dev/null </dev/null; }
 checked list list`);
 
 /**

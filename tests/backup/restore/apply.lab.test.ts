@@ -36,6 +36,7 @@ import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import { waitUntil } from "../../remote/until.ts";
+import { machineTool } from "../../support/machine-tool.ts";
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), "restore-")));
 const machineId = "0123456789abcdef0123456789abcdef";
@@ -105,7 +106,7 @@ const walk = (at: string): string =>
     "sh",
     [
       "-c",
-      `cd "$1"; find . -printf '%p|%y|%m|%U:%G|%l\\0' | sort -z; find . -type f -print0 | sort -z | xargs -0r sha256sum`,
+      `cd "$1"; find . -printf '%p|%y|%m|%U:%G|%l\\0' | sort -z; find . -type f -print0 | sort -z | xargs -0r ${machineTool("sha256sum")} -z`,
       "walk",
       at,
     ],

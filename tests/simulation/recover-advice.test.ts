@@ -100,7 +100,7 @@ describe("the recommended source", () => {
     stack.cluster.settle();
     assert.match(
       await pageOf(stack),
-      /Less would be lost with \S+ on master-1.* mv -T \S+etcd\.old\/member \S+etcd\/member`/,
+      /Less would be lost with \S+ on master-1.* mv -fT \S+etcd\.old\/member \S+etcd\/member`/,
     );
     Object.assign(machine, { etcdData: data, keptData: [] });
     await recovered(stack, await recommended(stack));

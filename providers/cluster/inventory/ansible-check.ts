@@ -41,7 +41,7 @@ export interface ExpectedHosts {
 export const ansibleTimeoutSeconds = 60;
 
 /**
- * Runs the Ansible command that follows in an installed UTF-8 locale, without which ansible-core does not start. RHEL 7 lacks
+ * Runs the command that follows in an installed UTF-8 locale, without which ansible-core does not start. RHEL 7 lacks
  * C.UTF-8, and bash warns on stderr when it is given a missing locale, so the shell itself must never set one.
  */
 export const asAnsibleShell = `env LC_ALL="$(locale -a 2>/dev/null | grep -aixE -m 1 '(C|en_US)\\.utf-?8' || echo C.UTF-8)" timeout ${ansibleTimeoutSeconds}`;

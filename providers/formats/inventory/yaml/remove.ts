@@ -41,11 +41,12 @@ function markEmptiedMappings(text: string, deletedPairs: readonly YamlHost[]): S
 
 /** Returns where the nearest line above `offset` ends, not counting comments. For a mapping, that is its key or anchor. */
 function endOfContentAbove(text: string, offset: number): number {
-  const end = lineStart(text, offset);
-  if (end === 0) return 0;
-  const start = lineStart(text, end - 1);
-  const [content = ""] = /^(?:"[^"]*"|'[^']*'|.)*?(?=(?:^|\s+)#|\s*$)/.exec(text.slice(start, end)) ?? [];
-  return content === "" ? endOfContentAbove(text, start) : start + content.length;
+  for (let end = lineStart(text, offset); end > 0; end = lineStart(text, end - 1)) {
+    const start = lineStart(text, end - 1);
+    const [content = ""] = /^(?:"[^"]*"|'[^']*'|.)*?(?=(?:^|\s+)#|\s*$)/.exec(text.slice(start, end)) ?? [];
+    if (content !== "") return start + content.length;
+  }
+  return 0;
 }
 
 /** Returns the edits that remove hosts from one YAML entry. @throws Refusal if anything else would change */

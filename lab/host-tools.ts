@@ -11,7 +11,7 @@ import { hostImage } from "./cluster.ts";
 export const toolsVariable = "OPENSHIFT_MASTERS_TEST_TOOLS";
 
 /** Returns the folder's absolute path. A relative one starts where npm was called. @throws Failed if it has no tools */
-export function requireTools(folder: string): string {
+export function toolsFolderOf(folder: string): string {
   const path = resolve(process.env["INIT_CWD"] ?? ".", folder);
   if (existsSync(join(path, "bin/.")) && readdirSync(join(path, "bin")).length > 0) return path;
   throw new Failed(`--tools: ${path}/bin is missing or empty. Put the programs for the hosts' /usr/bin there.`);

@@ -27,7 +27,7 @@ import { keepEtcdOnlyInPods } from "./etcd-in-pod.ts";
 import { oldEtcd } from "./etcd32.ts";
 import { initialStateFolder, makeInitialState } from "./golden.ts";
 import { checkLabHealth, isHealthy, waitHealthy } from "./health.ts";
-import { requireTools, toolsVariable } from "./host-tools.ts";
+import { toolsFolderOf, toolsVariable } from "./host-tools.ts";
 import { containerName, hostExists, podman, removeHosts, startHosts } from "./hosts.ts";
 import { takeLab, useLab } from "./lab-lock.ts";
 import { loseMachine, newMachineFor } from "./new-machine.ts";
@@ -192,7 +192,7 @@ async function labCommand(): Promise<number> {
         etcd: etcdVersion(values.etcd),
         shape: parseShapes(values.shape),
         ...(values.programs === undefined ? {} : { programs: values.programs }),
-        ...(values.tools === undefined ? {} : { tools: requireTools(values.tools) }),
+        ...(values.tools === undefined ? {} : { tools: toolsFolderOf(values.tools) }),
       });
       showProgress(
         `the stack 'lab' is in ${workFolder}; try: eval "$(npm run -s lab -- env)"; pulumi stack select --create lab; pulumi up`,

@@ -25,7 +25,7 @@ import {
   workFolder,
 } from "./cluster.ts";
 import type { LabKind } from "./golden.ts";
-import { requireTools } from "./host-tools.ts";
+import { toolsFolderOf } from "./host-tools.ts";
 import { type EtcdVersion, type Programs, programsIn } from "./programs.ts";
 import type { Shape } from "./shapes.ts";
 
@@ -74,7 +74,7 @@ function programsOf({ etcd = "3.2.32", programs, tools }: LabOptions): Programs 
   return {
     etcd,
     ...(programs !== undefined && { folder: resolve(programs) }),
-    ...(tools !== undefined && { tools: requireTools(tools) }),
+    ...(tools !== undefined && { tools: toolsFolderOf(tools) }),
   };
 }
 

@@ -8,7 +8,7 @@ import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { buildLab } from "../lab/build.ts";
-import { requireTools, toolsVariable } from "../lab/host-tools.ts";
+import { toolsFolderOf, toolsVariable } from "../lab/host-tools.ts";
 import { prepareLab, removeLab } from "../lab/lab.ts";
 import { programsIn, programsVariable } from "../lab/programs.ts";
 import { commandLog } from "../lab/stack.ts";
@@ -69,7 +69,7 @@ function setTestEnvironment(options: Options, runsWholeStories: boolean): void {
     programsIn(folder);
     process.env[programsVariable] = folder;
   }
-  if (options.tools !== undefined) process.env[toolsVariable] = requireTools(options.tools);
+  if (options.tools !== undefined) process.env[toolsVariable] = toolsFolderOf(options.tools);
   process.env["NODE_COMPILE_CACHE"] = compiledModules();
 }
 
@@ -131,7 +131,7 @@ async function runEverything(options: Options): Promise<boolean> {
 /** Runs the parts that have not passed with the current host scripts. */
 async function runOnRhel7(tools: string, options: Options): Promise<boolean> {
   setTestEnvironment(options, true);
-  requireRhel7Versions(requireTools(tools), process.env[programsVariable]);
+  requireRhel7Versions(toolsFolderOf(tools), process.env[programsVariable]);
   await buildLab("3.2.32");
   const results = new TestResults();
   const runPart: PartRunner = async (part, work) =>

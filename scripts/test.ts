@@ -1,6 +1,6 @@
 /** `npm test [-- PATH… | TITLE] [--watch | --old-tools | --tools FOLDER]` runs the tests that need only Node and a shell. */
 import { parseArgs } from "node:util";
-import { requireTools, toolsVariable } from "../lab/host-tools.ts";
+import { toolsFolderOf, toolsVariable } from "../lab/host-tools.ts";
 import { Failed } from "../tools/command.ts";
 import { main } from "../tools/progress.ts";
 import { compiledModules } from "../tools/requirements.ts";
@@ -15,7 +15,7 @@ await main(async () => {
     throw new Failed("usage: npm test -- [PATH… | TITLE] [--watch | --old-tools | --tools FOLDER]");
   const selection = selectQuickTests(positionals);
   process.env["NODE_COMPILE_CACHE"] = compiledModules();
-  if (values.tools !== undefined) process.env[toolsVariable] = requireTools(String(values.tools));
+  if (values.tools !== undefined) process.env[toolsVariable] = toolsFolderOf(String(values.tools));
   if ("old-tools" in values || "tools" in values)
     return (await runWithOldTools(positionals.length > 0 ? selection : { files: hostScriptTests() })) === true ? 0 : 1;
   if (values["watch"] === undefined) return (await runQuickTests(selection, positionals.length > 0)) ? 0 : 1;

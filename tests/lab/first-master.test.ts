@@ -18,10 +18,10 @@ import { assertSucceeded, memberIdsOn, outputOn, runScriptOn } from "./stack.ts"
 
 const admin = "node-0";
 const staying = ["master-1", "master-2", "master-3"];
-const inventory = inventoryOfLab().replaceAll(/ ansible_host=.*|^ansible_(?:user|ssh_private_key_file)=.*\n/gm, "");
+const hostsText = inventoryOfLab().replaceAll(/ ansible_host=.*|^ansible_(?:user|ssh_private_key_file)=.*\n/gm, "");
 
 const writeInventoryScript = sh`set -e; mkdir -p /etc/ansible/group_vars /etc/ansible/host_vars; cd /etc/ansible
-printf %s ${inventory} >hosts
+printf %s ${hostsText} >hosts
 printf '# Zürich\\nansible_user: root\\n' >group_vars/OSEv3.yml
 echo 'openshift_node_group_name: node-config-master' >host_vars/master-0.example.com.yml`;
 
@@ -78,7 +78,7 @@ test("the installed package retires and restores the first master", async (story
     assert.equal((await memberIdsOn("master-1")).length, 3);
     await assertServing(staying);
     assert.equal(await caFilesOn("master-1"), authorities);
-    assert.equal(await outputOn(admin, "cat /etc/ansible/hosts"), inventory.replace("master-0.example.com\n", ""));
+    assert.equal(await outputOn(admin, "cat /etc/ansible/hosts"), hostsText.replace("master-0.example.com\n", ""));
     assert.match(await outputOn(admin, "ls /etc/ansible/host_vars"), /^retired-\S+\n$/);
     const [, run = ""] = /^(\S+) .* done\n +to retire: master-0\.example\.com/m.exec(await own("record")) ?? [];
     assert.match(await own(`record ${run} --journals`), /remove etcd member/);
@@ -91,7 +91,7 @@ test("the installed package retires and restores the first master", async (story
     );
     assert.equal((await memberIdsOn("master-0")).length, 4);
     await assertServing(["master-0", ...staying]);
-    assert.equal(await outputOn(admin, "cat /etc/ansible/hosts"), inventory);
+    assert.equal(await outputOn(admin, "cat /etc/ansible/hosts"), hostsText);
     assert.equal(await outputOn(admin, "ls /etc/ansible/host_vars"), "master-0.example.com.yml\n");
     assert.match(await own("preview"), /Nothing to do/);
   });

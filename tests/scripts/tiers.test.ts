@@ -25,7 +25,7 @@ test("each test file is in exactly one tier", () => {
 });
 
 test("no file of npm test starts a server of the lab or depends on the user", () => {
-  const needsMore = /\/(?:sshd|ansible|browser|loopback-etcd|lab\/lab)\.ts";|process\.getuid/;
+  const needsMore = /\/(?:sshd|(?<!variables\/)ansible|browser|loopback-etcd|lab\/lab)\.ts";|process\.getuid/;
   assert.deepEqual(
     testFilesOf("quick").filter((path) => needsMore.test(sourceOf(path))),
     [],

@@ -108,10 +108,10 @@ interface AnsibleInventoryList {
   readonly variables: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 }
 
-const namesSchema = z.array(z.string()).default([]);
+const listedNamesSchema = z.array(z.string()).default([]);
 const inventoryListSchema = z
   .object({ _meta: z.object({ hostvars: z.record(z.string(), z.record(z.string(), z.unknown())) }) })
-  .catchall(z.object({ hosts: namesSchema, children: namesSchema }));
+  .catchall(z.object({ hosts: listedNamesSchema, children: listedNamesSchema }));
 
 /** Parses the output of `ansible-inventory --list`, or returns why it cannot be used. */
 export function parseInventoryList(part: Section): AnsibleInventoryList | string {

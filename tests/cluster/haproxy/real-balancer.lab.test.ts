@@ -44,7 +44,7 @@ const serverLines = {
   m1: "  server m1 m1.example.com:8443 check port 9000 inter 200 rise 1\n",
   m2: "  server m2 fd00::12:8443 check port 9000 inter 200 rise 1\n",
 };
-const configText = (binds: readonly string[], servers: string = serverLines.m1 + serverLines.m2): string => `global
+const balancerCfgText = (binds: readonly string[], servers: string = serverLines.m1 + serverLines.m2): string => `global
   maxconn 100
   stats socket ${socket} level admin
 defaults
@@ -95,7 +95,7 @@ async function startBalancer(t: TestContext, binds = everywhere, client = "socat
   host.fake("systemctl", systemctl);
   await Promise.all([
     host.startApi("elsewhere", "[::]:8443", "[::]:9000"),
-    host.write(config, configText(binds)),
+    host.write(config, balancerCfgText(binds)),
     host.write(
       "/etc/hosts",
       "192.0.2.11 m1.example.com\n192.0.2.12 m2.example.com\nfd00::12 m2.example.com\n192.0.2.7 vip.example.com\nfd00::7 vip6.example.com\n",
@@ -121,7 +121,10 @@ describe("a real haproxy", { concurrency: true }, () => {
       },
     );
     assert.match(facts.version, /^\d\.\d+\.\d+/);
-    assert.deepEqual([facts.socket, facts.config.files.map(({ text }) => text)], [socket, [configText(everywhere)]]);
+    assert.deepEqual(
+      [facts.socket, facts.config.files.map(({ text }) => text)],
+      [socket, [balancerCfgText(everywhere)]],
+    );
     assert.deepEqual(statusOf(facts), ["m1 UP 0", "m2 UP 0"]);
     assert.deepEqual(facts.through, { ready: true, asked: "/healthz/ready", seen: "HTTP 200" });
     assert.deepEqual(facts.aliases, {
@@ -160,8 +163,8 @@ describe("a real haproxy", { concurrency: true }, () => {
 
     // The scripts tolerate a second in each start time, so a younger haproxy would pass for a reloaded one.
     await waitUntil(async () => Number(await host.output('sleep 0.2; ps -o etimes= -p "$(pgrep -nx haproxy)"')) >= 4);
-    await host.write(`${config}.before-120000-abcdef`, configText(everywhere));
-    await host.write(config, configText(everywhere, serverLines.m1));
+    await host.write(`${config}.before-120000-abcdef`, balancerCfgText(everywhere));
+    await host.write(config, balancerCfgText(everywhere, serverLines.m1));
     assert.equal((await probe(host)).needsReload, true);
     const wanted: ExpectedServer[] = [up(m1), { be: "gone", server: m2 }];
     assert.deepEqual(await verify(host, { wanted, seconds: 0 }), unverified("server api/m2 is still in haproxy"));
@@ -180,9 +183,9 @@ describe("a real haproxy", { concurrency: true }, () => {
       /^sessions 2 \d+\n(?:sessions [12] \d+\n)*sessions 0 \d+\n$/,
     );
 
-    await host.write(config, configText(everywhere));
+    await host.write(config, balancerCfgText(everywhere));
     assert.deepEqual(await verify(host, { first: reload }), passed);
-    await host.write(config, `${configText(everywhere)}  nonsense\n`);
+    await host.write(config, `${balancerCfgText(everywhere)}  nonsense\n`);
     const broken = await probe(host);
     assert.equal(broken.valid, false);
     assert.match(broken.checkOutput, /unknown keyword 'nonsense'/);

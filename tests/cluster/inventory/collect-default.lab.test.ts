@@ -11,6 +11,7 @@ import {
   useCfgFolder,
   writeCaseFiles,
 } from "../../resources/ansible-inventory/default-cases.ts";
+import { utf8Locale } from "../../support/machine-tool.ts";
 
 useCfgFolder();
 
@@ -27,7 +28,7 @@ for (const example of defaultInventoryCases)
       const dumped = execFileSync("ansible-config", ["dump"], {
         cwd: folder,
         encoding: "utf8",
-        env: { PATH: process.env["PATH"], LC_ALL: "C.UTF-8", HOME: home, ...environment },
+        env: { PATH: process.env["PATH"], LC_ALL: utf8Locale, HOME: home, ...environment },
         stdio: ["ignore", "pipe", "ignore"],
       });
       assert.match(dumped, new RegExp(`^DEFAULT_HOST_LIST\\(.*\\) = \\[u?'${join(cfgFolder, example.path)}'\\]$`, "m"));

@@ -43,6 +43,7 @@ import { checkEditsWithAnsible } from "../../../providers/resources/ansible-inve
 import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import { inventoryText, removalPlanOf } from "../../support/world.ts";
+import { utf8Locale } from "../../support/machine-tool.ts";
 import { ansibleAge, withoutAnsible } from "./ansible.ts";
 
 let folder: string;
@@ -77,7 +78,7 @@ const playbookEnvironment = { ANSIBLE_INVENTORY_IGNORE: "secrets.py,.pyc,.cfg,.c
 function hostsListedByAnsible(path: string, environment: Readonly<Record<string, string>> = {}): string[] {
   const output = execFileSync("ansible", ["-i", path, "all", "--list-hosts"], {
     encoding: "utf8",
-    env: { ...process.env, LC_ALL: "C.UTF-8", ...environment },
+    env: { ...process.env, LC_ALL: utf8Locale, ...environment },
     stdio: ["ignore", "pipe", "ignore"],
   });
   return [...output.matchAll(/^ {4}(\S+)$/gm)].map(([, name = ""]) => name).toSorted();
@@ -279,7 +280,7 @@ describe("editing an inventory", () => {
     ]);
     const listed = execFileSync("ansible-inventory", ["-i", folder, "--list"], {
       encoding: "utf8",
-      env: { ...process.env, LC_ALL: "C.UTF-8" },
+      env: { ...process.env, LC_ALL: utf8Locale },
     });
     assert.ok(!listed.includes("master-3"), listed);
     assert.deepEqual(await carryOut(folder, 7, run(2)), []);
@@ -446,7 +447,7 @@ describe("host variables next to an inventory", () => {
       assert.equal(statSync(join(at, "retired-101010-abcdef")).mode & 0o777, 0o700);
       const listed = execFileSync("ansible-inventory", ["-i", path, "--list"], {
         encoding: "utf8",
-        env: { ...process.env, LC_ALL: "C.UTF-8" },
+        env: { ...process.env, LC_ALL: utf8Locale },
       });
       assert.ok(!listed.includes("canary") && listed.includes('"other": 3'), listed);
       // An existing file of the same name is not overwritten.

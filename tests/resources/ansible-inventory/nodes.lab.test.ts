@@ -1,6 +1,7 @@
 /** Tests Ansible's check of the edit that removes a node from the inventory. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import type { World } from "../../../providers/engine/model/world.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { checkEditsWithAnsible } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { inventoryText } from "../../support/world.ts";
@@ -26,8 +27,12 @@ describe("a node that keeps its etcd member", () => {
 
   it("ansible-inventory confirms the edit, unless a different edit is expected", async () => {
     const yaml = "etcd:\n  hosts:\n    node-0.example.com:\nnodes:\n  hosts:\n    node-[0:2].example.com:\n";
-    for (const seen of [worldWithInventory(inventoryText(3) + etcd), worldWithInventory(yaml, {}, "/h.yml")])
-      assert.deepEqual(await checkEditsWithAnsible(localRunner, seen, change), { ansible: { agrees: true } });
+    const verdictOn = async (seen: World) => (await checkEditsWithAnsible(localRunner, seen, change)).ansible;
+    assert.deepEqual(await verdictOn(worldWithInventory(inventoryText(3) + etcd)), { agrees: true });
+    assert.deepEqual(await verdictOn(worldWithInventory(yaml, {}, "/h.yml")), {
+      agrees: true,
+      firstEtcdHost: "node-0.example.com",
+    });
     const answerTo = async (from: string, to: string) => {
       const machine: typeof localRunner = {
         ...localRunner,

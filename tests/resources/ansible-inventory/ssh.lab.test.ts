@@ -38,7 +38,7 @@ import { ansibleInventory } from "../../../providers/resources/ansible-inventory
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import { mastersOf, removalPlanOf } from "../../support/world.ts";
-import { withoutAnsible } from "./ansible.ts";
+import { ansibleAge, withoutAnsible } from "./ansible.ts";
 
 const admin = { name: "admin.example.com", address: "127.0.0.1" };
 let sshd: Sshd;
@@ -203,11 +203,12 @@ describe("an inventory folder on another host", () => {
 
   it("Ansible runs on that host to check a removal and a return", { skip: withoutAnsible }, async () => {
     const change = remoteChange(removing);
-    assert.deepEqual((await checkEditsWithAnsible(host, await worldOf(change), change)).ansible, { agrees: true });
+    const agreed = { agrees: true, firstEtcdHost: `master-${ansibleAge().isOnPython2 ? 1 : 0}.example.com` };
+    assert.deepEqual((await checkEditsWithAnsible(host, await worldOf(change), change)).ansible, agreed);
     await applyRemote(await planRemote(change), change, testRunName(1));
     const stays: Change = withLeaving(withStaying(change, asMasters(mastersOf(4))), {});
     assert.deepEqual((await checkEditsWithAnsible(host, await worldOf(stays), stays)).ansible, {
-      agrees: true,
+      ...agreed,
       back: ["master-3.example.com"],
     });
   });

@@ -19,6 +19,7 @@ import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import { putInHome, useEmptyHome } from "../../remote/home.ts";
 import { preflightTexts } from "../../support/preflight.ts";
 import { masterAddress, mastersOf, removalPlanOf } from "../../support/world.ts";
+import { utf8Locale } from "../../support/machine-tool.ts";
 import { withoutAnsible } from "./ansible.ts";
 
 useEmptyHome();
@@ -115,7 +116,7 @@ it(
   async () => {
     putInHome({ ...aliased, password: "secret\n" });
     const words = ["encrypt", "--vault-password-file", "password", "host_vars/ocp-m3.yml"];
-    execFileSync("ansible-vault", words, { stdio: "ignore", env: { ...process.env, LC_ALL: "C.UTF-8" } });
+    execFileSync("ansible-vault", words, { stdio: "ignore", env: { ...process.env, LC_ALL: utf8Locale } });
     const locked = await withAnsible();
     const { refusals, notes } = adoptionWith(locked);
     assert.match(

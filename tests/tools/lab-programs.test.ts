@@ -1,9 +1,10 @@
 /** Tests which programs the lab's hosts use: the lab's own, or those from a local folder. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
+import { toolsFolderOf } from "../../lab/host-tools.ts";
 import { programsIn, programsKey } from "../../lab/programs.ts";
 
 let folder = "";
@@ -35,4 +36,12 @@ test("the key of a cached cluster changes when its programs change", () => {
   put("etcd");
   assert.notEqual(programsKey({ etcd: "3.4", folder }), key);
   assert.notEqual(programsKey({ etcd: "3.4" }), programsKey({ etcd: "3.2.32" }));
+});
+
+test("a folder of tools needs programs in its bin", () => {
+  assert.throws(() => toolsFolderOf(folder), /--tools: \S+\/bin is missing or empty/);
+  mkdirSync(join(folder, "bin"));
+  assert.throws(() => toolsFolderOf(folder), /is missing or empty/);
+  put("bin/ps");
+  assert.equal(toolsFolderOf(folder), folder);
 });

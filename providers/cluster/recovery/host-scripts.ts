@@ -46,7 +46,7 @@ const { nodeKubeconfig, adminKubeconfig } = masterPaths;
  */
 const expiryShell = String.raw`expiry() ( cd "$(dirname "$1")" || exit; file=$1
   grep -q client-certificate "$file"; [ $? != 1 ] || { echo none; exit; }
-  field() { sed -n "s/^ *$1: *//p" "$file" | head -n 1 | tr -d "\r\"'"; }
+  field() { tr -d "\r\"'" <"$file" | tr ',{}' '[\n*]' | sed -n "s/ #.*//; s/ *\$//; s/^ *$1 *: *//p" | head -n 1; }
   pem=$({ field client-certificate-data | base64 -d; cat "$(field client-certificate)"; } | openssl x509) || exit
   if printf '%s\n' "$pem" | openssl x509 -noout -checkend 0 >/dev/null; then echo valid; else echo expired; fi ) 2>/dev/null`;
 

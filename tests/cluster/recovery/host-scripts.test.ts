@@ -50,10 +50,20 @@ for (const [title, text, message] of refused)
     assert.match(stderr, message);
   });
 
-it("a kubelet that logs in with a token is restarted", async (t) => {
-  const { host, run } = createHost(t, "    token: abc\n");
-  assert.deepEqual([(await run(restartKubeletScript)).code, host.read("restarted")], [0, "origin-node\n"]);
-});
+const valid = Buffer.from("valid").toString("base64");
+const accepted = [
+  ["a token", "    token: abc\n"],
+  ["YAML's flow style", `users: [{name: u, user: { client-certificate-data: ${valid} , client-key-data: a}}]\n`],
+  ["JSON", `{"users":[{"user":{"client-certificate-data":"${valid}"}}]}`],
+  ["a quoted path, a comment and CRLF", "    client-certificate: 'my cert.pem' # rotated\r\n"],
+] as const;
+
+for (const [title, text] of accepted)
+  it(`a kubelet is restarted if its kubeconfig has ${title}`, async (t) => {
+    const { host, run } = createHost(t, text);
+    host.file("node/my cert.pem", "valid");
+    assert.deepEqual([(await run(restartKubeletScript)).code, host.read("restarted")], [0, "origin-node\n"]);
+  });
 
 for (const [before, after] of [
   ["expired", "valid"],

@@ -17,9 +17,11 @@ export function toolsFolderOf(folder: string): string {
   throw new Failed(`--tools: ${path}/bin is missing or empty. Put the programs for the hosts' /usr/bin there.`);
 }
 
-/** RHEL 7 has the locale en_US.UTF-8, but not C.UTF-8. */
+/** RHEL 7 has the locale en_US.UTF-8, but not C.UTF-8. The lab's own scripts find the covered programs in machine-bin. */
 const buildScript = `container=$(podman create "$1" /sbin/init); trap 'podman rm --force "$container"' EXIT
 usr=$(podman mount "$container")/usr
+mkdir "$usr/lib/machine-bin"
+for tool in "$3"/bin/*; do [ ! -f "$usr/bin/\${tool##*/}" ] || [ -L "$usr/bin/\${tool##*/}" ] || cp "$usr/bin/\${tool##*/}" "$usr/lib/machine-bin"; done
 for part in bin lib; do [ ! -d "$3/$part" ] || cp -RP --remove-destination "$3/$part/." "$usr/$part"; done
 for tool in "$3"/bin/*; do name=\${tool##*/}; [ ! -f "$usr/sbin/$name" ] || ln -sf "../bin/$name" "$usr/sbin/$name"; done
 mv "$usr/lib/locale/C.utf8" "$usr/lib/locale/en_US.utf8"

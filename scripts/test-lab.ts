@@ -128,15 +128,18 @@ async function runEverything(options: Options): Promise<boolean> {
   return passed.every(Boolean);
 }
 
-/** Runs the parts that have not passed with the current host scripts. */
-async function runOnRhel7(tools: string, options: Options): Promise<boolean> {
+/** Runs the given stories, or else the parts that have not passed with the current host scripts. */
+async function runOnRhel7(tools: string, stories: readonly string[], options: Options): Promise<boolean> {
   setTestEnvironment(options, true);
   requireRhel7Versions(toolsFolderOf(tools), process.env[programsVariable]);
   await buildLab("3.2.32");
   const results = new TestResults();
   const runPart: PartRunner = async (part, work) =>
-    results.hasPassedWithCurrentScripts(onRhel7(part)) || results.record(onRhel7(part), work);
-  const passed = [await runLocalParts(rhel7Tests(), false, runPart), await runStories(rhel7Stories, options, runPart)];
+    (stories.length === 0 && results.hasPassedWithCurrentScripts(onRhel7(part))) || results.record(onRhel7(part), work);
+  const passed =
+    stories.length > 0
+      ? [await runStories(stories, options, runPart)]
+      : [await runLocalParts(rhel7Tests(), false, runPart), await runStories(rhel7Stories, options, runPart)];
   console.log(results.format(rhel7Parts));
   return passed.every(Boolean);
 }
@@ -173,7 +176,8 @@ await main(async () => {
     console.log(new TestResults().format(allTestParts()));
     return 0;
   }
+  if (options.all && options.tools !== undefined)
+    return (await runOnRhel7(options.tools, selectLabTests(positionals), options)) ? 0 : 1;
   if (positionals.length > 0) return (await runSelected(selectLabTests(positionals), options)) ? 0 : 1;
-  if (options.all && options.tools !== undefined) return (await runOnRhel7(options.tools, options)) ? 0 : 1;
   return (await (options.all ? runEverything(options) : runMainTests(options))) ? 0 : 1;
 });

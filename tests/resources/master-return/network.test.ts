@@ -130,6 +130,12 @@ describe("the first start", () => {
     assert.deepEqual([restarts(sent), sent.length], [0, 2]);
   });
 
+  it("does not take an answer without a state for an inactive NetworkManager", async () => {
+    const { context, sent } = fakeContextWith({ "checking NetworkManager": [""] });
+    await assert.rejects(prepareFirstStart(context, master(3), first), /did not report whether NetworkManager/);
+    assert.equal(sent.length, 1);
+  });
+
   it("stops if the machine does not come back", async () => {
     const { context, sent } = fakeContextWith({ "checking NetworkManager": [unit("active", 1), failure("not-done")] });
     assert.match(

@@ -11,7 +11,7 @@ import {
 import type { StepContext } from "../../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../../engine/lifecycle/step-context.ts";
 import { addressInChange } from "../../../engine/model/change-hosts.ts";
-import { messageOf } from "../../../formats/text/explained-error.ts";
+import { ExplainedError, messageOf } from "../../../formats/text/explained-error.ts";
 import { escapeControls, sh } from "../../../formats/text/quote.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
 import { parseUnitProperties } from "../../../formats/unit-properties.ts";
@@ -45,7 +45,13 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
   const readState = async () => {
     const { stdout } = await host.ask(networkManagerStateCommand, { what: "checking NetworkManager", deadline: 20 });
     const properties = parseUnitProperties(stdout);
-    return { state: properties.get("ActiveState") ?? "", since: properties.get("ActiveEnterTimestampMonotonic") };
+    const state = properties.get("ActiveState");
+    if (!state)
+      throw new ExplainedError({
+        summary: `systemctl did not report whether NetworkManager is active on ${name}.`,
+        fix: `Run \`${networkManagerStateCommand}\` on ${name} to find the cause, then try again.`,
+      });
+    return { state, since: properties.get("ActiveEnterTimestampMonotonic") };
   };
   const initialState = await readState();
   if (initialState.state !== "active") return;

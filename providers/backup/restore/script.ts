@@ -1,5 +1,5 @@
 /** The scripts that restore files on a host. File names are passed NUL-terminated on stdin, never inside a script. */
-import { claimFolderShell, tarAttributesShell } from "../../cluster/archive/shell.ts";
+import { claimFolderShell, freeKibShell, tarAttributesShell } from "../../cluster/archive/shell.ts";
 import { parseMachineLine } from "../../cluster/host/facts.ts";
 import { machineLineShell } from "../../cluster/host/probe.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
@@ -189,8 +189,9 @@ export function restoreScript(options: RestoreInput, list: { bytes: number; sha2
 }
 mkdir -- "$work" "$work/tree" || die "Could not create $work."
 ${cleanupOnExit("clean")}`,
+    freeKibShell,
     sh`head -c ${list.bytes} >"$work/arriving" && [ "$(sum "$work/arriving")" = ${list.sha256} ] || die "The list of files to restore was not uploaded completely. Run the same command again."
-has=$(df -Pk -- "$folder" | tail -n 1 | awk '{ print $4 }'); [ "$has" -ge ${list.kib * 2} ] || die "Not enough disk space in $folder: $has KiB is free, but the restore needs ${list.kib * 2} KiB (twice the size of the files). Free some space, then try again."`,
+has=$(left "$folder"); [ "$has" -ge ${list.kib * 2} ] || die "Not enough disk space in $folder: $has KiB is free, but the restore needs ${list.kib * 2} KiB (twice the size of the files). Free some space, then try again."`,
     extractShell(options.compressed),
     String.raw`[ -z "$(find "$work/tree" ! -type f ! -type d | head -n 1)" ] || die "The archive contained an entry that is neither a regular file nor a folder."
 ${xargsLoop(fieldsPerEntry, "check")} <"$work/arriving" || die "No file was changed."

@@ -16,6 +16,9 @@ const preambleShell = sh`set -u; umask 077
 die() { printf '%s\\n' "$*" >&2; exit 1; }
 landed=`;
 
+/** `left PATH` prints the free KiB, or nothing if it is unknown. A device's name may contain spaces. */
+export const freeKibShell = String.raw`left() { df -Pk -- "$1" | sed -En '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p'; }`;
+
 /** The exit status if the backup folder may be under another user's control. */
 export const unsafeFolderStatus = 77;
 
@@ -51,7 +54,7 @@ stamp=${place.stamp}`,
 ${cleanupOnExit("clean")}
 sweep() { for old; do case $old in *-"$stamp".*) ;; *) rm -rf -- "$old" || return ;; esac; done; }
 chmod 700 -- "$folder" && sweep ${unfinishedFileGlobs.join(" ")} && clean && mkdir -- "$work" || die "could not write to $folder"
-left() { df -Pk -- "$1" | sed -En '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p'; }
+${freeKibShell}
 room() { has=$(left "$1"); [ "$has" -ge $(($2 * 2)) ] || die "not enough disk space in $1: $has KiB is free, but the backup needs $(($2 * 2)) KiB (twice its size). Free some space there."; }`,
   ].join("\n");
 }

@@ -6,6 +6,7 @@
 import { quote, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
+import { freeKibShell } from "../archive/shell.ts";
 import type { TestRestorePrograms } from "./binaries.ts";
 
 export interface TestRestoreScriptOptions extends TestRestorePrograms {
@@ -71,7 +72,7 @@ base=\${TMPDIR:-/var/tmp}; etcd=; scratch=
 case $base in /*) ;; *) die "TMPDIR must be an absolute path, but it is $base" ;; esac
 [ -d "$base" ] && [ -w "$base" ] || die "$base is not a writable folder. Set TMPDIR to a writable folder."
 find "$base" -mindepth 1 -maxdepth 1 -type d -user "$(id -u)" -name ${`${testRestoreFolderPrefix}*`} -mmin +60 -exec rm -rf -- {} + 2>/dev/null
-free=$(df -Pk -- "$base" | { read -r _; read -r _ _ _ k _; echo "$k"; })
+free=$(left "$base")
 [ "$free" -ge ${requiredKiB} ] || die "not enough disk space in $base: $free KiB is free, but the test restore needs ${requiredKiB} KiB (three times the snapshot size plus 192 MiB). Free some space, or set TMPDIR to another folder."
 clean() {
   [ -z "$etcd" ] || { kill -TERM "$etcd"; wait "$etcd"; } 2>/dev/null
@@ -153,6 +154,7 @@ export function testRestoreScript(options: TestRestoreScriptOptions): string {
     });
   const limits = testRestoreLimits(options.bytes);
   return [
+    freeKibShell,
     diskCheckShell(Math.ceil(limits.room / 1024)),
     cleanupOnExit("clean"),
     tempFolderShell,

@@ -55,6 +55,12 @@ describe("the script", () => {
     const others = script.replaceAll(/(?:unix:\/|-S work)\/127\.0\.0\.[12]:0\b/g, "");
     assert.doesNotMatch(others, /https?:|\d+\.\d+\.\d+\.\d+/);
   });
+  test("reads the free space of a device that has a space in its name", () => {
+    const df = "df() { echo Filesystem; echo '//nas/our share  9000000  8999993  7  100% /tmp'; }";
+    const options = { encoding: "utf8", input: "" } as const;
+    const { stderr } = spawnSync("sh", ["-c", `${df}\n${testRestoreScript(sampleOptions)}`], options);
+    assert.match(stderr, /: 7 KiB is free/);
+  });
   test("quotes paths", () => assert.match(testRestoreScript(sampleOptions), /part 60 '\/opt\/a b\/etcd' /));
   for (const overrides of [{ revision: "" }, { revision: "1;id" }, { bytes: 0 }])
     test(`refuses ${JSON.stringify(overrides)}`, () =>

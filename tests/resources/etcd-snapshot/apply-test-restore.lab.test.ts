@@ -310,7 +310,7 @@ describe("a test restore", { skip }, () => {
 
   test("refuses if there is too little disk space, and reports the sizes", () =>
     assert.rejects(
-      testRestore(testRestoreOptionsFor(good, { on: withEditedScripts((s) => s.replace('echo "$k"', "echo 7")) })),
+      testRestore(testRestoreOptionsFor(good, { on: withEditedScripts((s) => s.replace('$(left "$base")', "7")) })),
       failsWith(
         /on here failed: exit code 1\. Fix the problem in the last line[^]*scratches: 7 KiB is free, but the test restore needs \d+ KiB \(three times the snapshot size plus 192 MiB\)/,
       ),

@@ -70,7 +70,7 @@ test("the installed package retires and restores the first master", async (story
   await story.test("the retirement fails no request, and edits the inventory", async () => {
     const plan = (await own("plan")).replace(/\s+/g, " ");
     const [notes = ""] = /## Notes.*?## /.exec(plan) ?? [];
-    assert.equal(notes.includes("`ansible-inventory` was skipped"), !hasAnsible, notes);
+    assert.equal(/ansible-inventory\S* was skipped/.test(notes), !hasAnsible, notes);
     assert.doesNotMatch(notes, /[Nn]ot checked|Could not/);
     await underClientLoad("the first master is retired", staying, async () =>
       assert.match(await own("up"), /master-0\.example\.com is retired/),

@@ -16,8 +16,12 @@ const preambleShell = sh`set -u; umask 077
 die() { printf '%s\\n' "$*" >&2; exit 1; }
 landed=`;
 
-/** `left PATH` prints the free KiB, or nothing if it is unknown. A device's name may contain spaces. */
-export const freeKibShell = String.raw`left() { df -Pk -- "$1" | sed -En '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p'; }`;
+/** The share of its file system that a backup's copy must leave free on a host. The kubelet evicts pods below 10%. */
+export const hostReserve = 0.15;
+
+/** `space PATH` prints the total and the free KiB, and `left PATH` the latter, if known. A device's name may contain spaces. */
+export const freeKibShell = String.raw`space() { df -Pk -- "$1" | sed -En '2s/.* ([0-9]+) +[0-9]+ +([0-9]+) +[0-9]+% +\/.*/\1 \2/p'; }
+left() { space "$1" | cut -d ' ' -f 2; }`;
 
 /** The exit status if the backup folder may be under another user's control. */
 export const unsafeFolderStatus = 77;
@@ -120,9 +124,31 @@ landed=yes; rm -rf -- "$work"
 flush "$folder" "$folder/.."`,
   ].join("\n");
 
-/** Prints the size and name of each file in a host's backup folder, with a NUL after each. */
+/** Prints the disk's total and free KiB, then the size and name of each file in a host's backup folder, with a NUL after each. */
 export const listBackupsScript = (folder: string): string =>
-  sh`[ ! -d ${folder} ] || find ${folder} -mindepth 1 -maxdepth 1 -type f -printf '%s %f\\0'`;
+  [
+    freeKibShell,
+    sh`[ -d ${folder} ] || exit 0
+printf 'disk %s\\0' "$(space ${folder})"
+find ${folder} -mindepth 1 -maxdepth 1 -type f -printf '%s %f\\0'`,
+  ].join("\n");
+
+export interface BackupListing {
+  /** The size of each file in bytes, by name. */
+  readonly sizes: Map<string, number>;
+  /** Missing if the folder does not exist, or if df did not answer. */
+  readonly disk?: { readonly freeBytes: number; readonly totalBytes: number };
+}
+
+export function parseBackupListing(stdout: string): BackupListing {
+  const files = [...stdout.matchAll(/(?<=^|\0)(\d{1,15}) ([^\0]+)\0/g)];
+  const sizes = new Map(files.map(([, bytes, name = ""]) => [name, Number(bytes)]));
+  const [, total, free] = /^disk ([1-9]\d{0,14}) (\d{1,15})\0/.exec(stdout) ?? [];
+  return {
+    sizes,
+    ...(free !== undefined && { disk: { freeBytes: Number(free) * 1024, totalBytes: Number(total) * 1024 } }),
+  };
+}
 
 export const removeBackupsScript = (paths: readonly string[]): string => sh`rm -f -- ${paths}`;
 

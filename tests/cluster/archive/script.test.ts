@@ -5,7 +5,7 @@ import {
   parsePreparedArchive,
   parseSizeAndHash,
 } from "../../../providers/cluster/archive/script.ts";
-import { beginBackupShell } from "../../../providers/cluster/archive/shell.ts";
+import { beginBackupShell, listBackupsScript, parseBackupListing } from "../../../providers/cluster/archive/shell.ts";
 import { type BackupRun, backupLocation, backupNamePattern } from "../../../providers/formats/backup-names.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import { FakeShellHost } from "../../support/fake-host.ts";
@@ -22,6 +22,19 @@ for (const device of ["/dev/vda1", "//nas/our backups"])
     assert.equal(stdout, "fits\n");
     assert.match(stderr, /100 KiB is free/);
   });
+
+test("the listing of a backup folder has its disk's space, unless that is unknown", async (t) => {
+  const host = new FakeShellHost(["find"]);
+  t.after(() => host.remove());
+  const list = async (folder: string) => parseBackupListing((await host.run(listBackupsScript(folder))).stdout);
+  await host.run(`cd ${host.at("")} && /bin/mkdir b && echo 1234 >'b/disk 1 1'`);
+  const sizes = new Map([["disk 1 1", 5]]);
+  host.fake("df", "echo Filesystem; echo '//nas/2 3 4  1000  850  100  90% /backup'");
+  assert.deepEqual(await list(host.at("b")), { sizes, disk: { freeBytes: 102_400, totalBytes: 1_024_000 } });
+  assert.deepEqual(await list(host.at("missing")), { sizes: new Map() });
+  host.fake("df", "exit 1");
+  assert.deepEqual(await list(host.at("b")), { sizes });
+});
 
 describe("backup file names", () => {
   test("contain the host, the date and the run, in a folder for the host", () => {

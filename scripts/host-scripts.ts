@@ -34,6 +34,7 @@ import {
 } from "../providers/cluster/archive/script.ts";
 import {
   discardBackupScript,
+  downloadBackupScript,
   finalizeBackupScript,
   listBackupsScript,
   removeBackupsScript,
@@ -314,6 +315,7 @@ export const hostScripts = (): Record<string, string> => ({
     remove: ["/etc/a.before-110000-abcdef"],
   }),
   flannelRestartScript: flannelRestartScript(["docker.service"]),
+  downloadBackupScript: downloadBackupScript(backupLocation("etcd-snapshot", sampleHost, sampleRun)),
   finalizeBackupScript: finalizeBackupScript(backupLocation("master", sampleHost, sampleRun)),
   listBackupsScript: listBackupsScript(`/backup/${sampleHost}`),
   removeBackupsScript: removeBackupsScript([backupLocation("master", sampleHost, sampleRun).path]),

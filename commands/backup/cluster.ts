@@ -2,6 +2,7 @@
 import { hostsInService } from "../../providers/backup/in-service.ts";
 import { memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
 import { pruneStep } from "../../providers/backup/retention.ts";
+import type { SnapshotRecord } from "../../providers/backup/snapshot-record.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { changeOf } from "../../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../../providers/engine/ledger/ledger.ts";
@@ -98,7 +99,10 @@ async function takeBackupSet(
       if (ifReachable(world.hosts[host])?.etcdData)
         failures.push(await runSteps(etcdSnapshot.type, () => [memberDataBackupStep(host, world)], declared));
   failures.push(await runSteps("retention", () => [pruneStep(session.settings.backup)]));
-  const isOnHosts = progress.records.every(({ record }) => !("noHostCopy" in record));
+  const isOnHosts = progress.records.every(({ record }) => {
+    const { noHostCopy, v2 } = record as Partial<SnapshotRecord>;
+    return (noHostCopy ?? v2?.noHostCopy) === undefined;
+  });
   return { done: [...progress.doneSteps], isOnHosts, troubles: [...new Set([...missed, ...failures.flat()])] };
 }
 

@@ -27,7 +27,7 @@ import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../engine/model/change-hosts.ts";
 import type { Step } from "../engine/model/step.ts";
-import { type LocalBackup, caSerialFiles } from "../formats/archive-entries.ts";
+import { caSerialFiles } from "../formats/archive-entries.ts";
 import { type BackupLocation, backupLocation, incompleteFileName } from "../formats/backup-names.ts";
 import type { DataPosition } from "../formats/recovery-record.ts";
 import { probeMemberDisk } from "../cluster/recovery/collect.ts";
@@ -40,10 +40,12 @@ import { noteBackupAfterHandOver } from "./in-service.ts";
 import { type SetOwner, stackMarkOf } from "./owner.ts";
 import { singleCopyNote } from "./plan.ts";
 import { laterSetName } from "./sets.ts";
+import type { StoredCopy } from "./snapshot-record.ts";
 import { RawJson } from "./store/local-archive.ts";
-import { type ReceivedFile, receiveFile } from "./store/receive.ts";
+import { receiveFile } from "./store/receive.ts";
 import { readEntries } from "./store/tar-entries.ts";
 import {
+  type ComparedCopies,
   checkCounts,
   compareWithHost,
   discardOnFailure,
@@ -55,10 +57,7 @@ import {
 import { formatMB } from "./store/write-file.ts";
 
 /** A verified backup. */
-export interface BackupRecord extends LocalBackup {
-  /** The path of the host's copy. It is empty if there is none, and `noHostCopy` then says why. */
-  path: string;
-  noHostCopy?: string;
+export interface BackupRecord extends StoredCopy {
   /** The files and folders that the archive lacks, because they could not be read. */
   unreadable?: readonly string[];
   /** The number of archive entries that are not folders. */
@@ -100,7 +99,7 @@ export interface ArchiveOptions extends BackupOptions, ArchiveMode {
  */
 export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Promise<BackupRecord> {
   let { noHostCopy } = options;
-  if (noHostCopy === undefined)
+  if (noHostCopy === undefined || options.isFolderUsable)
     try {
       return await streamArchive(host, options);
     } catch (error) {
@@ -130,7 +129,7 @@ async function streamArchive(host: RemoteHost, options: ArchiveOptions): Promise
       `${host.name}: archiving and downloading ${prepared.count} files and folders (at most ${formatMB(prepared.announced)})`,
     );
     const listing = listWhileStreaming(prepared.ending === "tar.gz");
-    let sha256 = "";
+    let comparison: ComparedCopies = { sha256: "" };
     const received = await receiveFile(
       host,
       fileTransferOf(host, options, place, prepared, listing.tap),
@@ -139,10 +138,22 @@ async function streamArchive(host: RemoteHost, options: ArchiveOptions): Promise
         for (const note of hostCounts.notes) options.log(`${host.name}: ${note}`);
         const tarListing = await listing.done;
         checkCounts(host, place, tarListing, hostCounts);
-        const hasHostCopy = options.noHostCopy === undefined;
-        sha256 = await (hasHostCopy ? compareWithHost(host, download, place) : verifyStreamed(host, download));
-        if (hasHostCopy) await finalizeOnHost(host, place);
-        return buildManifest(host, options, place, prepared, hostCounts, tarListing, { ...download, sha256 }, started);
+        const { noHostCopy } = options;
+        comparison =
+          noHostCopy === undefined
+            ? await compareWithHost(host, download, place)
+            : { sha256: await verifyStreamed(host, download), noHostCopy };
+        await finalizeOnHost(host, place, comparison);
+        return buildManifest(
+          host,
+          options,
+          place,
+          prepared,
+          hostCounts,
+          tarListing,
+          storedCopyOf(place, download, comparison),
+          started,
+        );
       },
     ).catch(async (error: unknown) => {
       // If the tar was unreadable, report the tar parser's error instead of the broken stream.
@@ -152,7 +163,7 @@ async function streamArchive(host: RemoteHost, options: ArchiveOptions): Promise
     options.log(
       `${host.name}: verified ${received.archive} (${entries} files and folders, ${formatMB(received.bytes)})`,
     );
-    return { ...backupRecord(place, { ...received, sha256 }, files, started), ...gapsOf(options, prepared) };
+    return backupRecord(storedCopyOf(place, received, comparison), prepared, files, started);
   });
 }
 
@@ -219,16 +230,15 @@ function listWhileStreaming(isCompressed: boolean) {
   return { tap, done: listingDone, failure: errorToReport };
 }
 
-type HashedCopy = Omit<ReceivedFile, "sha256"> & { readonly sha256: string };
-
-const backupRecord = (place: BackupLocation, received: HashedCopy, files: number, started: number): BackupRecord => ({
-  ...storedCopyOf(place, received, received.sha256),
+const backupRecord = (
+  copy: StoredCopy,
+  { unreadable }: PreparedArchive,
+  files: number,
+  started: number,
+): BackupRecord => ({
+  ...copy,
   files,
   takenAt: new Date(started).toISOString(),
-});
-
-const gapsOf = ({ noHostCopy }: ArchiveMode, { unreadable }: PreparedArchive): Partial<BackupRecord> => ({
-  ...(noHostCopy !== undefined && { path: "", noHostCopy }),
   ...(unreadable.length > 0 && { unreadable }),
 });
 
@@ -239,7 +249,7 @@ function buildManifest(
   prepared: PreparedArchive,
   hostCounts: ArchiveCounts,
   tarListing: TarListing,
-  received: HashedCopy,
+  received: StoredCopy,
   started: number,
 ): object {
   return {
@@ -249,8 +259,7 @@ function buildManifest(
     ...prepared.machine,
     run: options.run,
     position: options.position,
-    ...backupRecord(place, received, hostCounts.files, started),
-    ...gapsOf(options, prepared),
+    ...backupRecord(received, prepared, hostCounts.files, started),
     seconds: (Date.now() - started) / 1000,
     encrypted: options.encryption === undefined ? undefined : { recipient: options.encryption.recipient },
     restore: manualRestoreCommands(place, received),
@@ -266,7 +275,7 @@ function buildManifest(
 }
 
 /** Returns the commands for restoring the archive without this program. */
-function manualRestoreCommands(place: BackupLocation, received: HashedCopy): string[] {
+function manualRestoreCommands(place: BackupLocation, received: StoredCopy): string[] {
   const gzipFlag = place.file.endsWith(".gz") ? "z" : "";
   const decryptCommand =
     received.stored === undefined ? "" : `age -d -i <identity file> ${place.file}.age >${place.file} && `;
@@ -323,11 +332,11 @@ export async function contentOfBackup(context: StepContext, step: Step<"backup">
 }
 
 /** Reports a backup that the host could not store, in the run's summary or as a warning of the `backup` command. */
-export function reportSingleCopy(
+export function reportSingleCopy<T extends StoredCopy>(
   { session }: StepContext,
-  { host, what }: Step<"backup">,
-  record: BackupRecord,
-): BackupRecord {
+  { host, what }: { readonly host: string; readonly what?: string },
+  record: T,
+): T {
   if (record.noHostCopy === undefined || what === "etcd-data") return record;
   const note = singleCopyNote(host, record.noHostCopy);
   if (session.pages.log.hasEngine) session.pages.addFinding(note);
@@ -343,7 +352,7 @@ async function positionOfData(context: StepContext, { host, data }: Step<"backup
 /** Runs a `backup` step. Each archive is created once per run, even if a backup drill also requests it. */
 export async function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
   const { session } = context;
-  const { what: kind, leftOut = [], noHostCopy, skipsUnreadable } = step;
+  const { what: kind, leftOut = [], noHostCopy, isFolderUsable, skipsUnreadable } = step;
   const createArchive = async (name: Partial<Pick<BackupOptions, "date" | "run">> = {}): Promise<BackupRecord> =>
     takeArchive(remoteHostOf(context, step.host), {
       // `backup --host` saves a host that may be neither declared nor healthy.
@@ -354,6 +363,7 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
       position: await positionOfData(context, step),
       leftOut,
       noHostCopy,
+      isFolderUsable,
       skipsUnreadable,
     }).then((record) => reportSingleCopy(context, step, record));
   if (!step.afterHandOver) return session.once(`backup ${kind} ${step.host}`, () => createArchive());

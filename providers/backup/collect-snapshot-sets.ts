@@ -120,13 +120,17 @@ const isKeyProblem = (error: unknown): boolean => error instanceof Refusal && er
 async function withHostCopies(error: unknown, files: readonly ListedBackup[]): Promise<unknown> {
   if (!(error instanceof Refusal)) return error;
   const copies: string[] = [];
-  for (const file of files.filter((each) => seriesOf(each) === "snapshot")) {
+  const needed = files.filter((each) => seriesOf(each) === "snapshot");
+  for (const file of needed) {
     const { path = "" } = (await compareWithManifest(file)).data ?? {};
     if (posix.basename(path) === basename(file.archive, ".age"))
       copies.push(`- ${file.host}:${path} to ${dirname(file.archive)}/`);
   }
   const others = isKeyProblem(error) ? linesOfParagraphs(error.explanation.fix) : ["Choose another set."];
-  const fix = copies.length === 0 ? [] : ["Or copy the host's unencrypted files, and keep their names:", ...copies];
+  const fix =
+    copies.length < Math.max(1, needed.length)
+      ? []
+      : ["Or copy the host's unencrypted files, and keep their names:", ...copies];
   return new Refusal(error.code, { ...error.explanation, fix: [...others, ...fix] });
 }
 

@@ -1,6 +1,6 @@
 import { type ConfiguredContent, configuredContentOf, otherEtcdFiles } from "../cluster/archive/configured-content.ts";
 import { type ArchiveMode, masterArchiveContent, excludeVolumesOption } from "../cluster/archive/script.ts";
-import { rootSquashProblem } from "../cluster/archive/shell.ts";
+import { hostReserve, lowDiskProblem, rootSquashProblem } from "../cluster/archive/shell.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import { type EtcdFolders, etcdFoldersOf } from "../cluster/etcd/folders.ts";
 import type { MasterFacts } from "../cluster/master/facts.ts";
@@ -77,10 +77,21 @@ export const bytesForSnapshot = ({ backupBytes, etcd }: MasterFacts): number =>
 export const canStoreSnapshot = (facts: MasterFacts): boolean =>
   (facts.freeForBackup ?? Infinity) >= bytesForSnapshot(facts);
 
+/** Predicts whether a host can keep that many bytes. The host checks again when it writes them. */
+export const keepsReserve = (
+  { freeForBackup = Infinity, totalForBackup = 0 }: Partial<MasterFacts>,
+  bytes: number,
+): boolean => freeForBackup - bytes >= hostReserve * totalForBackup;
+
 function archiveModeOf(host: string, world: World, { settings }: Change): ArchiveMode {
-  const { freeForBackup = Infinity, backupBytes = 0, isRootSquashed } = ifReachable(world.hosts[host]) ?? {};
+  const { directory } = settings.backup;
+  const facts: Partial<MasterFacts> = ifReachable(world.hosts[host]) ?? {};
+  const { freeForBackup = Infinity, backupBytes = 0, isRootSquashed } = facts;
   const problem = isRootSquashed ? rootSquashProblem : "is full, read-only or not responding";
-  return freeForBackup > 2 * backupBytes ? {} : { noHostCopy: `${settings.backup.directory} ${problem}` };
+  if (freeForBackup <= 2 * backupBytes) return { noHostCopy: `${directory} ${problem}` };
+  return keepsReserve(facts, backupBytes)
+    ? {}
+    : { noHostCopy: `${directory}/${host} ${lowDiskProblem}`, isFolderUsable: true };
 }
 
 export const singleCopyNote = (host: string, reason: string): string =>

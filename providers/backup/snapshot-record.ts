@@ -2,9 +2,11 @@
 import type { LocalBackup } from "../formats/archive-entries.ts";
 import type { DrillSummary } from "./drill/report.ts";
 
-/** A backup file that exists both on the host (at `path`) and on the local machine. */
+/** A verified backup file on the local machine. */
 export interface StoredCopy extends LocalBackup {
+  /** The path of the host's copy. It is empty if there is none, and `noHostCopy` then says why. */
   path: string;
+  noHostCopy?: string;
 }
 
 /** The result of a snapshot's test restore. It is stored in the state, the manifest and the stack's outputs. */

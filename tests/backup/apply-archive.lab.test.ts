@@ -443,7 +443,9 @@ describe("full disks", () => {
       mkdirSync(directory);
       execFileSync("mount", ["-t", "tmpfs", "-o", mountOptions, "none", directory]);
       t.after(() => unmount(directory));
-      const hurried = tamperedHost({ run: (s) => s.replace(/^left\(\) .*/m, "left() { echo 999999999; }") });
+      const hurried = tamperedHost({
+        run: (s) => s.replace(/^left\(\) .*/m, "space() { echo 999999999 999999999; }; $&"),
+      });
       const record = await takeArchive(run === "fills-up" ? hurried : host, oc(run, { directory }));
       assert.match(record.noHostCopy ?? "", reason);
       assert.deepEqual([record.path, manifest(record.archive)["path"], await archiveState(record)], ["", "", "there"]);
@@ -452,6 +454,38 @@ describe("full disks", () => {
         [],
       );
     });
+
+  test(
+    "a copy stays only if 15% of its file system stays free, also if the disk fills meanwhile",
+    { skip },
+    async (t) => {
+      const directory = join(root, "reserve");
+      small(directory, 100);
+      t.after(() => unmount(directory));
+      const fill = (mib: number) => `fallocate -l ${mib}M ${directory}/other`;
+      const filledLate = tamperedHost({ stream: (s) => `${fill(80)}; ${s}` });
+      execFileSync("sh", ["-c", fill(79)]);
+      const kept = await takeArchive(host, oc("kept", { directory }));
+      assert.deepEqual(readFileSync(kept.path), readFileSync(kept.archive));
+      rmSync(kept.path);
+      const late = await takeArchive(filledLate, oc("late", { directory }));
+      const neverWritten = tamperedHost({ stream: (s) => (assert.match(s, /mkfifo/), s) });
+      const low = await takeArchive(neverWritten, oc("low", { directory }));
+      writeFileSync(join(directory, name, `etcd-snapshot-${name}-20261123-killed.db.part`), "");
+      const planned = await takeArchive(
+        neverWritten,
+        oc("planned", { directory, noHostCopy: low.noHostCopy, isFolderUsable: true }),
+      );
+      for (const record of [late, low, planned]) {
+        assert.equal(record.noHostCopy, `${directory}/${name} would have less than 15% of its file system free`);
+        assert.deepEqual(
+          [record.path, manifest(record.archive)["path"], await archiveState(record)],
+          ["", "", "there"],
+        );
+      }
+      assert.deepEqual(readdirSync(join(directory, name)), []);
+    },
+  );
 
   test("an only copy is discarded if the host hashed other bytes", { skip }, async () => {
     const altered = tamperedHost({ stream: (s) => s.replace("exec 5>&-", "echo >&5; exec 5>&-") });

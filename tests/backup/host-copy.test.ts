@@ -60,6 +60,14 @@ for (const [accident, happenTo] of [
     await assert.rejects(verify());
   });
 
+test("a recovery does not advise copying files of which the host kept only some", async () => {
+  const { project, snapshot } = encryptedSet();
+  const path = `${snapshot.archive}.age.json`;
+  writeFileSync(path, JSON.stringify({ ...(JSON.parse(readFileSync(path, "utf8")) as object), path: "" }));
+  const advice = await verifySnapshotSet(project.context, set).then(() => assert.fail("not refused"), messageOf);
+  assert.doesNotMatch(advice, /copy the host's/);
+});
+
 test("the host's copy of an archive is tried first, has the manifest of its encrypted file, and expires with it", async () => {
   const { project, master } = encryptedSet();
   copyFileSync(master.path, master.archive);

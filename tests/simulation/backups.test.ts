@@ -175,6 +175,22 @@ describe("a full backup folder", () => {
     assert.deepEqual(snapshotHosts(run), [masterName(2)]);
     for (const page of [run.plan, run.summary]) assert.match(oneLineOf(page), /master-3\S* has no second copy/);
   });
+
+  it("[slow] that is only below its reserve blocks nothing, and the snapshot goes to a member that can keep it", async () => {
+    const lowOn = (...names: string[]): UpOptions => ({
+      probes: (simulated) => ({
+        master: async (host, folder) => ({
+          ...(await simulated.master(host, folder)),
+          ...(names.includes(host.name) && { totalForBackup: 2 ** 40 }),
+        }),
+      }),
+    });
+    const stack = await adoptedStack();
+    const run = await stack.deleteLine(m3).mustUp(lowOn(m0, m1, masterName(2), m3));
+    for (const page of [run.plan, run.summary])
+      assert.match(oneLineOf(page), /master-3\S* has no second copy on that host: \S+ would have less than 15%/);
+    assert.deepEqual(snapshotHosts(await stack.putLine(m3).mustUp(lowOn(m0, masterName(2)))), [m1]);
+  });
 });
 
 describe("a resumed run", () => {

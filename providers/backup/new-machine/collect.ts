@@ -33,8 +33,10 @@ import type { SavedImages } from "../project/format.ts";
 import { probeFiles, type VerifiedBackup } from "../restore/apply.ts";
 import { type EntriesToRestore, type FileDifference, compareFiles, entriesToRestore } from "../restore/compare.ts";
 import { Catalogue } from "../store/catalogue.ts";
+import { readManifest } from "../store/local-archive.ts";
 import { archivesOfMaster, readArchivedFiles, readVerifiedFiles, skippedArchives } from "../store/master-archives.ts";
 import { decryptionOptionsFor } from "../store/open-archive.ts";
+import { storedFileSchema } from "../store/stored-sets.ts";
 import { collectPrerequisites } from "./collect-prerequisites.ts";
 
 /** A restore keeps the machine's own multipath.conf, as openshift-ansible does. It may be needed to boot from a SAN. */
@@ -142,6 +144,8 @@ async function newestIntactArchive(context: ProbeContext, name: string) {
       return { ...contents, passedOver: [...(await skippedArchives(catalogue, name, archive)), ...skipReasons] };
     } catch (error) {
       if (error instanceof Refusal && error.code === "backup-identity") {
+        const { path } = storedFileSchema.safeParse(await readManifest(archive)).data ?? {};
+        if (path === "") throw error;
         const copy = `Or copy the unencrypted ${basename(archive, ".age")} from ${settings.backup.directory}/${name} on the old machine to ${folder}.`;
         throw new Refusal(error.code, {
           ...error.explanation,

@@ -1,12 +1,12 @@
 /** Downloads a backup that a host has just created, verifies the copy, and gives both files their final names. */
 import { join } from "node:path";
-import type { LocalBackup } from "../../formats/archive-entries.ts";
+import { downloadBackupScript } from "../../cluster/archive/shell.ts";
 import type { BackupKind, BackupLocation } from "../../formats/backup-names.ts";
-import { sh } from "../../formats/text/quote.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { BackupOptions } from "../apply-archive.ts";
+import type { StoredCopy } from "../snapshot-record.ts";
 import { type ReceivedFile, receiveFile } from "./receive.ts";
-import { compareWithHost, finalizeOnHost, storedCopyOf } from "./verify-copy.ts";
+import { type ComparedCopies, compareWithHost, finalizeOnHost, storedCopyOf } from "./verify-copy.ts";
 
 /**
  * Compares the local copy with the host's, once, and returns their SHA-256.
@@ -31,9 +31,9 @@ export async function fetchBackup(
   host: RemoteHost,
   options: BackupOptions,
   { kind, location, bytes, verify }: BackupToFetch,
-): Promise<LocalBackup & { path: string }> {
+): Promise<StoredCopy> {
   const transfer = {
-    script: sh`cat -- ${location.part}`,
+    script: downloadBackupScript(location),
     what: `downloading ${location.path}`,
     announced: bytes,
     into: join(options.archive, host.name, location.file),
@@ -41,14 +41,16 @@ export async function fetchBackup(
     owner: options.owner,
     log: options.log,
   };
-  let sha256 = "";
+  let result: ComparedCopies = { sha256: "" };
   const localCopy = await receiveFile(host, transfer, async (download) => {
-    let comparison: Promise<string> | undefined;
-    const compare: CompareCopies = (hashLocalCopy = download.sha256) =>
-      (comparison ??= compareWithHost(host, { bytes: download.bytes, sha256: hashLocalCopy }, location));
+    let comparison: Promise<ComparedCopies> | undefined;
+    const compare: CompareCopies = async (sha256 = download.sha256) => {
+      result = await (comparison ??= compareWithHost(host, { bytes: download.bytes, sha256 }, location));
+      return result.sha256;
+    };
     const extraFields = await verify(download, compare);
-    sha256 = await compare();
-    await finalizeOnHost(host, location);
+    await compare();
+    await finalizeOnHost(host, location, result);
     const encryptionFields =
       options.encryption === undefined ? {} : { encrypted: { recipient: options.encryption.recipient } };
     const takenAt = new Date().toISOString();
@@ -57,11 +59,11 @@ export async function fetchBackup(
       kind,
       host: host.name,
       run: options.run,
-      ...storedCopyOf(location, download, sha256),
+      ...storedCopyOf(location, download, result),
       takenAt,
       ...encryptionFields,
       ...extraFields,
     };
   });
-  return storedCopyOf(location, localCopy, sha256);
+  return storedCopyOf(location, localCopy, result);
 }

@@ -1,19 +1,24 @@
 /** Compares the local copy of a backup with the host's copy, and gives the host's copy its final name. */
 import { type ArchiveCounts, groupLinesByKey, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { discardBackupScript, finalizeBackupScript, verifyBackupScript } from "../../cluster/archive/shell.ts";
-import type { LocalBackup } from "../../formats/archive-entries.ts";
 import type { BackupLocation } from "../../formats/backup-names.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
+import type { StoredCopy } from "../snapshot-record.ts";
 import type { ReceivedFile } from "./receive.ts";
 
-/** Hashes both copies at the same time, and returns their SHA-256. @throws RemoteError if the local copy differs */
+export type ComparedCopies = Pick<StoredCopy, "sha256" | "noHostCopy">;
+
+/**
+ * Hashes both copies at the same time. The host then deletes its copy, unless its disk keeps its reserve.
+ * @throws RemoteError if the local copy differs
+ */
 export async function compareWithHost(
   host: RemoteHost,
   download: Pick<ReceivedFile, "bytes" | "sha256">,
   place: BackupLocation,
-): Promise<string> {
+): Promise<ComparedCopies> {
   const what = `verifying ${place.path}`;
   // The timeout assumes that the host flushes and hashes 5 MB/s or more, and is never less than two minutes.
   const deadline = Math.max(120, Math.ceil(download.bytes / 5e6));
@@ -30,11 +35,17 @@ export async function compareWithHost(
       seen: `the local copy (${download.bytes} bytes, SHA-256 ${local}) differs from the file on the host (${remote.bytes} bytes, SHA-256 ${remote.sha256})`,
       remedy: `Run the same command again. If the error repeats, check the disks of ${host.name} and of this machine.`,
     });
-  return local;
+  const [noHostCopy] = groupLinesByKey(hashResult.stdout).get("dropped") ?? [];
+  return { sha256: local, ...(noHostCopy !== undefined && { noHostCopy }) };
 }
 
-/** Gives the host's copy its final name. Call `compareWithHost` first. */
-export async function finalizeOnHost(host: RemoteHost, place: BackupLocation): Promise<void> {
+/** Gives the host's copy its final name, if there is one. */
+export async function finalizeOnHost(
+  host: RemoteHost,
+  place: BackupLocation,
+  { noHostCopy }: ComparedCopies,
+): Promise<void> {
+  if (noHostCopy !== undefined) return;
   await host.run(finalizeBackupScript(place), { what: `renaming the finished backup to ${place.path}`, deadline: 60 });
 }
 
@@ -55,11 +66,11 @@ export async function verifyStreamed(host: RemoteHost, download: ReceivedFile): 
 export const storedCopyOf = (
   place: BackupLocation,
   { archive, stored, bytes }: Omit<ReceivedFile, "sha256">,
-  sha256: string,
-): LocalBackup & { path: string } => ({
-  path: place.path,
+  comparison: ComparedCopies,
+): StoredCopy => ({
+  path: comparison.noHostCopy === undefined ? place.path : "",
   archive,
-  sha256,
+  ...comparison,
   bytes,
   ...(stored === undefined ? {} : { stored }),
 });

@@ -8,7 +8,7 @@ import { existsShell, withFramedOutput } from "../host/framed-output.ts";
 import { machineLineShell } from "../host/probe.ts";
 import { masterPaths, nodeServiceUnits, staticPodManifests, volumeFolderName } from "../paths.ts";
 import { auditLogsShell } from "./audit-logs-shell.ts";
-import { beginBackupShell, resumeBackupShell, sha256Shell, tarAttributesShell } from "./shell.ts";
+import { beginBackupShell, lowDiskProblem, resumeBackupShell, sha256Shell, tarAttributesShell } from "./shell.ts";
 
 /** What to put into an archive. Entries get relative paths such as `etc/origin/…`, as in Red Hat's procedure. */
 export interface ArchiveContent {
@@ -88,6 +88,8 @@ ${staticPodManifests.map((name) => `file manifest ${masterPaths.pods}/${name}`).
 export interface ArchiveMode {
   /** If set, the archive is only sent to this machine. The text says why. */
   readonly noHostCopy?: string | undefined;
+  /** Set if `noHostCopy` only spares the disk. The folder is then still used, so that a killed run's files are deleted. */
+  readonly isFolderUsable?: boolean | undefined;
   /** Whether to leave out the files that cannot be read, instead of failing. */
   readonly skipsUnreadable?: boolean | undefined;
 }
@@ -143,7 +145,7 @@ printf '%s\n' "$@" >"$work/paths" || die "could not write to $work"
 ${mode.skipsUnreadable ? findUnreadableShell : ""}
 announced=$(find "$@" ${findSkipVolumesArgs} -printf '%y %s %b /%p\n' 2>/dev/null | unless_log | awk '{ n++; b += 1536; if ($1 == "f") { s = $2; if ($3 * 512 < s) s = $3 * 512; b += s + 512 } } END { printf "%d %.0f", n, b + 131072 }')
 count=$(echo "$announced" | cut -d ' ' -f 1); need=$(echo "$announced" | cut -d ' ' -f 2)
-${mode.noHostCopy === undefined ? 'room "$folder" "$((need / 1024))"' : ""}
+${mode.noHostCopy === undefined ? `room "$folder" "$((need / 1024))"; spare "$((need / 1024))" || die "$folder ${lowDiskProblem}"` : ""}
 ending=tar.gz`,
     sh`if [ "$need" -gt ${alwaysCompressUpToMiB * 2 ** 20} ]; then`,
     String.raw`  find "$@" ${findSkipVolumesArgs} -type f -printf '%s /%p\n' 2>/dev/null | unless_log | sort -nr | head -n 40 | cut -d / -f 2- | while IFS= read -r file; do head -c 65536 -- "$file" 2>/dev/null; done >"$work/sample"

@@ -23,6 +23,12 @@ export const hostReserve = 0.15;
 export const freeKibShell = String.raw`space() { df -Pk -- "$1" | sed -En '2s/.* ([0-9]+) +[0-9]+ +([0-9]+) +[0-9]+% +\/.*/\1 \2/p'; }
 left() { space "$1" | cut -d ' ' -f 2; }`;
 
+export const lowDiskProblem = `would have less than ${hostReserve * 100}% of its file system free`;
+
+/** `spare KIB` succeeds if $folder is known to keep its reserve after that much more is written. */
+const spareShell = String.raw`${freeKibShell}
+spare() { set -- "$1" $(space "$folder"); [ $# = 3 ] && [ $((($3 - $1) * 100)) -ge $(($2 * ${hostReserve * 100})) ]; }`;
+
 /** The exit status if the backup folder may be under another user's control. */
 export const unsafeFolderStatus = 77;
 
@@ -58,7 +64,7 @@ stamp=${place.stamp}`,
 ${cleanupOnExit("clean")}
 sweep() { for old; do case $old in *-"$stamp".*) ;; *) rm -rf -- "$old" || return ;; esac; done; }
 chmod 700 -- "$folder" && sweep ${unfinishedFileGlobs.join(" ")} && clean && mkdir -- "$work" || die "could not write to $folder"
-${freeKibShell}
+${spareShell}
 room() { has=$(left "$1"); [ "$has" -ge $(($2 * 2)) ] || die "not enough disk space in $1: $has KiB is free, but the backup needs $(($2 * 2)) KiB (twice its size). Free some space there."; }`,
   ].join("\n");
 }
@@ -101,7 +107,14 @@ landed=yes`;
 export const printCountsShell = String.raw`printf 'entries %s\nfiles %s\n' "$entries" "$files"
 head -n 40 "$work/said" | cut -c 1-300 | sed 's/^/note /'`;
 
-/** Flushes the unfinished backup file to the host's disk, reads it back, and prints its size and hash. */
+/** Prints the unfinished backup file. If the reader goes away, as when its run is killed, the file is deleted. */
+export const downloadBackupScript = (place: BackupLocation): string =>
+  `${resumeBackupShell(place)}\ncat -- "$part" && landed=yes`;
+
+/**
+ * Flushes the downloaded backup file to the host's disk, reads it back, and prints its size and hash. If the disk is
+ * below its reserve, it then deletes the file and prints `dropped` with the reason.
+ */
 export const verifyBackupScript = (place: BackupLocation): string =>
   [
     resumeBackupShell(place),
@@ -112,6 +125,8 @@ export const verifyBackupScript = (place: BackupLocation): string =>
 hash=$(sum <"$part") && [ -n "$hash" ] || die "could not read back $part"
 printf 'sha256 %s\n' "$hash"`,
     keepForDownloadShell,
+    spareShell,
+    `spare 0 || { landed=; echo "dropped $folder ${lowDiskProblem}"; }`,
   ].join("\n");
 
 /** Gives the backup file its final name. First confirm with `verifyBackupScript` that it matches the local copy. */

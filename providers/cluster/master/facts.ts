@@ -110,6 +110,8 @@ export interface MasterFacts extends PartlyKnown {
   readonly flanneld: ServiceFacts | undefined;
   /** The free space in the backup folder, in bytes; 0 if it is read-only, hangs or has no inodes. Undefined if unknown. */
   readonly freeForBackup: number | undefined;
+  /** The size of that folder's file system, in bytes. */
+  readonly totalForBackup?: number;
   /** Set if the backup folder is on NFS, and the server maps root to another user. */
   readonly isRootSquashed?: true;
   readonly backupBytes: number;
@@ -196,7 +198,7 @@ const configPathBySection = {
 };
 
 /** The free space is the number before the percentage. The line is not split, as a device name may have spaces. */
-const dfPattern = /^\S.*?\s(\d+)\s+\d+%\s|^(?:unusable|squashed)$/m;
+const dfPattern = /^\S.*?\s(\d+)\s+\d+\s+(\d+)\s+\d+%\s|^(?:unusable|squashed)$/m;
 
 /** The script finds the port only in the usual YAML styles, so the parsed file has the last word. */
 function parseApiPort(parts: Sections, masterConfig: FileFacts | undefined): number {
@@ -218,7 +220,7 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     return undefined;
   };
   const dfLine = parts.optional("free", "the free space for its backup", dfPattern) ?? "";
-  const [, freeKiB = dfLine === "" ? undefined : "0"] = dfPattern.exec(dfLine) ?? [];
+  const [, totalKiB, freeKiB = dfLine === "" ? undefined : "0"] = dfPattern.exec(dfLine) ?? [];
   const configFiles = {
     etcdConf: file("etcd.conf"),
     masterConfig: file("master-config"),
@@ -275,6 +277,7 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     ...(keepalived && { keepalived }),
     flanneld: parseServiceFacts(parts, "flanneld"),
     freeForBackup: freeKiB === undefined ? undefined : Number(freeKiB) * 1024,
+    ...(totalKiB !== undefined && { totalForBackup: Number(totalKiB) * 1024 }),
     ...(dfLine.trim() === "squashed" && { isRootSquashed: true }),
     authority: parts.lines("authority").flatMap(parseCaLine),
     signers: extraCaFolders.filter((folder) => parts.lines("signers").includes(folder)),

@@ -1,5 +1,5 @@
 /** Saves etcd's v3 snapshot and v2 store, and verifies their contents. On the host, only the backup folder changes. */
-import { type BackupOptions, backupOptions } from "../../backup/apply-archive.ts";
+import { type BackupOptions, backupOptions, reportSingleCopy } from "../../backup/apply-archive.ts";
 import type { SnapshotRecord, TestRestore } from "../../backup/snapshot-record.ts";
 import { type BackupToFetch, fetchBackup } from "../../backup/store/fetch.ts";
 import { discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
@@ -232,7 +232,7 @@ export async function applySnapshot(context: StepContext, step: Step<"snapshot">
       `etcd has the alarm ${step.alarms.join(", ")}, which blocks writes and is saved in the snapshot. \`${cliCommand("recover")}\` clears it; after a manual restore, you must.`,
     );
   try {
-    return await takeSnapshot(remoteHostOf(context, step.host), {
+    const record = await takeSnapshot(remoteHostOf(context, step.host), {
       ...(await backupOptions(context, step.host)),
       endpoint,
       via,
@@ -243,6 +243,8 @@ export async function applySnapshot(context: StepContext, step: Step<"snapshot">
       history: { recovery: step.recovery, earlierRecoveries: step.earlierRecoveries },
       v2,
     });
+    if (record.v2 !== null) reportSingleCopy(context, step, record.v2);
+    return reportSingleCopy(context, step, record);
   } catch (error) {
     const [next, ...fallbacks] = step.fallbacks ?? [];
     const output = error instanceof RemoteError && error.host === step.host ? error.lastLines : [];

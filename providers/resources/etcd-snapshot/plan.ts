@@ -1,7 +1,7 @@
 /** Plans the etcd snapshot, the backups of /etc/etcd, and a test that starts etcd and an API server from them. */
 import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { lacksEtcdFiles, lacksMasterFiles } from "../../backup/in-service.ts";
-import { canStoreSnapshot, etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
+import { canStoreSnapshot, etcdConfigBackupStep, keepsReserve, planBackups } from "../../backup/plan.ts";
 import { drillProgramNames, programCacheFolder } from "../../cluster/drill/programs.ts";
 import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
 import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
@@ -49,17 +49,20 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-/** Takes the snapshot from the newest healthy remaining member that has disk space. Backs up each member's /etc/etcd. */
+/**
+ * Takes the snapshot from the newest healthy remaining member that can keep it, or else has the space to take it. Backs
+ * up each member's /etc/etcd.
+ */
 export const planSnapshot: Planner = (world, change) => {
   const candidates = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const facts = requireMasterFacts(world, host);
     const { etcd } = facts;
-    return etcd?.healthy === true && etcd.status !== undefined
-      ? [{ host, etcd, status: etcd.status, hasSpace: canStoreSnapshot(facts) }]
-      : [];
+    if (etcd?.healthy !== true || etcd.status === undefined) return [];
+    const space = canStoreSnapshot(facts) ? 1 + Number(keepsReserve(facts, etcd.status.dbSize)) : 0;
+    return [{ host, etcd, status: etcd.status, space }];
   });
   const [newestMember, ...otherMembers] = candidates.toSorted(
-    (a, b) => Number(b.hasSpace) - Number(a.hasSpace) || Number(BigInt(b.status.revision) - BigInt(a.status.revision)),
+    (a, b) => b.space - a.space || Number(BigInt(b.status.revision) - BigInt(a.status.revision)),
   );
   if (newestMember === undefined)
     throw new FactsUnavailable({

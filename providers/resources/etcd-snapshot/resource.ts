@@ -1,6 +1,6 @@
 /**
  * Takes a snapshot from a healthy remaining etcd member, and backs up each member's /etc/etcd (vendor's guide, section
- * 5.2.1.2). The files stay on the host, and verified copies are stored on this machine. With `backup.drill`, etcd and
+ * 5.2.1.2). The files stay on a host that has room, and verified copies are stored on this machine. With `backup.drill`, etcd and
  * an API are started from them as a test. If a check fails, no later resource runs. A refresh reports a missing or
  * altered backup unless a newer one replaces it.
  */

@@ -92,6 +92,7 @@ describe("parseMasterFacts", () => {
     assert.deepEqual(facts.nodeService, { unit: "origin-node", active: true, enabled: true, stale: false });
     assert.deepEqual(facts.flanneld, { unit: "flanneld", active: true, enabled: true, stale: false });
     assert.equal(facts.freeForBackup, 30_000_000 * 1024);
+    assert.equal(facts.totalForBackup, 41_152_736 * 1024);
     assert.equal(facts.backupBytes, 1300 * 1024);
     assert.deepEqual(facts.authority, []);
     assert.deepEqual(facts.readiness, { ready: true, asked: "/healthz/ready", seen: "HTTP 200" });

@@ -1,6 +1,7 @@
 /** Tests snapshots of a real etcd. The host's scripts run on this machine, with etcd's folder and endpoint replaced. */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import {
   chmodSync,
   existsSync,
@@ -173,6 +174,41 @@ describe("a snapshot", { skip }, () => {
     ]);
     writeFileSync(record.archive, "damaged");
     assert.equal(await isFound(noon), false);
+  });
+
+  describe("on a disk with less than 15% free", () => {
+    const directory = join(folder, "low");
+    const onHost = () => readdirSync(join(directory, host.name));
+    const low = (): RemoteHost => ({
+      ...host,
+      run: (script, options) =>
+        host.run(`df() { echo; echo "/dev/sda1 41943040 40265318 1677722 96% /"; }; ${script}`, options),
+    });
+
+    test("is deleted on the host once it is fetched, like the v2 store", async () => {
+      const record = await takeSnapshot(low(), order("low", { directory, v2: true, rehearsal: "nowhere" }));
+      assert.deepEqual(onHost(), []);
+      const manifest = JSON.parse(readFileSync(manifestPath(record.archive), "utf8")) as typeof record;
+      for (const copy of [record, record.v2, manifest, manifest.v2]) {
+        assert.ok(copy?.path === "" && existsSync(copy.archive));
+        assert.match(copy.noHostCopy ?? "", /would have less than 15% of its file system free/);
+      }
+    });
+
+    test("is deleted by the host itself if the run dies during the download", async () => {
+      const dying: RemoteHost = {
+        ...low(),
+        stream: async (script) => {
+          assert.equal(onHost().filter((file) => file.endsWith(".db.part")).length, 1);
+          const child = spawn("/bin/sh", ["-c", `read -r go; ${script}`]);
+          await once(child.stdout.destroy(), "close");
+          child.stdin.end("\n");
+          await once(child, "close");
+          throw new Error(`left ${onHost().length} files`);
+        },
+      };
+      await assert.rejects(takeSnapshot(dying, order("dies", { directory })), /left 0 files/);
+    });
   });
 
   test("without a test restore says so in the record, the manifest and the output", async () => {

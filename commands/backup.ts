@@ -1,7 +1,9 @@
 /** The `backup` command takes a new set and uploads it. It needs neither pulumi nor its state. */
+import type { KeyObject } from "node:crypto";
 import { parseArgs } from "node:util";
 import { defaultMaxAgeHours } from "../providers/backup/collect-status.ts";
 import { uploadBackups, type UploadResult } from "../providers/backup/off-site/apply-upload.ts";
+import { collectSigningKey } from "../providers/backup/off-site/collect.ts";
 import { isCompleteSet, type ListedBackup } from "../providers/backup/sets.ts";
 import { localFilesOfSet } from "../providers/backup/store/catalogue.ts";
 import type { Session } from "../providers/engine/lifecycle/session.ts";
@@ -15,7 +17,15 @@ import { showProgress, withProgress } from "../tools/progress.ts";
 import { backUpCluster } from "./backup/cluster.ts";
 import { parseHostToSave, saveHost, settingsForHost, type HostToSave } from "./backup/host.ts";
 import { ensureRemoteId } from "./backup/remote-id.ts";
-import { backupFolderOf, checkSets, fetchSet, listSets, printJson, type SetsOptions } from "./backup/sets.ts";
+import {
+  backupFolderOf,
+  checkSets,
+  fetchSet,
+  folderWithMasters,
+  listSets,
+  printJson,
+  type SetsOptions,
+} from "./backup/sets.ts";
 import {
   UnknownSubcommand,
   flagOption,
@@ -100,11 +110,15 @@ async function createBackup(options: BackupCommandOptions): Promise<number> {
   const errors: unknown[] = [];
   let [set, files]: [string, ListedBackup[]] = ["", []];
   let offSite: UploadResult | undefined;
+  let signingKey: Promise<KeyObject | undefined> | undefined;
   try {
     const settings = await openStack(options);
     const take = (session: Session): Promise<string> => {
       set = session.set;
-      const work = () => (host ? saveHost(session, settings, host) : backUpCluster(session, log));
+      if (settings.backup.remote !== undefined)
+        signingKey = collectSigningKey(folderWithMasters(settings, session.connections));
+      const work = () =>
+        (host ? saveHost(session, settings, host) : backUpCluster(session, log)).finally(() => signingKey);
       return quiet
         ? work()
         : withProgress(host ? `saving the files of ${host.name}` : `creating backup set ${set}`, work);
@@ -119,6 +133,7 @@ async function createBackup(options: BackupCommandOptions): Promise<number> {
     offSite = await uploadBackups({
       ...backupFolderOf(ensureRemoteId(settings, options, console.error)),
       current: set,
+      signingKey: await signingKey,
       isOneHost: host !== undefined,
       log,
       warn: (text) => console.error(`Warning: ${text}`),

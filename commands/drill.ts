@@ -95,7 +95,10 @@ async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
   try {
     const { store, failure } = await tryOffSite(session);
     const catalogue = await Catalogue.open(session, { store });
-    for (const text of options.set === undefined ? catalogue.describeUnclear() : []) warn(text);
+    for (const text of options.set === undefined
+      ? [...catalogue.describeUnclear(), ...catalogue.describeSkipped()]
+      : [])
+      warn(text);
     const outcome = await drillBackups({
       catalogue,
       archive: session.archive,

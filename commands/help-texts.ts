@@ -292,7 +292,8 @@ const ownCommandHelp = {
     options: {
       list: "Show each set, on this machine and off-site.",
       check: "Verify the newest set, on this machine and off-site, and print one line for monitoring.",
-      "fetch <set>": "Download the intact files of an off-site set to `backup.archive`, and print their paths.",
+      "fetch <set>":
+        "Download the intact files of an off-site set to `backup.archive`, and print their paths. This machine then uses the set even if it is not signed.",
       "--host <name>=<address>":
         "Save only the readable files of this master or etcd host, with its CAs, on this machine. The host need not be in the configuration. No old backup is deleted.",
       "--login <json>": `The SSH settings of that host's deleted entry, such as '{"user":"admin","port":2222}'.`,
@@ -335,7 +336,7 @@ const ownCommandHelp = {
   restore: {
     what: "Restore a master's files from a backup",
     description: [
-      "Lists the files that differ from the backup, asks for confirmation if run in a terminal, and restores them. The previous version of each file is kept. No service is restarted.",
+      "Lists the files that differ from the backup, asks for confirmation, and restores them. The previous version of each file is kept. No service is restarted.",
     ],
     usage: `--host <host> --from <archive>\n    [--files <path>…] [--list] [--yes] [--skip-links] [--other-machine]\n    [--address <address>] [--sha256 <hash>]\n    ${stackUsage}`,
     options: {
@@ -344,7 +345,7 @@ const ownCommandHelp = {
         "The path of a backup archive, or the name of a set. An archive that is only off-site is fetched. Required.",
       "--files <path>…": "Restore only these files and folders. Use absolute paths.",
       "--list": "Show the differences without restoring anything.",
-      ...yesHelp,
+      "--yes": "Do not ask for confirmation. Required without a terminal.",
       "--skip-links": "Skip symbolic and hard links, which cannot be restored, instead of stopping at them.",
       "--other-machine": "Restore from a backup of the machine that this host replaces.",
       "--address <address>": "The host's address, if the host is no longer in the stack configuration.",
@@ -362,7 +363,8 @@ const ownCommandHelp = {
     usage: `[--from-member <host> | --from <set>]\n    [--gone <host>]… [--leave-out <host>]… [--roll-back] [--approved <id>]\n    [--identity <file>] [--diff]\n    ${stackUsage}`,
     options: {
       "--from-member <host>": "Recover from the data on this host's disk.",
-      "--from <set>": "Recover from this backup set, such as 20261123-101500-abc123.",
+      "--from <set>":
+        "Recover from this backup set, such as 20261123-101500-abc123, even if it is not signed. Empty masters get its archives.",
       "--gone <host>": "Promise that this unreachable host stays off until it is wiped. Repeat it for each such host.",
       "--leave-out <host>": "Stop etcd on this reachable host, and give the host no new member.",
       "--roll-back": "Restore the set even if etcd has a quorum, after a new backup.",

@@ -108,6 +108,7 @@ async function recover(
   options: RecoverOptions,
   log: (text: string) => void,
 ) {
+  if ("set" in request.source) session.namedSet = request.source.set;
   const shown = await prepareRecovery(session, request);
   process.stdout.write(`${options.diff ? `${renderSteps(shown.steps)}\n\n` : ""}${recoveryPlanPage(shown)}\n`);
   const command = recoverCommandLine(request, ...stackArgsOf(options));

@@ -1,4 +1,4 @@
-/** The `restore` command restores a master's files from a backup. It lists them first, and prompts on a terminal. */
+/** The `restore` command restores a master's files from a backup. It lists them first, and needs a confirmation. */
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
@@ -17,6 +17,7 @@ import type { ListedBackup } from "../providers/backup/sets.ts";
 import { localFilesOfSet, withNewestUsable } from "../providers/backup/store/catalogue.ts";
 import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
 import { intactHostCopyOf, isIntactLocally } from "../providers/backup/store/stored-sets.ts";
+import { describeUnsigned, readUnsignedMarks } from "../providers/backup/store/unsigned-files.ts";
 import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
 import { pluralize } from "../providers/engine/pages/layout.ts";
 import { backupLocation, isIncompleteArchive, parseBackupSetId } from "../providers/formats/backup-names.ts";
@@ -36,7 +37,7 @@ import { lockAllHosts } from "../providers/remote/lock/take-lock.ts";
 import { RunRecord } from "../providers/remote/record/run-record.ts";
 import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 import { withProgress } from "../tools/progress.ts";
-import { backupFolderOf } from "./backup/sets.ts";
+import { backupFolderOf, folderWithMasters } from "./backup/sets.ts";
 import { flagOption, pathOption, stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
 import { promptToConfirm } from "./prompts.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
@@ -83,9 +84,11 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
       summary: `${options.host} is not a master or etcd host in the stack configuration.`,
       fix: "Check the value of --host, or pass the host's address with --address.",
     });
-  const from = await locateArchive(settings, options);
   const connections = new ConnectionPool(settings.ssh);
   try {
+    const from = await locateArchive(settings, connections, options);
+    if ((await readUnsignedMarks(backupFolderOf(settings).archive))(from))
+      console.error(`Warning: ${describeUnsigned(parseBackupSetId(from))}`);
     const host = connections.host({ name: options.host, address, logIn: hostLoginSettings(settings, options.host) });
     return await restoreOnHost(connections, host, settings, { ...options, from });
   } finally {
@@ -95,10 +98,14 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
 }
 
 /** Finds the host's archive in a set, and fetches an archive that is only off-site. */
-async function locateArchive(settings: Settings, { from, host }: RestoreOptions): Promise<string> {
+async function locateArchive(
+  settings: Settings,
+  connections: ConnectionPool,
+  { from, host }: RestoreOptions,
+): Promise<string> {
   const isSet = setNamePattern.test(from);
   if (!isSet && (existsSync(from) || settings.backup.remote === undefined)) return from;
-  const folder = backupFolderOf(settings);
+  const folder = folderWithMasters(settings, connections);
   const kinds = host in settings.masters ? ["master"] : ["master", "etcd-config"];
   const find = <T extends ListedBackup>(files: readonly T[]): T | undefined =>
     isSet
@@ -145,8 +152,13 @@ async function restoreOnHost(
   showDifferences(backup, host, differences, choice.leftOut);
   const changes = differences.filter(({ state }) => state !== "same");
   if (options.list) return 0;
-  const needsPrompt = changes.length > 0 && !options.yes && process.stdin.isTTY;
+  const needsPrompt = changes.length > 0 && !options.yes;
   const changed = pluralize(changes.length, "file or folder", "files and folders");
+  if (needsPrompt && !process.stdin.isTTY)
+    throw new Refusal("not-approved", {
+      summary: `Without a terminal, restoring ${changed} on ${host.name} needs --yes. Nothing was changed.`,
+      fix: "If the list above is correct, run the command again with --yes.",
+    });
   if (needsPrompt && !(await promptToConfirm(`Restore ${changed} on ${host.name}?`))) return 1;
   const { folder } = backupLocation("master", host.name, { directory, run, date: run.slice(0, 8) });
   const record = new RunRecord(backupFolderOf(settings).archive, run);

@@ -4,6 +4,7 @@ import { recordEndScript } from "../providers/actions/apply-record-end.ts";
 import { memberViewScript } from "../providers/actions/etcd/apply-view.ts";
 import { moveManifestScript } from "../providers/actions/static-pods/apply.ts";
 import { folderLinksScript } from "../providers/backup/collect-credentials.ts";
+import { signingSeedScript } from "../providers/backup/off-site/signatures.ts";
 import { cleanUpScript, linksScript, restoreScript, statFilesScript } from "../providers/backup/restore/script.ts";
 import { capacityProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
 import {
@@ -206,6 +207,7 @@ export const hostScripts = (): Record<string, string> => ({
   startJoiningServiceScript,
   restartKubeletScript,
   pdbProbe: pdbProbe([sampleHost], true),
+  signingSeedScript: signingSeedScript(),
   recordEndScript: recordEndScript(["20260101-120000-abcdef-123456"]),
   queryMembersScript: queryMembersScript("192.0.2.1", [endpoint], "12"),
   clearLockScript: clearLockScript("a line", [{ pid: 7, start: "8" }]),

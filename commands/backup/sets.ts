@@ -8,13 +8,14 @@ import {
   type SetStatus,
 } from "../../providers/backup/collect-status.ts";
 import { fetchFiles, snapshotLast } from "../../providers/backup/off-site/apply-fetch.ts";
-import { isOffSiteDamage, OffSiteStore } from "../../providers/backup/off-site/collect.ts";
+import { isOffSiteDamage, OffSiteStore, type CatalogueFolder } from "../../providers/backup/off-site/collect.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
 import { describeNewestUsable, withNewestUsable } from "../../providers/backup/store/catalogue.ts";
 import { decryptionOptionsFor } from "../../providers/backup/store/open-archive.ts";
+import { describeUnsigned, setUnsignedMark } from "../../providers/backup/store/unsigned-files.ts";
 import { formatMB } from "../../providers/backup/store/write-file.ts";
 import type { BackupFolder } from "../../providers/engine/lifecycle/probes.ts";
-import type { Settings } from "../../providers/formats/settings.ts";
+import { hostLoginSettings, type Settings } from "../../providers/formats/settings.ts";
 import { messageOf } from "../../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
@@ -22,6 +23,7 @@ import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { combinedError } from "../../providers/remote/machine/concurrently.ts";
 import { expandHome } from "../../providers/remote/machine/home.ts";
 import { alignColumns } from "../../providers/remote/record/show.ts";
+import type { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { openStack, passphraseVariable, type StackOptions } from "../stack-settings.ts";
 
 export interface SetsOptions extends StackOptions {
@@ -35,6 +37,15 @@ export interface SetsOptions extends StackOptions {
 export const backupFolderOf = (settings: Settings): BackupFolder => ({
   settings,
   archive: resolve(expandHome(settings.backup.archive)),
+});
+
+/** With the masters, signatures can be made, and verified without this machine's records. */
+export const folderWithMasters = (
+  settings: Settings,
+  pool: Pick<ConnectionPool, "host">,
+): BackupFolder & CatalogueFolder => ({
+  ...backupFolderOf(settings),
+  host: (name, address) => pool.host({ name, address, logIn: hostLoginSettings(settings, name) }),
 });
 
 /** A monitor needs no passphrase for the SSH key, because the key is not used. */
@@ -73,7 +84,7 @@ export async function listSets(options: SetsOptions): Promise<number> {
 
 export async function checkSets(options: SetsOptions): Promise<number> {
   const { maxAgeSeconds, json, quiet } = options;
-  const { local, offSite } = await openFolder({ ...options, quiet: true })
+  const { local, offSite, catalogue } = await openFolder({ ...options, quiet: true })
     .then((folder) => checkBackupSets(folder, { ...options, now: Date.now() }))
     // A monitor gets its one line even if the configuration is broken.
     .catch((error: unknown): Awaited<ReturnType<typeof checkBackupSets>> => ({
@@ -82,7 +93,11 @@ export async function checkSets(options: SetsOptions): Promise<number> {
     }));
   const problems = backupProblemsOf({ local, offSite });
   const ok = problems.length === 0;
-  const usable = describeNewestUsable(local.set, offSite?.set);
+  const checked = catalogue?.store?.setNamed(offSite?.set ?? "");
+  const usable =
+    checked?.isSigned === false
+      ? `${describeNewestUsable(local.set, undefined)} ${describeUnsigned(checked.name)}`
+      : describeNewestUsable(local.set, offSite?.set);
   const message = ok
     ? `OK: The last backup is ${formatAge(local.ageSeconds ?? 0)} old. ${usable}`
     : `FAILED: ${problems.join(" ")} ${usable}`;
@@ -91,7 +106,7 @@ export async function checkSets(options: SetsOptions): Promise<number> {
   return ok ? 0 : 1;
 }
 
-/** Fetches the intact files even of a damaged set. */
+/** Fetches the intact files even of a damaged set. By naming an unsigned set here, the user vouches for it. */
 export async function fetchSet(options: SetsOptions): Promise<number> {
   const folder = await openFolder(options);
   const store = await OffSiteStore.open(folder).catch(async (error: unknown) => {
@@ -107,6 +122,10 @@ export async function fetchSet(options: SetsOptions): Promise<number> {
     });
   const decryption = decryptionOptionsFor(options.identity ?? folder.settings.backup.identity);
   const damage: Refusal[] = [];
+  if (!set.isSigned) {
+    await setUnsignedMark(folder.archive, set.name);
+    console.error(`Warning: ${describeUnsigned(set.name)} This machine now uses it like its own sets.`);
+  }
   for (const file of snapshotLast(set.files))
     try {
       await fetchFiles(store, [file], decryption);

@@ -110,7 +110,8 @@ export async function findSavedProject({ source, identity, set }: BackupChoice, 
   );
   const { found, skipped } = await newestSavedProject(
     { catalogue, decryption: decryptionOptionsFor(identity) },
-    { set },
+    // Nothing can vouch for a set yet, so the user has to review and approve it.
+    { set, scope: "claimed" },
   );
   for (const reason of skipped) console.log(escapeAsOneLine(reason));
   if (found !== undefined) return { ...found, origin, localSets: catalogue.localSets("possible") };

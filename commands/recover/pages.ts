@@ -3,6 +3,7 @@ import type { BuildResult, NodesResult } from "../../providers/actions/recovery/
 import { describeSource } from "../../providers/actions/recovery/copies.ts";
 import { keptMarker } from "../../providers/backup/off-site/objects.ts";
 import { keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
+import { describeUnsigned } from "../../providers/backup/store/unsigned-files.ts";
 import { notesOnArchive } from "../../providers/checks/list-of-masters/new-machines.ts";
 import {
   describeLosses,
@@ -81,6 +82,9 @@ export function recoveryPlanPage(plan: RecoveryPlan): string {
     ...labelledItems("try first", smallerRepairs(survey)),
     ...labelledItems("what is lost", describeLosses(survey, input)),
     ...labelledItems("notes", [
+      ...survey.sets.flatMap(({ name, owner }) =>
+        owner === "untrusted" && name === input.copy?.name ? describeUnsigned(name) : [],
+      ),
       ...(earlier ? [`This replaces the unfinished recovery ${earlier.id}.`] : []),
       ...(leftOut.length > 0 ? [`etcd stays stopped on ${leftOut.join(", ")}.`] : []),
       ...record.rebuilt.flatMap((name) => notesOnArchive(name, survey.world)),

@@ -10,6 +10,7 @@ import {
   type RecoverySurvey,
 } from "../../providers/actions/recovery/survey.ts";
 import { formatAge } from "../../providers/backup/collect-status.ts";
+import { describeUnsigned } from "../../providers/backup/store/unsigned-files.ts";
 import {
   describeMissedRecoveries,
   describeNewerCopies,
@@ -17,7 +18,7 @@ import {
 } from "../../providers/checks/recovery/advice.ts";
 import { refuseRevivedHosts } from "../../providers/checks/recovery/later-runs.ts";
 import { noHostRefusal, signsOfLife, whyNoSource } from "../../providers/checks/recovery/refusals.ts";
-import { contestedHosts, unfinishedRecovery } from "../../providers/engine/model/recovered-cluster.ts";
+import { contestedHosts, revivedHosts, unfinishedRecovery } from "../../providers/engine/model/recovered-cluster.ts";
 import { formatUtcMinute, pageColumns, truncateItems, wrapText } from "../../providers/engine/pages/layout.ts";
 import { ownValue } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
@@ -92,6 +93,15 @@ function describeNoChoice(survey: RecoverySurvey, { copies }: Ranking): string {
   ]);
 }
 
+/** An unsigned set is never recommended. Its command is shown unless the recommended data is as new. */
+function unsignedRequest(survey: RecoverySurvey, choices: readonly RecoveryChoice[]) {
+  const { world, sets } = survey;
+  if (quorumStatus(survey) !== "lost" || unfinishedRecovery(world) || revivedHosts(world).length > 0) return undefined;
+  const set = sets.find(({ owner, offSite }) => owner === "untrusted" && offSite !== "damaged");
+  if (set === undefined || Number(set.revision) <= Number(choices[0]?.copy?.revision)) return undefined;
+  return { source: { set: set.name }, gone: Object.keys(missingHosts(survey)).sort(), leaveOut: [], rollBack: false };
+}
+
 const quorumTexts = {
   present: "etcd has a quorum.",
   lost: "No reachable member of etcd has a quorum.",
@@ -102,13 +112,17 @@ const quorumTexts = {
 export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: readonly string[] = []): string {
   const { world, sets, unreadableSets } = survey;
   const ranking = rankSources(survey);
-  const linesOf = (isForeign: boolean): string[] =>
-    sets.flatMap((set) => ((set.owner === "foreign") === isForeign ? describeSet(set, ranking, now) : []));
+  const linesOf = (...owners: SnapshotSet["owner"][]): string[] =>
+    sets.flatMap((set) => (owners.includes(set.owner) ? describeSet(set, ranking, now) : []));
   const unreadable = unreadableSets.map(
     (name) => `${name}: not usable, because the manifest of its snapshot cannot be read`,
   );
-  // The list is cut off, and another cluster's sets must not hide this one's.
-  const setLines = [...[...linesOf(false), ...unreadable].sort().reverse(), ...linesOf(true)];
+  // The list is cut off, and forged sets or another cluster's must not hide this one's.
+  const setLines = [
+    ...[...linesOf("own", "unclear"), ...unreadable].sort().reverse(),
+    ...linesOf("untrusted"),
+    ...linesOf("foreign"),
+  ];
   const others = ranking.copies
     .filter(({ kind }) => kind === "other")
     .toSorted(
@@ -124,6 +138,7 @@ export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: reado
     recoveryChoices(survey, ranking),
   ];
   const hosts = Object.keys({ ...world.hosts, ...missingHosts(survey), ...doubtfulHosts(survey) });
+  const unsigned = unsignedRequest(survey, choices);
   const paragraph = (text: string): string[] => ["", ...wrapText(text, pageColumns)];
   return toPage([
     `${contested.length > 0 ? "There are two clusters. Wipe neither until you have chosen one." : quorumTexts[quorumStatus(survey)]} Nothing was changed.`,
@@ -145,16 +160,25 @@ export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: reado
     ...pageSection("Other copies of the data", [...unsearched, ...truncateItems(others, 7, "not shown")]),
     ...pageSection("Warning", describeMissedRecoveries(ranking)),
     ...pageSection("Try this first", smallerRepairs(survey)),
-    ...(choices[0]?.request.gone.length
+    ...((choices[0]?.request ?? unsigned)?.gone.length
       ? paragraph(
           "Use --gone only for a machine that stays off until it is wiped. If you can start it again, do that instead.",
         )
       : []),
-    ...(choices.length === 0 ? paragraph(describeNoChoice(survey, ranking)) : []),
+    ...(choices.length === 0 && !unsigned ? paragraph(describeNoChoice(survey, ranking)) : []),
     ...choices.flatMap((choice) => [
       ...paragraph(describeChoice(choice, survey, ranking)),
       "",
       verbatim(recoverCommandLine(choice.request, ...stackArgs)),
     ]),
+    ...(unsigned
+      ? [
+          ...paragraph(
+            `${describeUnsigned(unsigned.source.set)} Run this only if nobody else could write to the remote, or name an older set. Its files run as root.`,
+          ),
+          "",
+          verbatim(recoverCommandLine(unsigned, ...stackArgs)),
+        ]
+      : []),
   ]);
 }

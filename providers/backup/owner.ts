@@ -60,7 +60,8 @@ export interface OwnerClues {
   readonly host?: string | undefined;
 }
 
-export type Ownership = "own" | "unclear" | "foreign";
+/** `untrusted` is for a set that may be forged, whoever it claims to belong to. The catalogue decides that. */
+export type Ownership = "own" | "unclear" | "foreign" | "untrusted";
 
 /** Sets that are linked by their traits, directly or through other sets. */
 type LinkedSets = readonly SetEvidence[];

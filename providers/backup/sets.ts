@@ -61,6 +61,13 @@ export const newestFirst = <T>(items: readonly T[], timeOf: (item: T) => number,
     (a, b) => Number(isInFuture(timeOf(a), now)) - Number(isInFuture(timeOf(b), now)) || timeOf(b) - timeOf(a),
   );
 
+/** Moves what is from the set that the user has named to the front. */
+export const namedSetFirst = <T>(
+  items: readonly T[],
+  { namedSet }: { readonly namedSet?: string | undefined },
+  setOf: (item: T) => string,
+): T[] => items.toSorted((a, b) => Number(setOf(b) === namedSet) - Number(setOf(a) === namedSet));
+
 /** Groups the files into backup sets, newest first. Sets that are dated in the future come last. */
 export function backupSetsOf<T extends ListedBackup>(files: readonly T[], now: number): BackupSet<T>[] {
   const sets = [...groupBy(files, ({ set }) => set)]

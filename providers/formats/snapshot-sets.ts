@@ -4,7 +4,7 @@ import type { DataPosition, SetHistory } from "./recovery-record.ts";
 
 export interface SnapshotSet extends DataPosition, SetHistory {
   readonly name: string;
-  readonly owner: "own" | "unclear" | "foreign";
+  readonly owner: "own" | "unclear" | "foreign" | "untrusted";
   readonly takenAt: string;
   /** The hashes of etcd's ca.crt, or their prefixes. The members must have one of these CAs. */
   readonly caHashes: readonly string[];

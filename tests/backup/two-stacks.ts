@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { pruneBackups } from "../../providers/backup/apply-prune.ts";
 import { backupProblemsOf, checkBackupSets, listBackupSets } from "../../providers/backup/collect-status.ts";
 import { uploadBackups } from "../../providers/backup/off-site/apply-upload.ts";
+import { signingKeyFrom } from "../../providers/backup/off-site/signatures.ts";
 import { shortHash } from "../../providers/backup/off-site/objects.ts";
 import { stackMarkOf } from "../../providers/backup/owner.ts";
 import { backupSetTime } from "../../providers/backup/sets.ts";
@@ -62,7 +63,7 @@ class NightlyStack implements BackupFolder {
     const [current, warn] = [setOfDay(day, this.id), (text: string) => void this.warnings.push(text)];
     const run = { archive: this.archive, settings: this.settings, current, log: () => undefined, warn };
     await pruneBackups({ ...run, directory: "/backup", keep, drill: false, now: Date.now(), host: emptyHost });
-    await uploadBackups(run);
+    await uploadBackups({ ...run, signingKey: signingKeyFrom(sha256Hex(this.id)) });
   }
 
   async check(day: number): Promise<string[]> {

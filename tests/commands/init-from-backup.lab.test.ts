@@ -26,6 +26,7 @@ import { loadEncryptionKeys } from "../../providers/remote/machine/encryption.ts
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { sshSettingsFor } from "../../providers/remote/ssh/settings.ts";
 import { pulumiProgram } from "../../tools/engine.ts";
+import { signingKey } from "../backup/off-site/listing.ts";
 import { filesBelow } from "../backup/off-site/project.ts";
 import { damageFile, setOfDay, storeBackup } from "../backup/stored-files.ts";
 import { putInHome, useEmptyHome } from "../remote/home.ts";
@@ -229,6 +230,7 @@ it("finds the project on a remote, and says what is wrong with a source or a key
       settings: oldSettings(id),
       archive: inHome("sets"),
       current: "",
+      signingKey,
       log: String,
       warn: (text) => assert.fail(text),
     });

@@ -105,8 +105,15 @@ test("prompts on a terminal, and stops if the answer is no", () => {
   assert.equal(readFileSync(keptPath, "utf8"), "wrong\n");
 });
 
-test("proceeds without a terminal, keeps the old file and lists the changes, and a second run has nothing to do", () => {
-  const { status, output } = run("--files", keptPath, at("live/other"));
+test("without a terminal, lists the files and needs --yes", () => {
+  const { status, output } = run();
+  assert.equal(status, 1, output);
+  assert.match(output, /differs .*\/live\/kept [^]*again with --yes/);
+  assert.equal(readFileSync(keptPath, "utf8"), "wrong\n");
+});
+
+test("with --yes, keeps the old file and lists the changes, and a second run has nothing to do", () => {
+  const { status, output } = run("--yes", "--files", keptPath, at("live/other"));
   assert.equal(status, 0, output);
   assert.equal(readFileSync(keptPath, "utf8"), "right\n");
   const [old = ""] = readdirSync(at("live")).filter((name) => name.startsWith("kept.before-restore-"));

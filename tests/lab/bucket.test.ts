@@ -97,7 +97,7 @@ test("a killed upload is not listed, and the next backup makes up for it", async
   await kill();
   assert.match(project.cli("backup", "check").stdout, new RegExp(`^FAILED: .*${usable}`));
   assert.deepEqual((await project.night(3)).uploaded, setsOfDays([3, 2]));
-  assert.deepEqual(filesBelow(offSiteFolder(project.archive)), []);
+  assert.deepEqual(filesBelow(offSiteFolder(project.archive)), [`${offSiteFolder(project.archive)}/signers-own`]);
 });
 
 test("with a file of 2 GB, this program and rclone together stay under 256 MiB", async (context) => {

@@ -69,7 +69,9 @@ test("a drill boots the set from the bucket", async () => {
 test("`restore` takes a file from it", async () => {
   const path = "/etc/origin/master/master.env";
   const text = await outputOn("master-1", `cat ${path}; rm ${path}`);
-  assertSucceeded(await stack.own("restore", "--host", "master-1.example.com", "--from", set, "--files", path));
+  assertSucceeded(
+    await stack.own("restore", "--host", "master-1.example.com", "--from", set, "--yes", "--files", path),
+  );
   assert.equal(await outputOn("master-1", `cat ${path}`), text);
 });
 

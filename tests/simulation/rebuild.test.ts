@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { surveyPage } from "../../commands/recover/survey-page.ts";
+import { recoveryChoices } from "../../providers/actions/recovery/choices.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { editsOfStep } from "../../providers/engine/pages/steps.ts";
 import { parseBackupSetId } from "../../providers/formats/backup-names.ts";
@@ -40,6 +41,18 @@ for (const shape of [{}, { sdn: true, clones: true }])
     await stack.mustUp();
     await assertNoUpdate(stack);
   });
+
+it("an unsigned set is not recommended, but the page has the command that names it", async () => {
+  const survey = await (await allLost()).survey();
+  const [own = assert.fail()] = survey.sets;
+  const forged = { ...own, name: "20990101-000000-abcdef", revision: "999999", owner: "untrusted" } as const;
+  for (const sets of [[forged], [forged, own]]) {
+    const page = surveyPage({ ...survey, sets }, 0);
+    assert.deepEqual(page.match(/(?<=--from )\S+$/gm), sets.map(({ name }) => name).reverse());
+    assert.match(oneLineOf(page), /Not recommended: no signature .* Run this only if nobody else could write/);
+    assert.equal(recoveryChoices({ ...survey, sets }).length, sets.length - 1);
+  }
+});
 
 it("[slow] `up` and `doctor` point to the recovery", async () => {
   const stack = await allLost();

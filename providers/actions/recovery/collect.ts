@@ -6,6 +6,7 @@ import { emptyLedger } from "../../engine/ledger/ledger.ts";
 import type { Session, StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { withObservedNames } from "../../engine/model/host-names.ts";
+import { unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
 import type { Observation } from "../../engine/model/world.ts";
 import { filterKeys, mapValues, mapValuesAsync } from "../../formats/collections.ts";
 import { isReachable, orUnreachable, type Unknown } from "../../formats/facts.ts";
@@ -24,6 +25,8 @@ import {
 
 /** Describes each empty master as it will be once its archive is restored. */
 async function withRestoredMasters(session: Session, { world, change }: Observation): Promise<Observation> {
+  const source = unfinishedRecovery(world)?.request.source;
+  if (source && "set" in source) session.namedSet ??= source.set;
   const machines = await mapValuesAsync(mastersToRestore({ world, change }), (facts, name) =>
     session.facts.once(`new machine ${name}`, () =>
       session.driver.probes.newMachine(session, remoteHostOf({ session, change }, name), facts, []),

@@ -85,6 +85,7 @@ function setCopy(set: SnapshotSet, { world }: RecoverySurvey): DataCopy {
   const { name, revision, recovery, clusterId } = set;
   const reasons = [
     set.owner === "foreign" && "it is from another cluster",
+    set.owner === "untrusted" && "no signature shows that it is from this cluster",
     set.owner === "unclear" && "it is not known to be from this cluster",
     !hasClusterCa(set, world) && "it lacks the current etcd CA",
     set.offSite === "damaged" && "it is damaged",

@@ -20,6 +20,7 @@ import type { NewMachineFacts } from "../../cluster/master/return-facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
+import { parseBackupSetId } from "../../formats/backup-names.ts";
 import { fileFromBytes } from "../../formats/facts.ts";
 import { parentFolder, resolveHostPath } from "../../formats/host-paths.ts";
 import type { MachineIdentity } from "../../formats/machines.ts";
@@ -32,6 +33,7 @@ import { newestSavedProject } from "../project/apply.ts";
 import type { SavedImages } from "../project/format.ts";
 import { probeFiles, type VerifiedBackup } from "../restore/apply.ts";
 import { type EntriesToRestore, type FileDifference, compareFiles, entriesToRestore } from "../restore/compare.ts";
+import { namedSetFirst } from "../sets.ts";
 import { Catalogue } from "../store/catalogue.ts";
 import { readManifest } from "../store/local-archive.ts";
 import { archivesOfMaster, readArchivedFiles, readVerifiedFiles, skippedArchives } from "../store/master-archives.ts";
@@ -128,7 +130,8 @@ async function kubeletCertificateIn(backup: VerifiedBackup, { settings }: ProbeC
 }
 
 /**
- * Finds a master's newest intact archive. It searches by host name, as the machine id changes with each replacement.
+ * Finds a master's intact archive in the named set, or else its newest. It searches by host name, as the machine id
+ * changes with each replacement.
  * @throws Refusal if there is no intact archive, or if the newest is encrypted and cannot be decrypted
  */
 async function newestIntactArchive(context: ProbeContext, name: string) {
@@ -136,7 +139,8 @@ async function newestIntactArchive(context: ProbeContext, name: string) {
   const folder = join(all, name);
   const skipReasons = [...(await fetchLastArchives(context, name))];
   const catalogue = await Catalogue.open(context, { host: name });
-  for (const { archive, listed } of await archivesOfMaster(await catalogue.archivesOf(name))) {
+  const archives = await archivesOfMaster(await catalogue.archivesOf(name));
+  for (const { archive, listed } of namedSetFirst(archives, context, (each) => parseBackupSetId(each.archive))) {
     if (!hasApiManifest(manifestPaths.filter((path) => listed.includes(path)))) continue;
     try {
       const paths = pathsToInspect.filter((path) => listed.includes(path));

@@ -4,10 +4,12 @@ import { chmod, open, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
+import { namedSetFirst, type BackupSet, type ListedBackup } from "../sets.ts";
 import { Catalogue, withNewestUsable } from "../store/catalogue.ts";
 import { hashFile, makePrivateFolder, manifestPath, syncFolderOf } from "../store/local-archive.ts";
 import { decryptionOptionsFor, openArchive, type DecryptionOptions } from "../store/open-archive.ts";
 import { isIntactLocally } from "../store/stored-sets.ts";
+import { adviceOnUnsigned, readUnsignedMarks, setUnsignedMark } from "../store/unsigned-files.ts";
 import { requireLocalSpace, writeChunks } from "../store/write-file.ts";
 import { inWorkFolder } from "./apply-work-folder.ts";
 import { isOffSiteDamage, tryOffSite, type OffSiteStore } from "./collect.ts";
@@ -27,8 +29,9 @@ export async function fetchFiles(
   decryption: DecryptionOptions,
 ): Promise<void> {
   try {
+    const isMarked = await readUnsignedMarks(store.folder.archive);
     for (const file of snapshotLast(files))
-      if (!(await isIntactLocally({ files: [file] })))
+      if ((file.isSigned && isMarked(file.archive)) || !(await isIntactLocally({ files: [file] })))
         await inWorkFolder(store.folder.archive, "download", (work) => downloadFile(store, file, decryption, work));
   } catch (error) {
     throw await withNewestUsable(error, store.folder, store);
@@ -65,9 +68,11 @@ async function downloadFile(
   await download(file.data, staged, file.archive.endsWith(".age"));
   if (!(await isIntactLocally({ files: [{ ...file, archive: staged }] }))) throw await store.noteDamage(file.data);
   await makePrivateFolder(dirname(file.archive));
+  if (!file.isSigned) await setUnsignedMark(store.folder.archive, file.archive);
   await rename(staged, file.archive);
   await rename(manifestPath(staged), manifestPath(file.archive));
   await syncFolderOf(file.archive);
+  if (file.isSigned) await setUnsignedMark(store.folder.archive, file.archive, false);
 }
 
 /** Lists the remote once in a run, even if that fails. */
@@ -81,9 +86,18 @@ export async function fetchLastArchives(context: ProbeContext, host: string): Pr
     const { store, failure } = await offSiteOf(context);
     if (store === undefined) return failure ? [failure.message] : [];
     const problems: string[] = [];
-    const sets = (await Catalogue.open(context, { store, host })).offSiteSets("possible");
+    const catalogue = await Catalogue.open(context, { store, host });
+    const ofHost = <T extends ListedBackup>(sets: readonly BackupSet<T>[]): T[] =>
+      namedSetFirst(sets, context, ({ name }) => name).flatMap((set) => set.files.filter((file) => file.host === host));
+    const files = ofHost(store.sets.filter(({ name }) => catalogue.ownerOf(name) !== "foreign"));
+    const active = files.filter(({ isInactive }) => !isInactive);
+    const best = active.find(({ kind }) => kind === "master") ?? active.find(({ kind }) => kind === "etcd-config");
+    const isCovered = ofHost(catalogue.sets("possible")).some(
+      ({ kind, set }) => kind === best?.kind && set >= best.set,
+    );
+    if (best && !isCovered) problems.push(adviceOnUnsigned(best.set));
     for (const kind of ["master", "etcd-config"])
-      for (const file of sets.flatMap(({ files }) => files.filter((each) => each.host === host && each.kind === kind)))
+      for (const file of files.filter((each) => each.kind === kind && (each.isSigned || each.set === context.namedSet)))
         try {
           await fetchFiles(store, [file], decryptionOptionsFor(context.settings.backup.identity));
           if (!file.isInactive) break;

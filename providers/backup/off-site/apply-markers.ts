@@ -5,7 +5,7 @@ import type { BackupFolder } from "../../engine/lifecycle/probes.ts";
 import { encryptBytes, loadEncryptionKeys, type EncryptionKeys } from "../../remote/machine/encryption.ts";
 import { Catalogue } from "../store/catalogue.ts";
 import { OffSiteStore } from "./collect.ts";
-import { clusterMarker, drillMarker, keptMarker, ownerMarker, uploadOf } from "./objects.ts";
+import { drillMarker, keptMarker, uploadOf } from "./objects.ts";
 
 export async function writeMarker(store: OffSiteStore, path: string, keys: EncryptionKeys): Promise<void> {
   const stdin = await buffer(encryptBytes(Readable.from([Buffer.from(path)]), keys));
@@ -13,19 +13,15 @@ export async function writeMarker(store: OffSiteStore, path: string, keys: Encry
   await store.rclone(["rcat", "--ignore-checksum", target], { what: `write ${target}`, stdin, bytes: stdin.length });
 }
 
-/** Marks each of the cluster's off-site sets with its owner, etcd's ID, its last drill, and the recoveries that keep it. */
+/** Marks each of the cluster's off-site sets with its last drill, and the recoveries that keep it. */
 export async function writeMissingMarkers(catalogue: Catalogue, keys: EncryptionKeys): Promise<void> {
-  const { store, ownKeys } = catalogue;
+  const { store } = catalogue;
   if (store === undefined) return;
   const recoveries = [...(await catalogue.recoveries())];
-  const paths = store.projectSets.flatMap(({ name, files: [file], ca, owner, drill, keptBy, clusterId }) => {
-    if (file === undefined || catalogue.ownerOf(name) !== "own") return [];
-    // A marker is permanent, so it needs more evidence than a host's name.
-    const { id = ca === "none" ? undefined : ownKeys[0], stack, snapshot } = catalogue.contentsOf(name) ?? {};
+  const paths = store.projectSets.flatMap(({ name, files: [file], drill, keptBy }) => {
+    if (file === undefined || catalogue.claimedOwnerOf(name) !== "own") return [];
     const last = catalogue.drillOf(name);
     const markers = [
-      ...(owner === undefined && id !== undefined ? [ownerMarker(id, stack)] : []),
-      ...(clusterId === undefined && snapshot?.clusterId ? [clusterMarker(snapshot.clusterId)] : []),
       ...(last !== undefined && last.at > (drill?.at ?? "") ? [drillMarker(last)] : []),
       ...recoveries.flatMap(([by, sets]) => (sets.includes(name) && !keptBy.includes(by) ? keptMarker(by) : [])),
     ];

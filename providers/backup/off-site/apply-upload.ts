@@ -1,5 +1,5 @@
 /** Uploads each of the cluster's local backups that the remote lacks, newest first, and then applies `backup.remoteKeep`. */
-import { randomBytes } from "node:crypto";
+import { randomBytes, type KeyObject } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { rename, rm, stat, symlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
@@ -21,9 +21,13 @@ import { writeMarker, writeMissingMarkers } from "./apply-markers.ts";
 import { inWorkFolder } from "./apply-work-folder.ts";
 import { OffSiteStore } from "./collect.ts";
 import {
+  clusterMarker,
   isUsableOffSite,
   offSiteName,
+  ownerMarker,
   pathPartsOf,
+  signatureMarker,
+  uploadOf,
   verifiedMarker,
   type LabelledBackup,
   type OffSiteSet,
@@ -36,6 +40,8 @@ export interface UploadRequest extends BackupFolder {
   readonly current: string;
   /** True if that set has only one host that the user named, which says nothing about the stack's cluster. */
   readonly isOneHost?: boolean;
+  /** Undefined if no master has answered. */
+  readonly signingKey: KeyObject | undefined;
   readonly log: (text: string) => void;
   readonly warn: (text: string) => void;
 }
@@ -63,6 +69,7 @@ export async function uploadBackups(request: UploadRequest): Promise<UploadResul
   let store: OffSiteStore | undefined;
   const upload = async (work: string): Promise<UploadResult | undefined> => {
     store = await OffSiteStore.open(request);
+    await store?.trust(request.signingKey);
     const catalogue = await Catalogue.open(request, { store, set: request.isOneHost ? undefined : request.current });
     return store && synchronize({ ...request, catalogue, store, keys, work });
   };
@@ -74,27 +81,36 @@ export async function uploadBackups(request: UploadRequest): Promise<UploadResul
 }
 
 async function synchronize(context: UploadContext): Promise<UploadResult> {
-  const { settings, catalogue, store, current, log, warn } = context;
+  const { settings, catalogue, store, current, signingKey, log, warn } = context;
   const policy = { keep: settings.backup.remoteKeep ?? Infinity, current, keptSets: await catalogue.keptSets() };
   const present = new Set(
-    store.sets.flatMap(({ files }) => files.flatMap((file) => (file.isDamaged ? [] : file.archive))),
+    store.sets.flatMap(({ files }) =>
+      files.flatMap((file) => (file.isDamaged || (signingKey && !file.isSigned) ? [] : file.archive)),
+    ),
   );
   const uploaded: string[] = [];
   for (const local of catalogue.localSets()) {
-    if (local.files.every((file) => present.has(file.archive))) continue;
+    // What came from the remote without a signature never gets one.
+    const lacking = local.files.filter(({ archive }) => !present.has(archive) && !catalogue.isMarkedUnsigned(archive));
+    if (lacking.length === 0) continue;
     const [set, offSite] = [await withLabels(local, catalogue), ownSetsOf(context)];
     // With `keep` above `remoteKeep`, the same sets would otherwise be uploaded and deleted every night.
     const newest = offSite.find(isUsableOffSite)?.name ?? current;
-    if (offSiteExpiry([...offSite, set], { ...policy, current: newest })(set.name)) continue;
+    if (
+      offSiteExpiry([...offSite.filter(({ name }) => name !== set.name), set], { ...policy, current: newest })(set.name)
+    )
+      continue;
     const files = await intactFiles(
       context,
-      set.files.filter((file) => !present.has(file.archive)),
+      set.files.filter((file) => lacking.some(({ archive }) => archive === file.archive)),
     );
     if (files.length === 0) continue;
     log(`uploading backup set ${set.name} to ${store.location}`);
     await uploadSet(context, { ...set, files });
     uploaded.push(set.name);
   }
+  if (uploaded.length > 0 && signingKey === undefined)
+    warn("The upload is not signed, because the key could not be read from any master. The next backup tries again.");
   await writeMissingMarkers(catalogue, context.keys);
   const foreign = store.projectSets.flatMap(({ name }) => (catalogue.ownerOf(name) === "foreign" ? name : []));
   if (foreign.length > 0) warn(describeForeignSets(store.location, foreign));
@@ -106,7 +122,7 @@ async function synchronize(context: UploadContext): Promise<UploadResult> {
 }
 
 const ownSetsOf = ({ store, catalogue }: UploadContext): OffSiteSet[] =>
-  store.projectSets.filter(({ name }) => catalogue.ownerOf(name) === "own");
+  store.projectSets.filter(({ name }) => catalogue.claimedOwnerOf(name) === "own");
 
 const describeForeignSets = (location: string, sets: readonly string[]): string =>
   explanationText({
@@ -119,10 +135,14 @@ async function withLabels(set: BackupSet, catalogue: Catalogue): Promise<OffSite
   const files: LabelledBackup[] = [];
   for (const file of set.files) {
     const hashes = file.kind === "master" ? await fileHashesIn(file) : undefined;
-    files.push({ ...file, isInactive: !!hashes && !hasApiManifest(manifestPaths.filter((path) => hashes.has(path))) });
+    files.push({
+      ...file,
+      isSigned: true,
+      isInactive: !!hashes && !hasApiManifest(manifestPaths.filter((path) => hashes.has(path))),
+    });
   }
   const { ca = "none", snapshot: { revision, recovery } = {} } = catalogue.contentsOf(set.name) ?? {};
-  return { ...set, files, ca, revision, recovery, isDamaged: false, keptBy: [] };
+  return { ...set, files, ca, revision, recovery, isDamaged: false, isSigned: true, keptBy: [] };
 }
 
 /** An old damaged file must not fail every later backup. */
@@ -139,7 +159,8 @@ async function intactFiles(
   return files.filter((_file, index) => checked[index]?.verified);
 }
 
-async function uploadSet({ store, keys, work }: UploadContext, set: OffSiteSet<LabelledBackup>): Promise<void> {
+async function uploadSet(context: UploadContext, set: OffSiteSet<LabelledBackup>): Promise<void> {
+  const { catalogue, store, keys, signingKey, work } = context;
   const upload = `${set.name}/${randomBytes(4).toString("hex")}-${set.ca}`;
   const objects: RemoteObject[] = [];
   for (const file of set.files) {
@@ -166,7 +187,20 @@ async function uploadSet({ store, keys, work }: UploadContext, set: OffSiteSet<L
   });
   await rm(join(work, upload), { recursive: true });
   await store.verify(objects);
-  await writeMarker(store, `${upload}/${verifiedMarker(objects, set)}`, keys);
+  // A marker is permanent, so it needs more evidence than a host's name.
+  const {
+    id = set.ca === "none" ? undefined : catalogue.ownKeys[0],
+    stack,
+    snapshot,
+  } = catalogue.contentsOf(set.name) ?? {};
+  const markers = [
+    id && ownerMarker(id, stack),
+    snapshot?.clusterId && clusterMarker(snapshot.clusterId),
+    verifiedMarker(objects, set),
+  ].flatMap((name) => (name && uploadOf({ path: `${upload}/${name}`, bytes: 0 }) ? `${upload}/${name}` : []));
+  if (signingKey)
+    markers.unshift(`${upload}/${signatureMarker([...objects.map(({ path }) => path), ...markers], signingKey)}`);
+  for (const path of markers) await writeMarker(store, path, keys);
   await store.list();
 }
 
@@ -177,7 +211,9 @@ async function deleteExpired(context: UploadContext, policy: OffSitePolicy): Pro
   const expired = store.objects.filter((object) => {
     // An unfinished upload is no set, and has only its CA to show whose it is.
     const { set = "", ca = "" } = pathPartsOf(object);
-    return (store.setNamed(set) ? catalogue.ownerOf(set) === "own" : catalogue.ownKeys.includes(ca)) && isExpired(set);
+    return (
+      (store.setNamed(set) ? catalogue.claimedOwnerOf(set) === "own" : catalogue.ownKeys.includes(ca)) && isExpired(set)
+    );
   });
   const deleted: string[] = [];
   const call = { what: `delete the old sets in ${store.location}`, bytes: 0 };

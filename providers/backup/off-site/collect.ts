@@ -1,7 +1,8 @@
 /** Lists a project's off-site sets, and reads them back. Neither needs the secret key. */
+import type { KeyObject } from "node:crypto";
 import { appendFile, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { BackupFolder } from "../../engine/lifecycle/probes.ts";
+import type { BackupFolder, ProbeContext } from "../../engine/lifecycle/probes.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
@@ -13,30 +14,40 @@ import { makePrivateFolder } from "../store/local-archive.ts";
 import {
   offSiteSetsIn,
   pathPartsOf,
-  shortHash,
   uploadOf,
   type OffSiteFile,
   type OffSiteSet,
   type RemoteObject,
 } from "./objects.ts";
+import { signerOf, signingKeyFrom, signingSeedScript } from "./signatures.ts";
 
-/** `init --from-backup` has no settings yet. */
-export type CatalogueFolder = Pick<BackupFolder, "archive"> & Partial<BackupFolder>;
+/** `init --from-backup` has no settings yet, and a monitor may not log in to a host. */
+export type CatalogueFolder = Pick<BackupFolder, "archive"> & Partial<BackupFolder & Pick<ProbeContext, "host">>;
 
 export const offSiteFolder = (archive: string): string => join(archive, "_off-site");
 
 /** A listing cannot show a wrong hash, and a monitor may not write to the remote, so this file remembers it. */
 const damageLog = (archive: string): string => join(offSiteFolder(archive), "damaged");
 
-async function damagedUploadsIn(archive: string): Promise<Set<string>> {
-  const text = await readFile(damageLog(archive), "utf8").catch((error: unknown) => {
+async function wordsInLog(path: string): Promise<string[]> {
+  const text = await readFile(path, "utf8").catch((error: unknown) => {
     if (errorCode(error) === "ENOENT") return "";
     throw new Refusal("off-site-failed", {
-      summary: `Could not read ${damageLog(archive)} (${errorCode(error)}).`,
+      summary: `Could not read ${path} (${errorCode(error)}).`,
       fix: "Run the command as the user who owns that file, or delete it.",
     });
   });
-  return new Set(text.split(/\s+/));
+  return text.split(/\s+/);
+}
+
+/** Asks all masters, because any of them may be dead or empty. Returns undefined if none has the key. */
+export async function collectSigningKey(folder: CatalogueFolder): Promise<KeyObject | undefined> {
+  const options = { what: "deriving the key that signs off-site backups", deadline: 20 };
+  const answers = Object.entries(folder.settings?.masters ?? {}).map(async ([name, { address }]) => {
+    const answer = await folder.host?.(name, address).ask(signingSeedScript(), options);
+    return signingKeyFrom(/^[0-9a-f]{64}\b/m.exec(answer?.stdout ?? "")?.[0] ?? "");
+  });
+  return Promise.any(answers).catch(() => undefined);
 }
 
 export const offSiteLocation = (remote: string, id: string): string =>
@@ -59,8 +70,12 @@ export class OffSiteStore {
   /** Set if damage was found but could not be recorded, so that later runs will not know of it. */
   unrecordedDamage: string | undefined;
   #damaged = new Set<string>();
+  /** The public keys that this stack's masters have had. None comes from the remote. */
+  signers: readonly string[] = [];
+  readonly #signersLog: string;
 
-  private constructor(location: string, folder: CatalogueFolder, rclone: Rclone) {
+  private constructor(location: string, folder: CatalogueFolder, rclone: Rclone, id: string) {
+    this.#signersLog = join(offSiteFolder(folder.archive), `signers-${id}`);
     this.location = location;
     this.folder = folder;
     this.rclone = rclone;
@@ -78,14 +93,26 @@ export class OffSiteStore {
         fix: `The first \`${cliCommand("backup")}\` sets it. If this project has already uploaded sets, set it to the name of their folder there.`,
       });
     const rclone = await rcloneFor(folder.settings?.ssh.knownHosts);
-    const store = new OffSiteStore(offSiteLocation(remote, remoteId), folder, rclone);
-    store.#damaged = await damagedUploadsIn(folder.archive);
+    const store = new OffSiteStore(offSiteLocation(remote, remoteId), folder, rclone, remoteId);
+    store.#damaged = new Set(await wordsInLog(damageLog(folder.archive)));
+    store.signers = (await wordsInLog(store.#signersLog)).filter((word) => /^[0-9a-f]{64}$/.test(word));
     for (const formerLocation of new Set(formerRemoteIds.map((id) => offSiteLocation(remote, id)))) {
       const objects = await store.#objectsIn(formerLocation);
       store.#formerObjects = [...store.#formerObjects, ...objects.map((object) => ({ ...object, formerLocation }))];
     }
     await store.list();
+    if (store.sets.some(({ isSigned }) => !isSigned)) await store.trust(await collectSigningKey(folder));
     return store;
+  }
+
+  /** Records the public key, for the runs that reach no master. A folder that is read-only fails nothing. */
+  async trust(key: KeyObject | undefined): Promise<void> {
+    if (key === undefined || this.signers.includes(signerOf(key))) return;
+    this.signers = [...this.signers, signerOf(key)];
+    this.#findSets();
+    await makePrivateFolder(offSiteFolder(this.folder.archive))
+      .then(() => appendFile(this.#signersLog, `\n${signerOf(key)}\n`))
+      .catch(() => undefined);
   }
 
   async list(): Promise<void> {
@@ -109,7 +136,7 @@ export class OffSiteStore {
 
   #findSets(): void {
     const setsIn = (objects: readonly RemoteObject[]) =>
-      offSiteSetsIn(objects, this.folder.archive, this.#damaged, Date.now());
+      offSiteSetsIn(objects, this.folder.archive, this.#damaged, this.signers, Date.now());
     this.projectSets = setsIn(this.objects);
     this.sets = this.#formerObjects.length === 0 ? this.projectSets : setsIn([...this.objects, ...this.#formerObjects]);
     this.#setsByName = new Map(this.sets.map((set) => [set.name, set]));
@@ -133,7 +160,8 @@ export class OffSiteStore {
   }
 
   async requireHash(object: RemoteObject, sha256: string): Promise<void> {
-    if (shortHash(sha256) !== pathPartsOf(object).hash) throw await this.noteDamage(object);
+    // An earlier release named only the start of the hash.
+    if (!sha256.startsWith(pathPartsOf(object).hash ?? "none")) throw await this.noteDamage(object);
   }
 
   /** From now on the object's upload does not count, so the next backup uploads its files again. */

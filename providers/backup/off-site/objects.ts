@@ -2,12 +2,14 @@
  * Names the objects on the remote, and finds the sets in a listing. No object is ever changed, and the names carry what
  * has to be known without the secret key. docs/reference/backups.md describes the layout.
  */
+import type { KeyObject } from "node:crypto";
 import { groupBy } from "../../formats/collections.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import type { SetDrill } from "../drill/report.ts";
 import type { SetOwner, StackMark } from "../owner.ts";
 import { type BackupSet, type ListedBackup, backupFilesIn, backupSetsOf, isCompleteSet } from "../sets.ts";
+import { isSignatureOf, signatureOf } from "./signatures.ts";
 
 export interface RemoteObject {
   /** The path below the project's ID. */
@@ -27,6 +29,8 @@ export interface SetLabels {
 export interface LabelledBackup extends ListedBackup {
   /** True for the archive of a master that was out of service. It may lack keys that an older one has. */
   readonly isInactive: boolean;
+  /** True if its upload has a valid signature of this cluster. Anybody who can write to the remote can make the others. */
+  readonly isSigned: boolean;
 }
 
 /** `archive` is the path that the file has on this machine once it is fetched. */
@@ -39,6 +43,8 @@ export interface OffSiteFile extends LabelledBackup, SetLabels {
 
 export interface OffSiteSet<T extends LabelledBackup = OffSiteFile> extends BackupSet<T>, SetLabels {
   readonly isDamaged: boolean;
+  /** True if all of its files are signed. */
+  readonly isSigned: boolean;
   /** When the set last passed a drill, in milliseconds since the epoch. */
   readonly drilledAt?: number | undefined;
   /** Its last drill, whether that passed or failed. */
@@ -50,25 +56,24 @@ export interface OffSiteSet<T extends LabelledBackup = OffSiteFile> extends Back
 }
 
 export const isUsableOffSite = (set: OffSiteSet<LabelledBackup>): boolean =>
-  isCompleteSet(set) && !set.isDamaged && !set.isFutureDated;
+  isCompleteSet(set) && set.isSigned && !set.isDamaged && !set.isFutureDated;
 
-/** It only has to reveal accidents. The manifest has the whole hash, and age authenticates the content. */
+/** It tells things apart and reveals accidents, but is too short to resist a forger. */
 export const shortHash = (sha256: string): string => sha256.slice(0, 16);
 
 const encryptedName = (name: string): string => (name.endsWith(".age") ? name : `${name}.age`);
 
 export const offSiteName = ({ host, isInactive }: LabelledBackup, localName: string, sha256: string): string =>
-  `${host}/${shortHash(sha256)}${isInactive ? "-inactive" : ""}_${encryptedName(localName)}`;
+  `${host}/${sha256}${isInactive ? "-inactive" : ""}_${encryptedName(localName)}`;
+
+const listingOf = (lines: readonly string[]): string => `${lines.toSorted().join("\n")}\n`;
 
 const digestOf = (objects: readonly RemoteObject[]): string =>
-  shortHash(
-    sha256Hex(
-      objects
-        .map(({ path, bytes }) => `${path} ${bytes}\n`)
-        .sort()
-        .join(""),
-    ),
-  );
+  shortHash(sha256Hex(listingOf(objects.map(({ path, bytes }) => `${path} ${bytes}`))));
+
+/** @param paths all objects of an upload. They name the hash of each file, and every label of the set. */
+export const signatureMarker = (paths: readonly string[], key: KeyObject): string =>
+  `signed-${signatureOf(listingOf(paths), key)}.age`;
 
 /** This marker is written last. Its digest shows later whether the upload still has all of its objects. */
 export const verifiedMarker = (objects: readonly RemoteObject[], { revision, recovery }: SetLabels): string =>
@@ -87,13 +92,15 @@ export const ownerMarker = (id: string, stack: StackMark | undefined): string =>
 const setPattern = String.raw`\d{8}-\d{6}-[0-9a-f]{6}`;
 const pathPattern = new RegExp(
   String.raw`^(?<upload>(?<set>${setPattern})/[0-9a-f]{8}-(?<ca>[0-9a-f]{16}|none))/(?:` +
-    String.raw`(?<host>[\w.-]+)/(?<hash>[0-9a-f]{16})(?<inactive>-inactive)?_(?<name>[\w.-]+)|` +
+    String.raw`(?<host>[\w.-]+)/(?<hash>[0-9a-f]{64}|[0-9a-f]{16})(?<inactive>-inactive)?_(?<name>[\w.-]+)|` +
     String.raw`verified-(?<digest>[0-9a-f]{16})(?:-r(?<revision>\d{1,19}))?(?:-after-(?<recovery>${setPattern}))?|` +
     String.raw`drilled-(?<drilled>\d{1,13})|failed-(?<failed>\d{1,13})|kept-(?<kept>${setPattern})|` +
+    String.raw`signed-(?<signature>[0-9a-f]{128})|` +
     String.raw`cluster-(?<cluster>[0-9a-f]{1,16})|owner-(?<owner>[0-9a-f]{16}(?:-[0-9a-f]{8})*))\.age$`,
 );
 
-type MarkerPart = "digest" | "revision" | "recovery" | "drilled" | "failed" | "kept" | "owner" | "cluster";
+type MarkerPart =
+  "digest" | "revision" | "recovery" | "drilled" | "failed" | "kept" | "owner" | "cluster" | "signature";
 type PathParts = Partial<Record<"upload" | "set" | "ca" | "host" | "hash" | "inactive" | "name" | MarkerPart, string>>;
 
 /** The result is empty for an object that this program did not write. */
@@ -101,7 +108,23 @@ export const pathPartsOf = ({ path }: RemoteObject): PathParts => pathPattern.ex
 
 export const uploadOf = (object: RemoteObject): string => pathPartsOf(object).upload ?? "";
 
-function filesOfUpload(objects: readonly RemoteObject[], archive: string, isKnownDamaged: boolean): OffSiteFile[] {
+/** The markers of drills and recoveries are added later, so the signature does not cover them. */
+function isSignedUpload(objects: readonly RemoteObject[], signers: readonly string[]): boolean {
+  const covered = objects.filter((object) => {
+    const { drilled, failed, kept, signature } = pathPartsOf(object);
+    return (drilled ?? failed ?? kept ?? signature) === undefined;
+  });
+  const text = listingOf(covered.map(({ path }) => path));
+  const signatures = objects.flatMap((object) => pathPartsOf(object).signature ?? []);
+  return signatures.some((signature) => signers.some((signer) => isSignatureOf(text, signature, signer)));
+}
+
+function filesOfUpload(
+  objects: readonly RemoteObject[],
+  archive: string,
+  isKnownDamaged: boolean,
+  isSigned: boolean,
+): OffSiteFile[] {
   const marker = objects.map(pathPartsOf).find(({ digest }) => digest !== undefined);
   if (marker === undefined) return [];
   const { set, ca = "none", revision, recovery } = marker;
@@ -123,6 +146,7 @@ function filesOfUpload(objects: readonly RemoteObject[], archive: string, isKnow
         data,
         manifest,
         isDamaged,
+        isSigned,
         isInactive: inactive !== undefined,
       }));
   });
@@ -130,36 +154,45 @@ function filesOfUpload(objects: readonly RemoteObject[], archive: string, isKnow
 
 function recordsIn(
   objects: readonly PathParts[],
+  signedUploads: ReadonlySet<string>,
 ): Pick<OffSiteSet, "drilledAt" | "drill" | "owner" | "keptBy" | "clusterId"> {
   const all = (part: MarkerPart): string[] => objects.flatMap((parts) => parts[part] ?? []);
   const [passed, failed] = [Math.max(0, ...all("drilled").map(Number)), Math.max(0, ...all("failed").map(Number))];
   const at = new Date(Math.max(passed, failed)).toISOString();
-  const [id, route, ...masters] = all("owner")[0]?.split("-") ?? [];
+  const signed = objects.filter(({ upload = "" }) => signedUploads.has(upload));
+  const claim = (part: MarkerPart) => (signed.length > 0 ? signed : objects).flatMap((parts) => parts[part] ?? [])[0];
+  const [id, route, ...masters] = claim("owner")?.split("-") ?? [];
   return {
     drilledAt: passed || undefined,
     drill: passed + failed === 0 ? undefined : { at, result: passed > failed ? "passed" : "failed" },
     owner: id === undefined ? undefined : { id, stack: route === undefined ? undefined : { route, masters } },
     keptBy: all("kept"),
-    clusterId: all("cluster")[0],
+    clusterId: claim("cluster"),
   };
 }
 
 /**
  * Returns the sets, newest first. A set consists of its finished uploads, and a good upload replaces a damaged one.
+ * Unsigned uploads replace no signed file, and add nothing to a set that is complete without them.
  * @param damagedUploads the uploads in which an object was found to have the wrong hash
  */
 export function offSiteSetsIn(
   objects: readonly RemoteObject[],
   archive: string,
   damagedUploads: ReadonlySet<string>,
+  signers: readonly string[],
   now: number,
 ): OffSiteSet[] {
-  const copies = [...groupBy(objects, uploadOf)].flatMap(([upload, own]) =>
-    filesOfUpload(own, archive, damagedUploads.has(upload)),
-  );
-  const files = [...groupBy(copies, (file) => file.archive).values()].map(
-    (same) => same.find(({ isDamaged }) => !isDamaged) ?? same[0],
-  );
+  const uploads = [...groupBy(objects, uploadOf)];
+  const signedUploads = new Set(uploads.flatMap(([upload, own]) => (isSignedUpload(own, signers) ? upload : [])));
+  const copies = uploads
+    .flatMap(([upload, own]) => filesOfUpload(own, archive, damagedUploads.has(upload), signedUploads.has(upload)))
+    .sort((a, b) => Number(b.isSigned) - Number(a.isSigned) || Number(a.isDamaged) - Number(b.isDamaged));
+  const best = [...groupBy(copies, (file) => file.archive).values()].map(([file]) => file);
+  const files = [...groupBy(best, ({ set }) => set).values()].flatMap((all) => {
+    const signed = all.filter(({ isSigned }) => isSigned);
+    return isCompleteSet({ files: signed }) ? signed : all;
+  });
   const parts = groupBy(objects.map(pathPartsOf), ({ set }) => set);
   return backupSetsOf(files, now).map((set) => {
     const {
@@ -168,6 +201,15 @@ export function offSiteSetsIn(
       recovery,
     } = set.files.find(({ kind }) => kind === "etcd-snapshot") ?? set.files[0] ?? {};
     const isDamaged = set.files.some((file) => file.isDamaged);
-    return { ...set, ca, revision, recovery, isDamaged, ...recordsIn(parts.get(set.name) ?? []) };
+    const records = recordsIn(parts.get(set.name) ?? [], signedUploads);
+    return {
+      ...set,
+      ca,
+      revision,
+      recovery,
+      isDamaged,
+      isSigned: set.files.every((file) => file.isSigned),
+      ...records,
+    };
   });
 }

@@ -21,9 +21,9 @@ import { backupOptions, type BackupOptions } from "../apply-archive.ts";
 import { collectImagesToSave } from "../new-machine/collect-prerequisites.ts";
 import { fetchFiles } from "../off-site/apply-fetch.ts";
 import { isOffSiteDamage, isOffSiteFile } from "../off-site/collect.ts";
-import type { ListedBackup } from "../sets.ts";
+import { namedSetFirst, type ListedBackup } from "../sets.ts";
 import type { SnapshotRecord } from "../snapshot-record.ts";
-import type { Catalogue } from "../store/catalogue.ts";
+import type { Catalogue, Scope } from "../store/catalogue.ts";
 import { makePrivateFolder, partPath, syncFolderOf, writeManifest } from "../store/local-archive.ts";
 import { openArchive, type DecryptionOptions } from "../store/open-archive.ts";
 import { compareWithManifest, isIntactLocally } from "../store/stored-sets.ts";
@@ -121,10 +121,16 @@ async function readSavedProject(
  */
 export async function newestSavedProject(
   source: ProjectSource,
-  { set: wantedSet, needsImages = false }: { readonly set?: string | undefined; readonly needsImages?: boolean },
+  {
+    set: wantedSet,
+    needsImages = false,
+    scope = "possible",
+  }: { readonly set?: string | undefined; readonly needsImages?: boolean; readonly scope?: Scope },
 ): Promise<{ found?: { readonly set: string; readonly project: SavedProject }; skipped: string[] }> {
   const skipped: string[] = [];
-  for (const file of source.catalogue.sets("possible").flatMap(({ files }) => files)) {
+  const { catalogue } = source;
+  const sets = namedSetFirst(catalogue.sets(scope), catalogue, ({ name }) => name);
+  for (const file of sets.flatMap(({ files }) => files)) {
     if (file.kind !== "project" || file.set !== (wantedSet ?? file.set)) continue;
     try {
       const project = await readSavedProject(file, source);

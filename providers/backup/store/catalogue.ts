@@ -10,16 +10,20 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { readDrillRecords, saveDrillRecord, type DrillRecords } from "../drill/collect-last-drills.ts";
 import type { DrillSummary, SetDrill } from "../drill/report.ts";
 import type { CatalogueFolder, OffSiteStore } from "../off-site/collect.ts";
-import { isUsableOffSite, type OffSiteSet } from "../off-site/objects.ts";
+import { isUsableOffSite, type OffSiteFile, type OffSiteSet } from "../off-site/objects.ts";
 import { judgeSets, type Judgement, type OwnerClues, type Ownership, type SetEvidence } from "../owner.ts";
-import { backupSetsOf, backupSetTime, isInFuture, type BackupSet, type ListedBackup } from "../sets.ts";
+import { backupSetsOf, backupSetTime, isCompleteSet, isInFuture, type BackupSet, type ListedBackup } from "../sets.ts";
 import { keptSetsIn } from "./kept-sets.ts";
 import { listFolder, manifestPath, tarArchivesIn } from "./local-archive.ts";
 import { readSetContents, type SetContents } from "./set-contents.ts";
 import { hostFoldersIn, isIntactLocally, newestIntactSet, storedBackups } from "./stored-sets.ts";
+import { adviceOnUnsigned, readUnsignedMarks } from "./unsigned-files.ts";
 
-/** Only `own` sets are uploaded, deleted, counted or recommended. `possible` adds those whose owner is unclear. */
-type Scope = "own" | "possible" | "all";
+/**
+ * Only `own` sets are uploaded, deleted, counted or recommended. `possible` adds those whose owner is unclear. `claimed`
+ * also adds the files that nothing vouches for.
+ */
+export type Scope = "own" | "possible" | "claimed" | "all";
 
 export interface CatalogueOptions extends Omit<OwnerClues, "settings"> {
   /** Without it, only the sets on this machine are listed. */
@@ -56,12 +60,14 @@ async function readLocalContents(
 /** Returns the evidence of both places, the newest first. */
 function mergedEvidence(local: Iterable<SetEvidence>, offSite: readonly OffSiteSet[], now: number): SetEvidence[] {
   const all = new Map(Array.from(local, (evidence) => [evidence.name, evidence]));
-  for (const { name, ca, owner, files } of offSite) {
+  for (const { name, owner, files } of offSite) {
     const here = all.get(name);
     all.set(name, {
       ...here,
       name,
-      keys: [...new Set([here?.keys ?? [], owner?.id ?? [], ca === "none" ? [] : ca].flat())],
+      keys: [
+        ...new Set([here?.keys ?? [], owner?.id ?? [], files.flatMap(({ ca }) => (ca === "none" ? [] : ca))].flat()),
+      ],
       stack: here?.stack ?? owner?.stack,
       hosts: [...(here?.hosts ?? []), ...files.map(({ host }) => host)],
     });
@@ -72,9 +78,15 @@ function mergedEvidence(local: Iterable<SetEvidence>, offSite: readonly OffSiteS
 
 interface Listing extends Judgement {
   readonly now: number;
+  readonly namedSet: string | undefined;
+  readonly isMarked: (name: string) => boolean;
   readonly files: readonly ListedBackup[];
   readonly contents: ReadonlyMap<string, SetContents>;
 }
+
+/** A file is vouched for by its signature, or by being on this machine, unless it came here without one. */
+const isVouchedFor = (file: ListedBackup | OffSiteFile, isMarked: Listing["isMarked"]): boolean =>
+  "isSigned" in file ? file.isSigned : !isMarked(file.archive) || isMarked(file.set);
 
 export class Catalogue {
   readonly archive: string;
@@ -82,6 +94,7 @@ export class Catalogue {
   /** This cluster's records on this machine. */
   drills: DrillRecords;
   readonly #listing: Listing;
+  #unsignedSets: ReadonlySet<string> | undefined;
 
   private constructor(archive: string, store: OffSiteStore | undefined, drills: DrillRecords, listing: Listing) {
     this.archive = archive;
@@ -92,15 +105,35 @@ export class Catalogue {
 
   /** @throws Refusal if the folder exists but cannot be read */
   static async open(
-    { archive, settings }: CatalogueFolder,
+    { archive, settings, namedSet }: CatalogueFolder,
     { store, now = Date.now(), ...clues }: CatalogueOptions = {},
   ): Promise<Catalogue> {
     const hosts = await readableHostFolders(archive, clues.host);
     const files = await storedBackups(archive, hosts);
     const contents = await readLocalContents(archive, hosts, files);
-    const judgement = judgeSets(mergedEvidence(contents.values(), store?.sets ?? [], now), { ...clues, settings });
+    const [isMarked, offSite] = [await readUnsignedMarks(archive), store?.sets ?? []];
+    const judge = (isEvidence: (file: ListedBackup) => boolean): Judgement => {
+      const doubtful = new Set(files.flatMap((file) => (isEvidence(file) ? [] : file.set)));
+      const here = [...contents.values()].filter(({ name }) => !doubtful.has(name));
+      const there = offSite.map((set) => ({ ...set, files: set.files.filter(isEvidence) }));
+      return judgeSets(
+        mergedEvidence(
+          here,
+          there.filter((set) => set.files.length > 0),
+          now,
+        ),
+        { ...clues, settings },
+      );
+    };
+    // What may be forged is judged too, but has no say about the other sets, or about which cluster is the stack's.
+    const trusted = judge((file) => file.set === namedSet || isVouchedFor(file, isMarked));
+    const isAll = [...contents.values(), ...offSite].every(({ name }) => trusted.ownership.has(name));
+    const judgement = {
+      ...trusted,
+      ownership: new Map([...(isAll ? [] : judge(() => true).ownership), ...trusted.ownership]),
+    };
     const drills = await readDrillRecords(archive, judgement);
-    return new Catalogue(archive, store, drills, { ...judgement, now, files, contents });
+    return new Catalogue(archive, store, drills, { ...judgement, now, namedSet, isMarked, files, contents });
   }
 
   /** The keys of this stack's cluster, beginning with its ID. Empty if no set is known to be its own. */
@@ -108,7 +141,22 @@ export class Catalogue {
     return this.#listing.ownKeys;
   }
 
+  get namedSet(): string | undefined {
+    return this.#listing.namedSet;
+  }
+
+  isMarkedUnsigned(file: string): boolean {
+    return this.#listing.isMarked(file);
+  }
+
   ownerOf(name: string): Ownership {
+    const isDoubtful = ({ files }: BackupSet) => !files.every((file) => isVouchedFor(file, this.#listing.isMarked));
+    this.#unsignedSets ??= new Set(this.sets("claimed").flatMap((set) => (isDoubtful(set) ? set.name : [])));
+    return this.#unsignedSets.has(name) ? "untrusted" : this.claimedOwnerOf(name);
+  }
+
+  /** Takes an unsigned set at its word. That is enough to let it expire, but not to use it. */
+  claimedOwnerOf(name: string): Ownership {
     return this.#listing.ownership.get(name) ?? "unclear";
   }
 
@@ -116,27 +164,44 @@ export class Catalogue {
     return this.#listing.contents.get(set);
   }
 
-  #select<T extends BackupSet>(sets: readonly T[], scope: Scope): T[] {
-    const owners = { own: ["own"], possible: ["own", "unclear"], all: ["own", "unclear", "foreign"] }[scope];
-    return sets.filter(({ name }) => owners.includes(this.ownerOf(name)));
+  #isInScope(file: ListedBackup, scope: Scope): boolean {
+    const owner = this.claimedOwnerOf(file.set);
+    if (scope === "all" || owner === "foreign") return scope === "all";
+    const isTrusted = file.set === this.namedSet || isVouchedFor(file, this.#listing.isMarked);
+    return scope === "claimed" || (isTrusted && (scope === "possible" || owner === "own"));
+  }
+
+  #select(files: readonly ListedBackup[], scope: Scope): BackupSet[] {
+    return backupSetsOf(
+      files.filter((file) => this.#isInScope(file, scope)),
+      this.#listing.now,
+    );
   }
 
   /** Each of these lists begins with the newest set, and ends with those that are dated in the future. */
   localSets(scope: Scope = "own"): BackupSet[] {
-    return this.#select(backupSetsOf(this.#listing.files, this.#listing.now), scope);
+    return this.#select(this.#listing.files, scope);
   }
 
-  offSiteSets(scope: Scope = "own"): OffSiteSet[] {
-    return this.#select(this.store?.sets ?? [], scope);
+  /** Returns the sets to check. Damage may have broken a signature, and an earlier release has signed nothing. */
+  offSiteSets(): OffSiteSet[] {
+    const { sets = [], signers = [] } = this.store ?? {};
+    return sets.filter(
+      (set) => this.claimedOwnerOf(set.name) === "own" && (set.isSigned || set.isDamaged || signers.length === 0),
+    );
   }
 
   /** Returns the local sets, together with the files and sets that are only off-site. */
   sets(scope: Scope = "own"): BackupSet[] {
     const offSite = this.store?.sets.flatMap(({ files }) => files) ?? [];
     const files = new Map<string, ListedBackup>(offSite.map((file) => [file.archive, file]));
+    const outdone = new Set(
+      offSite.flatMap(({ archive, isSigned }) => (isSigned && this.isMarkedUnsigned(archive) ? archive : [])),
+    );
     for (const file of this.#listing.files)
-      if (!files.has(file.archive) || existsSync(manifestPath(file.archive))) files.set(file.archive, file);
-    return this.#select(backupSetsOf([...files.values()], this.#listing.now), scope);
+      if (!files.has(file.archive) || (existsSync(manifestPath(file.archive)) && !outdone.has(file.archive)))
+        files.set(file.archive, file);
+    return this.#select([...files.values()], scope);
   }
 
   /** Returns the set's last drill, whether this machine or the remote has recorded it. */
@@ -167,9 +232,19 @@ export class Catalogue {
 
   /** Lists a host's tar archives that have a manifest. Unclear ones are listed only if the host has no others. */
   async archivesOf(host: string): Promise<string[]> {
-    const archives = await tarArchivesIn(join(this.archive, host));
-    const byOwner = groupBy(archives, (archive) => this.ownerOf(groupOf(archive)));
+    const archives = (await tarArchivesIn(join(this.archive, host))).filter((archive) =>
+      this.#isInScope({ kind: "master", host, set: groupOf(archive), archive }, "possible"),
+    );
+    const byOwner = groupBy(archives, (archive) =>
+      groupOf(archive) === this.namedSet ? "own" : this.claimedOwnerOf(groupOf(archive)),
+    );
     return byOwner.get("own") ?? byOwner.get("unclear") ?? [];
+  }
+
+  /** Says how to use the newest complete set, if it is passed over because nothing vouches for it. */
+  describeSkipped(): string[] {
+    const { name } = this.sets("claimed").find(isCompleteSet) ?? {};
+    return name !== undefined && this.ownerOf(name) === "untrusted" ? [adviceOnUnsigned(name)] : [];
   }
 
   /** Returns a sentence about the unclear sets that have a snapshot. A retired host's archives are kept anyway. */
@@ -218,6 +293,6 @@ export async function withNewestUsable(
   const usable = describeNewestUsable(local?.name, catalogue.offSiteSets().filter(mayBoot).find(isUsableOffSite)?.name);
   return new Refusal(error.code, {
     ...error.explanation,
-    details: [...linesOfParagraphs(error.explanation.details), usable],
+    details: [...linesOfParagraphs(error.explanation.details), usable, ...catalogue.describeSkipped()],
   });
 }

@@ -42,6 +42,8 @@ export interface BackupFolder {
   readonly settings: Settings;
   /** The local backup folder. It may also have the sets of other clusters. */
   readonly archive: string;
+  /** The set that the user has named. Its files come before newer ones, and need no signature. */
+  readonly namedSet?: string | undefined;
 }
 
 export interface ProbeContext extends BackupFolder {

@@ -167,6 +167,8 @@ export class Session {
   readonly date: string;
   /** The name of the backup set that this run creates. */
   readonly set: string;
+  /** The backup set from which the user has asked to recover. */
+  namedSet: string | undefined;
   readonly #createdAt = currentMoment();
   #sharedFacts = noSharedFacts;
   readonly facts: FactCache;

@@ -10,7 +10,7 @@ import { OffSiteStore } from "../../../providers/backup/off-site/collect.ts";
 import { keepSets } from "../../../providers/backup/store/kept-sets.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { saveDrillIn, setOfDay } from "../stored-files.ts";
-import { setsIn, uploadOn } from "./listing.ts";
+import { setsIn, signingKey, uploadOn } from "./listing.ts";
 
 const recipient = await identityToRecipient(await generateIdentity());
 const objects = [1, 2, 3].flatMap((day) => uploadOn(day));
@@ -44,11 +44,13 @@ describe("with remoteKeep: 1 on day 3", () => {
       writeFileSync(encrypt, recipient);
       await prepare(archive);
       const succeed = () => Promise.resolve("");
-      t.mock.method(OffSiteStore, "open", () => Promise.resolve({ ...store, rclone: succeed, list: succeed }));
+      t.mock.method(OffSiteStore, "open", () =>
+        Promise.resolve({ ...store, rclone: succeed, list: succeed, trust: succeed }),
+      );
       const backup = { remote: "a:b", remoteKeep: 1, encrypt, drill };
       const settings = checkSettings({ masters: { m0: { address: "192.0.2.1" } }, inventory: {}, backup });
       const [log, warn] = [() => undefined, (text: string) => assert.fail(text)];
-      const result = await uploadBackups({ archive, settings, current: setOfDay(3), log, warn });
+      const result = await uploadBackups({ archive, settings, current: setOfDay(3), signingKey, log, warn });
       assert.deepEqual(
         result?.deleted,
         deleted.map((day) => setOfDay(day)),

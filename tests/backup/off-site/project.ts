@@ -1,15 +1,18 @@
-/** A project with small fake backups, which it uploads with the real rclone. Its hosts are never reachable. */
+/** A project with small fake backups, which it uploads with the real rclone. Commands reach none of its hosts. */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { readStackConfig } from "../../../commands/stack-file.ts";
 import { settingsFromConfig } from "../../../commands/stack-settings.ts";
 import { uploadBackups, type UploadResult } from "../../../providers/backup/off-site/apply-upload.ts";
-import { OffSiteStore } from "../../../providers/backup/off-site/collect.ts";
+import { collectSigningKey, OffSiteStore } from "../../../providers/backup/off-site/collect.ts";
 import { isUsableOffSite } from "../../../providers/backup/off-site/objects.ts";
+import { masterPaths } from "../../../providers/cluster/paths.ts";
 import type { ProbeContext } from "../../../providers/engine/lifecycle/probes.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
+import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { runCli, stackText, writeProject, type CliResult } from "../../commands/cli.ts";
 import { setOfDay, storeBackup } from "../stored-files.ts";
 
@@ -32,6 +35,8 @@ export class OffSiteProject {
   readonly warnings: string[] = [];
   /** Each project has its own cluster. */
   keys: readonly [string, string] = [this.folder, this.key];
+  /** Stands in for the master's folder in `context`. Undefined while the master is dead. */
+  master: string | undefined = writeProject({ "serviceaccounts.private.key": this.folder });
   #backup: object = { archive: this.archive, encrypt: `${this.key}.pub`, remoteId: "own" };
 
   constructor(backup: Partial<Settings["backup"]>) {
@@ -46,8 +51,12 @@ export class OffSiteProject {
 
   get context(): ProbeContext {
     const settings = settingsFromConfig(readStackConfig(this.stackFile), {});
-    const unused = () => assert.fail("no host may be used");
-    return { settings, archive: this.archive, host: unused, encryption: unused, once: (_name, work) => work() };
+    const ask = (script: string) => {
+      const here = script.replace(masterPaths.masterFolder, this.master ?? assert.fail("no answer"));
+      return Promise.resolve({ stdout: execFileSync("sh", ["-c", here], { encoding: "utf8", stdio: "pipe" }) });
+    };
+    const [host, encryption] = [() => ({ ask }) as unknown as RemoteHost, () => assert.fail("unused")];
+    return { settings, archive: this.archive, host, encryption, once: (_name, work) => work() };
   }
 
   /** Stores a complete set. */
@@ -61,6 +70,7 @@ export class OffSiteProject {
     const request = {
       ...this.context,
       current,
+      signingKey: await collectSigningKey(this.context),
       log: () => undefined,
       warn: (text: string) => this.warnings.push(text),
     };

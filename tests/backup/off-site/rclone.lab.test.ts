@@ -1,8 +1,8 @@
 /** Uses the real rclone, with a folder as the remote. The story `off-site` uses an S3 server. */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
-import { chmodSync, existsSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { chmodSync, existsSync, readFileSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { freePort } from "../../../lab/ports.ts";
@@ -12,10 +12,14 @@ import { listBackupSets } from "../../../providers/backup/collect-status.ts";
 import { fetchLastArchives } from "../../../providers/backup/off-site/apply-fetch.ts";
 import { markSetsOffSite } from "../../../providers/backup/off-site/apply-markers.ts";
 import type { UploadResult } from "../../../providers/backup/off-site/apply-upload.ts";
+import { collectSigningKey, OffSiteStore } from "../../../providers/backup/off-site/collect.ts";
+import { verifiedMarker } from "../../../providers/backup/off-site/objects.ts";
 import { keepSets } from "../../../providers/backup/store/kept-sets.ts";
+import { archivesOfHost, Catalogue } from "../../../providers/backup/store/catalogue.ts";
 import { readManifest } from "../../../providers/backup/store/local-archive.ts";
 import { storedBackups } from "../../../providers/backup/store/stored-sets.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
+import { parseBackupSetId } from "../../../providers/formats/backup-names.ts";
 import { runCli, writeProject } from "../../commands/cli.ts";
 import { damageFile, saveDrillIn, setOfDay } from "../stored-files.ts";
 import { filesBelow, OffSiteProject } from "./project.ts";
@@ -48,7 +52,7 @@ test("a backup that reaches no master is recorded, gets an ID, and uploads the o
   project.loseLocalFolder();
   assert.match(
     project.cli("backup", "list").stdout,
-    new RegExp(`^${first} +\\d+ days +0.0 MB +yes +1 +none +whole +-$`, "m"),
+    new RegExp(`^${first} +\\d+ days +0.0 MB +yes +1 +none +whole +- +untrusted$`, "m"),
   );
   assert.match(project.cli("backup", "fetch", first).stderr, /no private key is configured/);
   assert.equal(project.cli("backup", "fetch", first, "--identity", project.key).status, 0);
@@ -125,14 +129,14 @@ test("retention survives the loss of this machine, and uploads nothing that it h
 
 test("a set that is only off-site keeps etcd's cluster ID, by which a recovery compares it", async () => {
   const { project } = newProject({});
-  await project.night(1);
+  project.store(first);
   const [{ archive } = assert.fail()] = (await storedBackups(project.archive)).filter(
     ({ kind }) => kind === "etcd-snapshot",
   );
   const more = { clusterId: "c1", earlierRecoveries: [setOfDay(1)] };
   writeFileSync(`${archive}.json`, JSON.stringify({ ...((await readManifest(archive)) as object), ...more }));
   assert.deepEqual((await listSnapshotSets(project.context, [])).sets[0]?.earlierRecoveries, more.earlierRecoveries);
-  await markSetsOffSite(project.context);
+  await project.upload(first);
   project.loseLocalFolder();
   assert.equal((await listSnapshotSets(project.context, [])).sets[0]?.clusterId, "c1");
 });
@@ -260,4 +264,102 @@ test("an earlier project's sets are fetched, but not uploaded again, counted or 
   await drill(setOfDay(3));
   assert.deepEqual((await project.night(4)).deleted, [second]);
   assert.deepEqual(filesBelow(join(bucket, "own")), before);
+});
+
+/** Has the public key, the bucket and the hashes of the cluster's public keys, but a master of its own. */
+function forgerOf(project: OffSiteProject): OffSiteProject {
+  const { remote, encrypt } = project.context.settings.backup;
+  return Object.assign(new OffSiteProject({ remote, encrypt }), { keys: project.keys });
+}
+
+const ownersOf = async (context: OffSiteProject["context"]): Promise<string[]> =>
+  (await listSnapshotSets(context, [])).sets.map(({ owner }) => owner);
+
+const archivesFor = async (context: OffSiteProject["context"]): Promise<string[]> =>
+  (await archivesOfHost(context, "m0")).filter((path) => basename(path).startsWith("m0-")).map(parseBackupSetId);
+
+test("a forged set is listed, but is used only where it is named, or after `backup fetch`", async () => {
+  const { project } = newProject();
+  await project.configure({ identity: project.key }).night(1);
+  await forgerOf(project).night(2);
+  // A teammate has only a live master.
+  project.loseLocalFolder();
+  assert.deepEqual(await ownersOf(project.context), ["untrusted", "own"]);
+  project.master = undefined;
+  const [advice = ""] = await fetchLastArchives(project.context, "m0");
+  assert.deepEqual(await archivesFor(project.context), [first]);
+  assert.match(
+    project.cli("backup", "check").stdout,
+    new RegExp(`The newest usable set is ${first} off-site\\.$`, "m"),
+  );
+
+  const named = { ...project.context, namedSet: second };
+  assert.deepEqual([await fetchLastArchives(named, "m0"), await archivesFor(named)], [[], [first, second]]);
+  await verifySnapshotSet(named, second);
+  assert.deepEqual(await archivesFor(project.context), [first]);
+  assert.deepEqual(await ownersOf(project.context), ["untrusted", "own"]);
+
+  const args = /`.*backup (?:-- )?(fetch \S+)`/.exec(advice)?.[1]?.split(" ") ?? assert.fail(advice);
+  assert.match(project.cli("backup", ...args).stderr, /no signature/);
+  assert.deepEqual(await fetchLastArchives(project.context, "m0"), []);
+  assert.deepEqual(await archivesFor(project.context), [first, second]);
+  assert.deepEqual(await ownersOf(project.context), ["own", "own"]);
+});
+
+test("a fetched forgery is never signed, and gives way to the genuine files of that name", async () => {
+  const { project } = newProject();
+  const forger = forgerOf(project);
+  forger.keys = ["other", "other"];
+  await forger.night(1);
+  await forger.night(2);
+  project.configure({ identity: project.key }).store(first);
+  const genuine = project.contents();
+  // The forger's sets are the newest, and have the name of the stack's master.
+  const catalogue = await Catalogue.open(project.context, { store: await OffSiteStore.open(project.context) });
+  assert.deepEqual(catalogue.ownKeys, (await Catalogue.open(project.context)).ownKeys);
+  const teammate = Object.assign(forgerOf(project).configure({ identity: project.key }), { master: project.master });
+  assert.equal(teammate.cli("backup", "fetch", first).status, 0);
+  assert.deepEqual((await teammate.upload(first)).uploaded, []);
+  assert.deepEqual((await project.upload(first)).uploaded, [first]);
+  await fetchLastArchives({ ...teammate.context, namedSet: first }, "m0");
+  await verifySnapshotSet(teammate.context, first);
+  assert.deepEqual(teammate.contents(), genuine);
+});
+
+test("an earlier release's sets are checked and fetched, are signed if this machine has them, and expire", async () => {
+  const { project, bucket } = newProject({ remoteKeep: 2 });
+  const { master } = project.configure({ identity: project.key });
+  project.master = undefined;
+  await project.night(1);
+  project.loseLocalFolder();
+  await project.night(2);
+  assert.deepEqual((await project.upload(second)).uploaded, []);
+  assert.equal(project.warnings.filter((text) => text.includes("not signed")).length, 2);
+  // That release named only the start of each hash.
+  for (const marker of filesBelow(bucket).filter((path) => path.includes("/verified-"))) {
+    const objects = filesBelow(join(dirname(marker), "m0")).map((path) => {
+      const short = path.replace(/[0-9a-f]{48}_/, "_");
+      renameSync(path, short);
+      return { path: relative(join(bucket, "own"), short), bytes: statSync(short).size };
+    });
+    renameSync(marker, join(dirname(marker), verifiedMarker(objects, { ca: "", revision: "1" })));
+  }
+  assert.match(project.cli("backup", "check", ...anyAge).stdout, new RegExp(`^OK: .* set ${second} has no signature`));
+  await verifySnapshotSet(project.context, first);
+  project.master = master;
+  const { uploaded, deleted } = await project.night(3);
+  assert.deepEqual([uploaded, deleted], [[setOfDay(3), second], [first]]);
+  assert.deepEqual(await project.offSite(), [second, setOfDay(3)]);
+});
+
+test("the signing key comes from the CA's key if need be, and never from an empty or missing file", async () => {
+  const { project } = newProject();
+  const path = (name: string): string => join(project.master ?? "", name);
+  writeFileSync(path("serviceaccounts.private.key"), "\n");
+  assert.equal(await collectSigningKey(project.context), undefined);
+  rmSync(path("serviceaccounts.private.key"));
+  assert.equal(await collectSigningKey(project.context), undefined);
+  writeFileSync(path("ca.key"), "secret");
+  assert.ok(await collectSigningKey(project.context));
+  assert.equal(await collectSigningKey({ archive: project.archive, settings: project.context.settings }), undefined);
 });

@@ -4,9 +4,12 @@ import { backupCommandOptions } from "../../../commands/backup.ts";
 import { withRemoteId } from "../../../commands/backup/remote-id.ts";
 import { isUsableOffSite, type RemoteObject } from "../../../providers/backup/off-site/objects.ts";
 import { offSiteExpiry } from "../../../providers/backup/off-site/retention.ts";
+import { signingKeyFrom } from "../../../providers/backup/off-site/signatures.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { setOfDay } from "../stored-files.ts";
 import { ownCa, setsIn, uploadOn } from "./listing.ts";
+
+const key = signingKeyFrom("2".repeat(64));
 
 describe("a listing", () => {
   test("has a set only after its marker, and shows any missing or resized object", () => {
@@ -16,11 +19,44 @@ describe("a listing", () => {
       setsIn(upload).map((set) => [set.revision, set.files.length, isUsableOffSite(set)]),
       [["7", 3, true]],
     );
-    for (const [index, object] of upload.slice(0, -1).entries())
+    for (const [index, object] of upload.slice(0, -2).entries())
       for (const changed of [upload.toSpliced(index, 1), upload.with(index, { ...object, bytes: 8 })]) {
         assert.equal(setsIn(changed)[0]?.isDamaged, true);
         assert.equal(setsIn(changed, uploadOn(1, { id: "11111111" }))[0]?.isDamaged, false);
       }
+  });
+
+  test("is signed only with the cluster's key, and only while every hash and label is the same", () => {
+    const upload = uploadOn(1);
+    const isSigned = (objects: RemoteObject[]) => setsIn(objects)[0]?.isSigned;
+    const withMarker = (name: string) => [
+      ...upload,
+      { path: `${setOfDay(1)}/00000000-${ownCa}/${name}.age`, bytes: 1 },
+    ];
+    const edited = (from: RegExp, to: string) =>
+      upload.map(({ path, bytes }) => ({ path: path.replace(from, to), bytes }));
+    for (const name of ["drilled-1", "failed-1", `kept-${setOfDay(2)}`, `signed-${"0".repeat(128)}`])
+      assert.equal(isSigned(withMarker(name)), true, name);
+    for (const objects of [
+      uploadOn(1, { key }),
+      withMarker(`owner-${ownCa}`),
+      withMarker("cluster-1"),
+      edited(/-r7/, "-r8"),
+      edited(/[0-9a-f]{8}_/, "00000000_"),
+      edited(/20260101/g, "20260102"),
+    ])
+      assert.equal(isSigned(objects), false);
+  });
+
+  test("takes nothing from a forged upload under the name of a signed set", () => {
+    const owner = { path: `${setOfDay(1)}/11111111-${ownCa}/owner-${"b".repeat(16)}.age`, bytes: 1 };
+    const forged = [...uploadOn(1, { key, id: "11111111", masters: ["m0", "m1"] }), owner];
+    assert.deepEqual(setsIn(forged, uploadOn(1)), setsIn(uploadOn(1)));
+    const [mixed] = setsIn(forged, uploadOn(1, { snapshot: false }));
+    assert.deepEqual(
+      [mixed?.isSigned, mixed?.files.map(({ isSigned }) => isSigned)],
+      [false, [true, true, false, false]],
+    );
   });
 
   test("never leads outside the backup folder", () => {
@@ -44,6 +80,7 @@ describe("with remoteKeep: 2 on day 9", () => {
       { 8: uploadOn(8, { snapshot: false }), 7: uploadOn(7).slice(1), 6: uploadOn(6).slice(0, -1) },
       [5, 7, 8, 9],
     ],
+    "unsigned sets do not count, but expire": [{ 2: uploadOn(2, { key }), 8: uploadOn(8, { key }) }, [7, 8, 9]],
     "an incomplete night deletes nothing": [{ 9: uploadOn(9, { snapshot: false }) }, [1, 2, 3, 4, 5, 6, 7, 8, 9]],
     "a host keeps its last archive": [{ 1: uploadOn(1, both), 2: uploadOn(2, both) }, [2, 8, 9]],
     "and its last one from when it was in service": [

@@ -88,7 +88,12 @@ async function archived(name: string, year: number, more = ""): Promise<string> 
 }
 
 /** Collects the facts of a machine that has no files, no OpenShift packages and no images. */
-function collectEmptyMachine(name: string, hasMultipathConf = false, hasPeer = true): Promise<NewMachineFacts> {
+function collectEmptyMachine(
+  name: string,
+  hasMultipathConf = false,
+  hasPeer = true,
+  namedSet?: string,
+): Promise<NewMachineFacts> {
   const own = `file 600 0 0 ${"0".repeat(64)}`;
   const files = (list: Buffer): string =>
     [...String(list).matchAll(/(\d+)\0([^\0]*)\0[^\0]*\0/g)]
@@ -113,7 +118,7 @@ function collectEmptyMachine(name: string, hasMultipathConf = false, hasPeer = t
         stdout: probeOutput({ sandbox: rowsPart(), "openshift-sdn": rowsPart(), "openshift-node": rowsPart() }),
       }),
   } as unknown as RemoteHost;
-  const session = { settings, archive: top, once: (_name, work) => work() } as FactSource;
+  const session = { settings, archive: top, namedSet, once: (_name, work) => work() } as FactSource;
   return collectNewMachine(
     session,
     { name, ask } as unknown as RemoteHost,
@@ -215,6 +220,17 @@ describe("the archive", () => {
     const { facts } = await collectEmptyMachine("a");
     assert.deepEqual([facts.disabledPods, facts.nodeService?.unit], [["apiserver.yaml", "etcd.yaml"], "origin-node"]);
     assert.equal(facts.trust.openshift[1], sha256OfText(pem));
+  });
+
+  it("is that of the named set, if that set has one", async () => {
+    const [older, newer] = [await archived("n", 2024), await archived("n", 2025)];
+    for (const [year, expected] of [
+      [2024, older],
+      [2023, newer],
+    ] as const) {
+      const { archive } = await collectEmptyMachine("n", false, true, `${year}0101-000000-abcdef`);
+      assert.equal("archive" in archive && archive.archive, expected);
+    }
   });
 
   it("is not one with a damaged manifest or a future date, and both are reported", async () => {

@@ -30,6 +30,8 @@ const defaults = {
   RCLONE_MULTI_THREAD_STREAMS: "0",
   RCLONE_AZUREBLOB_UPLOAD_CONCURRENCY: "4",
   RCLONE_S3_NO_CHECK_BUCKET: "true",
+  // With KMS, an ETag is no MD5 hash, and `--ignore-checksum` does not cover an upload in parts. We read uploads back.
+  RCLONE_S3_USE_MULTIPART_ETAG: "false",
   RCLONE_GCS_NO_CHECK_BUCKET: "true",
   // Without this, rclone sends an ACL with each object, which a bucket with uniform access rejects.
   RCLONE_GCS_BUCKET_POLICY_ONLY: "true",

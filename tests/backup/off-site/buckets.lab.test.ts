@@ -29,8 +29,8 @@ async function serve(t: TestContext, handle: Handler, configOf: (url: string) =>
   process.env["RCLONE_CONFIG"] = join(writeProject({ "rclone.conf": config }), "rclone.conf");
 }
 
-/** S3 with the bucket `kms`. Under its default encryption, an ETag looks like an MD5 hash, but is none. */
-function serveS3(t: TestContext): Promise<void> {
+/** S3 with the bucket `kms`. Under its default encryption, an ETag looks like an MD5 hash, but is none. An upload in parts has one part. */
+function serveS3(t: TestContext, multipartKeys: string[] = []): Promise<void> {
   const objects = new Map<string, Buffer>();
   const [etag, time] = [`"${"0".repeat(32)}"`, new Date()];
   const list = ({ searchParams }: URL): string => {
@@ -48,13 +48,17 @@ function serveS3(t: TestContext): Promise<void> {
     const [, bucket, key = ""] = /^\/([^/]*)\/?(.*)/.exec(url.pathname) ?? [];
     if (bucket !== "kms") return response.writeHead(404).end("<Error><Code>NoSuchBucket</Code></Error>");
     if (key === "") return response.end(list(url));
+    if (method === "POST" && url.searchParams.has("uploads")) multipartKeys.push(key);
+    if (method === "POST")
+      return response.end(`<Result><UploadId>1</UploadId><ETag>"${"0".repeat(32)}-1"</ETag></Result>`);
     if (method === "PUT") objects.set(key, body);
     const content = method === "PUT" ? Buffer.alloc(0) : objects.get(key);
     if (content === undefined) return response.writeHead(404).end();
     const headers = { etag, "content-length": content.length, "last-modified": time.toUTCString() };
     return response.writeHead(200, headers).end(content);
   };
-  return serve(t, handle, (url) => `[s3]\ntype = s3\nprovider = Other\nendpoint = ${url}\n`);
+  // As for AWS, rclone then checks the ETag of an upload in parts, but it keeps the bucket out of the host name.
+  return serve(t, handle, (url) => `[s3]\ntype = s3\nprovider = Minio\nendpoint = ${url}\n`);
 }
 
 test("S3 with KMS encryption takes a set into a folder that does not exist yet", async (t) => {
@@ -62,6 +66,17 @@ test("S3 with KMS encryption takes a set into a folder that does not exist yet",
   const project = new OffSiteProject({ remote: "s3:kms/new" });
   await project.night(1);
   assert.deepEqual(await project.offSite(), [setOfDay(1)]);
+});
+
+test("S3 with KMS encryption takes a snapshot that is uploaded in parts", async (t) => {
+  const multipartKeys: string[] = [];
+  await serveS3(t, multipartKeys);
+  process.env["RCLONE_S3_UPLOAD_CUTOFF"] = "0";
+  t.after(() => delete process.env["RCLONE_S3_UPLOAD_CUTOFF"]);
+  const project = new OffSiteProject({ remote: "s3:kms/large" });
+  await project.night(1);
+  assert.deepEqual(await project.offSite(), [setOfDay(1)]);
+  assert.match(multipartKeys.join(), /etcd-snapshot/);
 });
 
 test("a missing bucket fails an upload and a check, and a recovery reports it and lists the local sets", async (t) => {

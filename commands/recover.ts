@@ -2,6 +2,7 @@
 import { parseArgs } from "node:util";
 import { markSetsOffSite } from "../providers/backup/off-site/apply-markers.ts";
 import { surveyCluster } from "../providers/actions/recovery/collect.ts";
+import { testRestoreIn, untestedNotes } from "../providers/backup/snapshot-record.ts";
 import { RefusedCheck } from "../providers/engine/lifecycle/check.ts";
 import type { Session } from "../providers/engine/lifecycle/session.ts";
 import { renderRefusals } from "../providers/engine/pages/error-page.ts";
@@ -79,19 +80,21 @@ export async function recoverCommand(args: readonly string[]): Promise<number> {
     (error: unknown) => showRefusals(error, stack.acknowledge),
   );
   if (done === undefined) return 1;
-  const backupError = await inSession(stack, "backup", (session) => backUpRecovered(session, done.plan, log)).catch(
+  const backup = await inSession(stack, "backup", (session) => backUpRecovered(session, done.plan, log)).catch(
     messageOf,
   );
   process.stdout.write(`\n${done.summary}`);
+  for (const note of untestedNotes(typeof backup === "string" ? undefined : testRestoreIn(backup.records)))
+    console.log(`\nThe recovered cluster has its first backup. ${note}`);
   await markSetsOffSite(backupFolderOf(stack)).catch((error: unknown) =>
     console.error(
       `Warning: This recovery's sets can still expire off-site. To protect them, run \`${cliCommand("backup")}\` on this machine. ${messageOf(error)}`,
     ),
   );
-  if (backupError === undefined) return done.isComplete ? 0 : 1;
+  if (typeof backup !== "string") return done.isComplete ? 0 : 1;
   throw new ExplainedError({
     summary: "The cluster is recovered, but its first backup failed.",
-    details: backupError,
+    details: backup,
     fix: `Fix this error, then run \`${cliCommand("backup")}\`.`,
   });
 }

@@ -2,7 +2,12 @@
 import { hostsInService } from "../../providers/backup/in-service.ts";
 import { memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
 import { pruneStep } from "../../providers/backup/retention.ts";
-import type { SnapshotRecord } from "../../providers/backup/snapshot-record.ts";
+import {
+  type SnapshotRecord,
+  type TestRestore,
+  testRestoreIn,
+  untestedNotes,
+} from "../../providers/backup/snapshot-record.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { changeOf } from "../../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../../providers/engine/ledger/ledger.ts";
@@ -22,21 +27,24 @@ import { etcdSnapshot } from "../../providers/resources/etcd-snapshot/resource.t
 import { masterBackup } from "../../providers/resources/master-backup/resource.ts";
 
 /** @returns the report for the user */
-export async function backUpCluster(session: Session, log: (text: string) => void): Promise<string> {
+export async function backUpCluster(
+  session: Session,
+  log: (text: string) => void,
+  onTestRestore?: (rehearsal: TestRestore | undefined) => void,
+): Promise<string> {
   const unread = acceptUnknownFacts(session);
   try {
     const { set } = session;
-    const { done, troubles, isOnHosts } = await takeBackupSet(session, log);
+    const { done, troubles, isOnHosts, rehearsal } = await takeBackupSet(session, log);
+    onTestRestore?.(rehearsal);
+    const contents = [`${describeBackups(done)}.`, ...untestedNotes(rehearsal)].join("\n");
     if (troubles.length > 0)
       throw new ExplainedError({
         summary: "The backup finished with errors.",
-        details: [
-          ...troubles,
-          `Despite these errors, backup set ${set} in ${session.archive} contains ${describeBackups(done)}.`,
-        ],
+        details: [...troubles, `Despite these errors, backup set ${set} in ${session.archive} contains ${contents}`],
         fix: `Fix these errors, then run \`${cliCommand("backup")}\` again.`,
       });
-    return `Created and verified backup set ${set}. It is stored ${isOnHosts ? "on the hosts and " : ""}in ${session.archive}.\nThe set contains ${describeBackups(done)}.`;
+    return `Created and verified backup set ${set}. It is stored ${isOnHosts ? "on the hosts and " : ""}in ${session.archive}.\nThe set contains ${contents}`;
   } finally {
     for (const warning of unread) console.error(warning);
   }
@@ -57,7 +65,7 @@ function acceptUnknownFacts(session: Session): ReadonlySet<string> {
 async function takeBackupSet(
   session: Session,
   log: (text: string) => void,
-): Promise<{ done: Step[]; troubles: string[]; isOnHosts: boolean }> {
+): Promise<{ done: Step[]; troubles: string[]; isOnHosts: boolean; rehearsal: TestRestore | undefined }> {
   await session.encryption();
   const first = await collectDeclaredHosts(session);
   if (stayingMasters(first.change).length === 0) {
@@ -103,7 +111,8 @@ async function takeBackupSet(
     const { noHostCopy, v2 } = record as Partial<SnapshotRecord>;
     return (noHostCopy ?? v2?.noHostCopy) === undefined;
   });
-  return { done: [...progress.doneSteps], isOnHosts, troubles: [...new Set([...missed, ...failures.flat()])] };
+  const troubles = [...new Set([...missed, ...failures.flat()])];
+  return { done: [...progress.doneSteps], isOnHosts, troubles, rehearsal: testRestoreIn(progress.records) };
 }
 
 async function collectDeclaredHosts(

@@ -2,6 +2,7 @@
 import type { BuildResult, NodesResult } from "../../providers/actions/recovery/apply.ts";
 import { describeSource } from "../../providers/actions/recovery/copies.ts";
 import { keptMarker } from "../../providers/backup/off-site/objects.ts";
+import { testRestoreIn, untestedNotes } from "../../providers/backup/snapshot-record.ts";
 import { keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
 import { describeUnsigned } from "../../providers/backup/store/unsigned-files.ts";
 import { notesOnArchive } from "../../providers/checks/list-of-masters/new-machines.ts";
@@ -123,6 +124,7 @@ export function recoverySummaryPage(
         ? `These masters were rebuilt from their archives: ${record.rebuilt.join(", ")}.`
         : "The old data is beside the new on each member, as member.before-recovery-*.",
       ...copies.map((path) => `A copy of it is in ${path}.`),
+      ...untestedNotes(testRestoreIn(records)),
       `Retention keeps this recovery's backup sets until you delete ${keptSetsPath(archive, record.id)}${
         survey.change.settings.backup.remote === undefined ? "" : `, and then each off-site ${keptMarker(record.id)}`
       }.`,

@@ -159,8 +159,8 @@ export async function backUpRecovered(
   session: Session,
   { input }: RecoveryPlan,
   log: (text: string) => void,
-): Promise<void> {
+): Promise<StepProgress> {
   const { change } = input;
   const world = { ...input.world, hosts: await session.hosts(stayingAs(change, "master", "etcd")) };
-  await applySteps(session, change, backupSteps({ world, change }), log);
+  return applySteps(session, change, backupSteps({ world, change }), log);
 }

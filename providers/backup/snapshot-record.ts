@@ -1,4 +1,5 @@
 /** What the stack's state stores about an etcd snapshot. */
+import type { StepRecord } from "../engine/model/step.ts";
 import type { LocalBackup } from "../formats/archive-entries.ts";
 import type { DrillSummary } from "./drill/report.ts";
 
@@ -24,6 +25,15 @@ export type TestRestore =
       seconds: number;
     }
   | { rehearsed: false; why: string };
+
+/** Returns the sentence for a run's result, if the snapshot was not test-restored. */
+export const untestedNotes = (rehearsal: TestRestore | undefined): string[] =>
+  rehearsal?.rehearsed === false
+    ? [`The etcd snapshot was not test-restored: ${rehearsal.why.replace(/\.?$/, ".")}`]
+    : [];
+
+export const testRestoreIn = (records: readonly StepRecord[]): TestRestore | undefined =>
+  (records.find(({ step }) => step.do === "snapshot")?.record as SnapshotRecord | undefined)?.rehearsal;
 
 export interface SnapshotRecord extends StoredCopy {
   /** The etcd revision, as a decimal string. */

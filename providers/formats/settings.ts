@@ -322,7 +322,7 @@ export const settingsSchema = z.strictObject({
       programs: oneLineText
         .optional()
         .describe(
-          "A folder on this machine with the binaries openshift, oc, etcd and etcdctl. They are used to start a temporary control plane from a backup. If no folder is set, the binaries are downloaded from the masters and etcd hosts.",
+          "A folder on this machine with the binaries openshift, oc, etcd and etcdctl. They are used for drills, and for test restores if this machine has no suitable etcd. If no folder is set, the binaries are downloaded from the masters and etcd hosts.",
         ),
     })
     .describe("Where backups and etcd snapshots are stored, and how they are encrypted and tested."),

@@ -1,5 +1,6 @@
 /** Simulates the steps that back up, restore and edit files, and the final report. */
 import { type BackupRecord, backupSetNameOf, reportSingleCopy } from "../../providers/backup/apply-archive.ts";
+import type { TestRestore } from "../../providers/backup/snapshot-record.ts";
 import { credentialsOf } from "../../providers/cluster/credentials/table.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { remoteHostOf } from "../../providers/engine/lifecycle/step-context.ts";
@@ -11,6 +12,7 @@ import { isSameMachine } from "../../providers/formats/machines.ts";
 import type { EtcdFolders } from "../../providers/cluster/etcd/folders.ts";
 import type { SetHistory } from "../../providers/formats/recovery-record.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { reportSnapshot } from "../../providers/resources/etcd-snapshot/apply.ts";
 import { retirementRecord } from "../../providers/resources/retirement-report/record.ts";
 import { backupRecordOf, completeArchivesOf, pruneArchives, restoreArchive, takeBackup } from "../model/archives.ts";
 import { type Archive, logOf } from "../model/cluster.ts";
@@ -71,7 +73,21 @@ export const fileSteps: SimulatedSteps<
     const [{ cluster }, machine] = [scope, scope.connect(host)];
     if (![...cluster.voters, ...cluster.formerQuorum(machine.etcdData?.cluster ?? "")].includes(machine))
       throw new Error(`etcd on ${host} does not respond`);
-    return { ...backUpHost(scope, host, "etcd-snapshot", undefined, step), member: host, revision, v2: null };
+    const { whyNoTestRestore: why } = cluster;
+    const copy = backUpHost(scope, host, "etcd-snapshot", undefined, step);
+    const rehearsal: TestRestore =
+      why === undefined
+        ? { rehearsed: true, where: "this machine", etcd: "3.2.32", keys: 1, revision, seconds: 1 }
+        : { rehearsed: false, why };
+    return reportSnapshot(scope.context, step, {
+      ...copy,
+      member: host,
+      revision,
+      keys: 1,
+      liveKeys: 1,
+      rehearsal,
+      v2: null,
+    });
   },
   prune: ({ cluster, context }, { outOfService }) =>
     pruneArchives(cluster, context.session.set, context.change.settings.backup.keep, outOfService),

@@ -111,6 +111,8 @@ export class Cluster {
   restores: string[] = [];
   /** The size of each member's data. */
   etcdBytes = 2 ** 25;
+  /** Set if no etcd can run on the machine that runs pulumi. */
+  whyNoTestRestore: string | undefined;
   usesFlannel = true;
   usesSdn = false;
   /** The machine id of the VM template, if every machine is a clone of one. Such machines have a system UUID. */

@@ -61,7 +61,18 @@ test("whichever program fails on a host, its facts are the same or unknown", asy
     ["node-0", (host) => probes.node(host)],
     ["lb-1", (host) => probes.balancer(host, haproxy)],
   ];
-  const varying = ["time", "since", "freeForBackup", "status", "detail", "checkOutput", "subject", "notAfter", "token"];
+  const varying = [
+    "time",
+    "since",
+    "freeForBackup",
+    "totalForBackup",
+    "status",
+    "detail",
+    "checkOutput",
+    "subject",
+    "notAfter",
+    "token",
+  ];
   const stable = (facts: object): string =>
     JSON.stringify(facts, (key, value: unknown) =>
       varying.includes(key) ? undefined : key === "stats" ? typeof value : value,

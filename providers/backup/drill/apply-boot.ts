@@ -67,7 +67,7 @@ const mebibyte = 2 ** 20;
 export function bootBackups(input: BootInput): Promise<BootResult> {
   const { master, member, memberUrl, snapshot, programs } = input;
   const fileBytes = master.unpackedBytes + member.unpackedBytes + 2 * snapshot.bytes;
-  requireMemory(fileBytes + 768 * mebibyte);
+  requireMemory(fileBytes);
   const { addresses, hosts: hostsFile } = planSandboxNetwork(master, member, memberUrl);
   // The sandbox's extra space covers the 128 MiB that etcd preallocates for its log.
   return inSandbox({ bytes: fileBytes + 512 * mebibyte, addresses, programs: programs.files }, async (sandbox) => {
@@ -90,7 +90,9 @@ export function bootBackups(input: BootInput): Promise<BootResult> {
   });
 }
 
-function requireMemory(neededBytes: number): void {
+/** @param fileBytes the size of the sandbox's files, which are held in memory */
+export function requireMemory(fileBytes: number): void {
+  const neededBytes = fileBytes + 768 * mebibyte;
   const freeMemory = Math.min(freemem(), process.constrainedMemory() || Infinity);
   if (freeMemory < neededBytes)
     throw new Refusal("drill-impossible", {
@@ -122,9 +124,9 @@ const describeFailure = ({ code, output }: SandboxResult): string => {
 
 const otherProgramsFix = "Or set `--programs` or `backup.programs` to a folder with binaries that run on this machine.";
 
-async function checkPrograms(sandbox: Sandbox, { origin }: FoundPrograms): Promise<string[]> {
+export async function checkPrograms(sandbox: Sandbox, { files, origin }: FoundPrograms): Promise<string[]> {
   const versions: string[] = [];
-  for (const name of drillProgramNames) {
+  for (const name of drillProgramNames.filter((each) => each in files)) {
     const { code, output } = await sandbox(programVersionScript(name), {
       what: `checking that ${name} runs`,
       deadline: 120,

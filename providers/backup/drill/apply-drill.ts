@@ -23,7 +23,7 @@ import { type BackupSet, chooseBackupSet } from "../sets.ts";
 import type { Catalogue } from "../store/catalogue.ts";
 import type { DecryptionOptions } from "../store/open-archive.ts";
 import { type BootInput, bootBackups } from "./apply-boot.ts";
-import { type ProgramSources, fetchPrograms, programsInFolder } from "./apply-programs.ts";
+import { type ProgramSources, findPrograms, programsInFolder } from "./apply-programs.ts";
 import { inSandbox, requireDrillKernel } from "./apply-sandbox.ts";
 import { type CheckedDrillFile, openForBoot, verifyDrillFile } from "./collect-set.ts";
 import {
@@ -39,8 +39,6 @@ export interface DrillRequest extends ProgramSources {
   readonly set?: string | undefined;
   /** The master whose API is booted. The default is the snapshot's host, or else the backup set's first master. */
   readonly master?: string | undefined;
-  /** A local folder with the `openshift` and etcd binaries to use, instead of copying them from the hosts. */
-  readonly programs?: string | undefined;
   readonly decryption: DecryptionOptions;
   /** Its remote has the files which this machine lacks. */
   readonly catalogue: Catalogue;
@@ -131,7 +129,7 @@ async function bootBackupSet(
   const selection = await chooseHosts(drill, set, verifiedFiles);
   const { master, member, snapshot } = selection;
   requireMatchingCas(master, member, Date.now());
-  const programs = await (drill.programs === undefined ? fetchPrograms(drill) : programsInFolder(drill.programs));
+  const programs = await findPrograms(drill);
   const liveQuery = countLiveObjects(drill.hosts.master);
   log(`restoring the snapshot in a sandbox on this machine, with the etcd configuration of ${member.backup.host}`);
   const { objects, ...bootResult } = await bootBackups({

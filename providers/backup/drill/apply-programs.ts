@@ -31,11 +31,11 @@ export interface FoundPrograms {
 const maxLibexecFiles = 50;
 
 /** Finds the drill's binaries in a folder, and their helpers in `libexec`. @throws Refusal if one is not executable */
-export async function programsInFolder(folderPath: string): Promise<FoundPrograms> {
+export async function programsInFolder(folderPath: string, names = drillProgramNames): Promise<FoundPrograms> {
   const folder = resolve(expandHome(folderPath));
   const helpers = (await readdir(join(folder, "libexec")).catch(() => [])).slice(0, maxLibexecFiles);
   const files: Record<string, string> = {};
-  for (const name of [...drillProgramNames, ...helpers.map((helper) => `libexec/${helper}`)]) {
+  for (const name of [...names, ...helpers.map((helper) => `libexec/${helper}`)]) {
     const file = await executableAt(join(folder, name));
     if (file === undefined)
       throw new Refusal("drill-impossible", {
@@ -59,6 +59,8 @@ async function executableAt(path: string): Promise<string | undefined> {
 export interface ProgramSources {
   /** The local backup folder. */
   readonly archive: string;
+  /** A local folder with the binaries to use, instead of copying them from the hosts. */
+  readonly programs?: string | undefined;
   /** The hosts to copy the programs from, in order of preference. */
   readonly hosts: Readonly<Record<"master" | "etcd", readonly RemoteHost[]>>;
   readonly log: (text: string) => void;
@@ -71,9 +73,10 @@ type CachedProgram = z.infer<typeof cacheSchema> & { readonly path: string };
  * Copies the binaries that the hosts run into a local cache, if necessary. If no host responds, the cache is used.
  * @throws Refusal if a binary can be neither copied nor found in the cache
  */
-export async function fetchPrograms(sources: ProgramSources): Promise<FoundPrograms> {
+export async function findPrograms(sources: ProgramSources, names = drillProgramNames): Promise<FoundPrograms> {
+  if (sources.programs !== undefined) return programsInFolder(sources.programs, names);
   const cachedPrograms: CachedProgram[] = [];
-  for (const name of drillProgramNames) cachedPrograms.push(await fetchProgram(name, sources));
+  for (const name of names) cachedPrograms.push(await fetchProgram(name, sources));
   return {
     files: Object.fromEntries(cachedPrograms.map(({ program, path }) => [program, path])),
     origin: [...new Set(cachedPrograms.map(({ host, takenAt }) => `${host}, copied ${takenAt.slice(0, 10)}`))].join(

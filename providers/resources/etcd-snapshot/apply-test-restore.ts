@@ -1,5 +1,7 @@
 /** Verifies a snapshot by restoring it into a temporary etcd and comparing its key count with the live cluster's. */
 import type { Readable } from "node:stream";
+import { withClusterEtcd } from "../../backup/drill/apply-cluster-etcd.ts";
+import type { ProgramSources } from "../../backup/drill/apply-programs.ts";
 import type { TestRestore } from "../../backup/snapshot-record.ts";
 import {
   type TestRestorePrograms,
@@ -13,6 +15,7 @@ import {
   testRestoreLimits,
   testRestoreScript,
 } from "../../cluster/etcd/test-restore-script.ts";
+import { joinSentences } from "../../formats/text/explained-error.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { CommandResult, ScriptRunner } from "../../remote/host/host.ts";
@@ -21,6 +24,8 @@ import { localRunner } from "../../remote/machine/local-host.ts";
 export interface TestRestoreOptions {
   /** Where the test restore runs. `nowhere` means that it is disabled in the configuration. */
   on: "this machine" | ScriptRunner | "nowhere";
+  /** Where to get the cluster's own etcd, if this machine has no suitable one. */
+  clusterEtcd: ProgramSources;
   /** Opens the local copy of the snapshot, decrypted. */
   open: () => Readable;
   bytes: number;
@@ -33,16 +38,36 @@ export interface TestRestoreOptions {
 }
 
 /**
- * Restores the snapshot and counts its keys. If this machine has no suitable etcd, the result's `why` explains the fix.
+ * Restores the snapshot and counts its keys. If no etcd can run on this machine, the result's `why` explains the fix.
  * It does not check the snapshot's checksum: call it through `verifyAndRestore`, which does.
  * @throws RemoteError if the restore fails or differs, or a configured host lacks etcd; Refusal for invalid options
  */
 export async function testRestore(options: TestRestoreOptions): Promise<TestRestore> {
   if (options.on === "nowhere") return { rehearsed: false, why: "backup.rehearsal is false" };
-  const runner = options.on === "this machine" ? localRunner : options.on;
+  const result = await restoreOn(options.on === "this machine" ? localRunner : options.on, options);
+  if (result.rehearsed) return result;
+  if (options.on !== "this machine") throw testRestoreError(options.on, result.why, missingEtcdRemedy);
+  const second = await restoreInSandbox(options);
+  if (second.rehearsed) return second;
+  const why = `${result.why}, or set backup.rehearsal.host to a machine that has a suitable etcd. The test restore also tried the cluster's own etcd, in a drill's sandbox: ${second.why}`;
+  return { rehearsed: false, why };
+}
+
+const restoreInSandbox = (options: TestRestoreOptions): Promise<TestRestore> =>
+  withClusterEtcd(options.clusterEtcd, options.bytes, (runner) => restoreOn(runner, options)).catch(
+    (error: unknown) => {
+      if (!(error instanceof Refusal) || error.code !== "drill-impossible") throw error;
+      return {
+        rehearsed: false,
+        why: joinSentences([error.explanation.summary, error.explanation.details ?? []].flat()),
+      };
+    },
+  );
+
+async function restoreOn(runner: ScriptRunner, options: TestRestoreOptions): Promise<TestRestore> {
   const binaryListing = await runner.ask(etcdBinariesScript, { what: "searching for etcd binaries", deadline: 120 });
   const etcd = chooseEtcd(parseEtcdBinaries(binaryListing.stdout), options.clusterVersion, runner.name);
-  if ("why" in etcd) return handleMissingEtcd(runner, etcd.why);
+  if ("why" in etcd) return { rehearsed: false, why: etcd.why };
   options.log(`restoring the snapshot into a temporary etcd ${etcd.version} on ${runner.name}, as a test`);
   const result = await runTestRestore(runner, etcd, options);
   const restoredEtcd = { ...readRestoreResult(runner, result), where: runner.name };
@@ -51,13 +76,8 @@ export async function testRestore(options: TestRestoreOptions): Promise<TestRest
 }
 
 /** A missing etcd is an error only on a host that the user configured for the test restore. */
-function handleMissingEtcd(runner: ScriptRunner, reason: string): TestRestore {
-  if (runner === localRunner)
-    return { rehearsed: false, why: `${reason}, or set backup.rehearsal.host to a machine that has a suitable etcd` };
-  const remedy =
-    "Alternatively, remove `backup.rehearsal` from the stack configuration. The test then runs in its default place, the machine on which you run openshift-masters. To skip the test, set `backup.rehearsal` to `false`.";
-  throw testRestoreError(runner, reason, remedy);
-}
+const missingEtcdRemedy =
+  "Alternatively, remove `backup.rehearsal` from the stack configuration. The test then runs in its default place, the machine on which you run openshift-masters. To skip the test, set `backup.rehearsal` to `false`.";
 
 const taskDescription = "test-restoring the etcd snapshot";
 

@@ -1,6 +1,6 @@
 /** Saves etcd's v3 snapshot and v2 store, and verifies their contents. On the host, only the backup folder changes. */
 import { type BackupOptions, backupOptions, reportSingleCopy } from "../../backup/apply-archive.ts";
-import type { SnapshotRecord, TestRestore } from "../../backup/snapshot-record.ts";
+import { type SnapshotRecord, type TestRestore, untestedNotes } from "../../backup/snapshot-record.ts";
 import { type BackupToFetch, fetchBackup } from "../../backup/store/fetch.ts";
 import { discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { formatMB } from "../../backup/store/write-file.ts";
@@ -44,6 +44,8 @@ export interface SnapshotOptions extends BackupOptions {
   /** Whether to back up etcd's v2 store in addition to the v3 snapshot. */
   v2: boolean;
   rehearsal: TestRestoreOptions["on"];
+  /** `backup.programs`, which replaces the cluster's own etcd in a test restore. */
+  programs?: string | undefined;
   history?: SetHistory;
 }
 
@@ -85,7 +87,15 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
     const verify: BackupToFetch["verify"] = async (receivedFile, compare) => {
       const { clusterId, memberId, version } = memberStatus;
       const log = (text: string) => options.log(`${host.name}: ${text}`);
-      const restoreOptions = { revision, on: options.rehearsal, keys: liveKeys, clusterVersion: version, log };
+      const clusterEtcd = { ...options, hosts: { master: [], etcd: [host] } };
+      const restoreOptions = {
+        revision,
+        on: options.rehearsal,
+        clusterEtcd,
+        keys: liveKeys,
+        clusterVersion: version,
+        log,
+      };
       rehearsal = await verifyAndRestore(host, location, receivedFile, compare, restoreOptions);
       log(describeTestRestore(rehearsal));
       const metadata = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
@@ -239,12 +249,12 @@ export async function applySnapshot(context: StepContext, step: Step<"snapshot">
       folders,
       ...(pod === undefined ? {} : { pod }),
       rehearsal: testRestoreTarget(context),
+      programs: context.change.settings.backup.programs,
       liveRevision: revision,
       history: { recovery: step.recovery, earlierRecoveries: step.earlierRecoveries },
       v2,
     });
-    if (record.v2 !== null) reportSingleCopy(context, step, record.v2);
-    return reportSingleCopy(context, step, record);
+    return reportSnapshot(context, step, record);
   } catch (error) {
     const [next, ...fallbacks] = step.fallbacks ?? [];
     const output = error instanceof RemoteError && error.host === step.host ? error.lastLines : [];
@@ -255,6 +265,16 @@ export async function applySnapshot(context: StepContext, step: Step<"snapshot">
     );
     return applySnapshot(context, { ...step, ...next, fallbacks });
   }
+}
+
+/** Reports what the snapshot lacks: a test restore, or a copy on its host. */
+export function reportSnapshot(context: StepContext, step: Step<"snapshot">, record: SnapshotRecord): SnapshotRecord {
+  const [{ pages }, { backup }] = [context.session, context.change.settings];
+  // Outside Pulumi, each command puts this into its own result.
+  if (pages.log.hasEngine && backup.rehearsal !== false)
+    for (const note of untestedNotes(record.rehearsal)) pages.addFinding(note);
+  if (record.v2 !== null) reportSingleCopy(context, step, record.v2);
+  return reportSingleCopy(context, step, record);
 }
 
 function testRestoreTarget({ session, change }: StepContext): TestRestoreOptions["on"] {

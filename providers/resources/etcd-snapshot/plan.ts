@@ -131,7 +131,8 @@ function describeWhereEtcdctlRuns({ via, pod = "" }: SnapshotMember): string {
 function describePlannedTestRestore({ settings }: Change): string {
   const { rehearsal } = settings.backup;
   if (rehearsal === false) return "skip the test restore (backup.rehearsal is false)";
-  const locationText = rehearsal === true ? "this machine (if it has a suitable etcd)" : rehearsal.host;
+  const locationText =
+    rehearsal === true ? "this machine (if necessary, with the cluster's etcd in a sandbox)" : rehearsal.host;
   return `then test-restore the snapshot on ${locationText} and count its keys`;
 }
 

@@ -17,12 +17,14 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { getPriority, tmpdir } from "node:os";
+import { syncBuiltinESMExports } from "node:module";
+import os, { getPriority, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { type TestContext, after, afterEach, before, describe, test } from "node:test";
 import { oldEtcd } from "../../../lab/etcd32.ts";
 import { LoopbackEtcd } from "../../../lab/loopback-etcd.ts";
+import { untestedNotes } from "../../../providers/backup/snapshot-record.ts";
 import {
   type TestRestorePrograms,
   chooseEtcd,
@@ -105,6 +107,7 @@ async function snapshotOfThree(programs: string): Promise<Snapshot> {
 
 const testRestoreOptionsFor = (s: Snapshot, over: Partial<TestRestoreOptions> = {}): TestRestoreOptions => ({
   on: "this machine",
+  clusterEtcd: { archive: join(folder, "no-archive"), hosts: { master: [], etcd: [] }, log: () => undefined },
   open: () => Readable.from([s.bytes]),
   bytes: s.bytes.length,
   revision: s.revision,
@@ -363,11 +366,11 @@ describe("a test restore", { skip }, () => {
       const etcd = (await why("/usr/bin")) as TestRestorePrograms;
       assert.deepEqual([etcd.version, etcd.etcd], [version, "/usr/bin/etcd"]);
     });
-    test("skips the test restore and says so if this machine's etcd is too old", async () =>
-      assert.deepEqual(await testRestore(testRestoreOptionsFor(good, { clusterVersion: "3.98.0" })), {
-        rehearsed: false,
-        why: `etcd ${version} on this machine is older than the cluster's etcd 3.98.0. Install etcd 3.98 or a later 3.x version on this machine, or set backup.rehearsal.host to a machine that has a suitable etcd`,
-      }));
+    test("skips the test restore and says why if this machine's etcd is too old, and no host has one", async () =>
+      assert.match(
+        untestedNotes(await testRestore(testRestoreOptionsFor(good, { clusterVersion: "3.98.0" }))).join(),
+        /^The etcd snapshot was not test-restored: etcd \S+ on this machine is older than the cluster's etcd 3\.98\.0\. Install etcd 3\.98 .* or set backup\.rehearsal\.host .* Could not copy the etcd binary from any host/,
+      ));
     test("fails if the configured host has no etcd", () =>
       assert.rejects(
         testRestore(testRestoreOptionsFor(good, { on: withEditedScripts(only("/nowhere")) })),
@@ -485,6 +488,69 @@ describe("a test restore", { skip }, () => {
       t.diagnostic(`in ${seconds} s`);
     });
     test(`while it runs: ${guarded}`, { skip: !root && "not root" }, (t) => assertIsolated(t, snapshot, programs, old));
+    describe("which only the cluster has", () => {
+      /** Test-restores on a machine without etcd. The host runs the binaries in `bin` as a service. */
+      async function withBinariesOf(t: TestContext, bin: string, over: Partial<TestRestoreOptions> = {}, own?: string) {
+        t.mock.restoreAll();
+        const { ask } = localRunner;
+        t.mock.method(localRunner, "ask", (...[script, options]: Parameters<typeof ask>) =>
+          ask(script === etcdBinariesScript ? ":" : script, options),
+        );
+        const onHost = (script: string) => sh`systemctl() { :; }; PATH=${bin}:$PATH; ` + script;
+        const host = {
+          name: "master-0",
+          ask: (script, options) => ask(onHost(script), options),
+          stream: async (script, options) => {
+            const { bytes, code, stderr } = await ask(onHost(script), { ...options, limit: 2 ** 28 });
+            return { stdout: Readable.from([bytes]), done: Promise.resolve({ code, stderr }) };
+          },
+        } as RemoteHost;
+        const hosts = { master: [], etcd: [host] };
+        const clusterEtcd = { archive: join(folder, "archive"), hosts, programs: own, log: () => undefined };
+        return testRestore(testRestoreOptionsFor(snapshot, { clusterVersion: old, clusterEtcd, ...over }));
+      }
+
+      test("passes in the sandbox with the host's binaries, and fails a bad snapshot there", async (t) => {
+        const done = await withBinariesOf(t, programs);
+        const { keys, revision } = snapshot;
+        assert.deepEqual(
+          { ...done, seconds: 0 },
+          { rehearsed: true, where: "this machine (sandbox)", etcd: old, keys, revision, seconds: 0 },
+        );
+        const none = { open: () => Readable.from([Buffer.alloc(4096)]), bytes: 4096 };
+        await assert.rejects(withBinariesOf(t, programs, none), failsWith(/\(sandbox\) failed: exit code 3\. /));
+        await assert.rejects(withBinariesOf(t, programs, { keys: 3 }), failsWith(/has 2 keys .* had 3/));
+      });
+
+      test("gives the binaries limits, and neither this machine's files nor its network", async (t) => {
+        const seen = `echo "$(ulimit -d) KiB, $(ls ${folder} 2>&1), $(grep -c : /proc/net/dev) link"; exit 1`;
+        const bin = fake("etcdctl", `[ "$1" != version ] || exec echo "etcdctl version: ${old}"; ${seen}`, programs);
+        await assert.rejects(withBinariesOf(t, bin), failsWith(/ \d+ KiB, .*No such file or directory, 1 link/));
+      });
+
+      test("is skipped with the reason if the binaries cannot start, and backup.programs replaces them", async (t) => {
+        const broken = fake("etcdctl", "echo 'error: libc.so.6 is missing'; exit 127", programs);
+        assert.match(
+          untestedNotes(await withBinariesOf(t, broken)).join(),
+          /cannot run the etcdctl binary.*libc\.so\.6/,
+        );
+        assert.ok((await withBinariesOf(t, broken, {}, programs)).rehearsed);
+      });
+
+      test("is skipped with the reason if the sandbox cannot start", async (t) => {
+        const { release } = os;
+        t.after(() => {
+          Object.assign(os, { release });
+          syncBuiltinESMExports();
+        });
+        Object.assign(os, { release: () => "3.10.0-1160.el7.x86_64" });
+        syncBuiltinESMExports();
+        assert.match(
+          untestedNotes(await withBinariesOf(t, programs)).join(),
+          /not test-restored: .* needs Linux 4\.11/,
+        );
+      });
+    });
     test("refuses a file that is not a snapshot", () => {
       prependToPath(programs);
       const none = Buffer.alloc(4096);

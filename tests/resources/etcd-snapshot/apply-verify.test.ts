@@ -38,6 +38,7 @@ it("a copy that differs from the host's is reported before a damaged file, and t
   const location = backupLocation("etcd-snapshot", host.name, { directory: "/backup", date: "20261124", run: "a" });
   const fail = () => Promise.reject(new Error("the restore failed"));
   const on = { name: "tester", ask: fail, run: fail };
+  const clusterEtcd = { archive: "", hosts: { master: [], etcd: [] }, log: () => undefined };
   const verify = (bytes: Buffer, hostCopy: Buffer) =>
     verifyAndRestore(
       host,
@@ -47,7 +48,7 @@ it("a copy that differs from the host's is reported before a damaged file, and t
         const hash = (await hashLocalCopy?.()) ?? "";
         return hash === hashOf(hostCopy).toString("hex") ? hash : Promise.reject(new Error("the copies differ"));
       },
-      { on, revision: "1", keys: 0, clusterVersion: "3.2.32", log: () => undefined },
+      { on, clusterEtcd, revision: "1", keys: 0, clusterVersion: "3.2.32", log: () => undefined },
     );
   await assert.rejects(verify(pages, intact), /the copies differ/);
   await assert.rejects(verify(pages, pages), /the file on that host is damaged/);

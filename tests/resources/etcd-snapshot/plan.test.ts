@@ -98,7 +98,7 @@ describe("the source and the description of the snapshot", () => {
       last(world, { ...change, settings: { ...settings, backup: { ...settings.backup, rehearsal } } }).title;
     assert.match(
       title(true),
-      /then test-restore the snapshot on this machine \(if it has a suitable etcd\) and count its keys$/,
+      /then test-restore the snapshot on this machine \(if necessary, with the cluster's etcd in a sandbox\) and count its keys$/,
     );
     assert.match(
       title({ host: "etcd.example.com", address: "10.0.0.5" }),

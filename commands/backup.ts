@@ -5,6 +5,7 @@ import { defaultMaxAgeHours } from "../providers/backup/collect-status.ts";
 import { uploadBackups, type UploadResult } from "../providers/backup/off-site/apply-upload.ts";
 import { collectSigningKey } from "../providers/backup/off-site/collect.ts";
 import { isCompleteSet, type ListedBackup } from "../providers/backup/sets.ts";
+import { type TestRestore, untestedNotes } from "../providers/backup/snapshot-record.ts";
 import { localFilesOfSet } from "../providers/backup/store/catalogue.ts";
 import type { Session } from "../providers/engine/lifecycle/session.ts";
 import { pluralize } from "../providers/engine/pages/layout.ts";
@@ -110,6 +111,7 @@ async function createBackup(options: BackupCommandOptions): Promise<number> {
   const errors: unknown[] = [];
   let [set, files]: [string, ListedBackup[]] = ["", []];
   let offSite: UploadResult | undefined;
+  let rehearsal: TestRestore | undefined;
   let signingKey: Promise<KeyObject | undefined> | undefined;
   try {
     const settings = await openStack(options);
@@ -118,7 +120,10 @@ async function createBackup(options: BackupCommandOptions): Promise<number> {
       if (settings.backup.remote !== undefined)
         signingKey = collectSigningKey(folderWithMasters(settings, session.connections));
       const work = () =>
-        (host ? saveHost(session, settings, host) : backUpCluster(session, log)).finally(() => signingKey);
+        (host
+          ? saveHost(session, settings, host)
+          : backUpCluster(session, log, (result) => (rehearsal = result))
+        ).finally(() => signingKey);
       return quiet
         ? work()
         : withProgress(host ? `saving the files of ${host.name}` : `creating backup set ${set}`, work);
@@ -128,6 +133,8 @@ async function createBackup(options: BackupCommandOptions): Promise<number> {
       // The older sets matter most when no new one can be taken, so the upload still runs.
       errors.push(error);
     });
+    if ((quiet || json) && settings.backup.rehearsal !== false)
+      for (const note of untestedNotes(rehearsal)) console.error(`Warning: ${note}`);
     files = await localFilesOfSet(backupFolderOf(settings), set);
     // The lock on the masters is free again, so a slow upload blocks no `up`.
     offSite = await uploadBackups({
@@ -150,6 +157,7 @@ async function createBackup(options: BackupCommandOptions): Promise<number> {
       set: set || undefined,
       complete: isCompleteSet({ files }),
       files,
+      rehearsal,
       offSite,
       errors: errors.map(messageOf),
     });

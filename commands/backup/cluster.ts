@@ -30,13 +30,13 @@ import { masterBackup } from "../../providers/resources/master-backup/resource.t
 export async function backUpCluster(
   session: Session,
   log: (text: string) => void,
-  onTestRestore?: (rehearsal: TestRestore | undefined) => void,
+  onTestRestore: (rehearsal: TestRestore | undefined) => void,
 ): Promise<string> {
   const unread = acceptUnknownFacts(session);
   try {
     const { set } = session;
     const { done, troubles, isOnHosts, rehearsal } = await takeBackupSet(session, log);
-    onTestRestore?.(rehearsal);
+    onTestRestore(rehearsal);
     const contents = [`${describeBackups(done)}.`, ...untestedNotes(rehearsal)].join("\n");
     if (troubles.length > 0)
       throw new ExplainedError({

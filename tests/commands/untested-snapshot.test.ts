@@ -21,13 +21,15 @@ test("[slow] up notes it in its summary", async () => {
   assert.ok(oneLineOf(summary).includes(note), summary);
 });
 
-test("[slow] backup says it, and recover says it of the snapshots before and after a roll-back", async () => {
+test("[slow] backup says it even with --quiet, and recover says it of the snapshots before and after a roll-back", async () => {
   const stack = await stackWithoutEtcd();
   const folder = writeProject({ "Pulumi.yaml": projectText(undefined, simulatedProjectName) });
   new SimulatedProject(folder).reset(stack.cluster);
   const cli = (...args: string[]) => runCli([...args, "-C", folder]);
   const backup = cli("backup");
   assert.ok(backup.status === 0 && backup.stdout.endsWith(`an etcd snapshot.\n${note}\n`), JSON.stringify(backup));
+  const quiet = cli("backup", "--quiet");
+  assert.ok(quiet.status === 0 && quiet.stderr.endsWith(`Warning: ${note}\n`), JSON.stringify(quiet));
 
   const [, set = ""] = /backup set (\S+)\./.exec(backup.stdout) ?? [];
   const recover = ["recover", "--from", set, "--roll-back"];

@@ -142,6 +142,7 @@ export async function diagnose(session: Session, readLedger: () => Promise<Ledge
     unchecked: [...unreadState, ...drift.unchecked],
     notChecked: [...unreadState, ...describeFailedChecks(findings.filter(({ causedBy }) => !causedBy))],
     backupProblems: [...backups.problems],
+    lostKeys: [...(backups.lostKeys ?? [])],
     ...(backups.drills && { drills: lastDrillsSchema.parse(backups.drills) }),
   };
   return { ...diagnosis, summary: verdictOf(diagnosis).summary, attention: topicsNeedingAttention(diagnosis) };

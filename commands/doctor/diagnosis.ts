@@ -116,6 +116,7 @@ export const diagnosisSchema = z
     backupProblems: textsSchema
       .optional()
       .describe("What `backup check --quick` reports: missing, old or damaged backups"),
+    lostKeys: textsSchema.optional().describe("The CA keys and encryption keys that only older backups have"),
     drills: lastDrillsSchema.optional().describe("The latest drills (test boots of a backup)"),
   })
   .describe("The result of `openshift-masters doctor`");

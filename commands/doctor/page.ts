@@ -194,6 +194,7 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
       (names) => `To fix or accept before retiring ${names}`,
     ),
     ...accept.map((section) => ({ ...section, verbatim: true as const })),
+    { title: "Lost keys", lines: diagnosis.lostKeys ?? [] },
     { title: `Backups need attention (run \`${cliCommand("backup")}\`)`, lines: diagnosis.backupProblems ?? [] },
     ...driftSections({ ...diagnosis, expiringCertificates }, made),
     { title: "Not checked", lines: limitLines(notChecked) },

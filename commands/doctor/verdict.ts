@@ -8,6 +8,7 @@ export function topicsNeedingAttention(diagnosis: Diagnosis): string[] {
     problems: problems.length,
     "pending retirements": pending.length,
     "obstacles to a retirement": masters.filter(({ answer }) => answer === "no").length,
+    "lost keys": diagnosis.lostKeys?.length ?? 0,
     backups: backupProblems.length,
     drills: Number(Boolean(drills.failed ?? drills.notTried ?? (drills.passed ? undefined : drills.damaged))),
     "differences between the masters": diagnosis.differences.length,

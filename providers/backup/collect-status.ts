@@ -4,11 +4,13 @@ import { sumOf } from "../formats/collections.ts";
 import { escapeAsOneLine } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 import type { SetDrill } from "./drill/report.ts";
+import { describeLostKeys, keyFilesIn, type BackupWithKeys } from "./last-keys.ts";
 import { isOffSiteDamage, isOffSiteFile, tryOffSite, type OffSiteStore } from "./off-site/collect.ts";
 import type { OffSiteSet } from "./off-site/objects.ts";
 import type { Ownership } from "./owner.ts";
 import { backupSetTime, isCompleteSet, type BackupSet, type ListedBackup } from "./sets.ts";
 import { Catalogue } from "./store/catalogue.ts";
+import { readManifest } from "./store/local-archive.ts";
 import { lastCompleteBackups } from "./store/own-backups.ts";
 import { compareWithManifest, isIntactLocally, newestIntactSet } from "./store/stored-sets.ts";
 
@@ -184,8 +186,13 @@ export const backupProblemsOf = ({ local, offSite }: Awaited<ReturnType<typeof c
 export async function probeBackupStatus(folder: BackupFolder, masters: readonly string[]): Promise<BackupStatus> {
   const now = Date.now();
   const checked = await checkBackupSets(folder, { maxAgeSeconds: defaultMaxAgeHours * 3600, now, quick: true });
+  const sets = checked.catalogue?.localSets() ?? [];
+  const archives: BackupWithKeys[] = [];
+  for (const file of sets.flatMap(({ files }) => files))
+    archives.push({ ...file, keys: keyFilesIn(await readManifest(file.archive)) });
   return {
-    lastBackups: await lastCompleteBackups(checked.catalogue?.localSets() ?? [], masters),
+    lastBackups: await lastCompleteBackups(sets, masters),
+    lostKeys: describeLostKeys(archives),
     problems: backupProblemsOf(checked),
     drills: checked.catalogue?.drills.last ?? {},
   };

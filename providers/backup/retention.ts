@@ -1,8 +1,9 @@
 /** Decides which backups have expired. The same rules apply to the local copies and to the copies on the hosts. */
 import type { Step } from "../engine/model/step.ts";
-import { groupBy } from "../formats/collections.ts";
+import { groupBy, sumOf } from "../formats/collections.ts";
 import type { Settings } from "../formats/settings.ts";
-import { type ListedBackup, backupSetsOf, isCompleteSet } from "./sets.ts";
+import { type BackupWithKeys, lastHolders } from "./last-keys.ts";
+import { type BackupSet, type ListedBackup, backupSetsOf, isCompleteSet } from "./sets.ts";
 
 declare module "../engine/model/step.ts" {
   interface Steps {
@@ -20,7 +21,7 @@ export const pruneStep = (
 ): Step<"prune"> => ({
   do: "prune",
   host: "this machine",
-  title: `delete all but the newest ${keep} backups on this machine and on the hosts, if this run's backup set is complete${drill ? " and has passed the drill (test boot)" : ""}`,
+  title: `delete old backups on this machine and on the hosts, except the newest ${keep} and the first of each of the last ${keep} days, if this run's backup set is complete${drill ? " and has passed the drill (test boot)" : ""}`,
   ...(outOfService.length > 0 && {
     outOfService,
     notes: [
@@ -29,7 +30,8 @@ export const pruneStep = (
   }),
 });
 
-export interface BackupCopy extends ListedBackup {
+export interface BackupCopy extends BackupWithKeys {
+  /** False if the file is known to be damaged. */
   readonly verified: boolean;
 }
 
@@ -49,7 +51,17 @@ export interface RetentionPolicy {
 export const seriesOf = ({ kind, host }: ListedBackup): string =>
   kind === "etcd-snapshot" || kind === "etcd-v2" ? "snapshot" : kind === "project" ? kind : `${kind} ${host}`;
 
-/** Returns the backup sets to keep in full: this run's, `keptSets`, and the newest `keep` complete and verified sets. */
+/**
+ * Returns the newest `keep` sets, and the first set of each of the last `keep` days (in UTC) that have one.
+ * @param sets the newest first
+ */
+export function recentAndDailySets(sets: readonly { readonly name: string }[], keep: number): string[] {
+  const names = sets.map(({ name }) => name);
+  const firstOfDay = new Map(names.map((name) => [name.slice(0, 8), name]));
+  return [...names.slice(0, keep), ...[...firstOfDay.values()].slice(0, keep)];
+}
+
+/** Returns the backup sets to keep in full: this run's, `keptSets`, and the recent and daily ones that are intact. */
 export function backupSetsToKeep(
   copies: readonly BackupCopy[],
   { keep, current, now, keptSets }: RetentionPolicy,
@@ -57,26 +69,77 @@ export function backupSetsToKeep(
   const completeSets = backupSetsOf(copies, now).filter(
     (set) => !set.isFutureDated && isCompleteSet(set) && set.files.every(({ verified }) => verified),
   );
-  return [current, ...keptSets, ...completeSets.slice(0, keep).map(({ name }) => name)];
+  return [current, ...keptSets, ...recentAndDailySets(completeSets, keep)];
+}
+
+/** Returns the archives that have the last copy of a key. */
+export const lastKeyHolders = <T extends BackupCopy>(copies: readonly T[], now: number): Set<T> =>
+  lastHolders(
+    backupSetsOf(copies, now).flatMap(({ files, isFutureDated }) => (isFutureDated ? [] : files)),
+    ({ keys = [] }) => keys.map(({ sha256 }) => sha256),
+    ({ verified }) => verified,
+  );
+
+/** Lists the series from which files may be deleted, with the sets that count in each, the newest first. */
+function prunableSeries<T extends BackupCopy>(
+  copies: readonly T[],
+  { now, outOfService }: RetentionPolicy,
+): { files: T[]; validSets: BackupSet<T>[] }[] {
+  const holders = lastKeyHolders(copies, now);
+  const prunable = copies.filter((copy) => seriesOf(copy) === "snapshot" || outOfService?.includes(copy.host) !== true);
+  return [...groupBy(prunable, seriesOf).values()].map((series) => ({
+    files: series.filter((file) => !holders.has(file)),
+    validSets: backupSetsOf(series, now).filter(
+      ({ isFutureDated, files }) =>
+        !isFutureDated && files.every(({ verified }) => verified) && files.some(({ kind }) => kind !== "etcd-v2"),
+    ),
+  }));
 }
 
 /**
  * Returns the expired files. A file expires once its series (see `seriesOf`) has `keep` newer verified backups, unless
- * it is in `backupSetsToKeep`. Nothing expires for a host that is out of service or was not backed up by this run.
- * Future-dated backups are ignored, as their age is unknown. The caller must check that this run's set is complete.
+ * it is a daily one of that series, is in `backupSetsToKeep`, or has the last copy of a key. Nothing expires for a host
+ * that is out of service or was not backed up by this run. Future-dated backups are ignored, as their age is unknown.
+ * The caller must check that this run's set is complete.
  */
 export function expiredBackups<T extends BackupCopy>(copies: readonly T[], policy: RetentionPolicy): T[] {
-  const keptSets = new Set(backupSetsToKeep(copies, policy));
-  const prunableCopies = copies.filter(
-    (copy) => seriesOf(copy) === "snapshot" || policy.outOfService?.includes(copy.host) !== true,
-  );
-  return [...groupBy(prunableCopies, seriesOf).values()].flatMap((series) => {
-    const validSets = backupSetsOf(series, policy.now).filter(
-      ({ isFutureDated, files }) =>
-        !isFutureDated && files.every(({ verified }) => verified) && files.some(({ kind }) => kind !== "etcd-v2"),
-    );
-    const oldestKeptSet = validSets[policy.keep - 1];
-    if (oldestKeptSet === undefined || !validSets.some(({ name }) => name === policy.current)) return [];
-    return series.filter(({ set }) => set < oldestKeptSet.name && !keptSets.has(set));
+  const keptSets = backupSetsToKeep(copies, policy);
+  return prunableSeries(copies, policy).flatMap(({ files, validSets }) => {
+    const lastRecent = validSets[policy.keep - 1];
+    if (lastRecent === undefined || !validSets.some(({ name }) => name === policy.current)) return [];
+    const ofSeries = recentAndDailySets(validSets, policy.keep);
+    const kept = new Set([...keptSets, ...ofSeries]);
+    // A damaged file may be a day's only one, and its other copy may be intact. It stays as long as it would have.
+    const [oldest = ""] = ofSeries.toSorted();
+    return files.filter(({ set, verified }) => set < (verified ? lastRecent.name : oldest) && !kept.has(set));
   });
+}
+
+export interface HostCopy extends BackupCopy {
+  readonly bytes: number;
+  /** True if this machine has the file too, and knows of no damage. */
+  readonly isSecondCopy: boolean;
+}
+
+/**
+ * Returns the copies to delete from a host that lacks `bytes` of free space, the oldest first. A copy that this machine
+ * lacks goes only if the host has `keep` newer ones. This run's set, `keptSets` and the last copy of a key always stay.
+ */
+export function copiesWithoutRoom(copies: readonly HostCopy[], bytes: number, policy: RetentionPolicy): HostCopy[] {
+  const spare = prunableSeries(copies, policy).flatMap(({ files, validSets }) =>
+    files.filter(
+      ({ set, isSecondCopy, verified }) =>
+        set < policy.current &&
+        !policy.keptSets.includes(set) &&
+        (isSecondCopy || (verified && set < (validSets[policy.keep - 1]?.name ?? ""))),
+    ),
+  );
+  let freed = 0;
+  return backupSetsOf(spare, policy.now)
+    .toReversed()
+    .flatMap(({ files }) => {
+      if (freed >= bytes) return [];
+      freed += sumOf(files, (file) => file.bytes);
+      return files;
+    });
 }

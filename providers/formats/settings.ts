@@ -269,7 +269,7 @@ export const settingsSchema = z.strictObject({
         .min(1)
         .default(7)
         .describe(
-          "How many backup sets (the backups from one run) to keep for each host, both on that host and on this machine.",
+          "How many of the newest backup sets to keep, and for how many days the first set of the day, on this machine and on the hosts.",
         ),
       stamp: z
         .string()
@@ -306,7 +306,7 @@ export const settingsSchema = z.strictObject({
         .int()
         .min(1)
         .optional()
-        .describe("How many complete sets to keep on the remote. Without it, nothing is deleted there."),
+        .describe("Like `keep`, for the remote. Without it, nothing is deleted there."),
       rehearsal: z
         .union([z.boolean(), testRestoreHost])
         .default(true)

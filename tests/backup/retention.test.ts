@@ -1,116 +1,19 @@
-/** Simulates nightly backups in real folders. The hosts' scripts run in the local shell. */
 import assert from "node:assert/strict";
-import { appendFileSync, existsSync, globSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { appendFileSync, existsSync, globSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { after, test } from "node:test";
-import { pruneBackups } from "../../providers/backup/apply-prune.ts";
-import { backupSetTime } from "../../providers/backup/sets.ts";
+import { describe, test } from "node:test";
+import { probeBackupStatus } from "../../providers/backup/collect-status.ts";
 import { keepSets, keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
+import { isIntactLocally } from "../../providers/backup/store/stored-sets.ts";
 import { scheduleOf } from "../../providers/engine/model/schedule.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
-import type { RemoteHost } from "../../providers/remote/host/host.ts";
-import { localRunner } from "../../providers/remote/machine/local-host.ts";
 import { etcdSnapshot } from "../../providers/resources/etcd-snapshot/resource.ts";
 import { masterBackup } from "../../providers/resources/master-backup/resource.ts";
 import { fc } from "../support/fast-check.ts";
 import { samples } from "../support/samples.ts";
 import { removalPlanOf } from "../support/world.ts";
-import { damageFile, folderOfStack, saveDrillIn, setOfDay, storeBackup, type StoredWhere } from "./stored-files.ts";
-
-const top = mkdtempSync(join(tmpdir(), "retention-"));
-after(() => rmSync(top, { recursive: true }));
-
-interface Night {
-  /** The hosts that are reachable. */
-  readonly hosts?: readonly string[];
-  /** The member that takes the snapshot. The default is the first host. */
-  readonly member?: string;
-  readonly missing?: BackupKind | undefined;
-  /** The result of a drill, if there is one. */
-  readonly boots?: boolean | undefined;
-}
-
-interface TakenFile {
-  readonly kind: BackupKind;
-  readonly host: string;
-  readonly set: string;
-  readonly archive: string;
-  readonly path: string;
-  damaged: boolean;
-}
-
-class BackupSite {
-  readonly archive = mkdtempSync(join(top, "here-"));
-  readonly directory = mkdtempSync(join(top, "it's there-"));
-  readonly files: TakenFile[] = [];
-  readonly warnings: string[] = [];
-  /** Hosts that become unreachable once their backups are taken. */
-  readonly broken = new Set<string>();
-  readonly folder = folderOfStack(this.archive, "m0", "m1");
-  clusterId = "c1";
-  keys: readonly [string, string] = ["accounts", "etcd"];
-  keep: number;
-  readonly drill: boolean;
-
-  constructor(keep: number, drill = false) {
-    this.keep = keep;
-    this.drill = drill;
-  }
-
-  get where(): StoredWhere {
-    const { archive, directory, clusterId, keys } = this;
-    return { archive, directory, clusterId, keys };
-  }
-
-  async take(set: string, { hosts = ["m0", "m1"], member = hosts[0] ?? "", missing, boots }: Night): Promise<void> {
-    const kinds = (host: string): BackupKind[] =>
-      host === member ? ["master", "etcd-config", "etcd-v2", "etcd-snapshot"] : ["master", "etcd-config"];
-    for (const host of hosts)
-      for (const kind of kinds(host).filter((each) => each !== missing)) {
-        const { archive, path } = storeBackup({ ...this.where, address: host }, kind, host, set);
-        this.files.push({ kind, host, set, archive, path, damaged: false });
-      }
-    if (boots === undefined || missing !== undefined) return;
-    await saveDrillIn(this.folder, {
-      at: new Date().toISOString(),
-      set,
-      result: boots ? "passed" : "failed",
-      says: "",
-    });
-  }
-
-  prune(current: string): Promise<void> {
-    const { folder, directory, keep, drill } = this;
-    const down = () => Promise.reject(new Error("no connection"));
-    const host = (name: string) =>
-      ({ ...localRunner, name, ...(this.broken.has(name) && { ask: down }) }) as RemoteHost;
-    const [log, warn] = [() => undefined, (text: string) => void this.warnings.push(text)];
-    return pruneBackups({ ...folder, directory, keep, drill, current, now: backupSetTime(current), host, log, warn });
-  }
-
-  async nights(days: readonly number[], night: Night = {}): Promise<void> {
-    for (const day of days) {
-      await this.take(setOfDay(day), night);
-      await this.prune(setOfDay(day));
-    }
-  }
-
-  file(kind: BackupKind, host: string, day: number): TakenFile {
-    const isIt = (file: TakenFile) => file.kind === kind && file.host === host && file.set === setOfDay(day);
-    return this.files.find(isIt) ?? assert.fail(`no ${kind} of ${host} on day ${day}`);
-  }
-
-  /** Returns the days for which backups of a kind still exist, locally and on the hosts. */
-  days(kind: BackupKind, host?: string): { here: number[]; there: number[] } {
-    const some = this.files.filter((file) => file.kind === kind && (host ?? file.host) === file.host);
-    const dayOf = ({ set }: TakenFile): number => 1 + (backupSetTime(set) - backupSetTime(setOfDay(1))) / 86_400_000;
-    const left = (side: "archive" | "path") => some.filter((file) => existsSync(file[side])).map(dayOf);
-    return { here: left("archive"), there: left("path") };
-  }
-}
-
-const onBothSides = (...days: number[]) => ({ here: days, there: days });
+import { BackupSite, onBothSides, type TakenFile } from "./backup-site.ts";
+import { damageFile, setOfDay, storeBackup } from "./stored-files.ts";
 
 test("both resources prune last, after their other steps and the drill have finished", () => {
   const { world, change } = removalPlanOf(4, [3]);
@@ -127,7 +30,7 @@ test("both resources prune last, after their other steps and the drill have fini
 test("a recovery's source is kept until it is released, and a member's data is never deleted", async () => {
   const site = new BackupSite(1);
   await site.nights([1]);
-  const data = storeBackup(site, "etcd-data", "m0", setOfDay(2));
+  const data = storeBackup(site.where, "etcd-data", "m0", setOfDay(2));
   await keepSets(site.archive, setOfDay(2), [setOfDay(1)]);
   await site.nights([3, 4]);
   assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 4));
@@ -307,6 +210,182 @@ test("a file with another name, without a manifest, or of another size is neithe
   await site.nights([3]);
   assert.deepEqual(site.days("master", "m0"), { here: [1, 2, 3], there: [2, 3] });
   assert.deepEqual(foreign.filter(existsSync), foreign);
+});
+
+/** Takes more sets on that day, one a minute from 10:00. */
+async function burst(site: BackupSite, day: number, count: number): Promise<string[]> {
+  const sets = Array.from({ length: count }, (_, at) => setOfDay(day).replace("021500", `100${at}00`));
+  for (const set of sets) await site.take(set, {}).then(() => site.prune(set));
+  return sets;
+}
+
+const setsLeft = ({ files }: BackupSite, side: "archive" | "path", host = "m0"): string[] => [
+  ...new Set(files.filter((file) => file.host === host && existsSync(file[side])).map(({ set }) => set)),
+];
+
+test("many backups on one day leave the first set of each of the last `keep` days that have one", async () => {
+  const site = new BackupSite(3);
+  await site.nights([1, 2, 5, 9]);
+  const newest = (await burst(site, 9, 4)).slice(1);
+  for (const side of ["archive", "path"] as const)
+    assert.deepEqual(setsLeft(site, side), [setOfDay(2), setOfDay(5), setOfDay(9), ...newest]);
+  assert.deepEqual(site.days("etcd-snapshot").here.slice(0, 3), [2, 5, 9]);
+});
+
+test("many backups on one day leave the host's copy of a nightly file that is damaged here", async () => {
+  const site = new BackupSite(2);
+  await site.nights([1, 2]);
+  damageFile(site.file("etcd-snapshot", "m0", 2).archive);
+  await burst(site, 3, 3);
+  assert.deepEqual(site.days("etcd-snapshot").there.slice(0, 2), [1, 2]);
+});
+
+describe("a host without room", () => {
+  test("loses its oldest copies until the next set fits, and this machine keeps them", async () => {
+    const site = new BackupSite(3);
+    await site.nights([1, 2, 3]);
+    site.room = 12;
+    const sets = await burst(site, 3, 2);
+    assert.deepEqual(setsLeft(site, "path"), sets);
+    assert.deepEqual(setsLeft(site, "path", "m1"), [...setsLeft(site, "archive").slice(1)]);
+    assert.equal(setsLeft(site, "archive").length, 5);
+  });
+
+  test("keeps this run's set, a drilled set, and what is damaged here", async () => {
+    const site = new BackupSite(4);
+    await site.nights([1], { boots: true });
+    await site.nights([2, 3]);
+    damageFile(site.file("master", "m0", 2).archive);
+    site.room = 0;
+    await site.nights([4]);
+    assert.deepEqual(
+      [site.days("master", "m0").there, site.days("etcd-snapshot").there],
+      [
+        [1, 2, 4],
+        [1, 4],
+      ],
+    );
+  });
+
+  test("keeps the newest `keep` sets if this machine has lost its copies", async () => {
+    const site = new BackupSite(2);
+    await site.nights([1, 2]);
+    const [last] = await burst(site, 2, 1);
+    rmSync(site.archive, { recursive: true });
+    site.room = 0;
+    await site.nights([3]);
+    assert.deepEqual(setsLeft(site, "path"), [last, setOfDay(3)]);
+  });
+});
+
+describe("a key that vanishes", () => {
+  const etcdCa = "/etc/etcd/ca/ca.key";
+  const lostKeys = async (site: BackupSite) => (await probeBackupStatus(site.folder, [])).lostKeys ?? [];
+
+  for (const path of [etcdCa, "/etc/origin/logging/ca.key", "/etc/origin/master/encryption-config.yaml", "/srv/aes"])
+    test(`keeps its last archive, and is reported until that is moved away: ${path}`, async () => {
+      const site = new BackupSite(1);
+      site.keyFiles["m0"] = { [path]: "key" };
+      await site.nights([1, 2]);
+      assert.deepEqual([await lostKeys(site), site.warnings], [[], []]);
+      site.keyFiles["m0"] = { [path]: "" };
+      await site.nights([3, 4]);
+      assert.deepEqual([site.days("master", "m0"), site.days("master", "m1")], [onBothSides(2, 4), onBothSides(4)]);
+      const { archive } = site.file("master", "m0", 2);
+      const [message = ""] = await lostKeys(site);
+      assert.match(
+        message,
+        new RegExp(`${path} has vanished from m0.* --host m0 --from ${archive} .*: ${archive}\\.$`),
+      );
+      assert.deepEqual(site.warnings, [message, message]);
+      for (const file of [archive, `${archive}.json`]) rmSync(file);
+      assert.deepEqual(await lostKeys(site), []);
+    });
+
+  test("is not lost if it has moved to another host, or if its host is down", async () => {
+    const site = new BackupSite(1);
+    site.keyFiles["m0"] = { [etcdCa]: "key" };
+    await site.nights([1]);
+    await site.nights([2], { hosts: ["m1"] });
+    Object.assign(site.keyFiles, { m0: {}, m1: { [etcdCa]: "key" } });
+    await site.nights([3]);
+    assert.deepEqual([site.days("master", "m0"), await lostKeys(site), site.warnings], [onBothSides(3), [], []]);
+  });
+
+  test("is lost although the archive of the retired first master has it", async () => {
+    const site = new BackupSite(1);
+    site.keyFiles["m0"] = site.keyFiles["m1"] = { [etcdCa]: "key" };
+    await site.nights([1]);
+    await site.nights([2], { hosts: ["m1"] });
+    site.keyFiles["m1"] = {};
+    await site.nights([3], { hosts: ["m1"] });
+    assert.match((await lostKeys(site)).join(), /has vanished from m1/);
+  });
+
+  test("because it was replaced keeps its last archive, without a report", async () => {
+    const site = new BackupSite(1);
+    for (const [day, key] of ["old", "new", "new"].entries()) {
+      site.keyFiles["m0"] = { [etcdCa]: key };
+      await site.nights([day + 1]);
+    }
+    assert.deepEqual([site.days("master", "m0"), await lostKeys(site)], [onBothSides(1, 3), []]);
+  });
+
+  test("keeps an older archive too, if the last one is damaged and not due for a check", async () => {
+    const site = new BackupSite(6);
+    site.keyFiles["m0"] = { [etcdCa]: "key" };
+    await site.nights([1, 2, 3, 4, 5, 6]);
+    damageFile(site.file("master", "m0", 6).archive);
+    site.keyFiles["m0"] = {};
+    await site.take(setOfDay(7), {});
+    site.keep = 1;
+    await site.prune(setOfDay(7));
+    assert.deepEqual(site.days("master", "m0"), onBothSides(5, 6, 7));
+  });
+});
+
+describe("hashing", () => {
+  const bytesRead = (): number => Number(/rchar: (\d+)/.exec(readFileSync("/proc/self/io", "utf8"))?.[1]);
+
+  test("reads three sets a night, however many are kept, and gets to each of them", async () => {
+    const site = new BackupSite(30);
+    const bytes = 2 ** 20;
+    const days = Array.from({ length: 12 }, (_, at) => at + 1);
+    const snapshots = days.map((day) =>
+      storeBackup({ archive: site.archive, clusterId: "c1", bytes }, "etcd-snapshot", "m0", setOfDay(day)),
+    );
+    for (const { archive } of snapshots) damageFile(archive);
+    for (const day of days.slice(0, 6)) {
+      const before = bytesRead();
+      await site.nights([20 + day]);
+      assert.equal(Math.floor((bytesRead() - before) / bytes), 2);
+    }
+    assert.match(site.warnings.at(-1) ?? "", /are damaged .* and 9 more/);
+  });
+
+  test("by any command makes a damaged file stop counting, until it is found intact", async () => {
+    const site = new BackupSite(5);
+    await site.nights([1, 2, 3, 4, 5]);
+    const file = site.file("etcd-snapshot", "m0", 5);
+    const content = readFileSync(file.archive);
+    damageFile(file.archive);
+    assert.equal(await isIntactLocally({ files: [file] }), false);
+    await site.nights([6]);
+    assert.deepEqual(site.days("etcd-snapshot").here, [1, 2, 3, 4, 5, 6]);
+    writeFileSync(file.archive, content);
+    assert.equal(await isIntactLocally({ files: [file] }), true);
+    await site.nights([7]);
+    assert.deepEqual(site.days("etcd-snapshot").here, [3, 4, 5, 6, 7]);
+  });
+
+  test("that finds any file of the new set damaged deletes nothing", async () => {
+    const site = new BackupSite(1);
+    await site.nights([1]);
+    await site.take(setOfDay(2), {});
+    damageFile(site.file("master", "m1", 2).archive);
+    await site.prune(setOfDay(2));
+    assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 2));
+  });
 });
 
 const rarely = <T>(...values: T[]): fc.Arbitrary<T | undefined> =>

@@ -28,6 +28,9 @@ export interface StoredWhere {
   readonly address?: string;
   /** Earlier releases recorded none. */
   readonly owner?: SetOwner | undefined;
+  /** More files of a master's archive, with their contents. Those in /srv are its encryption configuration. */
+  readonly files?: Readonly<Record<string, string>> | undefined;
+  readonly bytes?: number;
 }
 
 /** The folder of a stack that declares only these masters. */
@@ -39,15 +42,26 @@ export function folderOfStack(archive: string, first = "m0", ...others: readonly
 export const saveDrillIn = async (folder: CatalogueFolder, drill: DrillSummary): Promise<void> =>
   (await Catalogue.open(folder)).saveDrill(drill);
 
-function entriesOf(kind: BackupKind, [accounts, etcd]: NonNullable<StoredWhere["keys"]>) {
-  const entry = (path: string, content = path) => ({ path: path.slice(1), sha256: sha256Hex(content) });
-  if (kind === "master") return [entry(masterPaths.accountKey, accounts), ...manifestPaths.map((path) => entry(path))];
+function entriesOf(
+  kind: BackupKind,
+  [accounts, etcd]: NonNullable<StoredWhere["keys"]>,
+  files: StoredWhere["files"] = {},
+) {
+  const entry = (path: string, content = path) => ({
+    path: path.slice(1),
+    type: "file",
+    size: content.length,
+    sha256: sha256Hex(content),
+  });
+  const others = Object.entries(files).map(([path, content]) => entry(path, content));
+  if (kind === "master")
+    return [entry(masterPaths.accountKey, accounts), ...manifestPaths.map((path) => entry(path)), ...others];
   return kind === "etcd-config" || kind === "etcd-data" ? [entry(masterPaths.etcdCa, etcd)] : undefined;
 }
 
 /** @returns the backup's record, as the stack's state stores it */
 export function storeBackup(
-  { archive: all, directory, clusterId, keys = ["accounts", "etcd"], address, owner }: StoredWhere,
+  { archive: all, directory, clusterId, keys = ["accounts", "etcd"], address, owner, files, bytes = 0 }: StoredWhere,
   kind: BackupKind,
   host: string,
   set: string,
@@ -56,15 +70,27 @@ export function storeBackup(
   const { file, folder, path } = backupLocation(kind, host, run);
   const archive = join(all, host, file);
   const takenAt = set.replace(/^(....)(..)(..)-.*/, "$1-$2-$3T02:15:00.000Z");
-  const common = { path, archive, sha256: sha256Hex(file), bytes: file.length, takenAt };
+  const content = file.padEnd(bytes);
+  const common = { path, archive, sha256: sha256Hex(content), bytes: content.length, takenAt };
   const own = { revision: "1", keys: 1, liveKeys: 1, rehearsal: { rehearsed: false, why: "" }, v2: null };
   const record = kind === "etcd-snapshot" ? { ...common, ...own, member: host } : { ...common, files: 1 };
   for (const place of [join(all, host), ...(directory === undefined ? [] : [folder])]) {
     mkdirSync(place, { recursive: true });
-    writeFileSync(join(place, file), file);
+    writeFileSync(join(place, file), content);
   }
   const members = address && [{ peerURLs: [`https://${address}:2380`] }];
-  const manifest = { format: 1, kind, host, clusterId, members, ...record, entries: entriesOf(kind, keys), owner };
+  const encryptionFiles = files && Object.keys(files).filter((name) => name.startsWith("/srv/"));
+  const manifest = {
+    format: 1,
+    kind,
+    host,
+    clusterId,
+    members,
+    ...record,
+    encryptionFiles,
+    entries: entriesOf(kind, keys, files),
+    owner,
+  };
   writeFileSync(`${archive}.json`, JSON.stringify(manifest));
   return record;
 }

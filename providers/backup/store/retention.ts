@@ -1,16 +1,32 @@
 /** Deletes expired backups, locally and on the hosts. Files that are not named like backups are never touched. */
 import { rm } from "node:fs/promises";
 import { posix } from "node:path";
-import { listBackupsScript, removeBackupsScript } from "../../cluster/archive/shell.ts";
-import { splitIntoChunks } from "../../formats/collections.ts";
+import {
+  hostReserve,
+  listBackupsScript,
+  parseBackupListing,
+  removeBackupsScript,
+} from "../../cluster/archive/shell.ts";
+import { splitIntoChunks, sumOf } from "../../formats/collections.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
-import { type BackupCopy, type RetentionPolicy, backupSetsToKeep, expiredBackups, seriesOf } from "../retention.ts";
+import { describeLostKeys, keyFilesIn } from "../last-keys.ts";
+import {
+  type BackupCopy,
+  type HostCopy,
+  type RetentionPolicy,
+  backupSetsToKeep,
+  copiesWithoutRoom,
+  expiredBackups,
+  lastKeyHolders,
+  seriesOf,
+} from "../retention.ts";
 import { type ListedBackup, backupFilesIn, backupSetsOf, isCompleteSet } from "../sets.ts";
 import type { Catalogue } from "./catalogue.ts";
+import { damageMarkOf, markChecked, readCheckMarks } from "./check-marks.ts";
 import { hostCopyPath, manifestPath } from "./local-archive.ts";
-import { type CheckedBackup, checkBackups } from "./stored-sets.ts";
+import { checkBackups, compareWithManifest, isIntactLocally } from "./stored-sets.ts";
 
 export interface PruneOptions extends RetentionPolicy {
   readonly catalogue: Catalogue;
@@ -22,17 +38,23 @@ export interface PruneOptions extends RetentionPolicy {
   readonly warn: (text: string) => void;
 }
 
+interface LocalCopy extends BackupCopy {
+  verified: boolean;
+  /** True if the file has a manifest, and the size that it lists. Other files may not come from this program. */
+  readonly hasManifestSize: boolean;
+  /** The unencrypted size, according to the manifest. */
+  readonly plainBytes: number;
+}
+
 /** Deletes expired backups if this run's backup set is complete. If one host fails, the others are still pruned. */
 export async function removeExpiredBackups(options: PruneOptions): Promise<void> {
   const allFiles = options.catalogue.localSets().flatMap(({ files }) => files);
-  const current = (await checkBackups(allFiles.filter(({ set }) => set === options.current))).filter(
-    ({ verified }) => verified,
-  );
-  if (!isCompleteSet({ files: current })) {
-    options.log("keeping all old backups, because this run's backup set is not complete yet");
+  const current = await checkBackups(allFiles.filter(({ set }) => set === options.current));
+  if (!isCompleteSet({ files: current }) || current.some(({ verified }) => !verified)) {
+    options.log("keeping all old backups, because this run's backup set is not complete and verified yet");
     return;
   }
-  const copies = await checkBackups(filesForRetention(allFiles, current));
+  const { copies, hashedSets } = await checkInRotation(allFiles, options);
   warnAboutIgnored(copies, options);
   for (const { archive, hasManifestSize } of expiredBackups(copies, options)) {
     if (!hasManifestSize) continue;
@@ -41,20 +63,63 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
     options.log(`deleted the old backup ${archive}`);
   }
   const hosts = [...new Set(current.map(({ host }) => host))].map(options.host);
-  const hostCopies = (await Promise.all(hosts.map((host) => listHostCopies(host, copies, options)))).flat();
-  const expiredCopies = expiredBackups(hostCopies, { ...options, keptSets: backupSetsToKeep(copies, options) });
-  await Promise.all(hosts.map((host) => removeHostCopies(host, expiredCopies, options)));
+  const listings = await Promise.all(hosts.map((host) => listHostCopies(host, copies, options)));
+  const hostCopies = listings.flatMap(({ files }) => files);
+  const expired = new Set(expiredBackups(hostCopies, { ...options, keptSets: backupSetsToKeep(copies, options) }));
+  await Promise.all(
+    listings.map(({ host, files, missingBytes }) => {
+      const [gone, left] = [files.filter((file) => expired.has(file)), files.filter((file) => !expired.has(file))];
+      const stillMissing = missingBytes - sumOf(gone, ({ bytes }) => bytes);
+      return removeHostCopies(host, [...gone, ...copiesWithoutRoom(left, stillMissing, options)], options);
+    }),
+  );
+  for (const set of [...hashedSets, options.current]) await markChecked(options.catalogue.archive, set);
 }
 
-/** Excludes the old archives of retired hosts. Retention ignores them, so they do not need to be hashed. */
-function filesForRetention(allFiles: readonly ListedBackup[], current: readonly ListedBackup[]): ListedBackup[] {
-  const series = new Set(current.map(seriesOf));
-  const snapshotSets = new Set(allFiles.filter(({ kind }) => kind === "etcd-snapshot").map(({ set }) => set));
-  return allFiles.filter((file) => series.has(seriesOf(file)) || snapshotSets.has(file.set));
+/** How many older sets a run hashes. With more than one, the rotation outruns the new sets. */
+const setsHashedPerRun = 2;
+
+/**
+ * Hashes the kept sets that have waited longest, and the archives with the last copy of a key. Any other file counts if
+ * it has the right size and has not been found damaged.
+ */
+async function checkInRotation(
+  files: readonly ListedBackup[],
+  options: PruneOptions,
+): Promise<{ copies: LocalCopy[]; hashedSets: string[] }> {
+  const { catalogue, current, now } = options;
+  const marks = await readCheckMarks(catalogue.archive, new Set(catalogue.localSets("all").map(({ name }) => name)));
+  const copies: LocalCopy[] = [];
+  for (const file of files) {
+    const { data, hasManifestSize, manifest } = await compareWithManifest(file);
+    const verified = hasManifestSize && !marks.has(damageMarkOf(file));
+    copies.push({ ...file, verified, hasManifestSize, plainBytes: data?.bytes ?? 0, keys: keyFilesIn(manifest) });
+  }
+  const hashed = new Set(copies.filter(({ set }) => set === current));
+  const hash = async (some: readonly LocalCopy[]): Promise<void> => {
+    for (const copy of some) {
+      copy.verified = await isIntactLocally({ files: [copy] });
+      hashed.add(copy);
+    }
+  };
+  const expiring = new Set(expiredBackups(copies, options));
+  const due = backupSetsOf(
+    copies.filter((copy) => !expiring.has(copy) && !hashed.has(copy)),
+    now,
+  )
+    .toReversed()
+    .sort((a, b) => (marks.get(a.name) ?? 0) - (marks.get(b.name) ?? 0))
+    .slice(0, setsHashedPerRun);
+  await hash(due.flatMap((set) => set.files));
+  // If the last holder of a key turns out to be damaged, an older one takes its place.
+  const unprovenHolders = (): LocalCopy[] => [...lastKeyHolders(copies, now)].filter((copy) => !hashed.has(copy));
+  while (unprovenHolders().length > 0) await hash(unprovenHolders());
+  return { copies, hashedSets: due.map(({ name }) => name) };
 }
 
-function warnAboutIgnored(copies: readonly CheckedBackup[], { current, now, catalogue, warn }: PruneOptions): void {
+function warnAboutIgnored(copies: readonly LocalCopy[], { current, now, catalogue, warn }: PruneOptions): void {
   for (const text of catalogue.describeUnclear()) warn(text);
+  for (const text of describeLostKeys(copies)) warn(text);
   const futureSets = backupSetsOf(copies, now).flatMap(({ name, isFutureDated }) => (isFutureDated ? name : []));
   if (futureSets.length > 0)
     warn(
@@ -72,44 +137,51 @@ function warnAboutIgnored(copies: readonly CheckedBackup[], { current, now, cata
 /**
  * Lists the backups on a host. They are not hashed again, as that would load etcd's disk every night. A file counts as
  * verified unless its size has changed or its local copy is damaged.
+ * @returns also the space that the host lacks in order to keep its reserve after the next backup
  */
 async function listHostCopies(
   host: RemoteHost,
-  copies: readonly CheckedBackup[],
-  { catalogue, directory, warn }: PruneOptions,
-): Promise<BackupCopy[]> {
+  copies: readonly LocalCopy[],
+  { catalogue, current, directory, warn }: PruneOptions,
+): Promise<{ host: RemoteHost; files: HostCopy[]; missingBytes: number }> {
   const folder = posix.join(directory, host.name);
   const options = { what: `listing ${folder}`, deadline: 60 };
-  const sizes = await queryHost(host, listBackupsScript(folder), options, parseSizes);
-  if ("unreachable" in sizes) {
-    warn(`Old backups on ${host.name} were not deleted. The next backup run tries again. Cause: ${sizes.unreachable}`);
-    return [];
+  const listing = await queryHost(host, listBackupsScript(folder), options, parseBackupListing);
+  if ("unreachable" in listing) {
+    warn(
+      `Old backups on ${host.name} were not deleted. The next backup run tries again. Cause: ${listing.unreachable}`,
+    );
+    return { host, files: [], missingBytes: 0 };
   }
+  const { sizes, disk } = listing;
   const localCopies = new Map(copies.map((file) => [posix.basename(file.archive, ".age"), file]));
   const names = [...sizes.keys()].filter((name) => !name.endsWith(".age"));
   // Hosts of two clusters can share this folder too, over NFS.
-  const files = backupFilesIn(names, folder, host.name).filter(
-    ({ set }) => catalogue.contentsOf(set) === undefined || catalogue.ownerOf(set) === "own",
-  );
-  return files.map((file) => {
-    const name = posix.basename(file.archive);
-    const [bytes, copy] = [sizes.get(name), localCopies.get(name)];
-    return { ...file, verified: copy === undefined ? bytes !== 0 : copy.verified && copy.plainBytes === bytes };
-  });
+  const files = backupFilesIn(names, folder, host.name)
+    .filter(({ set }) => catalogue.contentsOf(set) === undefined || catalogue.ownerOf(set) === "own")
+    .map((file): HostCopy => {
+      const name = posix.basename(file.archive);
+      const [bytes = 0, copy] = [sizes.get(name), localCopies.get(name)];
+      const verified = copy === undefined ? bytes !== 0 : copy.verified && copy.plainBytes === bytes;
+      return { ...file, bytes, verified, keys: copy?.keys, isSecondCopy: copy?.verified === true };
+    });
+  // Any member may take the next snapshot.
+  const newest = copies.filter(({ set }) => set === current);
+  const isMember = newest.some((file) => file.host === host.name && file.kind === "etcd-config");
+  const next = newest.filter((file) => file.host === host.name || (isMember && seriesOf(file) === "snapshot"));
+  const needed = sumOf(next, ({ plainBytes }) => plainBytes);
+  return { host, files, missingBytes: disk ? disk.totalBytes * hostReserve + needed - disk.freeBytes : 0 };
 }
-
-const parseSizes = (stdout: string): Map<string, number> =>
-  new Map([...stdout.matchAll(/(?<=^|\0)(\d{1,15}) ([^\0]+)\0/g)].map(([, bytes, name = ""]) => [name, Number(bytes)]));
 
 /** The number of paths that fit in one command. */
 const removalBatchSize = 100;
 
 async function removeHostCopies(
   host: RemoteHost,
-  expiredCopies: readonly BackupCopy[],
+  copies: readonly ListedBackup[],
   options: PruneOptions,
 ): Promise<void> {
-  const paths = expiredCopies.filter((file) => file.host === host.name).map(({ archive }) => archive);
+  const paths = copies.map(({ archive }) => archive);
   try {
     for (const batch of splitIntoChunks(paths, removalBatchSize)) {
       await host.run(removeBackupsScript(batch), { what: "deleting old backups", deadline: 300 });

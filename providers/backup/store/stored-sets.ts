@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { isHostName } from "../../formats/settings.ts";
 import { backupFilesIn, isCompleteSet, type BackupSet, type ListedBackup } from "../sets.ts";
+import { markDamage } from "./check-marks.ts";
 import { hostCopyPath, isUnaltered, listFolder, manifestPath, readManifest } from "./local-archive.ts";
 
 export const hostFoldersIn = async (archive: string): Promise<string[]> =>
@@ -34,10 +35,6 @@ export const storedFileSchema = hashAndSizeSchema.extend({
 export interface CheckedBackup extends ListedBackup {
   /** True if the backup file's hash matches the hash in its manifest. */
   readonly verified: boolean;
-  /** True if the file has a manifest, and the size that it lists. Other files may not come from this program. */
-  readonly hasManifestSize: boolean;
-  /** The unencrypted size, according to the manifest. */
-  readonly plainBytes: number | undefined;
 }
 
 /** Compares only the size. A file or a manifest that cannot be read does not match. */
@@ -45,20 +42,23 @@ export async function compareWithManifest({ archive }: ListedBackup): Promise<{
   data: z.infer<typeof storedFileSchema> | undefined;
   bytes: number | undefined;
   hasManifestSize: boolean;
+  manifest: unknown;
 }> {
-  const { data } = storedFileSchema.safeParse(await readManifest(archive));
+  const manifest = await readManifest(archive);
+  const { data } = storedFileSchema.safeParse(manifest);
   const stats = await lstat(archive).catch(() => undefined);
   const hasManifestSize = data !== undefined && stats?.isFile() === true && stats.size === (data.stored ?? data).bytes;
-  return { data, bytes: stats?.size, hasManifestSize };
+  return { data, bytes: stats?.size, hasManifestSize, manifest };
 }
 
-/** Hashes the files one at a time, regardless of their size, and compares each with its manifest. */
+/** Hashes the files one at a time, regardless of their size, and compares each with its manifest. Retention learns of damage. */
 export async function checkBackups(files: readonly ListedBackup[]): Promise<CheckedBackup[]> {
   const checkedBackups: CheckedBackup[] = [];
   for (const file of files) {
     const { data, hasManifestSize } = await compareWithManifest(file);
     const verified = data !== undefined && hasManifestSize && (await isUnaltered({ ...data, archive: file.archive }));
-    checkedBackups.push({ ...file, verified, hasManifestSize, plainBytes: data?.bytes });
+    if (hasManifestSize) await markDamage(file, !verified);
+    checkedBackups.push({ ...file, verified });
   }
   return checkedBackups;
 }

@@ -59,7 +59,7 @@ export function findArchivedCas(
 type EntriesByPath = ReadonlyMap<string, ManifestEntry>;
 
 /** Returns a file's hash, following hard links. Returns an empty string if the manifest has no hash for the file. */
-function contentHash(entryByPath: EntriesByPath, path: string, linkDepth = 0): string {
+export function contentHash(entryByPath: EntriesByPath, path: string, linkDepth = 0): string {
   const entry = entryByPath.get(path);
   if (entry === undefined || linkDepth > 4) return "";
   const manifestHash = entry.sha256 ?? "";

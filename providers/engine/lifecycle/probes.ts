@@ -56,6 +56,8 @@ export interface BackupStatus {
   /** The time of each master's newest complete backup on this machine, in milliseconds since the epoch. */
   readonly lastBackups: Readonly<Record<string, number>>;
   readonly problems: readonly string[];
+  /** Describes each CA key and encryption key that only older backups have. */
+  readonly lostKeys?: readonly string[];
   /** The results of the last drills, as they are stored. Undefined if the backups cannot be drilled. */
   readonly drills?: object;
 }

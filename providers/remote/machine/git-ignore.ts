@@ -41,6 +41,7 @@ export const ignoreArchive = (folder: string): void =>
     "/_drills-*.json",
     "/_programs/",
     "/_keep/",
+    "/_checks/",
     "/_off-site/",
   ]);
 

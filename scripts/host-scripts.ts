@@ -42,6 +42,7 @@ import {
   verifyBackupScript,
 } from "../providers/cluster/archive/shell.ts";
 import { destroyFilesScript } from "../providers/cluster/credentials/destroy-script.ts";
+import { auditLogsScript } from "../providers/cluster/archive/audit-logs.ts";
 import { credentialsScript, hashedFilesScript } from "../providers/cluster/credentials/facts.ts";
 import {
   emptyFilesScript,
@@ -227,6 +228,7 @@ export const hostScripts = (): Record<string, string> => ({
   pendingRequestsProbe: pendingRequestsProbe(),
   clusterLeftoversScript: clusterLeftoversScript(samplePatterns),
   commitScript: commitScript({ top: "/srv/git", paths: [file.path], message: "message" }, "/root"),
+  auditLogsScript: auditLogsScript(["/var/log/origin/audit.log"]),
   credentialsScript: credentialsScript(credentialTable(sampleHost, "/backup")),
   deletePodsScript: deletePodsScript(sampleHost, "default", [{ name: "pod", uid: "uid" }]),
   destroyFilesScript: destroyFilesScript({ machineId: "a".repeat(32) }, [

@@ -154,6 +154,7 @@ export const fileSteps: SimulatedSteps<
       notSwept,
       credentialFacts: gone === undefined && seen ? seen : { unreachable: gone ?? sshTimeoutMessage(host) },
       backupDirectory,
+      auditLogs: scope.context.change.hosts[host]?.auditLogs,
       destroyed: destroyed === true,
       as,
     });

@@ -184,6 +184,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
       })),
     ),
   credentials: (host, table) => onHost(cluster, host, (machine) => credentialFactsOn(machine, table)),
+  auditLogs: (host, paths) => onHost(cluster, host, ({ files }) => paths.filter((path) => path in files)),
   hostsFile: (host) =>
     onHost(cluster, host, (machine) => {
       const file = fileFacts(hostsFilePath, textOf(machine, hostsFilePath));

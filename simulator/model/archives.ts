@@ -109,7 +109,7 @@ export function restoreArchive(machine: Machine, { content }: Archive, now: numb
   Object.assign(machine, { image, pki, keys });
 }
 
-export function snapshotOfSet({ archives }: Cluster, name: string): Required<Archive> {
+export function snapshotOfSet({ archives }: Cluster, name: string): Archive & Required<Pick<Archive, "etcd" | "data">> {
   const found = archives.find(({ set, etcd }) => set === name && etcd);
   if (!found?.etcd || !found.data) throw new Error(`the set ${name} has no snapshot`);
   return { ...found, etcd: found.etcd, data: found.data };

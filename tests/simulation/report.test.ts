@@ -58,6 +58,45 @@ it("[slow] with `credentials: destroy` and `etcHosts: clean`, the summary and th
   assert.match(reportText(report), /^The only remaining manual step concerns the retired host's disk\./);
 });
 
+describe("the API's audit logs", () => {
+  const log = "/var/lib/origin/audit/audit.log";
+  const warning = new RegExp(`Before the disk of ${m3} is wiped, copy ${log} from it`);
+
+  async function audited(names: readonly string[], more: Partial<StackConfig> = {}): Promise<Stack> {
+    const stack = await newStack(more);
+    for (const machine of names.map((name) => stack.cluster.machine(name))) {
+      stack.cluster.edit(machine, masterPaths.masterConfig, (text) => `${text}auditConfig:\n  auditFilePath: ${log}\n`);
+      machine.files[log] = { text: "{}", modified: stack.cluster.tick(10) };
+      stack.cluster.restart(machine, "apiserver.yaml");
+    }
+    return stack;
+  }
+
+  it("must be moved before the disk is wiped, even if the configuration that named them is destroyed", async () => {
+    const stack = await audited([m3], bothOptions);
+    const { summary } = await stack.deleteLine(m3).mustUp();
+    assert.match(followUpLines(summary).join(), /^ +follow-up +copy the audit logs from the retired host,(?!.*wipe)/);
+    const report = await stack.report();
+    assert.deepEqual([report.done, kindsIn(report)], [false, ["move-data"]]);
+    assert.match(report.actions[0]?.details[0] ?? "", new RegExp(`in no backup: ${log}`));
+    const unknown = await stack.report([], () => ({ auditLogs: () => Promise.resolve({ unreachable: "it hangs" }) }));
+    assert.deepEqual(kindsIn(unknown), ["check-again"]);
+    delete stack.cluster.machine(m3).files[log];
+    const { actions } = await stack.report();
+    assert.deepEqual(
+      actions.map(({ kind, details }) => [kind, warning.test(details.join())]),
+      [["wipe-disk", false]],
+    );
+  });
+
+  it("[slow] of a dead master are assumed to be where the other masters have theirs", async () => {
+    const stack = await audited([m0], { acknowledge: [`host-gone:${m3}`] });
+    setPower(stack.cluster, stack.cluster.machine(m3), false);
+    await stack.deleteLine(m3).mustUp();
+    assert.match((await stack.report()).actions.find(({ kind }) => kind === "wipe-disk")?.details[0] ?? "", warning);
+  });
+});
+
 it("[slow] the report names the folders to wipe, which may be on several disks", async () => {
   const stack = await newStack(bothOptions);
   stack.cluster.edit(stack.cluster.machine(m3), masterPaths.etcdConf, (text) => `${text}ETCD_WAL_DIR=/fast/wal\n`);

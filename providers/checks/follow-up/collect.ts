@@ -22,6 +22,7 @@ import { addressesOf } from "../../formats/roles.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
+import { auditLogPathsOf } from "../credential-paths.ts";
 import { collectStorage } from "../dependents/collect.ts";
 import { findStoredData } from "../dependents/data.ts";
 import { findReasonNotToDestroy, retiredAs } from "../destroying-credentials.ts";
@@ -98,7 +99,7 @@ async function checkFormerHost(
   context: CheckContext,
   change: Change,
 ): Promise<FormerHost> {
-  const { world, idleChange, ledger } = context;
+  const { session, world, idleChange, ledger } = context;
   const clusterState = stateInCluster(name, { removal, machine: storedMachineOf(ledger.hosts[name]) }, world, change);
   const keepsRole = name in stayingHosts(change) || findClusterUse(name, world, idleChange, change) !== undefined;
   const storedData = clusterState !== undefined || keepsRole ? [] : findStoredData(name, world, change).found;
@@ -113,7 +114,14 @@ async function checkFormerHost(
       )
     : (clusterState ?? (await probe()));
   const isIdleMaster = state.is === "checked" && !isReused && !keepsRole && retiredAs(name, change) === "master";
-  const facts = isIdleMaster ? (await context.session.hosts({ [name]: removal.address }))[name] : undefined;
+  const own = isIdleMaster ? await session.hosts({ [name]: removal.address }) : {};
+  const facts = own[name];
+  const auditLogPaths =
+    retiredAs(name, change) === "master" ? auditLogPathsOf(name, { ...world.hosts, ...own }, removal.auditLogs) : [];
+  const auditLogs =
+    isIdleMaster && auditLogPaths.length > 0
+      ? await session.driver.probes.auditLogs(session.host(name, removal.address), auditLogPaths)
+      : undefined;
   return {
     name,
     retiredRole: retiredAs(name, change),
@@ -122,6 +130,8 @@ async function checkFormerHost(
     keepsRole: isReused ? state.is === "checked" : keepsRole,
     isReused,
     dataDescriptions: storedData.map(({ relation }) => relation),
+    auditLogPaths,
+    auditLogs,
     floatingAddresses: isReachable(facts) ? claimedAddresses(facts.keepalived) : (facts ?? []),
   };
 }

@@ -42,6 +42,10 @@ export interface FormerHost {
   /** A host of the cluster has its name or address, so references to them are not leftovers. */
   readonly isReused: boolean;
   readonly dataDescriptions: readonly string[];
+  /** Where a retired master's API wrote its audit logs. */
+  readonly auditLogPaths?: readonly string[];
+  /** The logs that are still there. Undefined if the machine did not answer. */
+  readonly auditLogs?: readonly string[] | Unreachable | undefined;
   /** The addresses that keepalived can still move to a retired master. */
   readonly floatingAddresses?: readonly string[] | Unreachable;
 }

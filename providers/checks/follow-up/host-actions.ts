@@ -6,7 +6,9 @@ import {
   describeUnfinishedSearch,
 } from "../../cluster/credentials/facts.ts";
 import { disableKeepalivedCommand } from "../../cluster/host/keepalived.ts";
+import { auditLogWarning } from "../../engine/pages/follow-up.ts";
 import { groupBy } from "../../formats/collections.ts";
+import type { Unreachable } from "../../formats/facts.ts";
 import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
 import { type FollowUpAction, newAction } from "./action.ts";
@@ -25,22 +27,38 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
     ];
   }
   const details = dataDescriptions.map((relation) => `${name} ${relation}.`);
+  const logActions = auditLogActions(host);
   return [
-    ...(state.is === "unchecked" ? [recheckAction(name, state.why)] : []),
+    ...(state.is === "unchecked" ? [recheckAction(host, state.why)] : []),
+    ...logActions,
     ...(dataDescriptions.length === 0
       ? []
       : [newAction("move-data", "Move the data to another host", { retired, details })]),
     ...keepalivedActions(host),
-    ...(state.is === "checked" ? credentialActions(name, state.credentials, state.keepReason) : []),
-    ...(state.is === "unchecked" ? [] : wipeActions(host)),
+    ...(state.is === "checked" ? credentialActions(host, state.credentials, state.keepReason) : []),
+    ...(state.is === "unchecked" || logActions.length > 0 ? [] : wipeActions(host)),
   ];
 }
 
+function auditLogActions({ name, auditLogs = [] }: FormerHost): FollowUpAction[] {
+  if ("unreachable" in auditLogs) return [checkAgainAction(name, `${name} still has audit logs`, auditLogs)];
+  if (auditLogs.length === 0) return [];
+  const details = [
+    `${name} has the API's audit logs, which are in no backup: ${truncatedList(auditLogs, 5)}.`,
+    "Copy them to another machine, and verify the copy. Then delete them on the retired host, to finish this step.",
+  ];
+  return [newAction("move-data", "Move the audit logs to another machine", { retired: [name], on: [name], details })];
+}
+
+const checkAgainAction = (name: string, whether: string, { unreachable }: Unreachable): FollowUpAction =>
+  newAction("check-again", "Check the retired host again", {
+    retired: [name],
+    details: [`Could not check whether ${whether}. Cause: ${escapeAsOneLine(unreachable)}`],
+  });
+
 function keepalivedActions({ name, floatingAddresses = [] }: FormerHost): FollowUpAction[] {
-  if ("unreachable" in floatingAddresses) {
-    const cause = `Could not check whether keepalived runs on ${name}. Cause: ${escapeAsOneLine(floatingAddresses.unreachable)}`;
-    return [newAction("check-again", "Check the retired host again", { retired: [name], details: [cause] })];
-  }
+  if ("unreachable" in floatingAddresses)
+    return [checkAgainAction(name, `keepalived runs on ${name}`, floatingAddresses)];
   if (floatingAddresses.length === 0) return [];
   const details = [
     `${name} holds or could take ${floatingAddresses.join(", ")}. First check that keepalived runs on a remaining host.`,
@@ -54,12 +72,13 @@ export const upCommand = (): string => cliCommand("pulumi", "up");
 export const finishRetirementAction = (name: string, details: readonly string[] = []): FollowUpAction =>
   newAction("finish-retirement", "Finish the retirement", { retired: [name], details, commands: [upCommand()] });
 
-const recheckAction = (name: string, reason: string): FollowUpAction =>
+const recheckAction = ({ name, auditLogPaths }: FormerHost, reason: string): FollowUpAction =>
   newAction("check-again", "Check the retired host again", {
     retired: [name],
     details: [
       `Could not check which credentials remain on ${name}. Cause: ${escapeAsOneLine(reason)}`,
       "If the host is still running, fix the cause and run this report again.",
+      ...auditLogWarning(name, auditLogPaths),
       "If the host is permanently powered off, wipe its disk. Then add `host-gone:<host name>` to `openshift-masters:acknowledge`, using the full name of the host.",
     ],
   });
@@ -75,7 +94,8 @@ export const untrackedHostAction = (name: string): FollowUpAction =>
 
 const pathOf = ({ path, files }: FoundCredential): string => (files === undefined ? path : `${path} (${files} files)`);
 
-function credentialActions(name: string, facts: CredentialFacts, keepReason?: string): FollowUpAction[] {
+function credentialActions(host: FormerHost, facts: CredentialFacts, keepReason?: string): FollowUpAction[] {
+  const { name } = host;
   const { found, whole } = facts;
   const filesToDestroy = found.filter(({ handling }) => handling === "destroy");
   const filesToReview = found.filter(({ handling }) => handling === "review");
@@ -113,13 +133,14 @@ function credentialActions(name: string, facts: CredentialFacts, keepReason?: st
     },
   );
   return [
-    ...(whole ? [] : [recheckAction(name, describeUnfinishedSearch(facts))]),
+    ...(whole ? [] : [recheckAction(host, describeUnfinishedSearch(facts))]),
     ...(filesToDestroy.length === 0 ? [] : [destroyAction]),
     ...(filesToReview.length === 0 ? [] : [reviewAction]),
   ];
 }
 
-function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescriptions }: FormerHost): FollowUpAction[] {
+function wipeActions(host: FormerHost): FollowUpAction[] {
+  const { name, retiredRole, removal, state, keepsRole, dataDescriptions } = host;
   const scope = { retired: [name], on: [name] };
   const filesToWipe =
     state.is === "checked" ? state.credentials.found.filter(({ handling }) => handling === "wipe") : [];
@@ -137,6 +158,7 @@ function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescrip
   );
   const rotateAdvice = `If somebody else may have access to the disk of ${name}, rotate the credentials that were on it. See ${manualPathInProject("docs/how-to/rotate-credentials.md")}.`;
   const details = [
+    ...(host.auditLogs === undefined ? auditLogWarning(name, host.auditLogPaths) : []),
     ...(filesToWipe.length === 0
       ? []
       : [

@@ -124,6 +124,7 @@ export function changeOf(
       sharedRoles: balancer === "declared" ? ["balancer"] : undefined,
       dependents: openRemovalsOf(record).find((removal) => removal.dependents)?.dependents,
       credentialPaths: openRemovalsOf(record).find((removal) => removal.credentialPaths)?.credentialPaths,
+      auditLogs: openRemovalsOf(record).find((removal) => removal.auditLogs)?.auditLogs,
       deviations: currentDeviations(record.operations?.master),
       reusedAddresses: openRemovalsOf(record).find((removal) => removal.reusedAddresses)?.reusedAddresses,
       uncleaned: settings.etcHosts === "clean" && declaredHost === undefined ? uncleanedHostOf(record) : undefined,

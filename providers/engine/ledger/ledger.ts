@@ -109,6 +109,8 @@ const removalSchema = z.object({
   credentialPaths: z
     .object({ files: pathsSchema, folders: pathsSchema, isEtcdUnknown: z.literal(true).optional() })
     .optional(),
+  /** Where a master's API wrote its audit logs. It is stored for the same reason. */
+  auditLogs: pathsSchema.optional(),
   /** The host's addresses at which another machine was seen. They are stored because it may be off in the next run. */
   reusedAddresses: z.array(z.string()).readonly().optional(),
   /** Set once the host's entries have been deleted from every /etc/hosts file that this program may edit. */
@@ -256,7 +258,7 @@ export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R,
 /** New values for the fields of an operation. An undefined value removes the field. */
 export type OperationUpdate = Partial<
   Pick<Operation, keyof typeof operationFields> &
-    Pick<Removal, "dependents" | "reusedAddresses" | "credentialPaths" | "deviations" | "hostsCleaned">
+    Pick<Removal, "dependents" | "reusedAddresses" | "credentialPaths" | "auditLogs" | "deviations" | "hostsCleaned">
 >;
 
 export function updateOperations(

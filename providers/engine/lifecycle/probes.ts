@@ -85,6 +85,8 @@ export interface HostProbes {
   /** Finds the `host:port`s from which `host` gets an answer. */
   openPorts(host: RemoteHost, endpoints: readonly string[]): Promise<{ open: string[] } | Unknown>;
   credentials(host: RemoteHost, credentialTable: readonly Credential[]): Promise<CredentialFacts | Unreachable>;
+  /** Lists the logs at these paths, and their rotated copies, that are on the host's own disks. */
+  auditLogs(host: RemoteHost, paths: readonly string[]): Promise<readonly string[] | Unreachable>;
   hostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable>;
   /** Finds the credential files that a retired master no longer has, and the backup archive that contains them. */
   missingCredentials(

@@ -29,6 +29,8 @@ export interface ChangeHost {
   readonly dependents?: readonly string[];
   /** The paths that the configuration of a host being retired adds to the list of credentials. */
   readonly credentialPaths?: CredentialPaths;
+  /** Where a master that is being retired wrote its audit logs. */
+  readonly auditLogs?: readonly string[];
   /** What an undo leaves as it was. Set while a master is being retired or restored. */
   readonly deviations?: Deviations;
   /** Set if a retired or leaving host may still be listed in /etc/hosts files, and `etcHosts` is `clean`. */

@@ -2,7 +2,7 @@
 import type { CredentialHandling, RetiredRole, RotationTarget } from "../../cluster/credentials/table.ts";
 import type { Leftover } from "../../cluster/leftovers/finding.ts";
 import { groupBy } from "../../formats/collections.ts";
-import { truncatedList } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
 import { pluralize } from "./layout.ts";
 
 export interface HostReport {
@@ -15,6 +15,14 @@ export const credentialsToHandle = ({ credentials }: RetirementRecord): StoredCr
   credentials.filter(({ handling, rotation }) =>
     handling === undefined ? rotation !== "All of it" : handling !== "wipe",
   );
+
+/** Goes with any advice to wipe a disk that was not checked for these logs. */
+export const auditLogWarning = (name: string, paths: readonly string[] = []): string[] =>
+  paths.length === 0
+    ? []
+    : [
+        `No backup has the API's audit logs. Before the disk of ${name} is wiped, copy ${escapeAsOneLine(paths.join(" and "))} from it, with the rotated files.`,
+      ];
 
 /** Summarizes the manual tasks that remain after a retirement. Returns an empty string if there are none. */
 export function summarizeFollowUp(reports: readonly HostReport[]): string {
@@ -31,6 +39,7 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
   const formerHosts = `the ${hasDisk ? "retired" : "former etcd"} ${records.length === 1 ? "host" : "hosts"}`;
   const goneLabel = hasDisk && goneCount === records.length ? "retired" : "unreachable";
   const tasks = [
+    ...(records.some(({ auditLogs }) => auditLogs) ? [`copy the audit logs from ${formerHosts}`] : []),
     ...[...credentialsByAction].map(
       ([verb, group]) => `${verb} ${pluralize(group.length, "credential")} on ${formerHosts}`,
     ),
@@ -86,6 +95,8 @@ export interface RetirementRecord {
   readonly destroy: readonly string[];
   /** Set if the run destroyed every credential that it was allowed to. `credentials` then lists the remaining ones. */
   readonly destroyed?: true;
+  /** Where the master's API wrote its audit logs. */
+  readonly auditLogs?: readonly string[];
   /** The role in which the host was retired. Undefined for a master. */
   readonly as?: RetiredRole;
   /** Descriptions of what depended on the host when it was retired, if anything did. */

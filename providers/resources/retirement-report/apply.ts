@@ -32,6 +32,7 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
     backupDirectory,
     as: step.as,
     paths,
+    auditLogs: context.change.hosts[step.host]?.auditLogs,
     dependents: ownValue(recordedDependents(context.change), step.host),
     destroyed: step.destroyed === true,
   });

@@ -11,7 +11,7 @@ import {
   rotationAdvice,
 } from "../../cluster/credentials/table.ts";
 import type { Leftover } from "../../cluster/leftovers/finding.ts";
-import type { RetirementRecord, StoredCredential } from "../../engine/pages/follow-up.ts";
+import { type RetirementRecord, type StoredCredential, auditLogWarning } from "../../engine/pages/follow-up.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
@@ -29,6 +29,7 @@ export interface RetiredHost {
   readonly destroyed?: boolean;
   readonly as?: RetiredRole | undefined;
   readonly dependents?: readonly string[] | undefined;
+  readonly auditLogs?: readonly string[] | undefined;
   readonly paths?: CredentialPaths | undefined;
 }
 
@@ -51,6 +52,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
     notSwept: notSwept.map((place) => escapeAsOneLine(place)),
     ...(destroyed === true && { destroyed }),
     ...(as && { as }),
+    ...(host.auditLogs && { auditLogs: host.auditLogs.map((path) => escapeControls(path)) }),
     ...(host.dependents && { dependents: host.dependents.map((line) => escapeControls(line)) }),
   };
   if (!isReachable(seen)) {
@@ -104,6 +106,7 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
     ...(record.dependents
       ? ["Before you power off or wipe the host, check that nothing still needs it:", ...indentLines(record.dependents)]
       : []),
+    ...auditLogWarning(name, record.auditLogs),
   ];
   if (record.as === "staying master") return lines;
   const seenText = record.seen === undefined ? "" : ` (${record.seen})`;

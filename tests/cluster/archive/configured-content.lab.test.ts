@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { after, it } from "node:test";
+import { probeAuditLogs } from "../../../providers/cluster/archive/audit-logs.ts";
 import { configuredContentOf } from "../../../providers/cluster/archive/configured-content.ts";
 import {
   parsePreparedArchive,
@@ -64,6 +65,14 @@ it("the archive and its estimate have the configured files, and no audit log", a
       .sort(),
     ["absent.txt", "audit-policy.yaml", "audit.log", "link", "our users"],
   );
+});
+
+it("a retired master's audit logs are listed once each, unless they are on a network mount", async () => {
+  for (const name of ["audit.log", "audit.log.1.gz", "audit-policy.yaml"]) put(`old logs/${name}`);
+  const paths = [`${root}/old logs/audit.log`, `${root}/none/audit.log`];
+  assert.deepEqual(await probeAuditLogs(localRunner as RemoteHost, paths), [paths[0], `${paths[0]}.1.gz`]);
+  const ask: RemoteHost["ask"] = (script, options) => localRunner.ask(`stat() { echo nfs; }\n${script}`, options);
+  assert.deepEqual(await probeAuditLogs({ ...localRunner, ask } as RemoteHost, paths), []);
 });
 
 it("etcd's data is found in either of its folders", async () => {

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { existsSync, globSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after } from "node:test";
 import { pruneBackups } from "../../providers/backup/apply-prune.ts";
 import { backupSetTime } from "../../providers/backup/sets.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
@@ -13,7 +12,7 @@ import { localRunner } from "../../providers/remote/machine/local-host.ts";
 import { folderOfStack, saveDrillIn, setOfDay, storeBackup, type StoredWhere } from "./stored-files.ts";
 
 const top = mkdtempSync(join(tmpdir(), "retention-"));
-after(() => rmSync(top, { recursive: true }));
+process.once("exit", () => rmSync(top, { recursive: true }));
 
 interface Night {
   /** The hosts that are reachable. */

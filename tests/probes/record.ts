@@ -90,6 +90,8 @@ async function addFindings(): Promise<void> {
   const volume = { apiVersion: "v1", kind: "PersistentVolume", metadata: { name: "data" }, spec };
   await runInHost("master-1", 'printf %s "$1" | oc create -f -', JSON.stringify(volume));
   await runInHost("node-0", 'echo "$1:/data /mnt nfs noauto 0 0" >>/etc/fstab', first);
+  const audit = `echo "auditConfig: { auditFilePath: $1 }" >>/etc/origin/master/master-config.yaml; echo {} >"$1"`;
+  await runInHost("master-0", audit, "/var/lib/origin/audit.log");
   const certificate = "openssl req -x509 -newkey rsa:2048 -nodes -keyout /dev/null -days 5 -subj /CN=old";
   await runInHost("master-0", `${certificate} -out /etc/origin/node/old.crt`);
 }

@@ -2,9 +2,9 @@
  * Remembers what hashing has shown, in empty files below `_checks/`, which even a full disk usually takes. `<set>` is
  * as old as retention's last check of that set, and `<file>.damaged` exists while that file fails its checks.
  */
-import { rm, stat, writeFile } from "node:fs/promises";
+import { statSync } from "node:fs";
+import { rm, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { parseBackupSetId } from "../../formats/backup-names.ts";
 import type { ListedBackup } from "../sets.ts";
 import { listFolder, makePrivateFolder } from "./local-archive.ts";
 
@@ -18,17 +18,19 @@ export async function markDamage(file: ListedBackup, isDamaged: boolean): Promis
   await (isDamaged ? writeFile(path, "") : rm(path, { force: true })).catch(() => undefined);
 }
 
-/** Returns the time of each mark by its name, and deletes the marks of sets that are gone. */
-export async function readCheckMarks(archive: string, sets: ReadonlySet<string>): Promise<Map<string, number>> {
+/** Returns the time of each mark by its name. */
+export async function readCheckMarks(archive: string): Promise<Map<string, number>> {
   await makePrivateFolder(marksFolder(archive));
   const marks = new Map<string, number>();
-  for (const name of await listFolder(marksFolder(archive))) {
-    const path = join(marksFolder(archive), name);
-    if (sets.has(parseBackupSetId(name) || name)) marks.set(name, (await stat(path)).mtimeMs);
-    else await rm(path, { force: true });
-  }
+  for (const name of await listFolder(marksFolder(archive)))
+    marks.set(name, statSync(join(marksFolder(archive), name), { throwIfNoEntry: false })?.mtimeMs ?? 0);
   return marks;
 }
 
 export const markChecked = (archive: string, set: string): Promise<void> =>
   writeFile(join(marksFolder(archive), set), "");
+
+/** If part of the set is kept, that is checked next. */
+export async function forgetChecks(archive: string, file: ListedBackup): Promise<void> {
+  for (const name of [file.set, damageMarkOf(file)]) await rm(join(marksFolder(archive), name), { force: true });
+}

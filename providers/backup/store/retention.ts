@@ -24,7 +24,7 @@ import {
 } from "../retention.ts";
 import { type ListedBackup, backupFilesIn, backupSetsOf, isCompleteSet } from "../sets.ts";
 import type { Catalogue } from "./catalogue.ts";
-import { damageMarkOf, markChecked, readCheckMarks } from "./check-marks.ts";
+import { damageMarkOf, forgetChecks, markChecked, readCheckMarks } from "./check-marks.ts";
 import { hostCopyPath, manifestPath } from "./local-archive.ts";
 import { checkBackups, compareWithManifest, isIntactLocally } from "./stored-sets.ts";
 
@@ -56,10 +56,12 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
   }
   const { copies, hashedSets } = await checkInRotation(allFiles, options);
   warnAboutIgnored(copies, options);
-  for (const { archive, hasManifestSize } of expiredBackups(copies, options)) {
+  for (const file of expiredBackups(copies, options)) {
+    const { archive, hasManifestSize } = file;
     if (!hasManifestSize) continue;
     // Delete the archive before its manifest, because an archive without a manifest would never be deleted.
     for (const path of [hostCopyPath(archive), archive, manifestPath(archive)]) await rm(path, { force: true });
+    await forgetChecks(options.catalogue.archive, file);
     options.log(`deleted the old backup ${archive}`);
   }
   const hosts = [...new Set(current.map(({ host }) => host))].map(options.host);
@@ -88,7 +90,7 @@ async function checkInRotation(
   options: PruneOptions,
 ): Promise<{ copies: LocalCopy[]; hashedSets: string[] }> {
   const { catalogue, current, now } = options;
-  const marks = await readCheckMarks(catalogue.archive, new Set(catalogue.localSets("all").map(({ name }) => name)));
+  const marks = await readCheckMarks(catalogue.archive);
   const copies: LocalCopy[] = [];
   for (const file of files) {
     const { data, hasManifestSize, manifest } = await compareWithManifest(file);

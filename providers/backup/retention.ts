@@ -52,13 +52,15 @@ export const seriesOf = ({ kind, host }: ListedBackup): string =>
   kind === "etcd-snapshot" || kind === "etcd-v2" ? "snapshot" : kind === "project" ? kind : `${kind} ${host}`;
 
 /**
- * Returns the newest `keep` sets, and the first set of each of the last `keep` days (in UTC) that have one.
- * @param sets the newest first
+ * Returns a test for expiry that spares the newest `keep` sets, and the first set of each of the last `keep` days (in
+ * UTC) that have one. A set that does not count may be all that is left of its day, so it stays as long as those days.
+ * @param countedSets the newest first
  */
-export function recentAndDailySets(sets: readonly { readonly name: string }[], keep: number): string[] {
-  const names = sets.map(({ name }) => name);
-  const firstOfDay = new Map(names.map((name) => [name.slice(0, 8), name]));
-  return [...names.slice(0, keep), ...[...firstOfDay.values()].slice(0, keep)];
+export function expiryAmong(countedSets: readonly { readonly name: string }[], keep: number): (set: string) => boolean {
+  const names = countedSets.map(({ name }) => name);
+  const daily = [...new Map(names.map((name) => [name.slice(0, 8), name])).values()];
+  const [counted, kept] = [new Set(names), new Set([...names.slice(0, keep), ...daily.slice(0, keep)])];
+  return (set) => (counted.has(set) ? !kept.has(set) : set < (daily[keep - 1] ?? ""));
 }
 
 /** Returns the backup sets to keep in full: this run's, `keptSets`, and the recent and daily ones that are intact. */
@@ -69,7 +71,8 @@ export function backupSetsToKeep(
   const completeSets = backupSetsOf(copies, now).filter(
     (set) => !set.isFutureDated && isCompleteSet(set) && set.files.every(({ verified }) => verified),
   );
-  return [current, ...keptSets, ...recentAndDailySets(completeSets, keep)];
+  const isExpired = expiryAmong(completeSets, keep);
+  return [current, ...keptSets, ...completeSets.flatMap(({ name }) => (isExpired(name) ? [] : name))];
 }
 
 /** Returns the archives that have the last copy of a key. */
@@ -97,21 +100,16 @@ function prunableSeries<T extends BackupCopy>(
 }
 
 /**
- * Returns the expired files. A file expires once its series (see `seriesOf`) has `keep` newer verified backups, unless
- * it is a daily one of that series, is in `backupSetsToKeep`, or has the last copy of a key. Nothing expires for a host
- * that is out of service or was not backed up by this run. Future-dated backups are ignored, as their age is unknown.
- * The caller must check that this run's set is complete.
+ * Returns the files that have expired within their series (see `seriesOf`), unless they are in `backupSetsToKeep` or have
+ * the last copy of a key. Nothing expires for a host that is out of service or was not backed up by this run.
+ * Future-dated backups are ignored, as their age is unknown. The caller must check that this run's set is complete.
  */
 export function expiredBackups<T extends BackupCopy>(copies: readonly T[], policy: RetentionPolicy): T[] {
-  const keptSets = backupSetsToKeep(copies, policy);
+  const keptSets = new Set(backupSetsToKeep(copies, policy));
   return prunableSeries(copies, policy).flatMap(({ files, validSets }) => {
-    const lastRecent = validSets[policy.keep - 1];
-    if (lastRecent === undefined || !validSets.some(({ name }) => name === policy.current)) return [];
-    const ofSeries = recentAndDailySets(validSets, policy.keep);
-    const kept = new Set([...keptSets, ...ofSeries]);
-    // A damaged file may be a day's only one, and its other copy may be intact. It stays as long as it would have.
-    const [oldest = ""] = ofSeries.toSorted();
-    return files.filter(({ set, verified }) => set < (verified ? lastRecent.name : oldest) && !kept.has(set));
+    if (!validSets.some(({ name }) => name === policy.current)) return [];
+    const isExpired = expiryAmong(validSets, policy.keep);
+    return files.filter(({ set }) => isExpired(set) && !keptSets.has(set));
   });
 }
 

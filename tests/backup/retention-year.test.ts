@@ -62,8 +62,10 @@ test("[slow] over a year, retention keeps every daily set and every key, finds d
         return assert.deepEqual(stored, before, `${set} is not verified`);
       }
       assert.deepEqual(intactKeys(stored), intactKeys(before), `${set} lost a key`);
+      // A mark is deleted with its file.
+      const isKnownDamaged = (file: TakenFile) => (stored.includes(file) ? isMarked(file) : file.damaged);
       const counted = [...groupBy(before, (file) => file.set).values()].filter(
-        (files) => isComplete(files) && !files.some(isMarked),
+        (files) => isComplete(files) && !files.some(isKnownDamaged),
       );
       const daily = [...groupBy(counted, ([file]) => file.set.slice(0, 8)).values()]
         .slice(-keep)

@@ -1,6 +1,6 @@
 /** Decides which off-site sets have expired. It looks only at the remote, so a loss on this machine changes nothing. */
 import { groupBy } from "../../formats/collections.ts";
-import { seriesOf } from "../retention.ts";
+import { expiryAmong, seriesOf } from "../retention.ts";
 import { type LabelledBackup, type OffSiteSet, isUsableOffSite } from "./objects.ts";
 
 export interface OffSitePolicy {
@@ -20,8 +20,8 @@ export function offSiteExpiry(
 ): (set: string) => boolean {
   const sets = ownSets.filter(({ isFutureDated }) => !isFutureDated).sort((a, b) => (a.name < b.name ? 1 : -1));
   const usable = sets.filter(isUsableOffSite);
-  const oldestKept = usable[keep - 1];
-  if (oldestKept === undefined || !usable.some(({ name }) => name === current)) return () => false;
+  if (!usable.some(({ name }) => name === current)) return () => false;
+  const isExpired = expiryAmong(usable, keep);
   const files = sets.flatMap((set) =>
     set.files.map((file) => ({ ...file, isGood: !set.isDamaged && !file.isInactive })),
   );
@@ -34,5 +34,5 @@ export function offSiteExpiry(
     .sort((a, b) => (b.drilledAt ?? 0) - (a.drilledAt ?? 0));
   const ofRecoveries = sets.flatMap(({ name, keptBy }) => (keptBy.length > 0 ? name : []));
   const kept = new Set([current, ...keptSets, ...ofRecoveries, ...lastArchives, lastDrilled?.name]);
-  return (set) => set < oldestKept.name && !kept.has(set);
+  return (set) => isExpired(set) && !kept.has(set);
 }

@@ -84,13 +84,14 @@ test("[slow] over a year, retention keeps every daily set and every key, finds d
     }
 
     let day = 0;
-    for (const [index, { gap = 0, extraRuns = 0, missing, rots, key }] of days.entries()) {
+    for (const [index, { gap = 0, extraRuns = 0, missing, rots, key: change }] of days.entries()) {
       if ((day += 1 + gap) > 365) break;
+      const key = intactKeys(stored).size > 0 ? change : undefined;
       if (key !== undefined) onMaster[key[0]] = key[1] === "vanishes" ? "" : `key ${index}`;
       await run(setOfDay(day), missing, rots);
       for (let at = 0; at < extraRuns; at++)
         await run(setOfDay(day).replace("021500", `100${at}00`), undefined, undefined);
-      if (key === undefined || missing === "master" || index === 0) continue;
+      if (key === undefined || missing === "master") continue;
       const { lostKeys = [] } = await probeBackupStatus(site.folder, []);
       const reported = keyPaths.filter((path) => lostKeys.some((text) => text.includes(path)));
       assert.deepEqual(

@@ -11,6 +11,7 @@ import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { encryptBytes, loadEncryptionKeys, type EncryptionKeys } from "../../remote/machine/encryption.ts";
+import { keyFilesIn } from "../last-keys.ts";
 import type { BackupSet } from "../sets.ts";
 import { Catalogue, withNewestUsable } from "../store/catalogue.ts";
 import { hashFile, makePrivateFolder, manifestPath, readManifest } from "../store/local-archive.ts";
@@ -23,6 +24,7 @@ import { OffSiteStore } from "./collect.ts";
 import {
   clusterMarker,
   isUsableOffSite,
+  keyMarkers,
   offSiteName,
   ownerMarker,
   pathPartsOf,
@@ -138,6 +140,7 @@ async function withLabels(set: BackupSet, catalogue: Catalogue): Promise<OffSite
     files.push({
       ...file,
       isSigned: true,
+      keyIds: keyFilesIn(await readManifest(file.archive)).map(({ sha256 }) => sha256.slice(0, 8)),
       isInactive: !!hashes && !hasApiManifest(manifestPaths.filter((path) => hashes.has(path))),
     });
   }
@@ -196,6 +199,7 @@ async function uploadSet(context: UploadContext, set: OffSiteSet<LabelledBackup>
   const markers = [
     id && ownerMarker(id, stack),
     snapshot?.clusterId && clusterMarker(snapshot.clusterId),
+    ...keyMarkers(set.files),
     verifiedMarker(objects, set),
   ].flatMap((name) => (name && uploadOf({ path: `${upload}/${name}`, bytes: 0 }) ? `${upload}/${name}` : []));
   if (signingKey)

@@ -3,7 +3,7 @@
  * has to be known without the secret key. docs/reference/backups.md describes the layout.
  */
 import type { KeyObject } from "node:crypto";
-import { groupBy } from "../../formats/collections.ts";
+import { groupBy, splitIntoChunks } from "../../formats/collections.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import type { SetDrill } from "../drill/report.ts";
@@ -31,6 +31,8 @@ export interface LabelledBackup extends ListedBackup {
   readonly isInactive: boolean;
   /** True if its upload has a valid signature of this cluster. Anybody who can write to the remote can make the others. */
   readonly isSigned: boolean;
+  /** Identifies the CA keys and encryption keys in the file or, off-site, in its whole upload. */
+  readonly keyIds?: readonly string[];
 }
 
 /** `archive` is the path that the file has on this machine once it is fetched. */
@@ -86,6 +88,12 @@ export const keptMarker = (recovery: string): string => `kept-${recovery}.age`;
 
 export const clusterMarker = (clusterId: string): string => `cluster-${clusterId}.age`;
 
+/** A name may have 255 characters. */
+export const keyMarkers = (files: readonly LabelledBackup[]): string[] =>
+  splitIntoChunks([...new Set(files.flatMap(({ keyIds = [] }) => keyIds))], 20).map(
+    (ids) => `keys-${ids.join("-")}.age`,
+  );
+
 export const ownerMarker = (id: string, stack: StackMark | undefined): string =>
   `${["owner", id, ...(stack ? [stack.route, ...stack.masters] : [])].join("-")}.age`;
 
@@ -95,12 +103,12 @@ const pathPattern = new RegExp(
     String.raw`(?<host>[\w.-]+)/(?<hash>[0-9a-f]{64}|[0-9a-f]{16})(?<inactive>-inactive)?_(?<name>[\w.-]+)|` +
     String.raw`verified-(?<digest>[0-9a-f]{16})(?:-r(?<revision>\d{1,19}))?(?:-after-(?<recovery>${setPattern}))?|` +
     String.raw`drilled-(?<drilled>\d{1,13})|failed-(?<failed>\d{1,13})|kept-(?<kept>${setPattern})|` +
-    String.raw`signed-(?<signature>[0-9a-f]{128})|` +
+    String.raw`signed-(?<signature>[0-9a-f]{128})|keys(?<keys>(?:-[0-9a-f]{8})+)|` +
     String.raw`cluster-(?<cluster>[0-9a-f]{1,16})|owner-(?<owner>[0-9a-f]{16}(?:-[0-9a-f]{8})*))\.age$`,
 );
 
 type MarkerPart =
-  "digest" | "revision" | "recovery" | "drilled" | "failed" | "kept" | "owner" | "cluster" | "signature";
+  "digest" | "revision" | "recovery" | "drilled" | "failed" | "kept" | "owner" | "cluster" | "signature" | "keys";
 type PathParts = Partial<Record<"upload" | "set" | "ca" | "host" | "hash" | "inactive" | "name" | MarkerPart, string>>;
 
 /** The result is empty for an object that this program did not write. */
@@ -130,6 +138,7 @@ function filesOfUpload(
   const { set, ca = "none", revision, recovery } = marker;
   const contents = objects.filter((object) => pathPartsOf(object).hash !== undefined);
   const isDamaged = isKnownDamaged || digestOf(contents) !== marker.digest;
+  const keyIds = objects.flatMap((object) => pathPartsOf(object).keys?.slice(1).split("-") ?? []);
   const byName = new Map(contents.map((object) => [`${pathPartsOf(object).name ?? ""}.age`, object]));
   return contents.flatMap((manifest) => {
     const { host = "", name = "", inactive } = pathPartsOf(manifest);
@@ -147,6 +156,7 @@ function filesOfUpload(
         manifest,
         isDamaged,
         isSigned,
+        keyIds,
         isInactive: inactive !== undefined,
       }));
   });

@@ -1,5 +1,5 @@
 /** Decides which off-site sets have expired. It looks only at the remote, so a loss on this machine changes nothing. */
-import { groupBy } from "../../formats/collections.ts";
+import { lastHolders } from "../last-keys.ts";
 import { expiryAmong, seriesOf } from "../retention.ts";
 import { type LabelledBackup, type OffSiteSet, isUsableOffSite } from "./objects.ts";
 
@@ -22,17 +22,26 @@ export function offSiteExpiry(
   const usable = sets.filter(isUsableOffSite);
   if (!usable.some(({ name }) => name === current)) return () => false;
   const isExpired = expiryAmong(usable, keep);
-  const files = sets.flatMap((set) =>
-    set.files.map((file) => ({ ...file, isGood: !set.isDamaged && !file.isInactive })),
-  );
   // Each host keeps its archives back to the last one that can rebuild it.
-  const lastArchives = [...groupBy(files, seriesOf).values()].flatMap((series) =>
-    series.slice(0, series.findIndex(({ isGood }) => isGood) + 1 || undefined).map(({ set }) => set),
+  const lastArchives = lastHolders(
+    sets.flatMap(({ files, isDamaged }) => files.map((file) => ({ ...file, isDamaged }))),
+    (file) => [seriesOf(file)],
+    ({ isSigned, isDamaged, isInactive }) => isSigned && !isDamaged && !isInactive,
   );
-  const [lastDrilled] = sets
+  const withLastKeys = lastHolders(
+    sets,
+    ({ files }) => files.flatMap(({ keyIds = [] }) => keyIds),
+    ({ isSigned, isDamaged }) => isSigned && !isDamaged,
+  );
+  const drilled = sets
     .filter(({ drilledAt, isDamaged }) => drilledAt !== undefined && !isDamaged)
     .sort((a, b) => (b.drilledAt ?? 0) - (a.drilledAt ?? 0));
-  const ofRecoveries = sets.flatMap(({ name, keptBy }) => (keptBy.length > 0 ? name : []));
-  const kept = new Set([current, ...keptSets, ...ofRecoveries, ...lastArchives, lastDrilled?.name]);
+  const ofRecoveries = sets.filter(({ keptBy }) => keptBy.length > 0);
+  const kept = new Set([
+    current,
+    ...keptSets,
+    ...Array.from(lastArchives, ({ set }) => set),
+    ...[...withLastKeys, ...ofRecoveries, drilled[0], drilled.find(({ isSigned }) => isSigned)].map((set) => set?.name),
+  ]);
   return (set) => isExpired(set) && !kept.has(set);
 }

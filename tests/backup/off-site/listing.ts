@@ -18,9 +18,17 @@ export const signingKey = signingKeyFrom("1".repeat(64));
 
 export function uploadOn(
   day: number,
-  { ca = ownCa, masters = ["m0"], inactive = "", snapshot = true, id = "00000000", key = signingKey } = {},
+  {
+    ca = ownCa,
+    masters = ["m0"],
+    inactive = "",
+    snapshot = true,
+    id = "00000000",
+    key = signingKey,
+    time = "021500",
+  } = {},
 ): RemoteObject[] {
-  const set = setOfDay(day);
+  const set = setOfDay(day).replace("021500", time);
   const files: (readonly [BackupKind, string])[] = [
     ...masters.map((host) => ["master", host] as const),
     ["etcd-config", "m0"],

@@ -37,6 +37,8 @@ export class OffSiteProject {
   keys: readonly [string, string] = [this.folder, this.key];
   /** Stands in for the master's folder in `context`. Undefined while the master is dead. */
   master: string | undefined = writeProject({ "serviceaccounts.private.key": this.folder });
+  /** More files of the next master archives. */
+  files: Record<string, string> = {};
   #backup: object = { archive: this.archive, encrypt: `${this.key}.pub`, remoteId: "own" };
 
   constructor(backup: Partial<Settings["backup"]>) {

@@ -127,6 +127,16 @@ test("retention survives the loss of this machine, and uploads nothing that it h
   assert.deepEqual(filesBelow(join(bucket, "own", second)), [join(bucket, "own", second, "notes.txt")]);
 });
 
+test("the last set with a CA's key stays off-site, even if this machine never keeps a set", async () => {
+  const { project } = newProject({ remoteKeep: 1 });
+  for (const day of [1, 2, 3, 4]) {
+    project.files = day < 3 ? { "/etc/etcd/ca/ca.key": "key" } : {};
+    await project.night(day);
+    project.loseLocalFolder();
+  }
+  assert.deepEqual(await project.offSite(), [second, setOfDay(4)]);
+});
+
 test("a set that is only off-site keeps etcd's cluster ID, by which a recovery compares it", async () => {
   const { project } = newProject({});
   project.store(first);

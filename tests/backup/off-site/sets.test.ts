@@ -69,8 +69,9 @@ describe("a listing", () => {
 });
 
 describe("with remoteKeep: 2 on day 9", () => {
-  const marked = (day: number, marker: string) => [
-    ...uploadOn(day),
+  const key = signingKeyFrom("2".repeat(64));
+  const marked = (day: number, marker: string, upload = uploadOn(day)) => [
+    ...upload,
     { path: `${setOfDay(day)}/00000000-${ownCa}/${marker}.age`, bytes: 1 },
   ];
   const both = { masters: ["m0", "m1"] };
@@ -91,6 +92,10 @@ describe("with remoteKeep: 2 on day 9", () => {
       { 2: marked(2, "drilled-20"), 4: marked(4, "drilled-10"), 5: marked(5, "failed-30") },
       [2, 8, 9],
     ],
+    "a forged set replaces neither a host's last archive nor the last drilled set": [
+      { 1: uploadOn(1, both), 2: marked(2, "drilled-1"), 4: marked(4, "drilled-2", uploadOn(4, { ...both, key })) },
+      [1, 2, 4, 8, 9],
+    ],
     "a recovery's set stays": [{ 3: marked(3, `kept-${setOfDay(4)}`) }, [3, 8, 9]],
     "sets from the future neither count nor expire": [{ 900: uploadOn(900) }, [8, 9, 900]],
   };
@@ -104,6 +109,16 @@ describe("with remoteKeep: 2 on day 9", () => {
         kept.map((day) => setOfDay(day)),
       );
     });
+
+  test("many backups on that day leave the first sets of two days, and an unsigned one between them", () => {
+    const burst = ["100000", "110000", "120000"].map((time) => uploadOn(9, { time }));
+    const sets = setsIn(uploadOn(1), uploadOn(2), uploadOn(3, { key }), uploadOn(9), ...burst);
+    const isExpired = offSiteExpiry(sets, { keep: 2, current: sets[0]?.name ?? "", keptSets: [] });
+    assert.deepEqual(
+      sets.flatMap(({ name }) => (isExpired(name) ? name.slice(4, 15) : [])),
+      ["0109-100000", "0101-021500"],
+    );
+  });
 });
 
 test("the ID is added to a stack file in its own style", () => {

@@ -7,8 +7,11 @@ import { Catalogue } from "../store/catalogue.ts";
 import { OffSiteStore } from "./collect.ts";
 import { drillMarker, keptMarker, uploadOf } from "./objects.ts";
 
+export const markerContent = (path: string, keys: EncryptionKeys): Promise<Buffer> =>
+  buffer(encryptBytes(Readable.from([Buffer.from(path)]), keys));
+
 export async function writeMarker(store: OffSiteStore, path: string, keys: EncryptionKeys): Promise<void> {
-  const stdin = await buffer(encryptBytes(Readable.from([Buffer.from(path)]), keys));
+  const stdin = await markerContent(path, keys);
   const target = `${store.location}/${path}`;
   await store.rclone(["rcat", "--ignore-checksum", target], { what: `write ${target}`, stdin, bytes: stdin.length });
 }

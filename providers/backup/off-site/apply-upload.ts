@@ -1,7 +1,7 @@
 /** Uploads each of the cluster's local backups that the remote lacks, newest first, and then applies `backup.remoteKeep`. */
 import { randomBytes, type KeyObject } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { rename, rm, stat, symlink } from "node:fs/promises";
+import { rename, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { hasApiManifest, manifestPaths } from "../../cluster/archive/master-files.ts";
 import type { BackupFolder } from "../../engine/lifecycle/probes.ts";
@@ -18,7 +18,7 @@ import { hashFile, makePrivateFolder, manifestPath, readManifest } from "../stor
 import { fileHashesIn } from "../store/set-contents.ts";
 import { checkBackups, storedFileSchema } from "../store/stored-sets.ts";
 import { requireLocalSpace, writeChunks } from "../store/write-file.ts";
-import { writeMarker, writeMissingMarkers } from "./apply-markers.ts";
+import { markerContent, writeMarker, writeMissingMarkers } from "./apply-markers.ts";
 import { inWorkFolder } from "./apply-work-folder.ts";
 import { OffSiteStore } from "./collect.ts";
 import {
@@ -182,14 +182,6 @@ async function uploadSet(context: UploadContext, set: OffSiteSet<LabelledBackup>
       await rename(staged, join(work, path));
     }
   }
-  // With KMS encryption, S3 reports checksums that rclone takes for damage. `verify` reads everything back instead.
-  await store.rclone(["copy", "--copy-links", "--ignore-checksum", join(work, upload), `${store.location}/${upload}`], {
-    what: `upload backup set ${set.name} to ${store.location}`,
-    bytes: sumOf(objects, ({ bytes }) => bytes),
-    needsHashes: true,
-  });
-  await rm(join(work, upload), { recursive: true });
-  await store.verify(objects);
   // A marker is permanent, so it needs more evidence than a host's name.
   const {
     id = set.ca === "none" ? undefined : catalogue.ownKeys[0],
@@ -200,11 +192,22 @@ async function uploadSet(context: UploadContext, set: OffSiteSet<LabelledBackup>
     id && ownerMarker(id, stack),
     snapshot?.clusterId && clusterMarker(snapshot.clusterId),
     ...keyMarkers(set.files),
-    verifiedMarker(objects, set),
   ].flatMap((name) => (name && uploadOf({ path: `${upload}/${name}`, bytes: 0 }) ? `${upload}/${name}` : []));
+  const verified = `${upload}/${verifiedMarker(objects, set)}`;
   if (signingKey)
-    markers.unshift(`${upload}/${signatureMarker([...objects.map(({ path }) => path), ...markers], signingKey)}`);
-  for (const path of markers) await writeMarker(store, path, keys);
+    markers.push(
+      `${upload}/${signatureMarker([...objects.map(({ path }) => path), ...markers, verified], signingKey)}`,
+    );
+  for (const path of markers) await writeFile(join(work, path), await markerContent(path, keys));
+  // With KMS encryption, S3 reports checksums that rclone takes for damage. `verify` reads everything back instead.
+  await store.rclone(["copy", "--copy-links", "--ignore-checksum", join(work, upload), `${store.location}/${upload}`], {
+    what: `upload backup set ${set.name} to ${store.location}`,
+    bytes: sumOf(objects, ({ bytes }) => bytes),
+    needsHashes: true,
+  });
+  await rm(join(work, upload), { recursive: true });
+  await store.verify(objects);
+  await writeMarker(store, verified, keys);
   await store.list();
 }
 

@@ -90,6 +90,7 @@ export interface ArchiveOptions extends BackupOptions, ArchiveMode {
   kind: Step<"backup">["what"];
   content: ArchiveContent;
   leftOut?: readonly string[];
+  encryptionFiles?: readonly string[] | undefined;
   position?: DataPosition | undefined;
 }
 
@@ -266,6 +267,7 @@ function buildManifest(
     paths: prepared.paths,
     absent: prepared.absent,
     leftOut: options.leftOut ?? [],
+    encryptionFiles: options.encryptionFiles,
     notes: hostCounts.notes,
     packages: prepared.packages,
     tools: [...prepared.tools, `node: ${process.version}`],
@@ -362,6 +364,7 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
       content: await contentOfBackup(context, step),
       position: await positionOfData(context, step),
       leftOut,
+      encryptionFiles: step.encryptionFiles,
       noHostCopy,
       isFolderUsable,
       skipsUnreadable,

@@ -21,11 +21,14 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
-import { type ArchiveOptions, takeArchive } from "../../providers/backup/apply-archive.ts";
+import { type ArchiveOptions, backUp, takeArchive } from "../../providers/backup/apply-archive.ts";
+import { keyFilesIn } from "../../providers/backup/last-keys.ts";
 import { archiveState, manifestPath } from "../../providers/backup/store/local-archive.ts";
 import { openTar } from "../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../providers/backup/store/tar-entries.ts";
+import { configuredContentOf } from "../../providers/cluster/archive/configured-content.ts";
 import { memoryDirectory } from "../../providers/cluster/archive/shell.ts";
+import type { StepContext } from "../../providers/engine/lifecycle/session.ts";
 import type { ArchiveEntry } from "../../providers/formats/archive-entries.ts";
 import { machineOf } from "../../providers/formats/machines.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
@@ -194,6 +197,30 @@ describe("an archive", () => {
     const options = order("behind", { content: { paths: [join(tree, "link")], notedIfMissing: [], packages: false } });
     const entries = manifest((await takeArchive(host, options)).archive).entries.map((entry) => entry.path);
     assert.ok(entries.includes(`${tree.slice(1)}/link`) && entries.includes(`${tree.slice(1)}/real/s`));
+  });
+
+  test("tells retention of the encryption configuration, whatever its name, even if it is a hard link", async () => {
+    const text = `kubernetesMasterConfig: { apiServerArguments: { experimental-encryption-provider-config: [${tree}/hard] } }`;
+    const content = configuredContentOf({ files: { masterConfig: { text } }, manifests: [] });
+    const session = {
+      ...order("keys"),
+      host: () => host,
+      encryption: () => undefined,
+      once: (_name: string, work: () => unknown) => work(),
+    };
+    const change = {
+      hosts: {},
+      settings: { backup: { directory: there }, inventory: { host: name, address: "127.0.0.1" } },
+    };
+    const { archive } = await backUp({ session, change, log: () => undefined } as unknown as StepContext, {
+      ...{ do: "backup", what: "master", host: name, title: "", skipsUnreadable: true },
+      ...{ ...content, mounted: [join(tree, "real/s"), ...content.mounted] },
+    });
+    const sha256 = createHash("sha256").update("s\n").digest("hex");
+    assert.deepEqual(
+      keyFilesIn(manifest(archive)).filter(({ isCa }) => !isCa),
+      [{ path: `${tree}/hard`, sha256, isCa: false }],
+    );
   });
 
   test("includes each file once, even if the backed-up paths overlap", async () => {

@@ -5,7 +5,7 @@ import { parseMasterSettings } from "../../formats/master-config.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { defaultEtcdFolders, findEtcdFolders } from "../etcd/folders.ts";
-import { findConfiguredPaths } from "../master/configured-files.ts";
+import { findConfiguredFiles, findConfiguredPaths } from "../master/configured-files.ts";
 import { mountsOf, pathOnHost, pathsOutside } from "../master/pod-mounts.ts";
 import { etcdConfigContent, masterArchiveContent } from "./script.ts";
 
@@ -20,6 +20,8 @@ export interface ConfiguredContent {
   readonly mounted: readonly string[];
   /** These logs and their rotated copies are not saved. */
   readonly auditLogs: readonly string[];
+  /** The encryption configuration, if there is one. Retention never deletes its last copy. */
+  readonly encryptionFiles?: readonly string[];
   /** The paths that are not saved, each followed by the reason in parentheses. */
   readonly leftOut: readonly string[];
 }
@@ -65,7 +67,9 @@ export function configuredContentOf(master: MasterConfiguration = noConfiguratio
   const folders = pathsOutside(masterArchiveContent.paths, [...saved, ...logins]);
   const otherFiles = pathsOutside([...masterArchiveContent.paths, ...folders], [...new Set(filesReadByPods(master))]);
   const { auditLogs } = findConfiguredPaths(files.masterConfig?.text ?? "", manifests);
+  const { secrets } = findConfiguredFiles(files.masterConfig?.text ?? "", manifests).items["encryption-config"];
   return {
+    ...(secrets.length > 0 && { encryptionFiles: secrets }),
     mounted: [...folders, ...otherFiles.filter(canBeArchived)],
     auditLogs,
     leftOut: [

@@ -285,7 +285,7 @@ const ownCommandHelp = {
   backup: {
     what: "Back up the masters and etcd, or list and check the backups",
     description: [
-      "Creates and verifies a new backup set, on the hosts and on this machine. Old sets are deleted according to `backup.keep`. With `backup.remote`, it then uploads every set that the remote lacks. The cluster is not changed.",
+      "Creates and verifies a new backup set, on this machine, and on the hosts that have room. Old sets are deleted according to `backup.keep`. With `backup.remote`, it then uploads every set that the remote lacks. The cluster is not changed.",
       "The subcommands take no backup, and connect to no host of the cluster.",
     ],
     usage: `[--host <name>=<address> [--login <json>]\n    | list | check [--max-age <age>] [--quick]\n    | fetch <set> [--identity <file>]] [--json]\n    ${stackUsage}`,

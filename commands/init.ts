@@ -10,7 +10,7 @@ import { sh } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { backupKeyName, ignoreInGit, ignoreState } from "../providers/remote/machine/git-ignore.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
-import { pulumiProgram } from "../tools/engine.ts";
+import { pulumiWithState } from "../tools/engine.ts";
 import { flagOption, pathOption, stackName, stackOption, textOption, withUsage } from "./command-line.ts";
 import { parseRemotePath } from "./init/ansible-machine.ts";
 import { configText, ignoreText, programText, projectText } from "./init/files.ts";
@@ -88,7 +88,7 @@ async function createProject(stack: string, config: string, text: string): Promi
 
 /** Pulumi reads each value itself, without an echo. */
 async function askForSecrets(stack: string, paths: readonly string[]): Promise<void> {
-  const { program, env } = await pulumiProgram();
+  const { program, env } = await pulumiWithState();
   for (const path of paths) {
     const args = ["config", "set", "--stack", stack, "--secret", "--path", `openshift-masters:${path}`];
     const isWanted =
@@ -105,7 +105,7 @@ const hasBackend = (): boolean =>
 
 /** @throws Refusal if pulumi fails to create the stack */
 async function createStack(name: string): Promise<void> {
-  const { program, env } = await pulumiProgram();
+  const { program, env } = await pulumiWithState();
   const { status } = spawnSync(program, ["stack", "select", "--create", name], { stdio: "inherit", env });
   if (status !== 0)
     throw new Refusal("usage", {

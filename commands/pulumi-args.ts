@@ -9,6 +9,9 @@ export const argsFromCommand = (args: readonly string[]): string[] =>
 
 export const wantsHelp = (args: readonly string[]): boolean => new PulumiArgs(args).isOn("help");
 
+export const writesState = (args: readonly string[]): boolean =>
+  ["up", "refresh", "destroy"].includes(new PulumiArgs(args).verb);
+
 /** Checks whether the command adds an entry to the stack's history, and the user gave no message for it. */
 export function needsHistoryMessage(args: readonly string[]): boolean {
   const parsed = new PulumiArgs(args);

@@ -1,8 +1,7 @@
 // Implements `npm run pulumi -- <args>`, which runs the Pulumi engine on the user's own stack.
-import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
-import { pulumiProgram, queryPulumi } from "../tools/engine.ts";
+import { pulumiProgram, pulumiWithState, queryPulumi } from "../tools/engine.ts";
 import { main } from "../tools/progress.ts";
 import { type CommandName, pulumiCommandHelp } from "./help-texts.ts";
 import { allOptionsFlag, helpOf, withErrorPage } from "./help.ts";
@@ -18,11 +17,12 @@ import {
   withAbsolutePaths,
   withDefaultOptions,
   withOrigin,
+  writesState,
 } from "./pulumi-args.ts";
-import { exitStatusOf } from "./pulumi-process.ts";
+import { runPulumiChild } from "./pulumi-process.ts";
 import { showsCommands } from "./show-commands.ts";
 
-/** Replaces this process with pulumi. If that is not possible, runs pulumi as a child and returns its exit status. */
+/** Runs pulumi as a child and returns its exit status. If no update needs that, replaces this process with pulumi. */
 export async function pulumiCommand(args: readonly string[]): Promise<number> {
   const helpArgs = args[0] === "help" ? args.slice(1) : wantsHelp(args) ? args : [];
   const helpTopic = args.includes(allOptionsFlag) ? undefined : findHelpTopic(helpArgs);
@@ -44,7 +44,9 @@ export async function pulumiCommand(args: readonly string[]): Promise<number> {
 
 /** @param more additional environment variables. With them, this process waits for pulumi instead of becoming it. */
 async function runInProject(typed: readonly string[], more?: Readonly<Record<string, string>>): Promise<number> {
-  const { program, env: engineEnv } = await pulumiProgram();
+  const { verb } = new PulumiArgs(typed);
+  const choosesBackend = ["login", "logout"].includes(verb);
+  const { program, env: engineEnv } = await (choosesBackend ? pulumiProgram() : pulumiWithState(projectFolder()));
   const env = { ...engineEnv, ...more };
   const argsFor = await prepareArgs(takeOption(takeOption(typed, "table").rest, "all-options").rest);
   // A CI job may have a terminal, but nobody to answer a question.
@@ -54,12 +56,12 @@ async function runInProject(typed: readonly string[], more?: Readonly<Record<str
     if (code !== undefined) return code;
   }
   // Pulumi's table would be drawn over the commands.
-  const isPlain = showsCommands() && new PulumiArgs(typed).verb === "preview";
+  const isPlain = showsCommands() && verb === "preview";
   const args = [...argsFor(env), ...(isPlain ? ["--non-interactive"] : [])];
   // With `execve`, pulumi itself handles the terminal, the signals and the exit code.
-  if (more === undefined && !showsCommands() && process.execve !== undefined)
+  if (!writesState(args) && more === undefined && !showsCommands() && process.execve !== undefined)
     return process.execve(program, ["pulumi", ...args], env);
-  return exitStatusOf(spawn(program, args, { stdio: "inherit", env }));
+  return runPulumiChild(program, args, env);
 }
 
 /** Returns the pulumi command in these arguments, if we have our own help text for it. */

@@ -1,9 +1,10 @@
 /**
  * Tests that the processes which a killed pulumi leaves behind use no CPU. It uses the real engine, with our package
- * either missing or replaced by a stub that never finishes and prints continuously.
+ * either missing or replaced by a stub that never finishes and prints continuously. It also tests the files that
+ * a kill or a full disk leaves.
  */
 import assert from "node:assert/strict";
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process";
 import {
   existsSync,
   mkdirSync,
@@ -12,6 +13,7 @@ import {
   readdirSync,
   readlinkSync,
   rmSync,
+  statfsSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
@@ -140,15 +142,40 @@ it("leftover processes are idle after a kill during a resource's check, create o
   await killUpWhen(reached("read"));
 });
 
-it("a truncated state file blocks every stack until the command from the manual has run", options, async () => {
-  const besides = { ...env, PULUMI_BACKEND_URL: state };
-  const run = (program: string, ...words: readonly string[]): Promise<unknown> =>
-    promisify(execFile)(program, words, { cwd: localStateFolder, env: besides });
-  await run("pulumi", "stack", "init", "besides");
-  truncateSync(at(".pulumi/stacks/toy/besides.json.attrs"));
-  await assert.rejects(run("pulumi", "cancel", "--yes", "--stack", "besides"), /failed to load checkpoint: EOF/);
-  const [, command = ""] =
-    /^(find .*)$/m.exec(readFileSync(join(sourceRoot, "docs/how-to/recover-from-an-interrupted-run.md"), "utf8")) ?? [];
-  await run("sh", "-c", command.replace("<folder of the state>", localStateFolder));
-  await run("pulumi", "cancel", "--yes", "--stack", "besides");
+it("our command gets past an empty .attrs file, a full disk and a stale lock", options, async (t) => {
+  const disk = at("disk");
+  mkdirSync(disk);
+  execFileSync("mount", ["-t", "tmpfs", "-o", "size=1m", "none", disk]);
+  t.after(() => execFileSync("umount", ["--lazy", disk]));
+  const run = (program: string, ...words: readonly string[]) =>
+    promisify(execFile)(program, words, {
+      cwd: localStateFolder,
+      env: { ...env, PULUMI_BACKEND_URL: `file://${disk}` },
+    });
+  const cli = (...words: readonly string[]) =>
+    run(process.execPath, join(sourceRoot, "commands/cli.ts"), "-C", localStateFolder, "-s", "full", ...words);
+  const [file, locks] = [`${disk}/.pulumi/stacks/toy/full.json`, `${disk}/.pulumi/locks/organization/toy/full`];
+  writeFileSync(at("hangs"), "");
+  await run("pulumi", "stack", "init", "full");
+  truncateSync(`${file}.attrs`);
+  await assert.rejects(run("pulumi", "stack", "export"), /failed to load checkpoint: EOF/);
+  await cli("up", "-yf");
+  assert.ok(!existsSync(`${file}.attrs`));
+
+  const saved = readFileSync(file, "utf8");
+  rmSync(`${disk}/.pulumi/history`, { recursive: true });
+  // One page stays free, for the lock.
+  writeFileSync(`${disk}/fill`, Buffer.alloc((statfsSync(disk).bfree - 1) * statfsSync(disk).bsize));
+  const failed = assert.rejects(cli("up", "-yf"), /replaced with the last good state/);
+  await waitUntil(() => readFileSync(file, "utf8") === "");
+  // Pulumi would retry for half a minute.
+  const { pid } = JSON.parse(readFileSync(join(locks, readdirSync(locks)[0] ?? ""), "utf8")) as { pid: number };
+  process.kill(pid, "SIGKILL");
+  await failed;
+  assert.equal(readFileSync(file, "utf8"), saved);
+
+  rmSync(`${disk}/fill`);
+  await assert.rejects(cli("up", "-yf"), /lock file with `npm run pulumi -- cancel --stack full`/);
+  await cli("cancel", "--yes");
+  await cli("up", "-yf");
 });

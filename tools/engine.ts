@@ -15,6 +15,7 @@ import {
   manualInstallHelp,
   sdkFolder,
 } from "./engine-sources.ts";
+import { findLocalBackend, repairStates } from "./local-state.ts";
 import { showProgress, withProgress } from "./progress.ts";
 import { MissingRequirement, compiledModules, isVersionAtLeast } from "./requirements.ts";
 
@@ -67,9 +68,17 @@ export async function pulumiProgram(): Promise<{ program: string; env: NodeJS.Pr
   return { program: join(bin.split(delimiter)[0] ?? "", "pulumi"), env: { ...process.env, ...env } };
 }
 
+/** Like `pulumiProgram`, for a command that opens the state of the project in `cwd`. Repairs a local state. */
+export async function pulumiWithState(cwd = process.cwd()): ReturnType<typeof pulumiProgram> {
+  const { program, env } = await pulumiProgram();
+  const backend = findLocalBackend(cwd, env);
+  if (backend !== undefined) repairStates(backend);
+  return { program, env: { ...env, ...(backend && { PULUMI_BACKEND_URL: backend.url }) } };
+}
+
 /** Returns pulumi's stdout. Its stdin is closed, so it never waits for a passphrase. @throws Error with its stderr */
 export async function queryPulumi(args: readonly string[], cwd = process.cwd()): Promise<string> {
-  const { program, env } = await pulumiProgram();
+  const { program, env } = await pulumiWithState(cwd);
   const running = promisify(execFile)(program, args, { cwd, env, maxBuffer: 2 ** 30 });
   running.child.stdin?.end();
   const { stdout } = await running.catch((error: unknown) => {

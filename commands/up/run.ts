@@ -1,5 +1,5 @@
 /** Runs `up` on a terminal, with our progress display in place of pulumi's table. */
-import { spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";
 import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { PulumiArgs } from "../../providers/formats/pulumi-args.ts";
@@ -7,7 +7,7 @@ import { pulumiCli } from "../../providers/formats/text/own-command.ts";
 import { approvedPlanEnvVar, noPlanId, promptEnvVar } from "../../providers/remote/record/origin.ts";
 import { withPlanFile } from "../approved.ts";
 import { promptForSecret, promptToConfirm } from "../prompts.ts";
-import { exitStatusOf } from "../pulumi-process.ts";
+import { runPulumiChild, withOwnCancel } from "../pulumi-process.ts";
 import { ProgressDisplay } from "./display.ts";
 import { isPhaseHeading, relevantOutput } from "./pulumi-output.ts";
 
@@ -62,26 +62,28 @@ async function runDisplayed({ program, argsFor, env }: PulumiCall, isPlanShown =
   const args = argsFor(env);
   const hasColours = !env["NO_COLOR"] && new PulumiArgs(args, env).value("color") !== "never";
   const display = new ProgressDisplay(process.stdout, hasColours);
-  const child = spawn(program, [...args, "--non-interactive", "--color=never"], {
-    env: { ...env, ...display.environment },
-    stdio: ["ignore", "pipe", "pipe"],
-  });
   const seen = { lines: [] as string[], phases: 0, isInterrupted: false };
-  for (const stream of [child.stdout, child.stderr])
-    createInterface(stream).on("line", (line) => {
-      if (isPhaseHeading(line) && (seen.phases += 1) > 1) {
-        const preview = relevantOutput(seen.lines.splice(0));
-        if (!isPlanShown) display.print(preview);
-      }
-      seen.lines.push(line);
-    });
-  const code = await exitStatusOf(child, () => {
+  const take = (line: string): void => {
+    if (isPhaseHeading(line) && (seen.phases += 1) > 1) {
+      const preview = relevantOutput(seen.lines.splice(0));
+      if (!isPlanShown) display.print(preview);
+    }
+    seen.lines.push(withOwnCancel(line, args));
+  };
+  const read = ({ stdout, stderr }: ChildProcess): void => {
+    for (const stream of [stdout, stderr]) if (stream) createInterface(stream).on("line", take);
+  };
+  const onStop = (): void => {
     seen.isInterrupted = true;
     display.showInterruption();
-  }).catch((error: unknown) => {
-    display.finish(false);
-    throw error;
-  });
+  };
+  const plainArgs = [...args, "--non-interactive", "--color=never"];
+  const code = await runPulumiChild(program, plainArgs, { ...env, ...display.environment }, { read, onStop }).catch(
+    (error: unknown) => {
+      display.finish(false);
+      throw error;
+    },
+  );
   display.finish(code === 0);
   const { isInterrupted } = seen;
   const output = relevantOutput(seen.lines);

@@ -1,10 +1,12 @@
 /** The demo for any machine: it plays a story with the real commands, in a project that `demo` creates. */
 import { spawn } from "node:child_process";
-import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, readdirSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { constants } from "node:os";
 import { join, relative } from "node:path";
 import { text } from "node:stream/consumers";
 import { isOwnCommand } from "../../commands/help-texts.ts";
 import { cliCommand, programRoot } from "../../providers/formats/text/own-command.ts";
+import { tryOrUndefined } from "../../providers/remote/machine/process.ts";
 import { simulationNotice, suggestSimulatedProject } from "../../providers/remote/machine/simulation.ts";
 import { SimulatedProject } from "../../simulator/pulumi-project.ts";
 import { Failed } from "../../tools/command.ts";
@@ -23,6 +25,15 @@ type Outcome = "succeeds" | "fails" | "is killed";
 const typed = ([verb = "", ...args]: readonly string[]): string =>
   isOwnCommand(verb) ? cliCommand(verb, ...args) : cliCommand("pulumi", verb, ...args);
 
+/** A killed engine leaves its plugins running. Their environment has the fault. */
+function killLeftovers(): void {
+  for (const pid of tryOrUndefined(() => readdirSync("/proc")) ?? [])
+    tryOrUndefined(() => {
+      const hasFault = readFileSync(`/proc/${pid}/environ`, "latin1").includes(":after:kill-engine");
+      if (hasFault && readlinkSync(`/proc/${pid}/cwd`) === folder) process.kill(Number(pid), "SIGKILL");
+    });
+}
+
 /** @returns stdout and stderr @throws Failed if the outcome is not the expected one */
 async function runInDemo(args: readonly string[], outcome: Outcome = "succeeds"): Promise<[string, string]> {
   const fault = { OPENSHIFT_MASTERS_FAULT: "EtcdMembership:remove-member:after:kill-engine" };
@@ -30,16 +41,15 @@ async function runInDemo(args: readonly string[], outcome: Outcome = "succeeds")
   const child = spawn(process.execPath, [...process.execArgv, ...cli], {
     env: { ...process.env, ...(outcome === "is killed" && fault) },
     stdio: ["ignore", "pipe", "pipe"],
-    // A killed engine leaves its plugins running, which are then found by their session.
-    detached: outcome === "is killed",
   });
   const exited = new Promise<number | null>((resolve, reject) => child.on("error", reject).on("exit", resolve));
   const output = Promise.all([text(child.stdout), text(child.stderr)]);
   const code = await exited;
-  if (code === null) spawn("pkill", ["-KILL", "-s", String(child.pid)]).on("error", () => undefined);
+  const isKilled = code === 128 + constants.signals.SIGKILL;
+  if (isKilled) killLeftovers();
   const [stdout, stderr] = await output;
   appendFileSync(log, `\n$ ${typed(args)}\n${stdout}${stderr}`);
-  const actual = code === null ? "is killed" : code === 0 ? "succeeds" : "fails";
+  const actual = isKilled ? "is killed" : code === 0 ? "succeeds" : "fails";
   if (actual === outcome) return [stdout, stderr.replace(simulationNotice, "")];
   throw new Failed(`${stdout}${stderr}\n\`${typed(args)}\` ${actual}, which the demo did not expect.`);
 }

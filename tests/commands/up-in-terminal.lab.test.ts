@@ -1,6 +1,6 @@
 /** Runs `up` in a real terminal of 80 columns and 24 lines, with the real engine and simulated hosts. */
 import assert from "node:assert/strict";
-import { rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { writeDemoFiles } from "../../commands/demo/files.ts";
@@ -11,6 +11,7 @@ import { simulatedStack } from "../../providers/remote/machine/simulation.ts";
 import { installCluster } from "../../simulator/model/install.ts";
 import { SimulatedProject } from "../../simulator/pulumi-project.ts";
 import { putFilesIn } from "../remote/home.ts";
+import { waitUntil } from "../remote/until.ts";
 import { declareMastersBut, useHeldProviders } from "../support/simulated-project.ts";
 import { Terminal } from "../support/tmux.ts";
 import { stackText } from "./cli.ts";
@@ -19,6 +20,7 @@ const project = new SimulatedProject(join(programRoot, ".demo-terminal"));
 const cli = `'${process.execPath}' --no-warnings commands/cli.ts -C .demo-terminal`;
 const hasEnded = /^exit status \d+$/m;
 let terminal: Terminal;
+let env: NodeJS.ProcessEnv;
 
 const holdStep = (kind: string): void => writeFileSync(join(project.folder, "hold"), kind);
 
@@ -34,7 +36,7 @@ before(async () => {
   project.reset(installCluster());
   useHeldProviders(project);
   const inherited = filterKeys(process.env, (name) => !/^(?:PULUMI_|CI$|NO_COLOR$|COLUMNS$|TMUX)/.test(name));
-  const env = { ...inherited, PULUMI_HOME: join(project.folder, "home"), PULUMI_CONFIG_PASSPHRASE: "canary" };
+  env = { ...inherited, PULUMI_HOME: join(project.folder, "home"), PULUMI_CONFIG_PASSPHRASE: "canary" };
   terminal = new Terminal(80, 24, programRoot, env);
   assert.match(await run(`stack init ${simulatedStack}`), /exit status 0/);
   // Without a preview, the two backups are listed in the order in which they happen to start.
@@ -69,6 +71,42 @@ test("a plan that changes during the question is not applied", async () => {
   assert.equal(project.loadCluster().members.length, 4);
 });
 
+const projectFileText = (name: string): string =>
+  existsSync(join(project.folder, name)) ? readFileSync(join(project.folder, name), "utf8") : "";
+const lastRecordLine = (): string => projectFileText("backups/transcript.jsonl").trimEnd().split("\n").at(-1) ?? "";
+const hasRunEnded = (): boolean => lastRecordLine().includes('"kind":"run","state":"end"');
+const isLocked = (): boolean =>
+  readdirSync(join(project.folder, "state/.pulumi/locks"), { recursive: true }).join().includes(".json");
+
+async function startHeld(where: Terminal, output: string): Promise<void> {
+  const known = projectFileText("backups/transcript.jsonl").length;
+  holdStep("snapshot");
+  await where.start(`${cli} up -yf ${output}`);
+  await waitUntil(() => projectFileText("backups/transcript.jsonl").includes("simulated snapshot", known));
+}
+
+async function assertStopsAfterStep(): Promise<void> {
+  holdStep("");
+  await waitUntil(hasRunEnded);
+  assert.match(lastRecordLine(), /"result":"interrupted"/);
+  await waitUntil(() => !isLocked());
+}
+
+test("a hang-up lets the running step finish, and leaves no lock", async () => {
+  const dropped = new Terminal(80, 24, programRoot, env);
+  await startHeld(dropped, ">.demo-terminal/log").finally(() => dropped.close());
+  await waitUntil(() => /Interrupted\. Waiting/.test(projectFileText("log")) || hasRunEnded());
+  await assertStopsAfterStep();
+});
+
+test("so does a Ctrl-C that also ends `tee`", async () => {
+  await startHeld(terminal, "2>&1 | tee /dev/null");
+  terminal.press("C-c");
+  await terminal.waitFor(/Interrupted\. Waiting for the running step to finish\. A second Ctrl-C/);
+  await assertStopsAfterStep();
+  await terminal.waitFor(/^\S*[$#]\s*$/m);
+});
+
 test("the running step and its wait are on the screen, and Ctrl-C says what happens", async () => {
   holdStep("remove-member");
   await terminal.start(`${cli} up`);
@@ -84,7 +122,7 @@ test("the running step and its wait are on the screen, and Ctrl-C says what happ
   assert.match(stopped, /Run `npm run pulumi -- up --cwd \.demo-terminal` to continue\.\s+exit status [1-9]/);
   assert.match(terminal.screen("-S-"), /^ {2}7 stopped etcd .*\n {2}8 not run restart API/m);
   assert.ok(terminal.screen("-e", "-S-").includes("\x1b[32mdone"));
-  assert.equal(terminal.screen("-S-").match(/1 done {4}back up/g)?.length, 1, terminal.screen("-S-"));
+  assert.equal(terminal.screen("-S-").match(/1 (?:done {3}|not run) back up/g)?.length, 1, terminal.screen("-S-"));
 });
 
 test("the next run finishes, without colours if NO_COLOR is set", async () => {
@@ -97,7 +135,7 @@ test("the next run finishes, without colours if NO_COLOR is set", async () => {
 test("the other commands work on the simulated hosts, or refuse", async () => {
   assert.match(await run("report"), /Destroy the credentials/);
   assert.match(await run("record"), /interrupted .*to retire: master-3\S+ .* exit status 0/);
-  const id = /(\d{6}-[0-9a-f]{6})(?:(?!\d{6}-[0-9a-f]{6}).)*interrupted/.exec(await run("record"))?.[1] ?? "";
+  const id = /.*(\d{6}-[0-9a-f]{6})(?:(?!\d{6}-[0-9a-f]{6}).)*interrupted/.exec(await run("record"))?.[1] ?? "";
   assert.match(await run(`record ${id}`), / plan [0-9a-f-]{14}, confirmed at the prompt /);
   const history = await run("stack history | cat");
   assert.match(

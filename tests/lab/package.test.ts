@@ -161,7 +161,7 @@ test("the manual's commands work in the installed package, and retire a master",
     mkdirSync(join(where, "elsewhere"));
     writeFileSync(join(where, "Pulumi.yaml"), projectText());
     const login = { "/srv/state": join(where, "elsewhere") };
-    await typed("npx openshift-masters login 'file:///srv/state?metadata=skip'", login);
+    await typed("npx openshift-masters login file:///srv/state", login);
     await typed("npx openshift-masters stack select --create prod");
     assert.match(await typed("npx openshift-masters preview"), /Adopt 3 masters/);
     await typed("npx openshift-masters logout");

@@ -6,7 +6,7 @@ import { closeSync, constants, existsSync, openSync, readFileSync, writeSync } f
 import { basename, dirname, join, resolve } from "node:path";
 import type { Settings } from "../../formats/settings.ts";
 import { expandHome } from "./home.ts";
-import { readProject } from "./project-files.ts";
+import { backendFolderOf, readProject } from "./project-files.ts";
 
 const { O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDWR } = constants;
 
@@ -53,10 +53,8 @@ const isInside = (folder: string, path: string): boolean => `${path}/`.startsWit
 /** Covers a state that is stored inside the project's folder. */
 export function ignoreState(projectFolder: string): void {
   for (const url of [process.env["PULUMI_BACKEND_URL"], readProject(projectFolder).backendUrl]) {
-    const [, path] = /^file:\/\/([^?]*)/.exec(url ?? "") ?? [];
-    if (path === undefined) continue;
-    const folder = resolve(projectFolder, expandHome(path));
-    if (isInside(projectFolder, folder)) ignoreInGit(folder, ["/.pulumi/"]);
+    const folder = backendFolderOf(projectFolder, url);
+    if (folder !== undefined && isInside(projectFolder, folder)) ignoreInGit(folder, ["/.pulumi/"]);
   }
 }
 

@@ -12,7 +12,7 @@ const hashIdFile = (path: string): string | undefined => {
   return text === "" ? undefined : sha256Hex(`openshift-masters ${text}`).slice(0, 16);
 };
 
-function tryOrUndefined<T>(read: () => T): T | undefined {
+export function tryOrUndefined<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch {
@@ -34,11 +34,11 @@ function startTimeOf(pid: number): string | undefined {
     .replace(/^[^]*\) /, "")
     .split(" ");
   if (state === "Z" || state === "X") return undefined;
-  return fields[18] ?? (processExists(pid) ? "" : undefined);
+  return fields[18] ?? (isPidInUse(pid) ? "" : undefined);
 }
 
 /** Tests for the process with signal 0, because /proc can hide the processes of other users (hidepid). */
-function processExists(pid: number): boolean {
+export function isPidInUse(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch (error) {

@@ -6,6 +6,7 @@ import { isYamlMapping } from "../../formats/config-yaml.ts";
 import { findMisplacedSettings } from "../../formats/misplaced-settings.ts";
 import { isCheckout, programRoot } from "../../formats/text/own-command.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
+import { expandHome } from "./home.ts";
 import { readConfigText, readYamlMapping } from "./yaml-file.ts";
 
 /** Tries the file extensions in the same order as pulumi. */
@@ -51,6 +52,12 @@ export function readProject(folder: string): PulumiProject {
       isYamlMapping(entry) ? (entry["default"] ?? entry["value"]) : entry,
     ),
   };
+}
+
+/** Returns the folder of a `file://` backend. */
+export function backendFolderOf(projectFolder: string, url = ""): string | undefined {
+  const [, path] = /^file:\/\/([^?]*)/.exec(url) ?? [];
+  return path === undefined ? undefined : resolve(projectFolder, expandHome(path));
 }
 
 /** @param stack a name, or a full name such as organization/project/stack */

@@ -80,7 +80,7 @@ export class RunRecord {
       ...hosts,
     });
     this.#isOpen = true;
-    for (const signal of stopSignals) process.once(signal, this.#onSignal);
+    for (const signal of stopSignals) process.on(signal, this.#onSignal);
   }
 
   /** Writes the run's last audit line before a signal ends the process. Pulumi normally stops a provider with SIGINT. */

@@ -38,7 +38,7 @@ import {
 } from "./command-line.ts";
 import { inSession } from "./own-session.ts";
 import { requireRealHosts } from "./project.ts";
-import { openStack } from "./stack-settings.ts";
+import { needingBackupSettings, openStack } from "./stack-settings.ts";
 
 interface BackupCommandOptions extends SetsOptions {
   readonly run: (options: BackupCommandOptions) => Promise<number>;
@@ -114,7 +114,7 @@ async function createBackup(options: BackupCommandOptions): Promise<number> {
   let rehearsal: TestRestore | undefined;
   let signingKey: Promise<KeyObject | undefined> | undefined;
   try {
-    const settings = await openStack(options);
+    const settings = await openStack(needingBackupSettings(options));
     const take = (session: Session): Promise<string> => {
       set = session.set;
       if (settings.backup.remote !== undefined)

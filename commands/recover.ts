@@ -63,7 +63,8 @@ const stackArgsOf = ({ stack, configFile, identity }: RecoverOptions): string[] 
 export async function recoverCommand(args: readonly string[]): Promise<number> {
   const options = recoverOptions(args);
   const { request, identity } = options;
-  const stack = await openStack(options);
+  const misplaced: Refusal[] = [];
+  const stack = await openStack({ ...options, onMisplacedBackup: (refusal) => misplaced.push(refusal) });
   const settings = recoverySettings(
     { ...stack, backup: { ...stack.backup, ...(identity && { identity }) } },
     request?.gone,
@@ -80,9 +81,10 @@ export async function recoverCommand(args: readonly string[]): Promise<number> {
     (error: unknown) => showRefusals(error, stack.acknowledge),
   );
   if (done === undefined) return 1;
-  const backup = await inSession(stack, "backup", (session) => backUpRecovered(session, done.plan, log)).catch(
-    messageOf,
-  );
+  // The outage is over, so this backup can wait for the right settings.
+  const backup =
+    misplaced[0]?.message ??
+    (await inSession(stack, "backup", (session) => backUpRecovered(session, done.plan, log)).catch(messageOf));
   process.stdout.write(`\n${done.summary}`);
   for (const note of untestedNotes(typeof backup === "string" ? undefined : testRestoreIn(backup.records)))
     console.log(`\nThe recovered cluster has its first backup. ${note}`);

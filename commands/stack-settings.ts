@@ -28,7 +28,16 @@ import { type StackChoice, chooseStack, readStackConfig } from "./stack-file.ts"
 export interface StackOptions extends StackChoice {
   /** Whether to omit the line on stderr that shows the chosen stack. */
   readonly quiet: boolean;
+  /** Called if a `backup` setting is misplaced. The defaults would store plain text, upload nothing and delete sets. */
+  readonly onMisplacedBackup?: (refusal: Refusal) => void;
 }
+
+export const needingBackupSettings = (options: StackOptions): StackOptions => ({
+  ...options,
+  onMisplacedBackup: (refusal) => {
+    throw refusal;
+  },
+});
 
 /**
  * Validates the configuration. Only the engine can decrypt secrets, so the SSH key's passphrase is taken from the
@@ -81,7 +90,7 @@ function withEmptyEnvironments(loadBalancers: unknown): unknown {
   });
 }
 
-/** Reports mistakes that `preview` and `up` refuse, even with `--quiet`. They must not stop a backup or a restore. */
+/** Reports mistakes that `preview` and `up` refuse, even with `--quiet`. They must not stop a restore. */
 function warnAbout(mistakes: readonly Refusal[]): void {
   for (const { explanation } of mistakes)
     console.error(`${renderExplanation(explanation, { columns: terminalColumns(), label: "Warning" })}\n`);
@@ -107,7 +116,12 @@ async function loadSettings(options: StackOptions, environment: NodeJS.ProcessEn
   if (!options.quiet) console.error(escapeControls(name === "" ? `Stack: ${file}` : `Stack: ${name} (${file})`));
   const text = readConfigText(file);
   const config = readStackConfig(file, project, text);
-  warnAbout([...misplacedSettingsIn(project.file), ...findMisplacedSettings(file, text)]);
+  const misplaced = (only?: "backup"): Refusal[] => [
+    ...misplacedSettingsIn(project.file, only),
+    ...findMisplacedSettings(file, text, only),
+  ];
+  for (const refusal of misplaced("backup")) options.onMisplacedBackup?.(refusal);
+  warnAbout(misplaced());
   process.chdir(folder);
   // The audit record reads the names from these variables, as it does under the engine.
   Object.assign(process.env, { PULUMI_STACK: name, PULUMI_NODEJS_PROJECT: project.name });

@@ -58,7 +58,7 @@ export function stackSettings(
   const configFile = resolve(cwd, args?.value("config-file") || stackFileOf(project, pulumi.getStack()));
   refuseMistakes(
     verb,
-    withRunError(() => [project.file, configFile].flatMap(misplacedSettingsIn)),
+    withRunError(() => [project.file, configFile].flatMap((file) => misplacedSettingsIn(file))),
   );
   withRunError(() => refuseUnknownKeys(Object.keys(pulumi.runtime.allConfig())));
   const unread = unknownKeys(Object.keys(given).map((key) => `openshift-masters:${key}`));

@@ -24,7 +24,7 @@ import { combinedError } from "../../providers/remote/machine/concurrently.ts";
 import { expandHome } from "../../providers/remote/machine/home.ts";
 import { alignColumns } from "../../providers/remote/record/show.ts";
 import type { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
-import { openStack, passphraseVariable, type StackOptions } from "../stack-settings.ts";
+import { needingBackupSettings, openStack, passphraseVariable, type StackOptions } from "../stack-settings.ts";
 
 export interface SetsOptions extends StackOptions {
   readonly json: boolean;
@@ -84,7 +84,7 @@ export async function listSets(options: SetsOptions): Promise<number> {
 
 export async function checkSets(options: SetsOptions): Promise<number> {
   const { maxAgeSeconds, json, quiet } = options;
-  const { local, offSite, catalogue } = await openFolder({ ...options, quiet: true })
+  const { local, offSite, catalogue } = await openFolder(needingBackupSettings({ ...options, quiet: true }))
     .then((folder) => checkBackupSets(folder, { ...options, now: Date.now() }))
     // A monitor gets its one line even if the configuration is broken.
     .catch((error: unknown): Awaited<ReturnType<typeof checkBackupSets>> => ({

@@ -12,7 +12,7 @@ import {
   parseAllDocuments,
   visit,
 } from "yaml";
-import { settingKeys } from "./settings.ts";
+import { settingKeys, settingsSchema } from "./settings.ts";
 import { escapeControls } from "./text/quote.ts";
 import { Refusal } from "./text/refusal.ts";
 
@@ -28,6 +28,11 @@ const nameOf = (pair: Pair): string => keyOf(pair).replace(prefixPattern, "");
 
 const hasSettingName = (pair: Pair): boolean => settingKeys.some((name) => name === nameOf(pair).split(".")[0]);
 
+const backupKeys = Object.keys(settingsSchema.shape.backup.shape);
+
+/** A key without a setting's name, such as a bare `openshift-masters:`, may hold any setting. */
+const mayConcernBackups = (pair: Pair): boolean => !hasSettingName(pair) || nameOf(pair).startsWith("backup");
+
 /** Returns the pairs of a mapping, including those that it gets through aliases and merge keys. */
 function pairsOf(node: unknown, document: Document, seen = new Set<unknown>()): Pair[] {
   if (seen.has(node)) return [];
@@ -42,7 +47,8 @@ function pairsOf(node: unknown, document: Document, seen = new Set<unknown>()): 
 function isMeantAsSetting(pair: Pair, parents: readonly string[]): boolean {
   const hasPrefix = prefixPattern.test(keyOf(pair));
   const isAnchor = isNode(pair.value) && pair.value.anchor !== undefined;
-  if (parents.length === 0) return hasPrefix || (hasSettingName(pair) && !isAnchor);
+  if (parents.length === 0)
+    return hasPrefix || ((hasSettingName(pair) || backupKeys.includes(keyOf(pair))) && !isAnchor);
   // Pulumi itself reads settings in these two places.
   if (["environment.values.pulumiConfig", "template.config"].includes(parents.join("."))) return false;
   return hasSettingName(pair) && (hasPrefix || parents.join(".") === "config");
@@ -64,10 +70,11 @@ function misplacedPairs(document: Document, isFirst: boolean): { pair: Pair; pla
 }
 
 /** Returns a refusal if the text has misplaced settings. It shows no values, because they may be secrets. */
-export function findMisplacedSettings(file: string, text: string): Refusal[] {
+export function findMisplacedSettings(file: string, text: string, only?: "backup"): Refusal[] {
   const lineCounter = new LineCounter();
   const lines = parseAllDocuments(text, { lineCounter, uniqueKeys: false, prettyErrors: false })
     .flatMap((document, index) => misplacedPairs(document, index === 0))
+    .filter(({ pair }) => only === undefined || mayConcernBackups(pair))
     .map(({ pair, place }) => {
       const { line } = lineCounter.linePos(isNode(pair.key) ? (pair.key.range?.[0] ?? 0) : 0);
       return `- line ${line}: \`${keyOf(pair).slice(0, 80)}\` is ${place}`;

@@ -68,5 +68,5 @@ export const stackFileOf = ({ stackFolder, ending }: PulumiProject, stack: strin
 export const rereadConfigText = (file: string): string =>
   existsSync(file) && statSync(file).isFile() ? readConfigText(file) : "";
 
-export const misplacedSettingsIn = (file: string | undefined): Refusal[] =>
-  file === undefined ? [] : findMisplacedSettings(file, rereadConfigText(file));
+export const misplacedSettingsIn = (file: string | undefined, only?: "backup"): Refusal[] =>
+  file === undefined ? [] : findMisplacedSettings(file, rereadConfigText(file), only);

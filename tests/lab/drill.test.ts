@@ -50,6 +50,14 @@ async function setsOnBothSides(): Promise<string[]> {
   return backupSetsOf(here, Date.now()).map(({ name }) => name);
 }
 
+/** With `keep: 1`, that is the newest set, the first of its day, and the one that booted last. */
+async function assertOnlyKept(booted: string): Promise<void> {
+  const sets = await setsOnBothSides();
+  const [newest = ""] = sets;
+  const firstOfDay = sets.findLast((name) => name.startsWith(newest.slice(0, 8)));
+  assert.deepEqual(new Set(sets), new Set([newest, booted, firstOfDay]));
+}
+
 /** Replaces the set's snapshot with one from an etcd that has these keys. */
 function replaceSnapshot(set: BackupSet, keys: Readonly<Record<string, string>>): void {
   const script = `ip link set lo up; PATH=$0:$PATH; export ETCDCTL_API=3; rm -rf other.etcd; etcd --data-dir other.etcd 2>/dev/null &
@@ -252,10 +260,11 @@ test(
     writeFileSync(stack.config, config);
     assert.deepEqual(await stack.own("backup", "--quiet").then(({ code, output }) => [code, output]), [0, ""]);
     // The set that the state refers to is kept until a newer one has booted.
-    assert.deepEqual(await setsOnBothSides(), [(await newestSet()).name, old.name]);
+    await assertOnlyKept(old.name);
     await bootedBy(stack);
+    const booted = await newestSet();
     assertSucceeded(await stack.own("backup"));
-    assert.ok(!(await setsOnBothSides()).includes(old.name));
+    await assertOnlyKept(booted.name);
     await assertNothingToDo(stack);
     assertSucceeded(await stack.refresh());
     assertSucceeded(await stack.up());
@@ -325,8 +334,7 @@ test("`up` also prunes old sets, once it has taken both the archives and the sna
   await bootedBy(stack);
   const booted = await newestSet();
   assertSucceeded(await stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "again"')).up());
-  const { name } = await newestSet();
-  assert.deepEqual(await setsOnBothSides(), [name, booted.name]);
+  await assertOnlyKept(booted.name);
 });
 
 test("with `backup.drill`, no member is removed before the encrypted set has booted", onlyWithAll, async () => {

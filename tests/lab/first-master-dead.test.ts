@@ -57,7 +57,7 @@ before(async () => {
   const [key, open] = [join(stackFiles.config, "..", "backup.key"), join(stackFiles.config, "..", "backup.pub")];
   writeFileSync(key, `${identity}\n`, { mode: 0o600 });
   writeFileSync(open, `${await identityToRecipient(identity)}\n`);
-  stack.edit((text) => text.replace("    keep: 7\n", `    keep: 2\n    encrypt: ${open}\n    identity: ${key}\n`));
+  stack.edit((text) => text.replace("    keep: 7\n", `    keep: 1\n    encrypt: ${open}\n    identity: ${key}\n`));
   await addSpecialFiles(oldFirst);
   [before0, ownFiles] = [await caFilesOn(oldFirst), await masterFilesOn(oldFirst)];
   assertSucceeded(await stack.up());
@@ -110,16 +110,15 @@ test("the preview shows the archive with its age and hash, and up takes both CAs
   assert.match(readFileSync(stackFiles.inventory, "utf8"), /\[masters\]\nmaster-1\.example\.com\n/);
 });
 
-test("at most two sets are kept", async () => {
+test("only the newest set and the first of its day are kept", async () => {
   stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "lab-2"'));
   assertSucceeded(await stack.up());
   const kept = readdirSync(join(stackFiles.archive, "master-1.example.com")).filter((name) =>
     /^master-1.*\.age$/.test(name),
   );
-  // The archive that was taken after the CA handover is also kept.
-  assert.equal(kept.length, 3);
+  assert.ok([1, 2].includes(kept.length), kept.join());
   const there = (await runScriptOn("master-1", "ls /backup/master-1.example.com | grep -c ^master-1")).output;
-  assert.equal(there, "3\n");
+  assert.equal(there, `${kept.length}\n`);
 });
 
 test("if the dead host comes back, etcd rejects it, and up reports how to stop it without touching it", async () => {

@@ -339,8 +339,9 @@ describe("a key that vanishes", () => {
     site.keyFiles["m0"] = {};
     await site.take(setOfDay(7), {});
     site.keep = 1;
+    await keepSets(site.archive, setOfDay(3), [setOfDay(1), setOfDay(2)]);
     await site.prune(setOfDay(7));
-    assert.deepEqual(site.days("master", "m0"), onBothSides(5, 6, 7));
+    assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2, 5, 6, 7));
   });
 });
 
@@ -380,11 +381,10 @@ describe("hashing", () => {
 
   test("that finds any file of the new set damaged deletes nothing", async () => {
     const site = new BackupSite(1);
-    await site.nights([1]);
-    await site.take(setOfDay(2), {});
-    damageFile(site.file("master", "m1", 2).archive);
-    await site.prune(setOfDay(2));
-    assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 2));
+    for (const day of [1, 2, 3]) await site.take(setOfDay(day), {});
+    damageFile(site.file("master", "m1", 3).archive);
+    await site.prune(setOfDay(3));
+    assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 2, 3));
   });
 });
 

@@ -42,7 +42,7 @@ import {
   verifyBackupScript,
 } from "../providers/cluster/archive/shell.ts";
 import { destroyFilesScript } from "../providers/cluster/credentials/destroy-script.ts";
-import { auditLogsScript } from "../providers/cluster/archive/audit-logs.ts";
+import { auditLogsScript } from "../providers/cluster/archive/collect-audit-logs.ts";
 import { credentialsScript, hashedFilesScript } from "../providers/cluster/credentials/facts.ts";
 import {
   emptyFilesScript,

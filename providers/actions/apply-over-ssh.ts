@@ -17,7 +17,7 @@ import {
 import { probeApiRead, probeCapacity, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
 import { parseClusterFacts } from "../cluster/api/facts.ts";
 import { clusterProbe, clusterProbePurpose } from "../cluster/api/probe.ts";
-import { probeAuditLogs } from "../cluster/archive/audit-logs.ts";
+import { probeAuditLogs } from "../cluster/archive/collect-audit-logs.ts";
 import { probeSavedHost } from "../cluster/archive/collect.ts";
 import { probeCredentials } from "../cluster/credentials/collect.ts";
 import { parseBalancerFacts } from "../cluster/haproxy/facts.ts";

@@ -1,10 +1,10 @@
 /** Finds the archives that have the last copy of a CA's key or of an encryption key. Neither can be made again. */
 import { z } from "zod";
 import { contentHash } from "../cluster/archive/archived-ca.ts";
+import { manifestEntrySchema } from "../formats/archive-entries.ts";
 import { groupBy } from "../formats/collections.ts";
 import { cliCommand } from "../formats/text/own-command.ts";
 import { escapeControls, sh, truncatedList } from "../formats/text/quote.ts";
-import { manifestEntrySchema } from "./restore/apply.ts";
 import type { ListedBackup } from "./sets.ts";
 
 export interface KeyFile {

@@ -1,4 +1,5 @@
 /** These types describe a backup archive: the local file, and the list of the files that it contains. */
+import { z } from "zod";
 
 export interface ArchiveEntry {
   /** The path relative to `/`, e.g. `etc/origin/master/ca.crt`. Bytes that are not valid UTF-8 become U+FFFD. */
@@ -14,6 +15,17 @@ export interface ArchiveEntry {
   readonly sha256?: string;
   readonly target?: string;
 }
+
+export const manifestEntrySchema = z.object({
+  path: z.string(),
+  type: z.enum(["file", "folder", "symlink", "link", "other"]),
+  mode: z.string(),
+  uid: z.number(),
+  gid: z.number(),
+  size: z.number(),
+  sha256: z.string().exactOptional(),
+  target: z.string().exactOptional(),
+});
 
 /** Drops hard links that point to their own path. tar writes such a link if it is given the same file twice. */
 export function withoutSelfLinks<

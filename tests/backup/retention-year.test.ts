@@ -59,7 +59,8 @@ test("[slow] over a year, retention keeps every daily set and every key, finds d
       seen.removals += before.length - stored.length;
       if (!isComplete(taken) || taken.some(({ damaged }) => damaged)) {
         seen.damagedNewest += Number(isComplete(taken));
-        return assert.deepEqual(stored, before, `${set} is not verified`);
+        assert.deepEqual(stored, before, `${set} is not verified`);
+        return;
       }
       assert.deepEqual(intactKeys(stored), intactKeys(before), `${set} lost a key`);
       // A mark is deleted with its file.

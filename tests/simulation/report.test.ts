@@ -81,7 +81,7 @@ describe("the API's audit logs", () => {
     assert.match(report.actions[0]?.details[0] ?? "", new RegExp(`in no backup: ${log}`));
     const unknown = await stack.report([], () => ({ auditLogs: () => Promise.resolve({ unreachable: "it hangs" }) }));
     assert.deepEqual(kindsIn(unknown), ["check-again"]);
-    delete stack.cluster.machine(m3).files[log];
+    Reflect.deleteProperty(stack.cluster.machine(m3).files, log);
     const { actions } = await stack.report();
     assert.deepEqual(
       actions.map(({ kind, details }) => [kind, warning.test(details.join())]),

@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 import { z } from "zod";
 import { masterArchiveContent } from "../../cluster/archive/script.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
-import type { ArchiveEntry } from "../../formats/archive-entries.ts";
+import { type ArchiveEntry, manifestEntrySchema } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { type MachineIdentity, machineSchema, withoutHostname } from "../../formats/machines.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
@@ -38,16 +38,6 @@ export interface VerifiedBackup {
   readonly takenAt?: string;
 }
 
-export const manifestEntrySchema = z.object({
-  path: z.string(),
-  type: z.enum(["file", "folder", "symlink", "link", "other"]),
-  mode: z.string(),
-  uid: z.number(),
-  gid: z.number(),
-  size: z.number(),
-  sha256: z.string().exactOptional(),
-  target: z.string().exactOptional(),
-});
 const manifestSchema = z.object({
   host: z.string(),
   ...machineSchema.shape,

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { after, it } from "node:test";
-import { probeAuditLogs } from "../../../providers/cluster/archive/audit-logs.ts";
+import { probeAuditLogs } from "../../../providers/cluster/archive/collect-audit-logs.ts";
 import { configuredContentOf } from "../../../providers/cluster/archive/configured-content.ts";
 import {
   parsePreparedArchive,

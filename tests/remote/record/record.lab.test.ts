@@ -347,11 +347,12 @@ describe("a run that is killed", () => {
       "step begin second",
     ]);
   });
-  it("by a catchable signal records its end, and still dies from that signal", async () => {
-    const { child, ended } = await begun();
-    child.kill("SIGINT");
-    assert.equal(await ended, "SIGINT");
-    assert.equal(candidate.lines().at(-1), "run end interrupted");
-    assert.ok(readFileSync(candidate.path, "utf8").endsWith("\n"));
-  });
+  for (const signal of ["SIGINT", "SIGHUP"] as const)
+    it(`by ${signal} records its end, and still dies from that signal`, async () => {
+      const { child, ended } = await begun();
+      child.kill(signal);
+      assert.equal(await ended, signal);
+      assert.equal(candidate.lines().at(-1), "run end interrupted");
+      assert.ok(readFileSync(candidate.path, "utf8").endsWith("\n"));
+    });
 });

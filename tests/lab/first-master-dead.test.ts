@@ -117,8 +117,15 @@ test("only the newest set and the first of its day are kept", async () => {
     /^master-1.*\.age$/.test(name),
   );
   assert.ok([1, 2].includes(kept.length), kept.join());
-  const there = (await runScriptOn("master-1", "ls /backup/master-1.example.com | grep -c ^master-1")).output;
-  assert.equal(there, `${kept.length}\n`);
+  const there = (await runScriptOn("master-1", "ls /backup/master-1.example.com | grep ^master-1")).output
+    .trim()
+    .split("\n");
+  assert.ok(
+    kept.every((name) => there.includes(name.replace(/\.age$/, ""))),
+    there.join(),
+  );
+  // If the dead host has the first snapshot, the other hosts also keep the first set that is complete without it.
+  assert.ok(there.length <= kept.length + 1, there.join());
 });
 
 test("if the dead host comes back, etcd rejects it, and up reports how to stop it without touching it", async () => {

@@ -5,20 +5,23 @@ import { manifestEntrySchema } from "../formats/archive-entries.ts";
 import { groupBy } from "../formats/collections.ts";
 import { cliCommand } from "../formats/text/own-command.ts";
 import { escapeControls, sh, truncatedList } from "../formats/text/quote.ts";
+import { sha256Hex } from "../formats/text/sha256.ts";
 import type { ListedBackup } from "./sets.ts";
 
 export interface KeyFile {
   readonly path: string;
-  readonly sha256: string;
-  readonly isCa: boolean;
+  /** What the key is for. The CA of etcd, for example, has two usual paths. */
+  readonly role: string;
+  /** A hash of its role and its content. */
+  readonly id: string;
 }
 
 export interface BackupWithKeys extends ListedBackup {
   readonly keys?: readonly KeyFile[] | undefined;
 }
 
-/** Leaves out the copies that a handover or a playbook has set aside. */
-const caKeyPattern = /^(?!.*(?:\.before-|\/generated[-_])).*\/(?:ca|front-proxy-ca|service-signer)\.key$/;
+const caKeyPattern =
+  /\/(?:(?:etcd\/ca|logging|service-catalog)\/ca|master\/(?:ca|front-proxy-ca|service-signer))\.key$/;
 
 const keyManifestSchema = z.object({
   encryptionFiles: z.array(z.string()).default([]),
@@ -30,10 +33,10 @@ export function keyFilesIn(manifest: unknown): KeyFile[] {
   const { entries = [], encryptionFiles = [] } = keyManifestSchema.safeParse(manifest).data ?? {};
   const byPath = new Map(entries.map((entry) => [entry.path, entry]));
   return entries.flatMap(({ path, type, size }) => {
-    const isCa = caKeyPattern.test(path);
-    const isKey = isCa || encryptionFiles.includes(`/${path}`) || /encryption-config(?:\.\w+)?$/.test(path);
-    const sha256 = isKey && (size > 0 || type === "link") ? contentHash(byPath, path) : "";
-    return sha256 === "" ? [] : { path: `/${path}`, sha256, isCa };
+    const isEncryption = encryptionFiles.includes(`/${path}`) || /encryption-config(?:\.\w+)?$/.test(path);
+    const role = isEncryption ? "encryption" : caKeyPattern.exec(path)?.[0];
+    const hash = role !== undefined && (size > 0 || type === "link") ? contentHash(byPath, path) : "";
+    return role === undefined || hash === "" ? [] : { path: `/${path}`, role, id: sha256Hex(`${role} ${hash}`) };
   });
 }
 
@@ -64,16 +67,14 @@ export function describeLostKeys(archives: readonly BackupWithKeys[]): string[] 
   const series = groupBy(archives, ({ kind, host }) => `${kind} ${host}`);
   const newest = [...series.values()].map(([archive]) => archive);
   const copies = archives.flatMap((archive) => (archive.keys ?? []).map((key) => ({ ...archive, key })));
-  return [...groupBy(copies, ({ key }) => (key.isCa ? key.path : "encryption")).values()].flatMap((holders) => {
+  return [...groupBy(copies, ({ key }) => key.role).values()].flatMap((holders) => {
     const [{ key, set, host, archive }] = holders;
-    const standsIn = ({ path, sha256, isCa }: KeyFile): boolean =>
-      sha256 === key.sha256 || (key.isCa ? path === key.path : !isCa);
     // A retired host's last archive is older, and does not show that the cluster still has the key.
-    if (newest.some((other) => other.set >= set && other.keys?.some(standsIn))) return [];
+    if (newest.some((other) => other.set >= set && other.keys?.some(({ role }) => role === key.role))) return [];
     const restore = cliCommand("restore", sh`--host ${host} --from ${archive} --skip-links --list`);
     const all = truncatedList([...new Set(holders.map((holder) => holder.archive))], 3);
     return escapeControls(
-      `${key.isCa ? "The CA's key" : "The encryption configuration"} ${key.path} has vanished from ${host}, and only older backups have it. Its last archive is never deleted. ` +
+      `${key.role === "encryption" ? "The encryption configuration" : "The CA's key"} ${key.path} has vanished from ${host}, and only older backups have it. Its last archive is never deleted. ` +
         `To see what to restore, run \`${restore}\`, and take a backup afterwards. If you removed it on purpose, move these archives and their manifests to a safe place: ${all}.`,
     );
   });

@@ -79,7 +79,7 @@ export function backupSetsToKeep(
 export const lastKeyHolders = <T extends BackupCopy>(copies: readonly T[], now: number): Set<T> =>
   lastHolders(
     backupSetsOf(copies, now).flatMap(({ files, isFutureDated }) => (isFutureDated ? [] : files)),
-    ({ keys = [] }) => keys.map(({ sha256 }) => sha256),
+    ({ keys = [] }) => keys.map(({ id }) => id),
     ({ verified }) => verified,
   );
 

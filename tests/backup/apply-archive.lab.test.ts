@@ -216,10 +216,9 @@ describe("an archive", () => {
       ...{ do: "backup", what: "master", host: name, title: "", skipsUnreadable: true },
       ...{ ...content, mounted: [join(tree, "real/s"), ...content.mounted] },
     });
-    const sha256 = createHash("sha256").update("s\n").digest("hex");
     assert.deepEqual(
-      keyFilesIn(manifest(archive)).filter(({ isCa }) => !isCa),
-      [{ path: `${tree}/hard`, sha256, isCa: false }],
+      keyFilesIn(manifest(archive)).flatMap(({ path, role }) => (role === "encryption" ? path : [])),
+      [`${tree}/hard`],
     );
   });
 

@@ -285,6 +285,7 @@ describe("a key that vanishes", () => {
   for (const path of [etcdCa, "/etc/origin/logging/ca.key", "/etc/origin/master/encryption-config.yaml", "/srv/aes"])
     test(`keeps its last archive, and is reported until that is moved away: ${path}`, async () => {
       const site = new BackupSite(1);
+      site.keyFiles["m1"] = { "/etc/origin/master/ca.key": "key" };
       site.keyFiles["m0"] = { [path]: "key" };
       await site.nights([1, 2]);
       assert.deepEqual([await lostKeys(site), site.warnings], [[], []]);
@@ -307,7 +308,7 @@ describe("a key that vanishes", () => {
     site.keyFiles["m0"] = { [etcdCa]: "key" };
     await site.nights([1]);
     await site.nights([2], { hosts: ["m1"] });
-    Object.assign(site.keyFiles, { m0: {}, m1: { [etcdCa]: "key" } });
+    Object.assign(site.keyFiles, { m0: {}, m1: { [`/etc/origin/master${etcdCa}`]: "key" } });
     await site.nights([3]);
     assert.deepEqual([site.days("master", "m0"), await lostKeys(site), site.warnings], [onBothSides(3), [], []]);
   });

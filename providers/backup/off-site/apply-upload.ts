@@ -140,7 +140,7 @@ async function withLabels(set: BackupSet, catalogue: Catalogue): Promise<OffSite
     files.push({
       ...file,
       isSigned: true,
-      keyIds: keyFilesIn(await readManifest(file.archive)).map(({ sha256 }) => sha256.slice(0, 8)),
+      keyIds: keyFilesIn(await readManifest(file.archive)).map(({ id }) => id.slice(0, 8)),
       isInactive: !!hashes && !hasApiManifest(manifestPaths.filter((path) => hashes.has(path))),
     });
   }

@@ -68,7 +68,10 @@ test("projects with the same host names share a bucket for 30 nights, even with 
     await Promise.all([a.night(day, day <= 10 ? ["m0", "m1"] : ["m0"]), b.night(day)]);
     if (day > 25) await copy.upload(copy.store(setOfDay(day, "ffffff")));
   }
-  assert.deepEqual(await a.offSite(), [...setsOfDays([10, 28, 29, 30]), ...setsOfDays([30], "ffffff")]);
+  assert.deepEqual(
+    [await a.offSite(), await copy.offSite()],
+    [setsOfDays([10, 28, 29, 30]), setsOfDays([30], "ffffff")],
+  );
   assert.deepEqual([await b.offSite(), b.warnings], [setsOfDays(days), []]);
   assert.match(copy.warnings.join(), /^\S+ has backup sets of another cluster: /);
 });

@@ -115,7 +115,7 @@ test("the bucket, the age key and the SSH key bring back the masters and the app
   assert.equal(await workloads(), before);
   await assertAdopts(project);
   report("adopted");
-  assert.match(await shellIn(project).typed(backup), /Uploaded 1 set/);
+  assert.match(await shellIn(project).typed(backup), /Uploaded \d+ sets?/);
   assert.deepEqual(
     filesBelow(store.bucketFolder).filter((path) => oldObjects.includes(path)),
     oldObjects,

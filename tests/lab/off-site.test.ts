@@ -96,6 +96,7 @@ test("a drill of a damaged set names the newest usable one", async () => {
     set: string;
     offSite: UploadResult;
   };
+  assert.partialDeepStrictEqual(result, { ok: true, rehearsal: { rehearsed: true } });
   loseLocalFolder();
   flipByteIn(filesBelow(store.bucketFolder).find((path) => path.endsWith(`${result.set}.db.age`)) ?? "", 9999);
   const { code, output } = await stack.own("drill");

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { existsSync, globSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { pruneBackups } from "../../providers/backup/apply-prune.ts";
 import { backupSetTime } from "../../providers/backup/sets.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
@@ -111,6 +111,11 @@ export class BackupSite {
   file(kind: BackupKind, host: string, day: number): TakenFile {
     const isIt = (file: TakenFile) => file.kind === kind && file.host === host && file.set === setOfDay(day);
     return this.files.find(isIt) ?? assert.fail(`no ${kind} of ${host} on day ${day}`);
+  }
+
+  /** Checks whether a run has found the file's damage. A deleted file has no mark, so its damage counts as found. */
+  isKnownDamaged({ archive, damaged }: TakenFile): boolean {
+    return existsSync(archive) ? existsSync(join(this.archive, "_checks", `${basename(archive)}.damaged`)) : damaged;
   }
 
   /** Returns the days for which backups of a kind still exist, locally and on the hosts. */

@@ -1,7 +1,6 @@
 /** A year of backups in real folders on this machine, with bursts, gaps, damage and keys that vanish. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { basename, join } from "node:path";
 import { test } from "node:test";
 import { probeBackupStatus } from "../../providers/backup/collect-status.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
@@ -41,8 +40,7 @@ test("[slow] over a year, retention keeps every daily set and every key, finds d
     const onMaster = (site.keyFiles["m0"] = Object.fromEntries(keyPaths.map((path) => [path, path])));
     const keysOf = new Map<TakenFile, string[]>();
     const runsSinceDamage = new Map<TakenFile, number>();
-    const isMarked = ({ archive }: TakenFile) =>
-      existsSync(join(site.archive, "_checks", `${basename(archive)}.damaged`));
+    const isKnownDamaged = (file: TakenFile) => site.isKnownDamaged(file);
     const intactKeys = (files: readonly TakenFile[]) =>
       new Set(files.flatMap((file) => (file.damaged ? [] : (keysOf.get(file) ?? []))));
     let stored: TakenFile[] = [];
@@ -63,8 +61,6 @@ test("[slow] over a year, retention keeps every daily set and every key, finds d
         return;
       }
       assert.deepEqual(intactKeys(stored), intactKeys(before), `${set} lost a key`);
-      // A mark is deleted with its file.
-      const isKnownDamaged = (file: TakenFile) => (stored.includes(file) ? isMarked(file) : file.damaged);
       const counted = [...groupBy(before, (file) => file.set).values()].filter(
         (files) => isComplete(files) && !files.some(isKnownDamaged),
       );
@@ -79,8 +75,8 @@ test("[slow] over a year, retention keeps every daily set and every key, finds d
       for (const file of stored.filter(({ damaged }) => damaged)) {
         const runs = (runsSinceDamage.get(file) ?? 0) + 1;
         runsSinceDamage.set(file, runs);
-        assert.ok(isMarked(file) || runs <= setCount, `${file.archive} was not checked in ${runs} runs`);
-        seen.foundDamage += Number(isMarked(file));
+        assert.ok(isKnownDamaged(file) || runs <= setCount, `${file.archive} was not checked in ${runs} runs`);
+        seen.foundDamage += Number(isKnownDamaged(file));
       }
     }
 

@@ -1,5 +1,14 @@
 import assert from "node:assert/strict";
-import { appendFileSync, existsSync, globSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  existsSync,
+  globSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, join } from "node:path";
 import { describe, test } from "node:test";
 import { probeBackupStatus } from "../../providers/backup/collect-status.ts";
@@ -365,6 +374,16 @@ describe("hashing", () => {
     assert.match(site.warnings.at(-1) ?? "", /are damaged .* and 9 more/);
   });
 
+  test("gets to a set whose last check has a date in the future", async () => {
+    const site = new BackupSite(9);
+    await site.nights([1, 2, 3, 4]);
+    const [file, later] = [site.file("etcd-snapshot", "m0", 2), new Date(Date.now() + 1e10)];
+    utimesSync(join(site.archive, "_checks", file.set), later, later);
+    damageFile(file.archive);
+    await site.nights([5, 6]);
+    assert.ok(site.isKnownDamaged(file));
+  });
+
   test("by any command makes a damaged file stop counting, until it is found intact", async () => {
     const site = new BackupSite(5);
     await site.nights([1, 2, 3, 4, 5]);
@@ -418,22 +437,28 @@ test("random sequences of failures, damage and wrong clocks never delete the las
       const before = site.files.flatMap((file) =>
         [file.archive, file.path].filter(existsSync).map((at) => ({ file, at })),
       );
-      const restorable = restorableSets(site.files.filter(({ archive }) => existsSync(archive)));
+      const local = site.files.filter(({ archive }) => existsSync(archive));
       await site.prune(current);
 
       const removed = before.filter(({ at }) => !existsSync(at));
       removals += removed.length;
       if (night.missing !== undefined || (drill && night.boots !== true)) assert.deepEqual(removed, []);
-      const kept = [current, booted, restorable.at(-1), ...restorable.filter((set) => set <= current).slice(-keep)];
+      // A run hashes only some of the older sets, so a damaged file counts until its turn comes.
+      const known = local.map((file) => ({ ...file, damaged: site.isKnownDamaged(file) }));
+      const counted = restorableSets(known).filter((set) => set <= current);
+      const kept = [current, booted, restorableSets(local).at(-1), ...counted.slice(-keep)];
       for (const { file, at } of removed) {
         assert.ok(!kept.includes(file.set), `${at} belongs to a set that must stay`);
         const isEtcdData = file.kind === "etcd-snapshot" || file.kind === "etcd-v2";
         assert.ok(isEtcdData || night.hosts.includes(file.host), `${at} is of a silent host`);
         const replaces = ({ kind, host }: TakenFile): boolean =>
           isEtcdData ? kind === "etcd-snapshot" : kind === file.kind && host === file.host;
-        const sameSide = at === file.archive ? intact() : site.files.filter(({ path }) => existsSync(path));
+        const sameSide =
+          at === file.archive
+            ? known.filter(({ archive, damaged }) => !damaged && existsSync(archive))
+            : site.files.filter(({ path }) => existsSync(path));
         const newer = sameSide.filter((other) => replaces(other) && other.set > file.set && other.set <= current);
-        assert.ok(newer.length >= keep, `${basename(at)} has only ${newer.length} newer verified files`);
+        assert.ok(newer.length >= keep, `${basename(at)} has only ${newer.length} newer files that count`);
       }
     }
     // Once the failures stop, old backups do not accumulate.

@@ -5,7 +5,7 @@
 import { statSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import type { ListedBackup } from "../sets.ts";
+import { isInFuture, type ListedBackup } from "../sets.ts";
 import { listFolder, makePrivateFolder } from "./local-archive.ts";
 
 const marksFolder = (archive: string): string => join(archive, "_checks");
@@ -18,12 +18,14 @@ export async function markDamage(file: ListedBackup, isDamaged: boolean): Promis
   await (isDamaged ? writeFile(path, "") : rm(path, { force: true })).catch(() => undefined);
 }
 
-/** Returns the time of each mark by its name. */
+/** Returns the time of each mark by its name. A time in the future counts as long ago. */
 export async function readCheckMarks(archive: string): Promise<Map<string, number>> {
   await makePrivateFolder(marksFolder(archive));
   const marks = new Map<string, number>();
-  for (const name of await listFolder(marksFolder(archive)))
-    marks.set(name, statSync(join(marksFolder(archive), name), { throwIfNoEntry: false })?.mtimeMs ?? 0);
+  for (const name of await listFolder(marksFolder(archive))) {
+    const time = statSync(join(marksFolder(archive), name), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+    marks.set(name, isInFuture(time, Date.now()) ? 0 : time);
+  }
   return marks;
 }
 

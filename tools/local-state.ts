@@ -5,7 +5,7 @@
 import { copyFileSync, linkSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { dirname, join } from "node:path";
-import { gunzipSync, zstdDecompressSync } from "node:zlib";
+import zlib from "node:zlib";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { manualLink } from "../providers/formats/text/own-command.ts";
 import { escapeControls, sh } from "../providers/formats/text/quote.ts";
@@ -46,10 +46,14 @@ const stacksIn = ({ folder, project }: LocalBackend): LocalStack[] =>
 /** The fields that we need of a state, a lock and the credentials. */
 type PulumiFile = Partial<{ checkpoint: { stack?: string }; hostname: string; pid: number; current: string }>;
 
-/** Returns undefined if the file is damaged. Like Pulumi, it tells the compression by the content. */
+/**
+ * Returns undefined if the file is damaged. Like Pulumi, it tells the compression by the content.
+ * @throws Error if the file cannot be read or, on Node 20, has zstd compression
+ */
 function parseFile(path: string): PulumiFile | undefined {
   const bytes = readFileSync(path);
-  const unpack = bytes[0] === 0x1f ? gunzipSync : bytes[0] === 0x28 ? zstdDecompressSync : undefined;
+  const unpack = bytes[0] === 0x1f ? zlib.gunzipSync : bytes[0] === 0x28 ? zlib.zstdDecompressSync : undefined;
+  if (bytes[0] === 0x28 && unpack === undefined) throw new Error(`Reading ${path} needs Node 22.15 or later.`);
   return tryOrUndefined(() => JSON.parse(String(unpack?.(bytes) ?? bytes)) as PulumiFile);
 }
 

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, utimesSync 
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { gzipSync, zstdCompressSync } from "node:zlib";
+import zlib, { gzipSync, zstdCompressSync } from "node:zlib";
 import { findLocalBackend, keepGoodStates, repairStates } from "../../tools/local-state.ts";
 import { putFilesIn } from "../remote/home.ts";
 
@@ -95,6 +95,17 @@ for (const [file, pack] of [
     repair();
     assert.equal(read(file), last.toString("latin1"));
   });
+
+test("a state that Node 20 cannot decompress does not count as damaged", (t) => {
+  const { write, read, repair } = backendIn(t);
+  const [packed, { zstdDecompressSync }] = [zstdCompressSync(good("new")), zlib];
+  Object.assign(zlib, { zstdDecompressSync: undefined });
+  t.after(() => Object.assign(zlib, { zstdDecompressSync }));
+  write({ ...usual, [`${state}.zst`]: packed });
+  assert.deepEqual([repair(), read(`${state}.zst`)], ["", packed.toString("latin1")]);
+  write({ [`${state}.zst.bak`]: packed, [`${state}.zst`]: "" });
+  assert.match(repair(), /not repaired: .*prod\.json\.zst\.bak needs Node 22\.15/);
+});
 
 test("a removed stack stays removed, and only empty side files are deleted", (t) => {
   const { folder, write, repair } = backendIn(t);

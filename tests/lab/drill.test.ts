@@ -36,6 +36,8 @@ const setBackupKey = (key: string, value: string): TestStack =>
     text.replace(new RegExp(`^ {4}${key}: .*\n`, "m"), "").replace(/^ {4}directory: .*\n/m, `$&    ${key}: ${value}\n`),
   );
 
+const upWithStamp = (stamp: string) => stack.edit((text) => text.replace(/stamp: "\w+"/, `stamp: "${stamp}"`)).up();
+
 /** Lists the sets that still have files, newest first. The hosts must have the same files as this machine. */
 async function setsOnBothSides(): Promise<string[]> {
   const here = await storedBackups(archive);
@@ -236,6 +238,9 @@ test(
   "`backup` changes nothing else even with a deleted line and pending drift, and the state accepts its set",
   onlyWithAll,
   async () => {
+    // The set of the first `up` is the first of its day, and so would outlive this test.
+    assertSucceeded(await upWithStamp("second"));
+    await bootedBy(stack);
     const config = readFileSync(setBackupKey("keep", "1").config, "utf8");
     const old = await newestSet();
     assertSucceeded(
@@ -333,7 +338,7 @@ test(
 test("`up` also prunes old sets, once it has taken both the archives and the snapshot", onlyWithAll, async () => {
   await bootedBy(stack);
   const booted = await newestSet();
-  assertSucceeded(await stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "again"')).up());
+  assertSucceeded(await upWithStamp("third"));
   await assertOnlyKept(booted.name);
 });
 

@@ -4,6 +4,7 @@ import { examineHosts } from "../providers/actions/fitness/collect.ts";
 import { lastDrillsSchema } from "../providers/backup/drill/collect-last-drills.ts";
 import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";
 import { diagnoseCluster } from "../providers/checks/diagnosis/diagnose.ts";
+import { explanationAsNote } from "../providers/checks/list-of-masters/advice.ts";
 import { collectProfiles } from "../providers/checks/master-comparison/collect.ts";
 import { describeFailedChecks } from "../providers/checks/not-checked.ts";
 import {
@@ -17,6 +18,7 @@ import type { Finding } from "../providers/engine/model/health/findings.ts";
 import { lastRecovery } from "../providers/engine/model/recovered-cluster.ts";
 import { filterKeys } from "../providers/formats/collections.ts";
 import { loadStepEstimator } from "../providers/engine/lifecycle/step-durations.ts";
+import { readLastUp } from "../providers/engine/lifecycle/transcript-end.ts";
 import { allWithRole, leavingHostNames } from "../providers/engine/model/change-hosts.ts";
 import { withObservedNames } from "../providers/engine/model/host-names.ts";
 import { leavingPatterns } from "../providers/engine/model/search-patterns.ts";
@@ -24,7 +26,7 @@ import { describeCurrentStatus } from "../providers/engine/pages/cluster-status.
 import { addressesOf } from "../providers/formats/roles.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { escapeAsOneLine } from "../providers/formats/text/quote.ts";
-import { Refusal, refusalTexts } from "../providers/formats/text/refusal.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { withProgress } from "../tools/progress.ts";
@@ -41,7 +43,7 @@ import {
   stackOptionsOf,
   withUsage,
 } from "./command-line.ts";
-import { findPendingRemovals } from "./doctor/pending.ts";
+import { compareWithState } from "./doctor/pending.ts";
 import { cachedFactProbes, cachedSearchProbes } from "./doctor/probes.ts";
 import { diagnosisHtml, diagnosisText } from "./doctor/page.ts";
 import {
@@ -114,7 +116,7 @@ export async function diagnose(session: Session, readLedger: () => Promise<Ledge
   const all = { hosts: { ...cutOffHosts, ...world.hosts } };
   const refusals = [...refuseAfterRecovery(all), ...refuseLostControlPlane(all, settings)];
   const uncheckedHosts = describeUncheckedHosts(all);
-  const urgent = [...refusalTexts(refusals), ...uncheckedHosts];
+  const ofState = refusals.length > 0 ? [] : observed.ofState;
   const failedChecks = [...failedComparisons(profiles), ...certificates.failedChecks];
   const inCluster = diagnoseCluster(observed, failedChecks);
   const ofRecovery = [
@@ -122,21 +124,24 @@ export async function diagnose(session: Session, readLedger: () => Promise<Ledge
     ...uncheckedHosts.map((summary) => ({ code: "gone-host-revived" as const, host: "", explanation: { summary } })),
   ].map(({ code, host, explanation }): Finding => ({ code, host, explanation, part: "cluster" }));
   // During and after a recovery, the hosts may describe different clusters, so no other cause can be trusted.
-  const findings = [...ofRecovery, ...(refusals.length > 0 ? [] : inCluster)];
+  const findings = [...ofRecovery, ...ofState, ...(refusals.length > 0 ? [] : inCluster)];
+  const urgent = [...ofRecovery, ...ofState].map(({ explanation }) => explanationAsNote(explanation));
   const made = new Date(session.driver.clock.now());
   const { lastBackups, ...backups } = await session.driver.probes.backupStatus(
     session,
     Object.keys(allWithRole(change, "master")),
   );
   const drift = driftAndCertificates(profiles, certificates, made);
+  const hosts = hostStates(observed, inCluster, lastBackups);
+  const isHealthy = hosts.map(({ healthy }) => healthy);
   const diagnosis: Diagnosis = {
     format: 1,
     made: made.toISOString(),
     ...(urgent.length > 0 && { urgent }),
-    problems: listProblems(findings, change),
+    problems: listProblems(findings, change).toSorted((a, b) => Number(b.outage) - Number(a.outage)),
     pending: leavingHostNames(change),
-    standing: describeCurrentStatus(world, change),
-    hosts: hostStates(observed, inCluster, lastBackups),
+    standing: describeCurrentStatus(world, change, isHealthy),
+    hosts,
     masters: retirements.map((each) => checkRetirement(each.name, each, secondsOf, findings)),
     ...drift,
     unchecked: [...unreadState, ...drift.unchecked],
@@ -151,7 +156,8 @@ export async function diagnose(session: Session, readLedger: () => Promise<Ledge
 async function collectForDoctor(session: Session, readLedger: () => Promise<Ledger>) {
   const { settings } = session;
   session.replaceProbes(cachedFactProbes(session, Object.keys(settings.masters)));
-  const pending = await findPendingRemovals(await session.collectFacts(noChangeOf(settings)), readLedger);
+  const idle = await session.collectFacts(noChangeOf(settings), undefined, ["allNodes"]);
+  const { pending, ofState } = await compareWithState(idle, readLedger, await readLastUp(session.archive));
   const current = noChangeOf(settings, pending);
   const names = Object.keys(allWithRole(current, "master"));
   const initial = await session.collectFacts(current);
@@ -177,5 +183,5 @@ async function collectForDoctor(session: Session, readLedger: () => Promise<Ledg
     examineHosts(session, initial, "all"),
   ]);
   const { world, change } = await session.collectFacts(current, undefined, ["sdn", "allNodes"]);
-  return { retirements, profiles, certificates, cutOffHosts, world: { ...world, ...examination }, change };
+  return { retirements, profiles, certificates, cutOffHosts, ofState, world: { ...world, ...examination }, change };
 }

@@ -212,7 +212,7 @@ const ownCommandHelp = {
     },
     exitStatus: {
       0: "You can retire any one master, possibly after you accept a risk.",
-      1: "A problem must be fixed first, or the cluster could not be checked. With --strict, something needs attention.",
+      1: "A problem must be fixed first, a run is unfinished, a retired master is back, or the cluster could not be checked. With --strict, something needs attention.",
     },
     example: "--html --output doctor.html",
     manual: "docs/how-to/check-the-masters.md",

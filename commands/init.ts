@@ -1,23 +1,28 @@
 /** The `init` command creates a project from an Ansible inventory or a backup. It never overwrites a file. */
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { defaultInventory, expandAnsiblePath } from "../providers/cluster/inventory/collect-default.ts";
+import { declaredHostsIn } from "../providers/engine/ledger/ledger.ts";
 import { renderExplanation } from "../providers/engine/pages/error-page.ts";
-import { sh } from "../providers/formats/text/quote.ts";
+import { escapeControls, sh } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { backupKeyName, ignoreInGit, ignoreState } from "../providers/remote/machine/git-ignore.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { pulumiWithState } from "../tools/engine.ts";
+import { findLocalBackend } from "../tools/local-state.ts";
 import { flagOption, pathOption, stackName, stackOption, textOption, withUsage } from "./command-line.ts";
 import { parseRemotePath } from "./init/ansible-machine.ts";
 import { configText, ignoreText, programText, projectText } from "./init/files.ts";
 import { unpackProject } from "./init/from-backup.ts";
 import { restoredPaths } from "./init/saved-settings.ts";
-import { describeNoHostReached, findProjectSetup } from "./init/setup.ts";
+import { describeNoHostReached, findProjectSetup, ownKnownHosts } from "./init/setup.ts";
 import { promptToConfirm } from "./prompts.ts";
+import { readStoredRetirements } from "./stack-state.ts";
+
+const ownBackend = "file://./state?metadata=skip";
 
 const initOptions = (args: readonly string[]) =>
   withUsage("init", () => {
@@ -49,21 +54,49 @@ export async function initCommand(args: readonly string[]): Promise<number> {
       details: "Existing files are never overwritten. Nothing was changed.",
       fix: "Choose another stack name with --stack, or run the command in another folder.",
     });
+  const checkMasters = await guardStack(options.stack);
   if (options.source === undefined) {
     const setup = await findProjectSetup(options);
+    checkMasters(setup.hosts.flatMap((host) => (host.kind === "masters" ? [[host.name, host]] : [])));
     await createProject(options.stack, config, configText(setup));
     const warning = describeNoHostReached(setup, config);
     if (warning === undefined) console.log(`Created ${config}. Review it, then run \`npx openshift-masters preview\`.`);
     else console.error(`\n${renderExplanation(warning, { columns: terminalColumns(), label: "Warning" })}`);
     return 0;
   }
-  const { text, secrets } = await unpackProject(options);
+  const { text, secrets } = await unpackProject({ ...options, checkMasters });
   await createProject(options.stack, config, text);
   // An inventory often has passwords.
   ignoreInGit(".", [`${restoredPaths.inventory.slice(1)}/`]);
   await askForSecrets(options.stack, secrets);
   console.log(`Created ${config}. Run \`npx openshift-masters recover\` to see what is left of the cluster.`);
   return 0;
+}
+
+/** Reads the stack's state, and returns a check that refuses other masters than those in that state. */
+async function guardStack(stack: string): Promise<(masters: [string, { address: string }][]) => void> {
+  const missing = ["Pulumi.yaml", ownKnownHosts].filter((name) => !existsSync(name));
+  const removeNewFiles = (): void => missing.forEach((name) => rmSync(name, { force: true }));
+  // Pulumi opens a stack only in a project, and the masters' addresses can be queried only with their host keys.
+  if (!existsSync("Pulumi.yaml")) writeFileSync("Pulumi.yaml", projectText(hasBackend() ? undefined : ownBackend));
+  const mayExist = existsSync(findLocalBackend(process.cwd(), process.env)?.folder ?? ".");
+  const state = await (mayExist ? readStoredRetirements(stack) : Promise.resolve(undefined))
+    .catch((error: Error) => (error.message.includes("no stack named") ? undefined : Promise.reject(error)))
+    .finally(removeNewFiles);
+  return (masters) => {
+    if (!state?.hasResources) return;
+    const stored = declaredHostsIn(state.ledger, "master");
+    const hasSameNames = Object.keys(stored).length === masters.length && masters.every(([name]) => name in stored);
+    // One equal address is enough, because an administrator may have corrected the others.
+    if (hasSameNames && masters.some(([name, { address }]) => stored[name] === address)) return;
+    removeNewFiles();
+    const entries = Object.entries(stored).map(([name, address]) => `${name} (${address})`);
+    throw new Refusal("state-foreign", {
+      summary: `The Pulumi backend already has a stack ${stack}, with other masters. No project was created.`,
+      details: `The masters in its state are: ${escapeControls(entries.join(", ")) || "none"}.`,
+      fix: `Each cluster needs its own stack, so run this command again with \`--stack <new name>\`. If it is the same cluster, you can instead use the project that has Pulumi.${stack}.yaml.`,
+    });
+  };
 }
 
 /** Writes the stack's file last, so that an interrupted command can be repeated. */
@@ -73,7 +106,7 @@ async function createProject(stack: string, config: string, text: string): Promi
     if (!exists) writeFileSync(name, text, { mode: 0o644, flag: "wx" });
     console.log(exists ? `Kept the existing ${name}.` : `Created ${name}.`);
   };
-  const backend = hasBackend() ? undefined : "file://./state?metadata=skip";
+  const backend = hasBackend() ? undefined : ownBackend;
   if (backend !== undefined) mkdirSync("state", { recursive: true, mode: 0o700 });
   write("Pulumi.yaml", projectText(backend));
   write("index.js", programText);

@@ -78,7 +78,7 @@ async function archiveAndSettings(
 }
 
 /** Checks that the run's process still exists, and is not a later process that reuses its pid. */
-function isRunAlive({ begin }: RunSummary): boolean {
+export function isRunAlive({ begin }: RunSummary): boolean {
   if (begin?.machine !== hostname()) return false;
   const since = statSync(`/proc/${begin.pid}`, { throwIfNoEntry: false })?.ctimeMs;
   return since !== undefined && since <= Date.parse(begin.at);

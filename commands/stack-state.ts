@@ -9,7 +9,9 @@ import { preflight } from "../providers/resources/preflight/resource.ts";
 import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
 import { queryPulumi } from "../tools/engine.ts";
 
-export const readStoredRetirements = async (stack: string): Promise<StoredRetirements> =>
+type StoredState = StoredRetirements & { readonly hasResources: boolean };
+
+export const readStoredRetirements = async (stack: string): Promise<StoredState> =>
   retirementsInState(await exportState(stack));
 
 async function exportState(stack: string): Promise<string> {
@@ -37,12 +39,13 @@ const stateSchema = z.object({
 });
 
 /** @param text the output of `pulumi stack export` */
-export function retirementsInState(text: string): StoredRetirements {
+export function retirementsInState(text: string): StoredState {
   const resources = stateSchema.parse(JSON.parse(text)).deployment.resources ?? [];
   const find = ({ type }: { readonly type: string }) =>
     resources.find((resource) => resource.type === `pulumi-nodejs:dynamic/openshift:${type}`);
   return {
     ledger: storedLedger(preflight, unhideProperties(find(preflight)?.inputs ?? {})),
     reports: (find(retirementReport)?.outputs["report"] ?? {}) as StoredRetirements["reports"],
+    hasResources: resources.some(({ type }) => !type.startsWith("pulumi:")),
   };
 }

@@ -10,7 +10,7 @@ import { changeOf, withRetirements } from "../../providers/engine/ledger/change.
 import { type Ledger, emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { withSharedBalancers } from "../../providers/engine/ledger/shared-balancers.ts";
 import { declaredResources } from "../../providers/engine/lifecycle/declared-resources.ts";
-import { aliasesByHost, allWithRole, leavesAs } from "../../providers/engine/model/change-hosts.ts";
+import { aliasesByHost, allWithRole, leavesAs, staysAs } from "../../providers/engine/model/change-hosts.ts";
 import {
   type Finding,
   componentOf,
@@ -67,6 +67,7 @@ const hostSchema = z.object({
     .optional()
     .describe("The time of the newest complete backup set on this machine that includes the master, in ISO 8601"),
   healthy: z.boolean().describe("True if the master has no faults"),
+  fault: textSchema.optional().describe("The part that fails first, in one word"),
   faults: z.array(z.object({ part: z.enum(healthComponents), problem: textSchema, fix: textSchema })),
   cordoned: z.boolean().describe("True if the master's Node is unschedulable, which is not a fault"),
   retiring: z.boolean().describe("True if the master's entry was deleted. Its faults are then not checked"),
@@ -105,9 +106,7 @@ export const diagnosisSchema = z
     attention: textsSchema.optional().describe("The topics that need attention. `--strict` fails if there are any"),
     problems: z.array(problemSchema).describe("The causes of all faults, the most urgent first"),
     pending: textsSchema.describe("The hosts whose retirement or removal from etcd is requested, but not finished"),
-    urgent: textsSchema
-      .optional()
-      .describe("An unfinished recovery, and the hosts that run with data from before a recovery"),
+    urgent: textsSchema.optional().describe("An unfinished run or recovery, a foreign state, and hosts that are back"),
     standing: textSchema,
     hosts: z.array(hostSchema),
     masters: z.array(answerSchema),
@@ -125,6 +124,8 @@ export type Diagnosis = z.infer<typeof diagnosisSchema>;
 export type Problem = z.infer<typeof problemSchema>;
 export type HostState = z.infer<typeof hostSchema>;
 export type RetirementAnswer = z.infer<typeof answerSchema>;
+
+const manualByCode = { ...manualLocationByCode, "run-unfinished": "docs/how-to/recover-from-an-interrupted-run.md" };
 
 /** Lists each cause once. A failed check is a problem only if it leaves a part of a master unknown. */
 export const listProblems = (findings: readonly Finding[], change: Change): Problem[] =>
@@ -145,9 +146,7 @@ export const listProblems = (findings: readonly Finding[], change: Change): Prob
       details: linesOfParagraphs(details),
       fix: first.code === "member-undeclared" ? undeclaredMemberAdvice() : linesOfParagraphs(fix),
       affects: healthComponents.filter((each) => effects.some((effect) => componentOf(effect) === each)),
-      manual: isPart
-        ? "docs/how-to/check-the-masters.md#degraded-masters"
-        : manualLocationByCode[first.code as RefusalCode],
+      manual: isPart ? "docs/how-to/check-the-masters.md#degraded-masters" : manualByCode[first.code as RefusalCode],
     };
   });
 
@@ -251,14 +250,18 @@ export function hostStates(
   backups: Readonly<Record<string, number>>,
 ): HostState[] {
   const members = currentEtcdMembers(world, change);
-  const [allFaults, cordoned] = [faultsOfMasters(findings, change), cordonedMasters(world, change)];
+  const cordoned = cordonedMasters(world, change);
+  // A load balancer that is down is not a fault of a master, even of one on the same host.
+  const isOfBalancer = (each: Finding) => partOf(rootOf(each))?.endsWith("balancer") && componentOf(each) !== "node";
+  const ofStaying = findings.filter((each) => staysAs(each.host, change, "master") && !isFailedCheck(each));
   return Object.entries(allWithRole(change, "master")).map(([name, address]) => {
     const facts = world.hosts[name];
     const { node, others = [] } = aliasesByHost(change)[name] ?? {};
     const member = members?.find((candidate) => candidate.name === name);
-    const faults = allFaults.flatMap((fault) => {
-      const [part, fix] = [componentOf(fault), joinSentences(rootOf(fault).explanation.fix ?? [])];
-      return fault.host === name && part ? { part, problem: fault.explanation.summary, fix } : [];
+    const own = ofStaying.filter((each) => each.host === name && !isOfBalancer(each));
+    const faults = own.map((fault) => {
+      const [part = "host", fix] = [componentOf(fault), joinSentences(rootOf(fault).explanation.fix ?? [])];
+      return { part, problem: fault.explanation.summary, fix };
     });
     const common = {
       name,
@@ -269,6 +272,7 @@ export function hostStates(
       ),
       ...(backups[name] === undefined ? {} : { backup: new Date(backups[name]).toISOString() }),
       healthy: faults.length === 0,
+      ...(own[0] && { fault: own[0].code === "not-checked" ? "unknown" : (partOf(own[0]) ?? "host") }),
       faults,
       cordoned: cordoned.includes(name),
       retiring: leavesAs(name, change, "master"),

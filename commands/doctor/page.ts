@@ -27,7 +27,7 @@ import { driftSections, limitLines } from "./drift.ts";
 import { html, htmlList, htmlPage, htmlTable, prose } from "../documents/html.ts";
 import { describePendingRemovals, hasOneMaster, verdictOf } from "./verdict.ts";
 
-const columnTitles = ["", "can retire?", "API", "etcd", "pools", "cert expiry", "last backup"] as const;
+const columnTitles = ["", "can retire?", "fault", "API", "etcd", "pools", "cert expiry", "last backup"] as const;
 
 const etcdLabels: Readonly<Record<string, string>> = { leads: "leader", none: "no member", "not healthy": "unhealthy" };
 
@@ -40,6 +40,7 @@ function rowsOf({ hosts, masters, made }: Diagnosis): string[][] {
     return [
       short[at] ?? host.name,
       answer === undefined ? "?" : describeAnswer(answer, host),
+      host.fault?.toUpperCase() ?? "–",
       host.api === "ready" ? "ready" : isUnread(host) ? "unknown" : "not ready",
       etcdLabels[host.etcd] ?? host.etcd,
       poolsOf(host),
@@ -136,7 +137,7 @@ function firstProblemParagraphs(diagnosis: Diagnosis): string[] {
   const [problem] = diagnosis.problems;
   if (problem === undefined) return [];
   const [name, ...others] = problem.hosts;
-  const host = diagnosis.hosts.find((each) => each.name === name);
+  const host = diagnosis.hosts.find((each) => each.name === name && !each.retiring);
   if (host === undefined || problem.outage || others.length > 0 || hasOneMaster(diagnosis))
     return paragraphsOf(problem);
   // `doctor` does not read the state, but an adoption leaves a backup.
@@ -154,7 +155,7 @@ const manualOf = ({ problems: [problem] }: Diagnosis): string[] =>
   problem === undefined ? [] : [`See ${manualPathInProject(problem.manual as ManualLocation)}`];
 
 function sectionsOf(diagnosis: Diagnosis): PageSection[] {
-  const { problems, pending, notChecked = diagnosis.unchecked, made, stack = "<stack>" } = diagnosis;
+  const { problems, pending, urgent = [], notChecked = diagnosis.unchecked, made, stack = "<stack>" } = diagnosis;
   const withExpired = problems.flatMap(({ code, hosts }) => (code.endsWith("-certificate-expiry") ? hosts : []));
   const expiringCertificates = diagnosis.expiringCertificates.filter(
     ({ host = "", expires }) => expires > made || !withExpired.includes(host),
@@ -167,7 +168,7 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
     lines.filter((line) => !isBlocked || !uncheckedDependents.includes(line)),
   );
   const notes = (isBlocked ? [] : (masters[0]?.toKnow ?? [])).filter(
-    (text) => masters.every(({ toKnow }) => toKnow.includes(text)) && !notChecked.includes(text),
+    (text) => masters.every(({ toKnow }) => toKnow.includes(text)) && ![...notChecked, ...urgent].includes(text),
   );
   // While a retirement is pending, the other answers are about retiring a second master with it.
   const asked = masters.some(({ name }) => pending.includes(name))

@@ -35,8 +35,9 @@ export function verdictOf(diagnosis: Diagnosis): Verdict {
   const { problems, pending, masters } = diagnosis;
   const [problem] = problems;
   if (problem !== undefined) {
-    const { outage, summary, fix } = problem;
-    return { summary: outage ? summary : `The cluster is degraded: ${asClause(summary)}`, next: fix[0] };
+    const { code, outage, summary, fix } = problem;
+    const standsAlone = outage || ["run-unfinished", "retired-master-active", "state-foreign"].includes(code);
+    return { summary: standsAlone ? summary : `The cluster is degraded: ${asClause(summary)}`, next: fix[0] };
   }
   if (pending.length > 0)
     return {

@@ -15,6 +15,7 @@ import { emptyMarkup, html, htmlPage, htmlTable, prose } from "./html.ts";
 
 const stateLabels: Readonly<Record<ReportedHost["state"], string>> = {
   checked: "checked for remaining manual steps",
+  foreign: "may belong to another cluster",
   off: "unreachable",
   unchecked: "could not be checked",
   unfinished: "its retirement is not finished",

@@ -36,6 +36,7 @@ import { ownKnownHosts } from "./setup.ts";
 interface FromBackupOptions extends BackupChoice, OwnChoices {
   readonly approved: string | undefined;
   readonly yes: boolean;
+  readonly checkMasters?: (masters: [string, { address: string }][]) => void;
 }
 
 /** Returns the text of the stack's file, and the secrets that it lacks. @throws Refusal */
@@ -45,6 +46,7 @@ export async function unpackProject(options: FromBackupOptions): Promise<{ text:
     const found = await findSavedProject(options, work);
     const { project } = found;
     const saved = readSavedSettings(found);
+    options.checkMasters?.(Object.entries(saved.masters));
     const settings = settingsForNewProject(saved, found, options);
     const inventory = options.inventory === undefined ? project.inventory?.base64 : undefined;
     const files = new Map(

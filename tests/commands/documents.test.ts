@@ -234,7 +234,7 @@ describe("the doctor command", () => {
     );
     assert.match(
       diagnosisText(four),
-      /^ {2}master-1 {2}yes, \d min {3}ready {2}member {2}up {5}\d{4}-\d\d-\d\d {3}3 days old$/m,
+      /^ {2}master-1 {2}yes, \d min {3}– {6}ready {2}member {2}up {5}\d{4}-\d\d-\d\d {3}3 days old$/m,
     );
     const three = found(3);
     assert.deepEqual(three.masters[0]?.risks, ["below-three-masters", "even-members"]);

@@ -126,7 +126,10 @@ test("the running step and its wait are on the screen, and Ctrl-C says what happ
 });
 
 test("the next run finishes, without colours if NO_COLOR is set", async () => {
-  assert.match(await run("doctor", "env -u PULUMI_CONFIG_PASSPHRASE"), /the retirement of master-3\S+ is pending/);
+  assert.match(
+    await run("doctor", "env -u PULUMI_CONFIG_PASSPHRASE"),
+    /A run that changes master-3\S+ was interrupted at the step ".* started it/,
+  );
   await terminal.start(`NO_COLOR=1 ${cli} up --yes`);
   assert.match(await terminal.waitFor(hasEnded), /done {4}verify[^]*master-3\S+ is retired[^]*exit status 0/);
   assert.ok(!terminal.screen("-e", "-S-").includes("\x1b["));

@@ -1,17 +1,20 @@
 /** Tests that `doctor` and the refusals name each cause once, and leave its consequences out. */
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { describe, it } from "node:test";
 import { doctorExitStatus } from "../../commands/doctor.ts";
-import { diagnosisText } from "../../commands/doctor/page.ts";
+import { diagnosisHtml, diagnosisText } from "../../commands/doctor/page.ts";
 import { diagnosisSchema } from "../../commands/doctor/diagnosis.ts";
 import { type Sickness, sicknesses } from "../../simulator/model/sicknesses.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { explanationText } from "../../providers/formats/text/explained-error.ts";
 import { killAt } from "../../simulator/interruption.ts";
-import { reinstall, site } from "../../simulator/model/install.ts";
+import { reinstall, setPower, site } from "../../simulator/model/install.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { Stack } from "../../simulator/stack.ts";
 import { healthyWorld } from "../support/world.ts";
 import { assertDiagnosed } from "./expected-diagnoses.ts";
 import { etcdName, masterName, nodeName, oneLineOf, powerOff, quickUp } from "./support.ts";
@@ -48,10 +51,10 @@ it("[slow] calls a healthy cluster of three healthy, in ten lines", async () => 
     page,
     `The cluster is healthy.
 3 of 3 masters ready, 3 of 3 etcd members healthy, 4 of 4 nodes ready
-            can retire?  API    etcd    pools  cert expiry  last backup
-  master-0  with a risk  ready  leader  up     2045-12-31   today
-  master-1  with a risk  ready  member  up     2045-12-31   today
-  master-2  with a risk  ready  member  up     2045-12-31   today
+            can retire?  fault  API    etcd    pools  cert expiry  last backup
+  master-0  with a risk  –      ready  leader  up     2045-12-31   today
+  master-1  with a risk  –      ready  member  up     2045-12-31   today
+  master-2  with a risk  –      ready  member  up     2045-12-31   today
 
 To retire any master, accept these risks in Pulumi.<stack>.yaml:
   openshift-masters:acknowledge: [below-three-masters, even-members]
@@ -75,7 +78,8 @@ it("[slow] mentions the adoption if a sick master has never been backed up", asy
 
 for (const sickness of sicknesses)
   it(`[slow] ${sickness}: the first five lines have the cause and the next command`, async () => {
-    const { page, problems, statuses } = await examine(sicken(await threeMasters(), sickness, m1));
+    const { page, problems, statuses, hosts: rows } = await examine(sicken(await threeMasters(), sickness, m1));
+    assert.ok(rows[1]?.fault);
     assertDiagnosed(page, sickness);
     assert.deepEqual([problems.map(({ hosts }) => hosts), statuses[1]], [[[m1]], 1]);
     assert.doesNotMatch(page, /^(?:To fix or accept|Not checked|Certificates)/m);
@@ -83,7 +87,62 @@ for (const sickness of sicknesses)
     for (const line of page.split("\n")) assert.ok(line.length <= 80 || /^ *`.*`\.$/.test(line), line);
   });
 
+it("marks a master whose only fault is its disk, and does not count it as ready", async () => {
+  const diagnosis = await examine(sicken(await adoptedStack(), "disk-read-only", m0));
+  assert.match(diagnosis.text, /^The cluster is degraded.* 3 of 4 masters ready.* master-0 no DISK .* master-1 no – /);
+  assert.match(diagnosisHtml(diagnosis), /data-label="fault">DISK</);
+  assert.deepEqual(
+    diagnosis.hosts.map(({ healthy, fault }) => fault ?? healthy),
+    ["disk", true, true, true],
+  );
+});
+
+it("[slow] begins with a retired master that is back, with or without the state, until it is stopped", async () => {
+  const stack = powerOff(await adoptedStack(), m3);
+  stack.cluster.tick(600);
+  await quickUp(stack.deleteLine(m3).acknowledge(`host-gone:${m3}`));
+  const machine = stack.acknowledge().cluster.machine(m3);
+  setPower(stack.cluster, machine, true);
+  stack.cluster.tick(600);
+  stack.cluster.settle();
+  const { text, codes, statuses } = await examine(stack);
+  assert.match(text, /^master-3\S+ \S+ was retired, but appears again .* `oc delete node master-3/);
+  assert.doesNotMatch(text, /destroy|Notes:/);
+  assert.deepEqual([codes, statuses], [["retired-master-active"], [1, 1]]);
+  const withoutState = await examine(stack.copy().restoreState());
+  assert.deepEqual([withoutState.codes, withoutState.statuses], [["master-undeclared"], [1, 1]]);
+  powerOff(stack, m3).cluster.nodes = stack.cluster.nodes.filter(({ name }) => name !== m3);
+  stack.cluster.tick(600);
+  stack.cluster.settle();
+  assert.deepEqual((await examine(stack)).statuses, [0, 0]);
+});
+
+it("[slow] shows the step, time and user of an interrupted run, until any machine has finished it", async (context) => {
+  const archive = mkdtempSync(join(tmpdir(), "doctor-"));
+  context.after(() => rmSync(archive, { recursive: true }));
+  const stack = await Stack.adopt({ masters: 4 }, { backup: { archive } });
+  await quickUp(stack.deleteLine(m3), killAt("remove-member"));
+  const common = { at: "2026-11-23T10:15:00Z", run: "101500-abc123", state: "begin" };
+  const lines = [
+    { ...common, kind: "run", user: "alice", machine: "admin-1", leaves: [m3] },
+    { ...common, kind: "step", step: 1, resource: "EtcdMembership", host: m0, title: "remove the member" },
+  ];
+  writeFileSync(join(archive, "transcript.jsonl"), lines.map((line) => JSON.stringify(line)).join("\n"));
+  for (const each of [stack, stack.copy().restoreState()])
+    assert.match(
+      (await examine(each)).text,
+      /^A run .* was interrupted at the step "remove the member" on master-0.* alice@admin-1 .* 2026-11-23 10:15/,
+    );
+  await quickUp(stack);
+  assert.deepEqual((await examine(stack)).codes, []);
+});
+
 describe("without a quorum", () => {
+  it("doctor does not advise starting a machine that was given up", async () => {
+    const stack = powerOff(powerOff(await threeMasters(), m1), m2).acknowledge(`host-gone:${m1}`);
+    assert.equal((await stack.doctor()).problems[0]?.fix[0], `First start the machines that do not answer: ${m2}.`);
+  });
+
   it("doctor says so, and shows each host's SSH error once", async () => {
     const { page, text, hosts, statuses } = await examine(powerOff(powerOff(await threeMasters(), m1), m2));
     assertDiagnosed(page, "lost quorum");
@@ -122,7 +181,10 @@ describe("without a quorum", () => {
         Promise.resolve({ ...healthyWorld(3, []).cluster, nodes: [], unknown: ["nodes: context deadline exceeded"] }),
     }));
     const text = oneLineOf(diagnosisText(diagnosis));
-    assert.match(text, /^etcd seems to have lost its quorum: 1 of 3 members is left\. Run `[^`]*recover`/);
+    assert.match(
+      text,
+      /^etcd seems to have lost its quorum: 1 of 3 members is left\. First start .* Run `[^`]*recover`/,
+    );
     assert.doesNotMatch(text, /To fix or accept/);
   });
 
@@ -187,7 +249,10 @@ describe("a pending removal", () => {
     assert.match(text, /4 of 4 etcd members healthy.* master-3 pending, \d min/);
     assert.deepEqual(statuses, [0, 1]);
     await quickUp(stack, killAt("remove-member"));
-    assert.match((await examine(stack)).text, pending);
+    const killed = await examine(stack);
+    assert.match(killed.text, /^A run that changes master-3\S+ was interrupted\. Run `[^`]*preview`.* has no record/);
+    assert.match(killed.standing, /^3 of 3 masters ready, 1 more being retired/);
+    assert.deepEqual(killed.statuses, [1, 1]);
     await quickUp(stack);
     assert.match((await examine(stack)).text, /^The cluster is healthy\./);
   });

@@ -19,7 +19,8 @@ const openings: Record<Sickness | "lost quorum", RegExp> = {
   "mount-hung": /mount on master-1\S+ does not respond.*`umount -f -l /,
   "stray-manifest": /master-1\S+ has a second manifest.*`mv -bf \S+apiserver\.yaml\.bak/,
   partitioned: /master-1\S+ cannot reach any etcd member.*`iptables -S`/,
-  "lost quorum": /^etcd has lost its quorum: 1 of 3 members is left\. Run `[^`]*recover`/,
+  "lost quorum":
+    /^etcd has lost its quorum: 1 of 3 members is left\. First start .* do not answer: master-.* Run `[^`]*recover`/,
 };
 
 export function assertDiagnosed(page: string, situation: keyof typeof openings): void {

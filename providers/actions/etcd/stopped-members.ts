@@ -12,12 +12,13 @@ import {
 import { etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { allEtcdHosts, identityOf } from "../../engine/model/identity.ts";
 import { matchingMembers, reachableEtcdHosts } from "../../engine/model/members.ts";
-import { configuredPeers } from "../../engine/model/recovered-cluster.ts";
+import { configuredPeers, isCutOff } from "../../engine/model/recovered-cluster.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
+import { hasAnswered, isReachable } from "../../formats/facts.ts";
 import { type Explanation, verbatim } from "../../formats/text/explained-error.ts";
 import { cliCommand, manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
@@ -105,8 +106,14 @@ export function etcdDownRefusal(
 ): Refusal {
   const commands = Object.entries(mapValues(stoppedMembers(world, change), startEtcdCommand));
   const peers = escapeControls(truncatedList(undeclaredPeers(world, change), 3));
-  if (commands.length === 0 && peers === "") return new Refusal("etcd-down", { ...problem, fix: lastResort });
+  // A machine that was given up may have older data than the cluster.
+  const isGone = (name: string) => isCutOff(name, world) || change.settings.acknowledge.includes(`host-gone:${name}`);
+  const silent = filterKeys(world.hosts, (name, facts) => !isReachable(facts) && !hasAnswered(facts) && !isGone(name));
+  const off = Object.keys(allEtcdHosts(change)).filter((name) => name in silent);
+  const first = off.length === 0 ? "" : `First start the machines that do not answer: ${off.join(", ")}.`;
+  if (commands.length === 0 && peers === "") return new Refusal("etcd-down", { ...problem, fix: [first, lastResort] });
   const fix = [
+    first,
     commands.length > 0
       ? `etcd is disabled on ${commands.map(([host]) => host).join(", ")}. Starting it may bring the quorum back without any loss of data.`
       : `The members also list ${peers}, which is not in the stack configuration. Check whether etcd is stopped there.`,

@@ -32,6 +32,8 @@ import { classifyHostsEntries } from "../hosts-file/verdicts.ts";
 import { searchForLeftovers } from "../leftovers/collect.ts";
 import { leftoverFindings } from "../leftovers/findings.ts";
 import { unsearchedPlaces } from "../leftovers/format.ts";
+import { mayBeOfOtherCluster, refuseForeignState } from "../list-of-masters/foreign-state.ts";
+import { isApiDisabled } from "../list-of-masters/undeclared/half-retired.ts";
 import type { FollowUpFacts, FormerHost, FormerHostState, ReferenceSearch, RetiredHostsObservation } from "./facts.ts";
 import { changeThatRetires, retirementsByHost, stateInCluster, storedMachineOf } from "./former-hosts.ts";
 
@@ -66,7 +68,7 @@ export async function observeRetiredHosts(
   return { world, change, idleChange, ledger: closeFinishedOperations(storedLedger, observed, idleChange) };
 }
 
-/** Collects the current state of the retired hosts in `names`. It changes nothing, and does not throw if a host fails. */
+/** Collects the current state of the retired hosts in `names`. It changes nothing, and throws only for a foreign state. */
 export async function collectFollowUp(
   session: Session,
   storedState: StoredRetirements,
@@ -75,13 +77,15 @@ export async function collectFollowUp(
   if (names.length === 0) return { hosts: [], searches: [], mastersToRestart: [] };
   const { change, ...facts } = await observeRetiredHosts(session, storedState.ledger, names);
   const { world, ledger, idleChange } = facts;
+  const foreign = refuseForeignState(ledger, { world, change: idleChange });
+  if (foreign) throw foreign;
   const context = { session, ...facts, reports: storedState.reports };
   const retirements = Object.entries(retirementsByHost(ledger)).filter(([name]) => names.includes(name));
   const hosts = await runConcurrently(retirements, maxConcurrentHosts, ([name, removal]) =>
     checkFormerHost(name, removal, context, change),
   );
   const hostsToSearch = hosts.filter(
-    ({ state, isReused }) => !isReused && !["unfinished", "rejoined"].includes(state.is),
+    ({ state, isReused }) => !isReused && !["unfinished", "rejoined", "foreign"].includes(state.is),
   );
   const searches: ReferenceSearch[] = [];
   for (const chunk of splitIntoChunks(hostsToSearch, maxHostsPerSearch))
@@ -116,6 +120,10 @@ async function checkFormerHost(
   const isIdleMaster = state.is === "checked" && !isReused && !keepsRole && retiredAs(name, change) === "master";
   const own = isIdleMaster ? await session.hosts({ [name]: removal.address }) : {};
   const facts = own[name];
+  const isGone = state.is === "off" && session.settings.acknowledge.includes(`host-gone:${name}`);
+  const isSuspect = ["checked", "off", "unchecked"].includes(state.is) && !isGone && mayBeOfOtherCluster(name, ledger);
+  const isServing = isReachable(facts) && (facts.etcd?.healthy === true || facts.readiness.ready);
+  const isForeign = isServing || (isSuspect && !(isReachable(facts) && isApiDisabled(facts)));
   const auditLogPaths =
     retiredAs(name, change) === "master" ? auditLogPathsOf(name, { ...world.hosts, ...own }, removal.auditLogs) : [];
   const auditLogs =
@@ -126,7 +134,7 @@ async function checkFormerHost(
     name,
     retiredRole: retiredAs(name, change),
     removal,
-    state,
+    state: isForeign ? { is: "foreign" } : state,
     keepsRole: isReused ? state.is === "checked" : keepsRole,
     isReused,
     dataDescriptions: storedData.map(({ relation }) => relation),

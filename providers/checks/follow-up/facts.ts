@@ -26,6 +26,8 @@ export type FormerHostState =
   | { readonly is: "reused"; readonly why: string }
   /** A different machine answers at the retired host's address. */
   | { readonly is: "replaced"; readonly why: string }
+  /** The host may be in service in another cluster. */
+  | { readonly is: "foreign" }
   /** The host is unreachable, which is fine because it is known to be gone or had no credentials left. */
   | { readonly is: "off" }
   | { readonly is: "unchecked"; readonly why: string }

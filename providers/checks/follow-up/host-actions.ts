@@ -18,6 +18,10 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   const { name, state, dataDescriptions } = host;
   const retired = [name];
   if (state.is === "unfinished") return [finishRetirementAction(name)];
+  if (state.is === "foreign") {
+    const advice = `${name} may be in service in another cluster. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#a-host-may-belong-to-another-cluster")}.`;
+    return [newAction("check-again", "Do not wipe or clean the host", { retired, details: [advice] })];
+  }
   if (state.is === "rejoined") {
     const details = [
       `${name} was retired, but it is ${state.as} again. To keep it, add it to the stack configuration. Otherwise, see ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,

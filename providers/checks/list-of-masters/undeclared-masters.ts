@@ -2,13 +2,15 @@
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { allWithRole, isLeaving, retiredMasters, returningMasters } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck, PreflightResult } from "../../engine/model/check-result.ts";
+import type { Finding } from "../../engine/model/health/findings.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
+import type { Explanation } from "../../formats/text/explained-error.ts";
 import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { addMasterEntryAdvice } from "./advice.ts";
+import { addMasterEntryAdvice, explanationAsNote } from "./advice.ts";
 import { type UndeclaredHost, describeSightings, sightingListItems } from "./undeclared/hosts.ts";
 import {
   type UndeclaredVerdict,
@@ -85,27 +87,34 @@ const retiredNameOf = ({ name, addresses }: UndeclaredHost, change: Change): str
   )?.[0];
 
 function checkUnknownMasters(world: World, change: Change, before: HostAddresses): Partial<PreflightResult> {
-  const refusals: Refusal[] = [];
-  const notes: string[] = [];
-  for (const host of unknownMasters(world, change, before)) {
-    const name = retiredNameOf(host, change);
-    if (name === undefined) {
-      if (isActiveInCluster(host)) notes.push(unknownMasterNote(host));
-      continue;
-    }
-    const address = host.addresses[0] ?? retiredMasters(change)[name] ?? name;
-    if (isEtcdMember(host)) refusals.push(refuseActiveAgain(host, name, address));
-    else notes.push(reappearanceNote(host, name, address));
-  }
-  return { refusals, notes };
+  const findings = unknownMasters(world, change, before).flatMap((host) => findingOn(host, change));
+  const notes = findings.flatMap((each) => (each instanceof Refusal ? [] : explanationAsNote(each.explanation)));
+  return { refusals: findings.filter((each) => each instanceof Refusal), notes };
 }
 
-const unknownMasterNote = (host: UndeclaredHost): string =>
-  `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, but neither the stack configuration nor the Pulumi state lists it. To keep it, add it to \`openshift-masters:masters\`. ` +
-  `The master appears in ${describeSightings(host.sightings)}. ` +
-  `Do not add it if someone has begun to retire it with another copy of the Pulumi state. An apiserver.yaml in ${masterPaths.disabled} on the host is a sign of that. ` +
-  `To finish such a retirement, clear your own Pulumi state with \`${pulumiCli("destroy")}\`. That command changes no host. Then run \`${pulumiCli("up")}\`. ` +
-  `See ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old")}`;
+/** Finds the masters that work without an entry. `diagnoseCluster` reports an etcd member that was never retired. */
+export const findActiveUndeclared = (world: World, change: Change, before: HostAddresses): Finding[] =>
+  unknownMasters(world, change, before)
+    .filter((host) => isActiveInCluster(host) && (!isEtcdMember(host) || retiredNameOf(host, change) !== undefined))
+    .flatMap((host) => findingOn(host, change));
+
+function findingOn(host: UndeclaredHost, change: Change): Finding[] {
+  const name = retiredNameOf(host, change);
+  if (name === undefined)
+    return isActiveInCluster(host) ? [{ code: "master-undeclared", host: "", explanation: unknownMaster(host) }] : [];
+  const address = host.addresses[0] ?? retiredMasters(change)[name] ?? name;
+  if (isEtcdMember(host)) return [refuseActiveAgain(host, name, address)];
+  return [{ code: "retired-master-active", host: name, explanation: reappearance(host, name, address) }];
+}
+
+const unknownMaster = (host: UndeclaredHost): Explanation => ({
+  summary: `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, but neither the stack configuration nor the Pulumi state lists it.`,
+  fix: [
+    `To keep it, add it to \`openshift-masters:masters\`. The master appears in ${describeSightings(host.sightings)}.`,
+    `Do not add it if someone has begun to retire it with another copy of the Pulumi state. An apiserver.yaml in ${masterPaths.disabled} on the host is a sign of that.`,
+    `To finish such a retirement, clear your own Pulumi state with \`${pulumiCli("destroy")}\`. That command changes no host. Then run \`${pulumiCli("up")}\`. See ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old")}`,
+  ],
+});
 
 function refuseActiveAgain(host: UndeclaredHost, name: string, address: string): Refusal {
   const places = host.sightings.filter(({ place }) => place === "member" || place === "node");
@@ -118,21 +127,19 @@ function refuseActiveAgain(host: UndeclaredHost, name: string, address: string):
     fix: addMasterEntryAdvice(name, address),
   };
   const remedies = [{ do: "declare", host: name, list: "masters", address }] as const;
-  return new Refusal("retired-master-active", explanation, {
-    about: [host.name, ...host.addresses].join(" "),
-    remedies,
-  });
+  const about = [host.name, ...host.addresses].join(" ");
+  return new Refusal("retired-master-active", explanation, { about, host: name, remedies });
 }
 
-function reappearanceNote(undeclared: UndeclaredHost, name: string, address: string): string {
-  const finding = `${name} (${address}) was retired, but appears again in ${describeSightings(undeclared.sightings)}.`;
-  if (!isActiveInCluster(undeclared))
-    return `${finding} If it is a master again, add it to \`openshift-masters:masters\`. Otherwise, remove these references manually.`;
-  return (
-    `${finding} If you reinstalled it as a master, add it to \`openshift-masters:masters\`. ` +
-    "Otherwise, the retired machine has been started again, and runs an API server with an outdated configuration. Take the machine out of service in three steps. " +
-    `(1) On ${name}, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}. Wait until these three pods have closed their ports. ` +
-    `(2) Run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. ` +
-    `(3) Run \`oc delete node ${name}\`. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`
-  );
+function reappearance(undeclared: UndeclaredHost, name: string, address: string): Explanation {
+  const summary = `${name} (${address}) was retired, but appears again in ${describeSightings(undeclared.sightings)}.`;
+  const fix = isActiveInCluster(undeclared)
+    ? [
+        "If you reinstalled it as a master, add it to `openshift-masters:masters`. Otherwise, the retired machine has been started again, and runs an API server with an outdated configuration. Take the machine out of service in three steps.",
+        `(1) On ${name}, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}. Wait until these three pods have closed their ports.`,
+        `(2) Run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}.`,
+        `(3) Run \`oc delete node ${name}\`. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`,
+      ]
+    : "If it is a master again, add it to `openshift-masters:masters`. Otherwise, remove these references manually.";
+  return { summary, fix };
 }

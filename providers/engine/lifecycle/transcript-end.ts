@@ -20,9 +20,11 @@ function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
   return resourceTypes.some((type) => type !== "restore");
 }
 
+export const readLastUp = async (archive: string): Promise<RecordedRun | undefined> =>
+  parseRecord((await readTranscriptTail(archive)).split("\n")).runs.findLast(isUpOfThisStack);
+
 export async function wasLastRunInterrupted(archive: string): Promise<boolean> {
-  const { runs } = parseRecord((await readTranscriptTail(archive)).split("\n"));
-  const lastRun = runs.findLast(isUpOfThisStack);
+  const lastRun = await readLastUp(archive);
   // A successful run may have no entry for the last resource, if that resource had nothing to do.
   if (lastRun === undefined || lastRun.end?.result === "done") return false;
   return !lastRun.resources.some(({ resource, result }) => resource === lastResource && result === "done");

@@ -73,17 +73,20 @@ function describeToleranceChange(before: number, after: number): string {
   return before === after ? `etcd tolerates ${failures}, as before` : `etcd will tolerate ${failures} (now: ${before})`;
 }
 
-export function describeCurrentStatus(world: World, change: Change): string {
+/** @param rows whether each master in a table is healthy. The counts must agree with that table. */
+export function describeCurrentStatus(world: World, change: Change, rows?: readonly boolean[]): string {
   const etcd = currentEtcdMembers(world, change);
   const masters = stayingMasters(change);
   // A load balancer that is down is counted on its own, because the masters may all be serving.
   const balancers = workingBalancers(world);
-  const degradedCount = new Set(findMasterFaults({ ...world, balancers }, change).map(({ host }) => host)).size;
+  const degraded = new Set(findMasterFaults({ ...world, balancers }, change).map(({ host }) => host));
+  const degradedCount = rows?.filter((isHealthy) => !isHealthy).length ?? degraded.size;
   const cordonedNames = cordonedMasters(world, change);
   const cordonedText = cordonedNames.length === masters.length ? "all" : shortNames(cordonedNames, masters).join(", ");
   const cordonSuffix = cordonedNames.length === 0 ? "" : ` (${cordonedText} cordoned)`;
   const nodeCount = ifReachable(world.cluster)?.nodes ?? [];
   const parts = [`${masters.length - degradedCount} of ${pluralize(masters.length, "master")} ready${cordonSuffix}`];
+  if (rows && rows.length > masters.length) parts.push(`${rows.length - masters.length} more being retired`);
   if (etcd !== undefined) {
     const unchecked = etcd.filter(({ name, started }) => started && !(name in world.hosts)).length;
     const suffix = unchecked === 0 ? "" : ` (${unchecked} more not checked)`;

@@ -88,6 +88,7 @@ const codesBySection = {
     "restore-firewall",
     "machine-empty",
     "state-old",
+    "state-foreign",
     "name-or-address-reused",
     "address-changed",
     "node-missing",

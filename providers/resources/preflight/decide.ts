@@ -3,6 +3,7 @@ import { decideEtcdOperations } from "../../checks/etcd/member-changes.ts";
 import { clearReplacedIdentities } from "../../checks/host-identities.ts";
 import { decideAdoptions } from "../../checks/list-of-masters/adoptions.ts";
 import { decideRetirements, refuseOutdatedState } from "../../checks/list-of-masters/departures.ts";
+import { refuseForeignState } from "../../checks/list-of-masters/foreign-state.ts";
 import { decideReturns, decideUnfinishedReturns } from "../../checks/list-of-masters/returns.ts";
 import { decideNodes } from "../../checks/nodes/departures.ts";
 import { refuseAfterRecovery, refuseLostControlPlane, withRecoveredMembers } from "../../checks/recovery/later-runs.ts";
@@ -98,7 +99,8 @@ export function decide(oldLedger: Ledger, facts: DecisionFacts, context: Decisio
   ledger = withSharedBalancers(ledger, settings, context.isFirstRun);
   const combinedPlan = combineOperations(ledger, input, nodeDecision.presentNodes);
   const resumeRefusals = refuseUnconfirmedOperations(combinedPlan.ledger);
-  const wrongHostRefusals = [...retirements.refusals, ...nodeDecision.refusals];
+  const foreign = refuseForeignState(updatedLedger, initialInput);
+  const wrongHostRefusals = foreign ? [foreign] : [...retirements.refusals, ...nodeDecision.refusals];
   const refusals =
     wrongHostRefusals.length > 0
       ? wrongHostRefusals

@@ -18,7 +18,7 @@ export type ClusterPart =
 
 /** A Refusal is a finding too. */
 export interface Finding {
-  readonly code: RefusalCode | HealthComponent | "not-checked";
+  readonly code: RefusalCode | HealthComponent | "not-checked" | "run-unfinished";
   /** Empty if the finding is about the whole cluster. */
   readonly host: string;
   /** The default follows from the code. */

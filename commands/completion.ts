@@ -1,4 +1,5 @@
 /** Generates the script for `source <(npx openshift-masters completion)`. It starts no program, so Tab answers at once. */
+import { commandStart } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { commandVerbs, wordsOfCommand } from "./help.ts";
@@ -7,7 +8,7 @@ export function completionScript([shell = "bash", ...more]: readonly string[]): 
   if (!["bash", "zsh"].includes(shell) || more.length > 0)
     throw new Refusal("usage", {
       summary: `There is no completion for ${escapeControls([shell, ...more].join(" "))}.`,
-      fix: "In bash or zsh, run: source <(npx openshift-masters completion)",
+      fix: `In bash or zsh, run: source <(${commandStart("completion")})`,
     });
   const cases = commandVerbs().map((verb) => `      ${verb}) choices="${wordsOfCommand(verb).join(" ")}" ;;`);
   // The host names are the keys that have an address, on their own line or on the next.

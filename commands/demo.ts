@@ -5,8 +5,8 @@ import { parseArgs } from "node:util";
 import { wrapText } from "../providers/engine/pages/layout.ts";
 import { ownValue } from "../providers/formats/collections.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
-import { cliCommand, isCheckout, manualLink } from "../providers/formats/text/own-command.ts";
-import { escapeControls, quote } from "../providers/formats/text/quote.ts";
+import { cliCommand, manualLink } from "../providers/formats/text/own-command.ts";
+import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
 import { simulatedStack } from "../providers/remote/machine/simulation.ts";
@@ -23,7 +23,7 @@ import { pulumiProgram, queryPulumi } from "../tools/engine.ts";
 import { withProgress } from "../tools/progress.ts";
 import { UnknownSubcommand, withUsage } from "./command-line.ts";
 import { writeDemoFiles } from "./demo/files.ts";
-import { enterSimulation, isSimulation, projectFolder } from "./project.ts";
+import { enterSimulation, isSimulation, projectFolder, suggestRun } from "./project.ts";
 
 const usageRefusal = (summary: string, fix: string): Refusal =>
   new Refusal("usage", { summary: escapeControls(summary), fix });
@@ -67,7 +67,7 @@ export async function demoCommand(args: readonly string[]): Promise<number> {
   if (!isSimulation())
     throw usageRefusal(
       `\`demo ${verb}\` works only in a project with simulated hosts. Nothing was changed.`,
-      `To create one, run \`${cliCommand("demo", "~/practice")}\`.`,
+      `To create one, run \`${cliCommand("demo", expandHome("~/practice"))}\`.`,
     );
   const project = new SimulatedProject(projectFolder());
   if (verb === "reset") await adoptNewCluster(project);
@@ -103,18 +103,19 @@ async function createDemo(folder: string): Promise<number> {
   } catch (error) {
     throw usageRefusal(`Could not create ${folder}: ${messageOf(error)}`, "Choose a folder that you can write to.");
   }
-  enterSimulation(folder);
+  enterSimulation();
   await adoptNewCluster(project);
   console.log(`${describeSimulation(project.loadCluster()).join("\n")}\n
-Created a project in ${folder}, and adopted its cluster. Next:
-${isCheckout ? "" : `\n  cd ${quote(folder)}`}
+Created a project in ${folder}, and adopted its cluster. Next:\n
   ${cliCommand("doctor")}\n
 ${manualLink("docs/tutorial.md")}`);
   return 0;
 }
 
 async function adoptNewCluster(project: SimulatedProject): Promise<void> {
-  project.reset(installCluster());
+  // These addresses are reserved for documentation, so no machine has them.
+  project.reset(installCluster({ network: "192.0.2" }));
+  suggestRun({}, project.folder);
   const config = readFileSync(project.configFile, "utf8");
   const adopt = async (): Promise<void> => {
     rmSync(project.configFile);
@@ -128,7 +129,7 @@ async function adoptNewCluster(project: SimulatedProject): Promise<void> {
     throw new Refusal("usage", {
       summary: "Pulumi could not adopt the simulated cluster.",
       details: messageOf(error),
-      fix: `Fix this error, then run \`${cliCommand("demo", "reset")}\` in ${project.folder}.`,
+      fix: `Fix this error, then run \`${cliCommand("demo", "reset")}\`.`,
     });
   });
 }

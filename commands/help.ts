@@ -2,7 +2,7 @@
 import { renderError } from "../providers/engine/pages/error-page.ts";
 import { wrapText } from "../providers/engine/pages/layout.ts";
 import { ExplainedError } from "../providers/formats/text/explained-error.ts";
-import { cliCommand, manualLink } from "../providers/formats/text/own-command.ts";
+import { cliCommand, commandStart, manualLink } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { type CommandName, type HelpTable, helpByName, isOwnCommand } from "./help-texts.ts";
@@ -12,13 +12,13 @@ const helpColumns = 80;
 export const allOptionsFlag = "--all-options";
 const pulumiOptionsHelp = { [`--help ${allOptionsFlag}`]: "Show Pulumi's own help. Its other options work too." };
 
-/** Returns the command line as the user would type it. A checkout has no npm script for `init` and `migrate`. */
-function commandAsTyped(name: CommandName, args: string): string {
-  if (name === "init" || name === "migrate") return `npx openshift-masters ${name} ${args}`;
-  return isOwnCommand(name) ? cliCommand(name, args) : cliCommand("pulumi", name, args);
-}
+export const usageOf = (name: CommandName): string =>
+  `Usage:\n  ${isOwnCommand(name) ? commandStart(name) : `${commandStart("pulumi")} ${name}`} ${helpByName[name].usage}`;
 
-export const usageOf = (name: CommandName): string => `Usage:\n  ${commandAsTyped(name, helpByName[name].usage)}`;
+function exampleOf(name: CommandName): string {
+  const args = helpByName[name].example.split(" ");
+  return isOwnCommand(name) ? cliCommand(name, ...args) : cliCommand("pulumi", ...name.split(" "), ...args);
+}
 
 /** Renders a heading and two columns, of which the second is wrapped. */
 function renderTable(heading: string, table: HelpTable): string {
@@ -29,18 +29,19 @@ function renderTable(heading: string, table: HelpTable): string {
   return [`${heading}:`, ...rows].join("\n");
 }
 
-/** A long example is continued with backslashes, so that it can still be pasted. */
-const renderExample = (command: string): string => `Example:\n  ${wrapText(command, 60).join(" \\\n    ")}`;
+/** A long example is continued with backslashes, so that it can still be pasted. Within quotes, it could not. */
+const renderExample = (command: string): string =>
+  `Example:\n  ${wrapText(command, command.includes("'") ? Infinity : 60).join(" \\\n    ")}`;
 
 export function helpOf(name: CommandName): string {
-  const { what, description, options, outputs, exitStatus, example, manual } = helpByName[name];
+  const { what, description, options, outputs, exitStatus, manual } = helpByName[name];
   const parts = [
     ...[`${what}.`, ...description].map((paragraph) => wrapText(paragraph, helpColumns).join("\n")),
     usageOf(name),
     renderTable("Options", isOwnCommand(name) ? options : { ...options, ...pulumiOptionsHelp }),
     outputs && renderTable("Outputs", outputs),
     exitStatus && renderTable("Exit status", exitStatus),
-    renderExample(commandAsTyped(name, example)),
+    renderExample(exampleOf(name)),
     manualLink(manual),
   ];
   return `${parts.filter((part) => part !== undefined).join("\n\n")}\n`;
@@ -51,21 +52,21 @@ export const generalHelp = (): string =>
 cluster by editing the stack configuration.
 
 Usage:
-  npx openshift-masters <command> [options]
+  ${commandStart("<command>")} [options]
 
 ${renderTable("Commands", Object.fromEntries(Object.entries(helpByName).map(([name, { what }]) => [name, what])))}
 
 Any other command is passed to Pulumi. To see a command's options, add --help.
 To see each remote command as it runs, add --show-commands.
 To enable completion in bash or zsh, run:
-  source <(npx openshift-masters completion)
+  source <(${commandStart("completion")})
 
 Exit status:
   0  The command succeeded.
   1  The command was refused or failed.
   Commands that are passed to Pulumi return Pulumi's exit status.
 
-${renderExample("npx openshift-masters preview")}
+${renderExample(cliCommand("pulumi", "preview"))}
 
 ${manualLink("README.md")}
 `;

@@ -1,5 +1,6 @@
 /** The `migrate` command rewrites a state that was created from a checkout, so that it loads the installed package. */
 import { rmSync, writeFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { shim } from "../providers/dynamic.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { cliCommand, pulumiCli } from "../providers/formats/text/own-command.ts";
@@ -55,7 +56,7 @@ export async function migrateCommand(commandArgs: readonly string[]): Promise<nu
     rmSync(next);
   }
   console.log(
-    `The Pulumi state now uses the installed package. No host was changed.\nTo undo the migration, run \`${cliCommand("pulumi", "stack", "import", "--file", kept)}\`.`,
+    `The Pulumi state now uses the installed package. No host was changed.\nTo undo the migration, run \`${cliCommand("pulumi", "stack", "import", "--file", resolve(kept))}\`.`,
   );
   return 0;
 }

@@ -49,10 +49,9 @@ export const planOptions = (args: readonly string[]): PlanOptions =>
 export async function planCommand(args: readonly string[]): Promise<number> {
   const { form, output, stack, configFile } = planOptions(args);
   requireWritable(output);
-  // The preview needs an absolute path, as it runs in the project's folder. The document shows the path as typed.
+  // The preview needs an absolute path, as it runs in the project's folder.
   const previewed = stackArguments(stack, pathOption(configFile));
-  const shown = stackArguments(stack, configFile);
-  printOrWrite(form === "schema" ? planSchemaText() : planText(await previewPlan(previewed), form, shown), output);
+  printOrWrite(form === "schema" ? planSchemaText() : planText(await previewPlan(previewed), form), output);
   return 0;
 }
 
@@ -63,8 +62,8 @@ const stackArguments = (stack: string | undefined, configFile: string | undefine
 
 const planSchemaText = (): string => `${JSON.stringify(z.toJSONSchema(planSchema), null, 2)}\n`;
 
-function planText(plan: PlanDocument, form: "html" | "markdown" | "json", stack: readonly string[]): string {
-  const command = cliCommand("pulumi", "up", ...stack, "--approved", plan.plan);
+function planText(plan: PlanDocument, form: "html" | "markdown" | "json"): string {
+  const command = cliCommand("pulumi", "up", "--approved", plan.plan);
   if (form === "json") return `${JSON.stringify(plan, null, 2)}\n`;
   return form === "html" ? planHtml(plan, command) : planMarkdown(plan, command);
 }
@@ -97,7 +96,7 @@ const previewPlan = (stack: readonly string[]): Promise<PlanDocument> =>
     if (!existsSync(path))
       throw new Refusal("change-refused", {
         summary: "The preview succeeded, but did not produce a plan.",
-        fix: `Run \`${pulumiCli("preview", ...stack)}\` to see its output.`,
+        fix: `Run \`${pulumiCli("preview")}\` to see its output.`,
       });
     return readPlanFile(path);
   });

@@ -3,10 +3,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { pulumiCli } from "../providers/formats/text/own-command.ts";
-import { quote } from "../providers/formats/text/quote.ts";
 import { tryOrUndefined } from "../providers/remote/machine/process.ts";
 import { findLocalBackend, keepGoodStates, repairStates } from "../tools/local-state.ts";
-import { optionArgs, writesState } from "./pulumi-args.ts";
+import { writesState } from "./pulumi-args.ts";
 
 const signals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
 
@@ -63,7 +62,7 @@ export async function runPulumiChild(
   if (reader) reader.read(child);
   else {
     child.stdout?.on("data", (part: Buffer) => process.stdout.write(part));
-    child.stderr?.setEncoding("utf8").on("data", (part: string) => process.stderr.write(withOwnCancel(part, args)));
+    child.stderr?.setEncoding("utf8").on("data", (part: string) => process.stderr.write(withOwnCancel(part)));
   }
   const timer = setInterval(keep, 1000);
   try {
@@ -81,7 +80,5 @@ function explainWait(): void {
 }
 
 /** Pulumi's advice for a locked state names its own program, which the user may not have. */
-export const withOwnCancel = (text: string, args: readonly string[]): string =>
-  text.replace(/(?<=delete the lock file with `)[^`]+/, () =>
-    pulumiCli("cancel", ...optionArgs(args, "stack").map(quote)),
-  );
+export const withOwnCancel = (text: string): string =>
+  text.replace(/(?<=delete the lock file with `)[^`]+/, () => pulumiCli("cancel"));

@@ -11,7 +11,7 @@ import { parseBackupSetId } from "../providers/formats/backup-names.ts";
 import { recoverCommandLine, setNamePattern, type RecoveryRequest } from "../providers/formats/recovery-record.ts";
 import { ExplainedError, messageOf, verbatim } from "../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
-import { escapeControls, quote } from "../providers/formats/text/quote.ts";
+import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { approvedPlanEnvVar, promptEnvVar } from "../providers/remote/record/origin.ts";
@@ -55,10 +55,7 @@ export const recoverOptions = (args: readonly string[]): RecoverOptions =>
     return { request, approved, diff, identity: pathOption(values.identity), ...stackOptionsOf(values) };
   });
 
-const stackArgsOf = ({ stack, configFile, identity }: RecoverOptions): string[] =>
-  Object.entries({ stack, "config-file": configFile, identity }).flatMap(([name, value]) =>
-    value === undefined ? [] : [`--${name}`, quote(value)],
-  );
+const identityArgs = ({ identity }: RecoverOptions): string[] => (identity ? ["--identity", identity] : []);
 
 export async function recoverCommand(args: readonly string[]): Promise<number> {
   const options = recoverOptions(args);
@@ -73,7 +70,7 @@ export async function recoverCommand(args: readonly string[]): Promise<number> {
   log("checking the hosts and the backups …");
   if (request === undefined) {
     const page = async (session: Session): Promise<string> =>
-      surveyPage(await surveyCluster(session), session.driver.clock.now(), stackArgsOf(options));
+      surveyPage(await surveyCluster(session), session.driver.clock.now(), identityArgs(options));
     process.stdout.write(await inSession(settings, "recover", page));
     return 0;
   }
@@ -116,7 +113,7 @@ async function recover(
   if ("set" in request.source) session.namedSet = request.source.set;
   const shown = await prepareRecovery(session, request);
   process.stdout.write(`${options.diff ? `${renderSteps(shown.steps)}\n\n` : ""}${recoveryPlanPage(shown)}\n`);
-  const command = recoverCommandLine(request, ...stackArgsOf(options));
+  const command = recoverCommandLine(request, ...identityArgs(options));
   if (options.approved === undefined && process.stdin.isTTY) {
     if (!(await promptToConfirm("Do you want to perform this recovery?"))) return undefined;
     process.env[promptEnvVar] = "1";
@@ -125,7 +122,10 @@ async function recover(
   } else if (options.approved !== shown.id && options.approved !== shown.input.record.plan)
     throw new Refusal("not-approved", {
       summary: `${options.approved === undefined ? "Without a terminal, the plan needs an approval" : "This is not the plan that was approved"}. Nothing was changed.`,
-      fix: ["If the plan above is correct, run:", verbatim(`${command} --approved ${shown.id}`)],
+      fix: [
+        "If the plan above is correct, run:",
+        verbatim(recoverCommandLine(request, ...identityArgs(options), "--approved", shown.id)),
+      ],
     });
   process.env[approvedPlanEnvVar] = shown.input.record.plan;
   const plan = await lockRecovery(session, shown);

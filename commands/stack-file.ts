@@ -1,10 +1,15 @@
 /** Chooses the stack for a command that runs without the engine, and reads its configuration as the engine would. */
-import { existsSync, readdirSync } from "node:fs";
-import { basename } from "node:path";
+import { existsSync } from "node:fs";
 import { refuseUnknownKeys } from "../providers/formats/check-settings.ts";
 import { isYamlMapping } from "../providers/formats/config-yaml.ts";
+import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal, withRefusalContext } from "../providers/formats/text/refusal.ts";
-import { type PulumiProject, stackFileOf } from "../providers/remote/machine/project-files.ts";
+import {
+  type PulumiProject,
+  stackFileOf,
+  stackNameOf,
+  stackNamesOf,
+} from "../providers/remote/machine/project-files.ts";
 import { readYamlMapping } from "../providers/remote/machine/yaml-file.ts";
 import { noProjectRefusal } from "./project.ts";
 
@@ -14,9 +19,6 @@ export interface StackChoice {
   /** The stack's configuration file, as an alternative to its name. */
   readonly configFile?: string | undefined;
 }
-
-/** Returns undefined if the file is not named `Pulumi.<stack>.yaml`, `.yml` or `.json`. */
-const stackNameOf = (file: string): string | undefined => /^Pulumi\.(.+)\.(?:ya?ml|json)$/.exec(basename(file))?.[1];
 
 /**
  * Chooses the stack from the options, then from `PULUMI_STACK`, and otherwise takes the only stack. `pulumi stack
@@ -41,16 +43,16 @@ export function chooseStack(
   return { name, file: existing(stackFileOf(project, name)) };
 }
 
-function onlyStack({ file: projectFile, stackFolder, ending, exampleStack }: PulumiProject): string {
-  const files = existsSync(stackFolder) ? readdirSync(stackFolder).filter((name) => name.endsWith(ending)) : [];
-  const all = files.flatMap((file) => stackNameOf(file) ?? []).sort();
+function onlyStack(project: PulumiProject): string {
+  const { file: projectFile, stackFolder, ending, exampleStack } = project;
+  const all = stackNamesOf(project);
   const stacks = all.length > 1 ? all.filter((name) => name !== exampleStack) : all;
   const [stack, ...more] = stacks;
   if (stack === undefined && projectFile === undefined) throw noProjectRefusal();
   if (stack === undefined)
     throw new Refusal("settings", {
       summary: `No stack configuration (Pulumi.<stack>${ending}) was found in ${stackFolder}.`,
-      fix: "To create one, run `npx openshift-masters init`. Or pass another project's folder with --cwd.",
+      fix: `To create one, run \`${cliCommand("init")}\`. Or pass another project's folder with --cwd.`,
     });
   if (more.length > 0)
     throw new Refusal("settings", {

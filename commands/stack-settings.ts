@@ -22,7 +22,7 @@ import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { readConfigText } from "../providers/remote/machine/yaml-file.ts";
 import { queryPulumi } from "../tools/engine.ts";
 import { showProgress } from "../tools/progress.ts";
-import { projectFolder } from "./project.ts";
+import { projectFolder, suggestRun } from "./project.ts";
 import { type StackChoice, chooseStack, readStackConfig } from "./stack-file.ts";
 
 export interface StackOptions extends StackChoice {
@@ -125,6 +125,7 @@ async function loadSettings(options: StackOptions, environment: NodeJS.ProcessEn
   process.chdir(folder);
   // The audit record reads the names from these variables, as it does under the engine.
   Object.assign(process.env, { PULUMI_STACK: name, PULUMI_NODEJS_PROJECT: project.name });
+  suggestRun(options);
   if (config["openshift-masters:masters"] !== undefined)
     return settingsFromConfig(
       config,

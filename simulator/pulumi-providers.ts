@@ -3,11 +3,7 @@ import { providersWith } from "../providers/engine-providers.ts";
 import type { Driver } from "../providers/engine/lifecycle/session.ts";
 import { ownCliVariable } from "../providers/formats/text/own-command.ts";
 import { findProjectFolder } from "../providers/remote/machine/project-files.ts";
-import {
-  refuseRealSettings,
-  simulationNotice,
-  suggestSimulatedProject,
-} from "../providers/remote/machine/simulation.ts";
+import { refuseRealSettings, simulationNotice } from "../providers/remote/machine/simulation.ts";
 import { RunRecord } from "../providers/remote/record/run-record.ts";
 import { simulatedDriver } from "./driver/driver.ts";
 import { SimulatedProject } from "./pulumi-project.ts";
@@ -15,7 +11,6 @@ import { SimulatedProject } from "./pulumi-project.ts";
 /** It writes a real audit record. The steps are marked there, so that no estimate uses their times. */
 export function simulatedProjectDriver(): Driver {
   const project = new SimulatedProject(findProjectFolder(process.cwd()));
-  suggestSimulatedProject(project.folder);
   const cluster = project.loadCluster();
   // With the real engine, the session itself checks that the engine is alive.
   const driver = simulatedDriver(cluster, { at: () => project.saveCluster(cluster), requireEngine: () => undefined });

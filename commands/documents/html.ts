@@ -1,4 +1,5 @@
 /** Builds HTML with all values escaped. The pages are self-contained: they load nothing and run no scripts. */
+import { disarm } from "../../providers/formats/text/invocation.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 
 /** HTML that is already escaped. Create it only with the `html` template tag. */
@@ -35,7 +36,7 @@ export const emptyMarkup = new Markup("");
 
 /** Renders a message, with the parts in backticks as code. */
 export const prose = (text: string): Markup =>
-  html`${text.split(/`([^`]+)`/).map((part, at) => (at % 2 === 0 ? html`${part}` : html`<code>${part}</code>`))}`;
+  html`${text.split(/`([^`]+)`/).map((part, at) => (at % 2 === 0 ? html`${part}` : html`<code>${disarm(part)}</code>`))}`;
 
 /** Renders a heading and a list, or nothing if the list is empty. */
 export function htmlList(title: string, items: readonly string[]): Markup {

@@ -1,15 +1,34 @@
 /** Renders a plan as Markdown, for a ticket or a merge request. */
 import { type PlanDocument, type StepDocument, formatUndoHint } from "../../providers/engine/pages/document.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
+import { disarm } from "../../providers/formats/text/invocation.ts";
 
-/** Escapes Markdown and HTML syntax, and joins the text into one line. */
+/** Matches a command in backticks, or a word that GitHub or GitLab would turn into a link, a mention or an emoji. */
+const codePattern = /(`[^`]+`|(?<![^\s`])[^\s`]*(?:[@#$]|:\/\/|www\.|gh-\d|[!%&~^]["\w]|:[\w+-]+:)[^\s`]*)/i;
+
+/** Escapes Markdown and HTML syntax, and joins the text into one line. Nothing is live in a code span. */
 const escapeMarkdown = (text: string): string =>
   text
     .replaceAll(/\s+/g, " ")
-    .replaceAll("&", "&amp;")
-    .replaceAll("<", "&lt;")
-    .replaceAll(/[\\`*_[\]|~]/g, String.raw`\$&`)
-    .replace(/^(\d*)([#>+.)-])/, String.raw`$1\$2`);
+    .split(codePattern)
+    .map((part, at, { length }) => {
+      if (at % 2 === 1) return `\`${disarm(part.replaceAll("`", ""))}\``;
+      // Two code spans must not touch.
+      if (part === "" && at > 0 && at < length - 1) return " ";
+      return part
+        .replaceAll("&", "&amp;")
+        .replaceAll("<", "&lt;")
+        .replaceAll(/[\\`*_[\]|~]/g, String.raw`\$&`);
+    })
+    .join("")
+    .replace(/^ ?(\d*)([>+.)/-])/, String.raw`$1\$2`);
+
+/** A pipe ends a cell even within a code span. */
+const tableCell = (text: string): string =>
+  text
+    .split("|")
+    .map(escapeMarkdown)
+    .join(String.raw`\|`);
 
 /** Returns a code block whose fence is longer than any run of backticks in the text. */
 function fenced(text: string, language: string, indent = ""): string {
@@ -33,7 +52,7 @@ export function planMarkdown(plan: PlanDocument, command: string): string {
   if (parts.length === 0) return `${head}${lists}`;
   const rows = parts.map(
     ({ what, on, seconds }, at) =>
-      `| ${at + 1} | ${escapeMarkdown(what)} | ${escapeMarkdown(on)} | ${formatDuration(seconds, "estimate")} |\n`,
+      `| ${at + 1} | ${tableCell(what)} | ${tableCell(on)} | ${formatDuration(seconds, "estimate")} |\n`,
   );
   const details = parts.map(
     ({ what, steps, open }, at) =>

@@ -20,7 +20,7 @@ runtime:
     typescript: false
 options:
   refresh: always # Every preview and update starts by reading the current state of the hosts.
-${backend === undefined ? "" : `backend:\n  url: ${backend} # To share the state with a team, use another backend. See \`npx openshift-masters login --help\`\n`}`;
+${backend === undefined ? "" : `backend:\n  url: ${backend} # To share the state with a team, use another backend. See \`login --help\`\n`}`;
 
 export const programText = `module.exports = require("openshift-masters/program");\n`;
 export const ignoreText = "node_modules/\nbackups/\nstate/\n*.log\n";
@@ -51,7 +51,7 @@ const retireNodesHint =
   "  # To retire a node when you delete its entry, uncomment the next line. Otherwise, deleting the entry leaves the node in the cluster.\n  # openshift-masters:retireNodes: true\n";
 
 const configHeader = `# yaml-language-server: $schema=./node_modules/openshift-masters/${stackSchemaPath}
-# To retire a master, delete its entry from openshift-masters:masters, then run \`npx openshift-masters preview\`.
+# To retire a master, delete its entry from openshift-masters:masters, then run \`preview\`.
 `;
 
 /** Renders Pulumi.<stack>.yaml for complete settings, without their defaults, and with one line for each host. */

@@ -108,8 +108,8 @@ const quorumTexts = {
   unknown: "Most members of etcd are running, but none answers.",
 };
 
-/** @param stackArgs the options that selected the stack, for the commands */
-export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: readonly string[] = []): string {
+/** @param options more options for the commands */
+export function surveyPage(survey: RecoverySurvey, now: number, options: readonly string[] = []): string {
   const { world, sets, unreadableSets } = survey;
   const ranking = rankSources(survey);
   const linesOf = (...owners: SnapshotSet["owner"][]): string[] =>
@@ -169,7 +169,7 @@ export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: reado
     ...choices.flatMap((choice) => [
       ...paragraph(describeChoice(choice, survey, ranking)),
       "",
-      verbatim(recoverCommandLine(choice.request, ...stackArgs)),
+      verbatim(recoverCommandLine(choice.request, ...options)),
     ]),
     ...(unsigned
       ? [
@@ -177,7 +177,7 @@ export function surveyPage(survey: RecoverySurvey, now: number, stackArgs: reado
             `${describeUnsigned(unsigned.source.set)} Run this only if nobody else could write to the remote, or name an older set. Its files run as root.`,
           ),
           "",
-          verbatim(recoverCommandLine(unsigned, ...stackArgs)),
+          verbatim(recoverCommandLine(unsigned, ...options)),
         ]
       : []),
   ]);

@@ -68,7 +68,7 @@ async function runDisplayed({ program, argsFor, env }: PulumiCall, isPlanShown =
       const preview = relevantOutput(seen.lines.splice(0));
       if (!isPlanShown) display.print(preview);
     }
-    seen.lines.push(withOwnCancel(line, args));
+    seen.lines.push(withOwnCancel(line));
   };
   const read = ({ stdout, stderr }: ChildProcess): void => {
     for (const stream of [stdout, stderr]) if (stream) createInterface(stream).on("line", take);

@@ -4,7 +4,7 @@ import { contentHash } from "../cluster/archive/archived-ca.ts";
 import { manifestEntrySchema } from "../formats/archive-entries.ts";
 import { groupBy } from "../formats/collections.ts";
 import { cliCommand } from "../formats/text/own-command.ts";
-import { escapeControls, sh, truncatedList } from "../formats/text/quote.ts";
+import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { sha256Hex } from "../formats/text/sha256.ts";
 import type { ListedBackup } from "./sets.ts";
 
@@ -71,7 +71,7 @@ export function describeLostKeys(archives: readonly BackupWithKeys[]): string[] 
     const [{ key, set, host, archive }] = holders;
     // A retired host's last archive is older, and does not show that the cluster still has the key.
     if (newest.some((other) => other.set >= set && other.keys?.some(({ role }) => role === key.role))) return [];
-    const restore = cliCommand("restore", sh`--host ${host} --from ${archive} --skip-links --list`);
+    const restore = cliCommand("restore", "--host", host, "--from", archive, "--skip-links", "--list");
     const all = truncatedList([...new Set(holders.map((holder) => holder.archive))], 3);
     return escapeControls(
       `${key.role === "encryption" ? "The encryption configuration" : "The CA's key"} ${key.path} has vanished from ${host}, and only older backups have it. Its last archive is never deleted. ` +

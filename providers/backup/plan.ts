@@ -27,7 +27,7 @@ import type { Change, World } from "../engine/model/world.ts";
 import { ifReachable } from "../formats/facts.ts";
 import { withRole } from "../formats/roles.ts";
 import { cliCommand } from "../formats/text/own-command.ts";
-import { quote, sh } from "../formats/text/quote.ts";
+import { sh } from "../formats/text/quote.ts";
 import { lacksMasterFiles } from "./in-service.ts";
 
 declare module "../engine/model/step.ts" {
@@ -59,8 +59,8 @@ export const planBackups = (world: World, change: Change): Step<"backup">[] =>
 /** Returns the command that saves one host's files. It repeats the SSH settings of the host's deleted entry. */
 export function saveHostCommand(name: string, change: KnownHosts): string {
   const login = JSON.stringify(loginsOf(change)[name] ?? {});
-  const host = `${quote(name)}=${quote(addressInChange(name, change) ?? name)}`;
-  return cliCommand("backup", "--host", host, ...(login === "{}" ? [] : ["--login", quote(login)]));
+  const host = `${name}=${addressInChange(name, change) ?? name}`;
+  return cliCommand("backup", "--host", host, ...(login === "{}" ? [] : ["--login", login]));
 }
 
 /** Checks whether the change still has to remove or add an etcd member. */

@@ -11,10 +11,15 @@ import { type Machine, components, isActive, isStarted, nodeUnit, peerUrlOf, ren
 import * as texts from "./texts.ts";
 import { appPod, consolePod, routerReplica } from "./workloads.ts";
 
+const labNetwork = "192.168.55";
+
 /** The host names and addresses match those of the lab. */
 const numbered =
   (role: string, lastOctet: (n: number) => number) =>
-  (n: number): texts.NamedHost => ({ name: `${role}-${n}${texts.siteDomain}`, address: `192.168.55.${lastOctet(n)}` });
+  (n: number): texts.NamedHost => ({
+    name: `${role}-${n}${texts.siteDomain}`,
+    address: `${labNetwork}.${lastOctet(n)}`,
+  });
 
 export const site = {
   master: numbered("master", (n) => [8, 12, 13][n] ?? 18 + n),
@@ -43,6 +48,8 @@ export interface ClusterShape {
   readonly hostsFiles?: boolean;
   /** Whether all machines, later ones too, are clones with one machine id. The default is false. */
   readonly clones?: boolean;
+  /** The first three numbers of the installed hosts' addresses. The default is the lab's. */
+  readonly network?: string;
 }
 
 const clusterCa = { openshift: sha256Hex("openshift-signer"), etcd: sha256Hex("etcd-signer") };
@@ -57,11 +64,13 @@ export const authorityOf = (name: keyof typeof serialPaths, serial: string): CaF
   digest: sha256Hex(`${name} ${serial}`),
 });
 
-const createHosts = (count: number, host: (n: number) => texts.NamedHost): texts.NamedHost[] =>
-  Array.from({ length: count }, (_, n) => host(n));
-
 /** Creates a healthy cluster, as it is one day after `deploy_cluster.yml` ran. */
 export function installCluster(shape: ClusterShape = {}): Cluster {
+  const createHosts = (count: number, host: (n: number) => texts.NamedHost): texts.NamedHost[] =>
+    Array.from({ length: count }, (_, n) => host(n)).map(({ name, address }) => ({
+      name,
+      address: address.replace(labNetwork, shape.network ?? labNetwork),
+    }));
   const cluster = new Cluster();
   if (shape.clones === true) cluster.templateId = cluster.newId();
   cluster.usesFlannel = shape.flannel ?? shape.sdn !== true;

@@ -51,7 +51,7 @@ test("[slow] commands without the engine warn, and otherwise do what they do wit
     const warning =
       /^Warning: \S+Pulumi\.bad\.yaml has a misplaced [^]*line 6: `openshift-masters:credentials`[^]*merge the two\.\n\n/;
     assert.match(bad.stderr, warning);
-    assert.deepEqual({ ...bad, stderr: bad.stderr.replace(warning, "") }, good);
+    assert.deepEqual({ ...bad, stderr: bad.stderr.replace(warning, "").replace("--stack bad", "--stack good") }, good);
   }
 });
 

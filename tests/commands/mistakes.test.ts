@@ -34,8 +34,8 @@ const mistakes: [words: string, says: RegExp][] = [
   ["lock sohw", /Did you mean `show`\?/],
   ["preview --dif", /`preview` has no option `--dif`\.\s+Did you mean `--diff`\?/],
   ["stack histroy", /Did you mean `history`\?/],
-  ["preview -C /", /There is no project in \/\.\s+To create one, run `npx openshift-masters init`/],
-  ["doctor -C /", /There is no project in \/\.\s+To create one, run `npx openshift-masters init`/],
+  ["preview -C /", /There is no project in \/\.\s+To create one, run `npm run -s cli -- init --cwd \/`/],
+  ["doctor -C /", /There is no project in \/\.\s+To create one, run `npm run -s cli -- init --cwd \/`/],
   ["completion fish", /no completion for fish/],
   [
     "record --config-file typo.yaml",

@@ -59,7 +59,11 @@ test("uses the stack's archive folder, and does not need its passphrase", () => 
   const unknown = runRecord("--config-file", config, "nobody");
   assert.deepEqual(
     [unknown.status, ...unknown.stderr.split("\n\n").slice(0, 2)],
-    [1, "Error: The audit record has no run nobody.", "  Run `npm run record` to list the recorded runs."],
+    [
+      1,
+      "Error: The audit record has no run nobody.",
+      `  Run \`npm run record -- --stack some --config-file ${config}\` to list the recorded runs.`,
+    ],
   );
 });
 

@@ -300,11 +300,11 @@ test("a missing copy and an altered copy count as drift, and up repairs both", o
   assertSucceeded(refreshed);
   assert.match(
     refreshed.output,
-    /MasterBackup\] drift: .*master-2\.example\.com.* is missing.*`pulumi up` to back up every master again/,
+    /MasterBackup\] drift: .*master-2\.example\.com.* is missing.*`pulumi up --stack .*` to back up every master again/,
   );
   assert.match(
     refreshed.output,
-    /EtcdSnapshot\] drift: .*etcd-snapshot.* is damaged or modified.*`pulumi up` to take a new snapshot/,
+    /EtcdSnapshot\] drift: .*etcd-snapshot.* is damaged or modified.*`pulumi up --stack .*` to take a new snapshot/,
   );
   const mended = await stack.up();
   assertSucceeded(mended);
@@ -371,7 +371,7 @@ test("without --diff a preview ends with the steps on one screen, then the manua
   const [, page = ""] = /\nDiagnostics:\n.*\n([^]*?)\n\n(?:Outputs|Resources):/.exec(seen.output) ?? [];
   const lines = page.split("\n");
   assert.ok(lines.findIndex((line) => line.includes("manual steps")) <= 40, page);
-  for (const line of lines) assert.ok(line.length <= 80, line);
+  for (const line of lines) assert.ok(line.length <= 80 || line.includes("--config-file"), line);
   for (const part of [
     /^ {4}Retire master-3\.example\.com \(192\.168\.55\.21\), master-4/,
     /masters: 5 → 3 · etcd members: 5 \(5 healthy\) → 3$/m,
@@ -494,7 +494,8 @@ test("… and showed each step once, followed by a summary and the manual follow
   );
   const [, page = ""] = /\nDiagnostics:\n.*\n([^]*?)\n\n/.exec(shown) ?? [];
   const lines = page.split("\n").map((line) => line.trim());
-  assert.ok(lines.length <= 24, page);
+  // The command for the details has a line of its own, because of its options.
+  assert.ok(lines.length <= 25, page);
   assert.match(
     lines[0] ?? "",
     /^master-3\.example\.com, master-4\.example\.com are retired: \d+ steps in \d+ min \d+ s$/,
@@ -504,7 +505,7 @@ test("… and showed each step once, followed by a summary and the manual follow
   for (const part of [
     // With --all, the earlier run took the backups.
     ...(onlyWithAll.skip === undefined ? [] : [/ backups +\//]),
-    / follow-up +destroy \d+ credentials on the retired hosts; edit \/etc\/hosts on 6 hosts for details, run `npm run report`$/,
+    / follow-up +destroy \d+ credentials on the retired hosts; edit \/etc\/hosts on 6 hosts for details, run `npm run report -- --stack \S+ --config-file \S+`$/,
   ])
     assert.match(all, part);
 });

@@ -65,7 +65,10 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
     const print = await fingerprintOf("lb-1");
     const ran = await stack.up("--refresh=false", "--target", target("lb-1"));
     assert.notEqual(ran.code, 0);
-    assert.match(ran.output, /Skipped: Preflight, MasterBackup, [^]*Run `pulumi up` without --target and --exclude/);
+    assert.match(
+      ran.output,
+      /Skipped: Preflight, MasterBackup, [^]*Run `pulumi up --stack [^`]+` without --target and --exclude/,
+    );
     assert.deepEqual(await fingerprintOf("lb-1"), print);
   });
 

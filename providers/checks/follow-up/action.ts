@@ -1,5 +1,6 @@
 /** Defines the manual follow-up actions that remain after retirements. */
 import { groupBy } from "../../formats/collections.ts";
+import { disarm } from "../../formats/text/invocation.ts";
 
 /** The kinds of action, in the recommended order. A retirement counts as complete when only `wipe-disk` is left. */
 const actionKinds = [
@@ -42,6 +43,7 @@ export function groupActions(actions: readonly FollowUpAction[]): FollowUpAction
       retired: distinctValues(group.map(({ retired }) => retired)),
       on: distinctValues(group.map(({ on }) => on)),
       details: distinctValues(group.map(({ details }) => details)),
+      commands: group[0].commands.map(disarm),
     }))
     .toSorted((a, b) => actionKinds.indexOf(a.kind) - actionKinds.indexOf(b.kind));
 }

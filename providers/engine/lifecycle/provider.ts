@@ -9,6 +9,7 @@ import { mapValues } from "../../formats/collections.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { suggestEngineRun } from "../../remote/machine/engine-command.ts";
 import type { Inputs, Outputs } from "../model/inputs.ts";
 import { renderRefusals } from "../pages/error-page.ts";
 import { RefusedCheck } from "./check.ts";
@@ -52,10 +53,14 @@ export const hideProperties = (properties: Properties, hidden: readonly string[]
     Object.entries(properties).map(([key, value]) => [hidden.includes(key) ? `__${key}` : key, value]),
   );
 
+const stackOf = (news: Inputs): string | undefined => /^urn:pulumi:([^:]+)::/.exec(String(news["urn"]))?.[1];
+
 export function engineProvider(kind: ResourceKind, session: () => Session): DynamicProvider {
   const lifecycle = lifecycleOf(kind);
-  const callWith = (olds: Outputs, news: Inputs): ResourceCall =>
-    new ResourceCall(kind, session(), unhideProperties(olds), unhideProperties(news));
+  const callWith = (olds: Outputs, news: Inputs): ResourceCall => {
+    suggestEngineRun(stackOf(unhideProperties(news)));
+    return new ResourceCall(kind, session(), unhideProperties(olds), unhideProperties(news));
+  };
   const outputKeys = [...(kind.outputs ?? []), "record", "left", "pending", "unreachable"];
   const hidden = (properties: Outputs): Outputs =>
     hideProperties(
@@ -154,7 +159,7 @@ export function refusalPage(
     columns: session.pages.log.columns,
     hasRunSteps: session.pages.hasSummary,
     acceptedRisks: session.settings.acknowledge,
-    stack: /^urn:pulumi:([^:]+)::/.exec(String(news["urn"]))?.[1],
+    stack: stackOf(news),
   });
   // Pulumi puts a long prefix before the reason, so the page starts on a new line.
   return escapeControls(`\n${page}`, true);

@@ -3,6 +3,7 @@ import { z } from "zod";
 import { apiPod } from "../../cluster/paths.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
+import { disarm } from "../../formats/text/invocation.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { onlyLeavingAs } from "../model/change-edits.ts";
@@ -126,7 +127,7 @@ export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
       steps: steps.map((step) => ({
         host: step.host,
         title: escapeControls(step.title),
-        commands: (step.commands ?? []).map((command) => escapeControls(command)),
+        commands: (step.commands ?? []).map((command) => disarm(escapeControls(command))),
         notes: escapeMessages(step.notes ?? []),
         files: editsOfStep(step).map((edit) => ({
           path: edit.before.path,

@@ -1,4 +1,5 @@
 /** Lays out text for a terminal of 80 columns. */
+import { disarmProse } from "../../formats/text/invocation.ts";
 
 /** The width of the printed text. Pulumi indents the text by four more columns. */
 export const pageColumns = 75;
@@ -9,7 +10,7 @@ const splitWords = (text: string): string[] => text.match(/(?:`[^`]*`|\S)+/g) ??
 /** Wraps text to `width` columns. A word or command that is longer than that gets a line of its own. */
 export function wrapText(text: string, width: number): string[] {
   const lines: string[] = [];
-  for (const word of splitWords(text)) {
+  for (const word of splitWords(disarmProse(text))) {
     const line = lines.at(-1);
     if (line === undefined || line.length + 1 + word.length > width) lines.push(word);
     else lines[lines.length - 1] = `${line} ${word}`;

@@ -2,6 +2,7 @@
 import { createTwoFilesPatch } from "diff";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { formatInventoryDiff } from "../../formats/inventory/masked-diff.ts";
+import { disarm, disarmProse } from "../../formats/text/invocation.ts";
 import { maskLine } from "../../formats/text/mask.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import type { Step } from "../model/step.ts";
@@ -56,8 +57,10 @@ export function renderSteps(steps: readonly Step[]): string {
   return steps
     .map((step, index) => {
       const details = [
-        ...(step.commands ?? []).map((command) => `${command.startsWith("# ") ? "" : "$ "}${escapeControls(command)}`),
-        ...(step.notes ?? []).map((note) => `(${escapeAsOneLine(note)})`),
+        ...(step.commands ?? [])
+          .map(disarm)
+          .map((command) => `${command.startsWith("# ") ? "" : "$ "}${escapeControls(command)}`),
+        ...(step.notes ?? []).map((note) => `(${escapeAsOneLine(disarmProse(note))})`),
         ...editsOfStep(step).flatMap((edit) => diffInStep(step, edit).split("\n")),
       ];
       return [`  ${index + 1}. ${escapeControls(stepLabel(step))}`, ...details].join("\n       ");

@@ -1,6 +1,6 @@
 /** The summary that is shown at the end of a run. */
 import { formatDuration } from "../../formats/text/duration.ts";
-import { cliCommand } from "../../formats/text/own-command.ts";
+import { cliCommand, withPlainCommands } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { type HostReport, summarizeFollowUp } from "./follow-up.ts";
 import { labelledItems, pageColumns, pluralize, truncateItems, wrapText } from "./layout.ts";
@@ -89,7 +89,7 @@ export const summaryOutput = (summary: RunSummaryInput, by: string, at: Date): S
     ...summary.warnings,
     ...postponedLines(summary).map((line) => `postponed: ${line}`),
     ...followUpLines(summary),
-  ].map(escapeAsOneLine),
+  ].map((line) => escapeAsOneLine(withPlainCommands(line))),
 });
 
 export function renderRunSummary(summary: RunSummaryInput): string {

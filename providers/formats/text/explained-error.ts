@@ -1,4 +1,5 @@
 /** The three parts of every error that a user sees: a summary, the details and the fix. */
+import { disarm } from "./invocation.ts";
 
 /**
  * One paragraph, or several. A paragraph consists of full sentences. One that starts with `- ` is a list item, and one
@@ -29,7 +30,7 @@ export class ExplainedError extends Error {
 }
 
 /** Marks a command or a line of a file as text to copy, which gets a line of its own. */
-export const verbatim = (text: string): string => text.replace(/^/gm, "  ");
+export const verbatim = (text: string): string => disarm(text).replace(/^/gm, "  ");
 
 export const isVerbatim = (line: string): boolean => line.startsWith(" ");
 export const isListItem = (line: string): boolean => line.startsWith("- ");

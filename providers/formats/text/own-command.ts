@@ -1,4 +1,6 @@
 /** Formats references to this program's commands and manual, which differ between a checkout and the npm package. */
+import { invocation } from "./invocation.ts";
+import { quote } from "./quote.ts";
 
 /** Whether this program runs from a git checkout (TypeScript sources) rather than from the npm package (JavaScript). */
 export const isCheckout = import.meta.filename.endsWith(".ts");
@@ -9,34 +11,51 @@ export const codeFolder = import.meta.filename.split("/").slice(0, -4).join("/")
 /** The root of the checkout or of the installed package. The package keeps its compiled files in a subfolder. */
 export const programRoot = isCheckout ? codeFolder : codeFolder.slice(0, codeFolder.lastIndexOf("/"));
 
-let projectOption: readonly string[] = [];
-
-/** Makes every suggested command select this project, and not the checkout's own. Called at startup. */
-export function suggestProject(quotedFolder: string): void {
-  projectOption = ["--cwd", quotedFolder];
-}
-
-/** `cliCommand("lock", "show")` gives `npm run lock -- show` or `npx openshift-masters lock show`. */
-export function cliCommand(verb: string, ...args: readonly string[]): string {
-  const words = [...args, ...projectOption];
-  return isCheckout
-    ? ["npm", "run", verb, ...(words.length === 0 ? [] : ["--", ...words])].join(" ")
-    : ["npx", "openshift-masters", ...(verb === "pulumi" ? [] : [verb]), ...words].join(" ");
-}
-
-/** Our command line sets this variable, which pulumi and the providers inherit. */
+/** Our command line sets this variable to the user's folder. Pulumi and the providers inherit it. */
 export const ownCliVariable = "OPENSHIFT_MASTERS_CLI";
 
-let isOwnCli = false;
-
-/** Called at startup, because how the user started the program is constant for the life of a process. */
-export function setOwnCli(value: boolean): void {
-  isOwnCli = value;
+/** Returns the words that precede a command's arguments. */
+export function commandStart(verb: string): string {
+  const { isInstalled } = invocation;
+  const npm = isInstalled ? "npm run" : `npm --prefix ${quote(programRoot)} run`;
+  if (isCheckout)
+    return /^(?:init|migrate|completion|<.*)$/.test(verb) ? `${npm} -s cli -- ${verb}` : `${npm} ${verb} --`;
+  const program = isInstalled ? "npx openshift-masters" : `node ${quote(`${codeFolder}/commands/cli.js`)}`;
+  return verb === "pulumi" ? program : `${program} ${verb}`;
 }
+
+/** The options of this run that a command does not accept. */
+const rejectedOptions = (command: string): string[] => [
+  ...(/^(?:demo|plugin)$/.test(command) ? ["stack", "config-file"] : []),
+  ...(/^(?:init|migrate|cancel|stack)$/.test(command) ? ["config-file"] : []),
+];
+
+/** For each command that has been suggested, its form without this run's options and paths. */
+const plainForms = new Map<string, string>();
+
+function suggest(start: string, verb: string, args: readonly string[]): string {
+  const words = verb === "pulumi" ? args : [verb, ...args];
+  const options = (["stack", "config-file", "cwd"] as const).flatMap((name) => {
+    const isUnwanted = args.includes(`--${name}`) || rejectedOptions(words[0] ?? "").includes(name);
+    return invocation[name] && !isUnwanted ? [`--${name}`, invocation[name]] : [];
+  });
+  // In an argument, `=` needs no quotes.
+  const quoted = (list: readonly string[]): string[] => list.map((word) => word.split("=").map(quote).join("="));
+  const command = [start, ...quoted([...args, ...options])].join(" ").replace(/ --$/, "");
+  plainForms.set(command, ["openshift-masters", ...quoted(words)].join(" "));
+  return command;
+}
+
+/** `cliCommand("lock", "show")` gives `npx openshift-masters lock show`, quoted, and with this run's stack and folder. */
+export const cliCommand = (verb: string, ...args: readonly string[]): string => suggest(commandStart(verb), verb, args);
 
 /** Returns one of pulumi's commands as this user types it: through our command line, or else as `pulumi up`. */
 export const pulumiCli = (...words: readonly string[]): string =>
-  isOwnCli ? cliCommand("pulumi", ...words) : ["pulumi", ...words].join(" ");
+  suggest(invocation.isOwnCli ? commandStart("pulumi") : "pulumi", "pulumi", words);
+
+/** Prepares a message for the state, which must not depend on how and where a run was started. */
+export const withPlainCommands = (text: string): string =>
+  [...plainForms].reduce((plain, [command, form]) => plain.replaceAll(`\`${command}\``, () => `\`${form}\``), text);
 
 /** A page of the manual, relative to the root of the package, with an optional anchor. */
 export type ManualLocation = `${string}.md${"" | `#${string}`}`;

@@ -36,7 +36,8 @@ export async function clearHostLock(host: RemoteHost, getMachine: () => LocalMac
 
 type HeldLockFacts = Extract<LockFacts, { state: "held" }>;
 
-const takenMeanwhile = `Another run has just taken the lock, so no process was killed. Check again with \`${cliCommand("lock", "show")}\`.`;
+const takenMeanwhile = (): string =>
+  `Another run has just taken the lock, so no process was killed. Check again with \`${cliCommand("lock", "show")}\`.`;
 
 async function killLockHolders(
   host: RemoteHost,
@@ -47,7 +48,7 @@ async function killLockHolders(
   const holders = secondProbe.holders.filter(({ pid, start }) =>
     firstProbe.holders.some((holder) => holder.pid === pid && holder.start === start),
   );
-  if (firstProbe.line !== secondProbe.line || holders.length === 0) return { outcome: "kept", why: takenMeanwhile };
+  if (firstProbe.line !== secondProbe.line || holders.length === 0) return { outcome: "kept", why: takenMeanwhile() };
   if (!verdict.gone) return { outcome: "kept", why: verdict.why };
   const { stdout } = await host.run(clearLockScript(secondProbe.line, holders), {
     what: "clearing the lock",
@@ -64,6 +65,6 @@ async function killLockHolders(
         why: `Process ${holders[0]?.pid ?? 0} on the master holds the lock and did not exit, even after SIGKILL. Check what that process is blocked on.`,
       };
     default:
-      return { outcome: "kept", why: takenMeanwhile };
+      return { outcome: "kept", why: takenMeanwhile() };
   }
 }

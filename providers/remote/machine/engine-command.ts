@@ -1,11 +1,11 @@
 /** Pulumi tells programs and providers neither its command nor its options, so they are read from its process. */
 import { readFileSync, readlinkSync } from "node:fs";
-import { basename } from "node:path";
+import { basename, resolve } from "node:path";
 import { PulumiArgs } from "../../formats/pulumi-args.ts";
-import { ownCliVariable, setOwnCli } from "../../formats/text/own-command.ts";
-
-// The program and the providers both load this file, and each bundle has its own copy of the setting.
-setOwnCli(process.env[ownCliVariable] !== undefined);
+import { invocation, setInvocation } from "../../formats/text/invocation.ts";
+import { ownCliVariable } from "../../formats/text/own-command.ts";
+import { invocationOf } from "./invocation.ts";
+import { findProjectFolder } from "./project-files.ts";
 
 export type EngineProcess = Readonly<{ pid: number; args: PulumiArgs; cwd: string; stdout: string }>;
 
@@ -21,3 +21,19 @@ export function findEngineProcess(pid = process.ppid): EngineProcess | undefined
     return undefined;
   }
 }
+
+const engine = invocation.isOwnCli ? undefined : findEngineProcess();
+
+/** Makes the suggested commands fit the engine's command. @param stack the name of the stack, once it is known */
+export function suggestEngineRun(stack = process.env["PULUMI_NODEJS_STACK"]): void {
+  if (engine === undefined) return;
+  const [{ args, cwd }, ownCliFolder] = [engine, process.env[ownCliVariable]];
+  // With --cwd, pulumi has left the user's folder.
+  const user = ownCliFolder ?? (args.value("cwd") === undefined ? cwd : undefined);
+  const [file, chosenStack] = [args.value("config-file"), process.env["PULUMI_STACK"] || stack];
+  const run = { stack: args.value("stack"), configFile: file && resolve(cwd, file), chosenStack };
+  setInvocation(invocationOf(ownCliFolder !== undefined, user, findProjectFolder(process.cwd()), run));
+}
+
+// The program and the providers both load this file, and each bundle has its own copy of the invocation.
+suggestEngineRun();

@@ -1,6 +1,6 @@
 /** Finds a project's files as pulumi does, for the commands and for the program. */
-import { existsSync, statSync } from "node:fs";
-import { dirname, extname, join, resolve } from "node:path";
+import { existsSync, readdirSync, statSync } from "node:fs";
+import { basename, dirname, extname, join, resolve } from "node:path";
 import { mapValues } from "../../formats/collections.ts";
 import { isYamlMapping } from "../../formats/config-yaml.ts";
 import { findMisplacedSettings } from "../../formats/misplaced-settings.ts";
@@ -13,13 +13,14 @@ import { readConfigText, readYamlMapping } from "./yaml-file.ts";
 const projectFileIn = (folder: string): string | undefined =>
   ["json", "yaml", "yml"].map((extension) => join(folder, `Pulumi.${extension}`)).find((path) => existsSync(path));
 
-/** Searches upwards for a folder with a project file. Falls back to `start`. */
-export function findProjectFolder(start: string): string {
-  for (let folder = start; ; folder = dirname(folder)) {
-    if (projectFileIn(folder) !== undefined) return folder;
-    if (dirname(folder) === folder) return start;
-  }
+export function findUpwards(folder: string, isWanted: (folder: string) => boolean): string | undefined {
+  if (isWanted(folder)) return folder;
+  return dirname(folder) === folder ? undefined : findUpwards(dirname(folder), isWanted);
 }
+
+/** Searches upwards for a folder with a project file. Falls back to `start`. */
+export const findProjectFolder = (start: string): string =>
+  findUpwards(start, (folder) => projectFileIn(folder) !== undefined) ?? start;
 
 export interface PulumiProject {
   readonly name: string;
@@ -58,6 +59,15 @@ export function readProject(folder: string): PulumiProject {
 export function backendFolderOf(projectFolder: string, url = ""): string | undefined {
   const [, path] = /^file:\/\/([^?]*)/.exec(url) ?? [];
   return path === undefined ? undefined : resolve(projectFolder, expandHome(path));
+}
+
+/** Returns undefined if the file is not named `Pulumi.<stack>.yaml`, `.yml` or `.json`. */
+export const stackNameOf = (file: string): string | undefined =>
+  /^Pulumi\.(.+)\.(?:ya?ml|json)$/.exec(basename(file))?.[1];
+
+export function stackNamesOf({ stackFolder, ending }: PulumiProject): string[] {
+  const files = existsSync(stackFolder) ? readdirSync(stackFolder).filter((name) => name.endsWith(ending)) : [];
+  return files.flatMap((file) => stackNameOf(file) ?? []).sort();
 }
 
 /** @param stack a name, or a full name such as organization/project/stack */

@@ -1,8 +1,5 @@
 /** Decides whether a project's hosts are simulated, without loading the simulator. */
-import { relative } from "node:path";
 import type { Settings } from "../../formats/settings.ts";
-import { isCheckout, programRoot, suggestProject } from "../../formats/text/own-command.ts";
-import { quote } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { findProjectFolder, readProject } from "./project-files.ts";
 
@@ -17,12 +14,6 @@ export const simulationNotice = "The hosts of this project are simulated. No rea
 /** A project file that cannot be read is refused later, before any host is contacted. */
 export const isSimulatedProject = (start: string): boolean =>
   undefinedIfRefused(() => readProject(findProjectFolder(start)))?.name === simulatedProjectName;
-
-/** A checkout is a project itself, so its commands must select the simulated one. */
-export function suggestSimulatedProject(folder: string): void {
-  const path = relative(programRoot, folder);
-  if (isCheckout) suggestProject(quote(path.startsWith("..") ? folder : path));
-}
 
 /** These would reach something real without the driver, or need real archives. @throws Refusal */
 export function refuseRealSettings({ loadBalancers, backup }: Settings): void {

@@ -14,7 +14,8 @@ import type { Leftover } from "../../cluster/leftovers/finding.ts";
 import { type RetirementRecord, type StoredCredential, auditLogWarning } from "../../engine/pages/follow-up.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
-import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
+import { disarm } from "../../formats/text/invocation.ts";
+import { cliCommand, manualPathInProject, withPlainCommands } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 export interface RetiredHost {
@@ -43,7 +44,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
     describeFindings(
       findings.filter(({ outcome }) => needsManualFix(outcome) === isManual),
       describeOutcome,
-    );
+    ).map(withPlainCommands);
   const credentialKinds = credentialsOf(name, backupDirectory, as, host.paths);
   const commonFields = {
     at: reportedAt,
@@ -61,7 +62,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
       reachable: false,
       seen: escapeAsOneLine(seen.unreachable),
       credentials: credentialKinds.flatMap(assumedCredentials),
-      destroy: unprobedShredCommands(credentialKinds),
+      destroy: unprobedShredCommands(credentialKinds).map(disarm),
     };
   }
   const problems = [
@@ -82,7 +83,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
       ...(notAfter === undefined ? {} : { notAfter }),
       ...(files === undefined ? {} : { files }),
     })),
-    destroy: [...shredCommands(seen.found), ...wipeCommands(seen.found)],
+    destroy: [...shredCommands(seen.found), ...wipeCommands(seen.found)].map(disarm),
   };
 }
 

@@ -138,7 +138,7 @@ Also rotate these credentials if someone may have copied them, or if you give aw
     ];
     assert.match(
       messageFrom({ findings, notSwept: ["node-0 (no route)"] }),
-      /^master-3\.example\.com is retired\. These places still refer to it:\n {2}NOT REMOVED: \/etc\/haproxy\/haproxy\.cfg \(line 7\) on master-0: The LoadBalancerPool step of this run should have removed this reference\. Run `npm run report` to see what to do\.\n {2}\/etc\/hosts \(line 7\) on master-0: delete the line\nThese places could not be searched, so check them manually:\n {2}node-0 \(no route\)\n/,
+      /^master-3\.example\.com is retired\. These places still refer to it:\n {2}NOT REMOVED: \/etc\/haproxy\/haproxy\.cfg \(line 7\) on master-0: The LoadBalancerPool step of this run should have removed this reference\. Run `openshift-masters report` to see what to do\.\n {2}\/etc\/hosts \(line 7\) on master-0: delete the line\nThese places could not be searched, so check them manually:\n {2}node-0 \(no route\)\n/,
     );
   });
   it("mentions an incomplete response or a missing openssl", () =>

@@ -49,6 +49,8 @@ const codesBySection = {
     "member-alarm",
     "member-changed",
     "members-disagree",
+    "clusters-separate",
+    "peer-url-wrong",
     "survivor-unhealthy",
     "survivor-unstarted",
     "survivor-learner",

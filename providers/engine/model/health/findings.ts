@@ -14,7 +14,7 @@ export type ClusterPart =
   | HealthComponent
   | ("cluster" | "alarm" | "balancer" | "last-balancer" | "lost-host")
   | ("machine" | "disk" | "kubelet" | "network" | "volume" | "api-files" | "etcd-files" | "etcd" | "membership")
-  | ("reading" | "query" | "removal" | "installation" | "trust");
+  | ("reading" | "query" | "removal" | "installation" | "trust" | "split");
 
 /** A Refusal is a finding too. */
 export interface Finding {
@@ -39,6 +39,7 @@ const needingKubelet = [...needingEtcd, "etcd", "member", "reading"] as const;
 /** For each part, the parts that may fail because of it: on its own host, and on any host. */
 const symptoms: Partial<Record<ClusterPart, Partial<Record<"onHost" | "everywhere", readonly ClusterPart[]>>>> = {
   cluster: { everywhere: [...needingEtcd, "member", "query"] },
+  split: { everywhere: [...needingEtcd, "cluster", "membership", "member", "query"] },
   // Kubelets and controllers cannot renew their status and their lease.
   alarm: { everywhere: needingEtcd },
   "last-balancer": { everywhere: ["pool", "node", "sdn"] },
@@ -62,6 +63,7 @@ const symptoms: Partial<Record<ClusterPart, Partial<Record<"onHost" | "everywher
 
 const codesByPart: Partial<Record<ClusterPart, readonly RefusalCode[]>> = {
   cluster: ["etcd-down", "no-host-reachable"],
+  split: ["clusters-separate"],
   alarm: ["etcd-alarm", "member-alarm"],
   host: ["host-unreachable"],
   disk: ["disk-full", "disk-read-only"],

@@ -10,7 +10,7 @@ import { groupBy } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import type { Environment } from "../../providers/formats/inventory/ansible-cfg.ts";
 import { type Explanation, linesOfParagraphs, messageOf } from "../../providers/formats/text/explained-error.ts";
-import { escapeAsOneLine, truncatedList } from "../../providers/formats/text/quote.ts";
+import { escapeAsOneLine, quote, truncatedList } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import type { ScriptRunner } from "../../providers/remote/host/host.ts";
 import { localRunner } from "../../providers/remote/machine/local-host.ts";
@@ -141,7 +141,7 @@ async function withRemoteInventory<T>(
     throw new Refusal("inventory-unreadable", {
       summary: `Could not reach ${remote.host}, which has the inventory.`,
       details: describeScanFailure(failure),
-      fix: `Run this command again when \`ssh ${remote.host}\` works.`,
+      fix: `Run this command again when \`ssh ${quote(remote.host)}\` works.`,
     });
   const connections = new ConnectionPool(ssh);
   const logIn = (become: boolean) =>

@@ -5,6 +5,7 @@ import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { expandAnsiblePath, ansibleWorkFolders } from "../../providers/cluster/inventory/collect-default.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
+import { quote } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { expandHome } from "../../providers/remote/machine/home.ts";
@@ -45,7 +46,7 @@ export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInC
       ...((host.sshConfig ?? file) === file
         ? []
         : [
-            `Ansible connects with \`ssh -F ${host.sshConfig ?? ""}\`, but this program uses only one SSH configuration file. Add the line \`Include ${host.sshConfig ?? ""}\` to ${file ?? ""}.`,
+            `Ansible connects with \`ssh -F ${quote(host.sshConfig ?? "")}\`, but this program uses only one SSH configuration file. Add the line \`Include ${host.sshConfig ?? ""}\` to ${file ?? ""}.`,
           ]),
     ],
   }));

@@ -21,6 +21,7 @@ import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { hostsInGroupOrder } from "../formats/inventory/files.ts";
+import { quote } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { sha256Hex } from "../formats/text/sha256.ts";
 
@@ -245,7 +246,7 @@ export function caConflictFix(name: CaName): string {
   const certificate =
     name === "etcd" ? `${masterPaths.etcdFolder}/peer.crt` : `${masterPaths.masterFolder}/master.server.crt`;
   const removal = name === "etcd" ? "move its folder elsewhere" : "move its ca.serial.txt to another folder";
-  return `Test the ca.crt in the folder of each copy: on a remaining host, run \`openssl verify -CAfile <ca.crt> ${certificate}\`. Keep the copies that pass. For each copy that fails, ${removal}.`;
+  return `Test the ca.crt in the folder of each copy: on a remaining host, run \`openssl verify -CAfile <ca.crt> ${quote(certificate)}\`. Keep the copies that pass. For each copy that fails, ${removal}.`;
 }
 
 export function findCaConflict({ name, liveCopies }: CaHolders): { summary: string; copies: string[] } | undefined {

@@ -32,7 +32,7 @@ import { type BackupLocation, backupLocation, incompleteFileName } from "../form
 import type { DataPosition } from "../formats/recovery-record.ts";
 import { probeMemberDisk } from "../cluster/recovery/collect.ts";
 import { ifKnown, ifReachable } from "../formats/facts.ts";
-import { sh } from "../formats/text/quote.ts";
+import { quote, sh } from "../formats/text/quote.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import { type RemoteHost, queryHost } from "../remote/host/host.ts";
 import type { EncryptionKeys } from "../remote/machine/encryption.ts";
@@ -280,11 +280,11 @@ function buildManifest(
 function manualRestoreCommands(place: BackupLocation, received: StoredCopy): string[] {
   const gzipFlag = place.file.endsWith(".gz") ? "z" : "";
   const decryptCommand =
-    received.stored === undefined ? "" : `age -d -i <identity file> ${place.file}.age >${place.file} && `;
+    received.stored === undefined ? "" : `age -d -i <identity file> ${quote(place.file)}.age >${quote(place.file)} && `;
   return [
-    `${decryptCommand}sha256sum ${place.file}   # must be ${received.sha256}`,
-    `tar -t${gzipFlag}vf ${place.file}   # list the contents first; the paths are relative to /`,
-    `mkdir -m 700 /root/restore && tar -x${gzipFlag}pf ${place.file} -C /root/restore --numeric-owner --xattrs --xattrs-include='*' --acls --selinux`,
+    `${decryptCommand}sha256sum ${quote(place.file)}   # must be ${received.sha256}`,
+    `tar -t${gzipFlag}vf ${quote(place.file)}   # list the contents first; the paths are relative to /`,
+    `mkdir -m 700 /root/restore && tar -x${gzipFlag}pf ${quote(place.file)} -C /root/restore --numeric-owner --xattrs --xattrs-include='*' --acls --selinux`,
     // Root's shell aliases cp to `cp -i`. A backslash would bypass that too, but JSON doubles it.
     "command cp -a /root/restore/etc/<path> /etc/<path>   # for each file that you need; run as root on the host that was backed up",
     "restorecon -R /etc   # only if SELinux is enabled; then restart the services that read the restored files, and delete /root/restore",

@@ -27,7 +27,7 @@ import { hostServerEntries } from "../formats/haproxy/edit.ts";
 import { parseHostsEntries } from "../formats/hosts-file.ts";
 import { hostsInGroupOrder } from "../formats/inventory/files.ts";
 import { dropMasterFromConfig, dropNoProxy, isEtcdUrl } from "../formats/master-config.ts";
-import { truncatedList } from "../formats/text/quote.ts";
+import { quote, truncatedList } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { entryOwnerFinder } from "./hosts-file/verdicts.ts";
 
@@ -138,7 +138,7 @@ export function* keptStateNotes(name: string, world: World, change: Change): Gen
   if (keepsControllersOff(name, world, change))
     yield `The controllers stay disabled on ${name}, ${asBefore}. To start them, move ${controllersPod.manifest} to ${masterPaths.pods} afterwards.`;
   if (nodeServiceDisabled && service?.enabled === false)
-    yield `${service.unit} will not start at boot on ${name}, ${asBefore}. To change that, run \`systemctl enable ${service.unit}\` on the host.`;
+    yield `${service.unit} will not start at boot on ${name}, ${asBefore}. To change that, run \`systemctl enable ${quote(service.unit)}\` on the host.`;
 }
 
 /** Reports the lists to which a returning master is not added. */

@@ -25,4 +25,4 @@ export const etcdLogsCommand = (isService: boolean): string =>
 
 /** `-n` also overrides the alias `mv -i` in root's shell on RHEL 7. */
 export const enableManifestCommand = (manifest: string): string =>
-  `mv -n ${masterPaths.disabled}/${manifest} ${masterPaths.pods}/${manifest}`;
+  `mv -n ${masterPaths.disabled}/${quote(manifest)} ${masterPaths.pods}/${quote(manifest)}`;

@@ -61,7 +61,7 @@ const unknownEffect = (units: readonly string[], output?: readonly string[]): Re
   harm: {
     details: `flanneld was restarted, but systemd did not report whether ${units.join(", ")} kept running.`,
     ...(output && { output }),
-    fix: `Run \`systemctl status ${units.join(" ")}\` on this host, and check that its containers are running. ${adviceToContinue()}`,
+    fix: `Run \`systemctl status ${units.map(quote).join(" ")}\` on this host, and check that its containers are running. ${adviceToContinue()}`,
   },
 });
 
@@ -75,7 +75,7 @@ function judgeRestart(sections: Sections, units: readonly string[]): RestartVerd
     return {
       harm: {
         details: `${restartedUnits.join(", ")} stopped unexpectedly while flanneld was restarted, so the host's containers were stopped too.`,
-        fix: `Find the cause with \`journalctl -u flanneld -u ${restartedUnits.join(" -u ")}\`. ${adviceToContinue()}`,
+        fix: `Find the cause with \`journalctl -u flanneld -u ${restartedUnits.map(quote).join(" -u ")}\`. ${adviceToContinue()}`,
       },
     };
   const [oldSubnet, newSubnet] = [sections.text("subnet:before").trim(), sections.text("subnet:after").trim()];

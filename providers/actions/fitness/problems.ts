@@ -24,7 +24,7 @@ import { filesNeededByEtcd, forcesNewCluster, parseInitialCluster } from "../../
 import type { FileFacts } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
-import { escapeAsOneLine, sh, truncatedList } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, quote, sh, truncatedList } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { namespacedName } from "../drain/dry-run.ts";
@@ -233,13 +233,13 @@ function kubeletProblem({ name, work, facts: { runtimeError }, host, node }: Che
   const problem = {
     code: "node-service-stopped",
     details,
-    fix: `Repair the node service. \`journalctl -u ${unit}\` on ${name} shows why it fails.`,
+    fix: `Repair the node service. \`journalctl -u ${quote(unit)}\` on ${name} shows why it fails.`,
   } as const;
   if (!active)
     return {
       ...problem,
       summary: `The node service is not running on ${name}.`,
-      fix: `Run \`systemctl start ${unit}\` on ${name}.`,
+      fix: `Run \`systemctl start ${quote(unit)}\` on ${name}.`,
     };
   if (isStarting)
     return {

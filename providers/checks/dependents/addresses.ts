@@ -7,6 +7,7 @@ import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { addressMatcher, hostApiPort, isAddressOf } from "../../formats/addresses.ts";
 import { ifReachable } from "../../formats/facts.ts";
+import { quote } from "../../formats/text/quote.ts";
 import { type ApiRoute, apiRoutes } from "../leftovers/api-url.ts";
 
 const isAmong = (addresses: readonly string[], address: string): boolean =>
@@ -104,7 +105,7 @@ function keepalivedAdvice(address: string, name: string, world: World, change: C
       ? []
       : [`First make sure that keepalived runs with ${address} on a remaining host, because no standby was found.`]),
     `On ${inOrder.join(" and then on ")}, ${disable}.`,
-    `Then check that \`ip -o address show to ${address}\` prints the address on ${successors.join(" or ") || "the remaining host"}.`,
+    `Then check that \`ip -o address show to ${quote(address)}\` prints the address on ${successors.join(" or ") || "the remaining host"}.`,
   ].join(" ");
 }
 

@@ -19,6 +19,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { addressMatcher, canonicalAddress, hostApiPort } from "../../formats/addresses.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
+import { quote } from "../../formats/text/quote.ts";
 import { classifyHostsEntries, deletableLines } from "../hosts-file/verdicts.ts";
 import { apiUrlChooser } from "./api-url.ts";
 
@@ -187,7 +188,7 @@ function objectFinding(mention: ObjectMention, removals: RemovalSteps): Leftover
       return hasStep(removals, "ServiceEndpoints", (step) => step.do === "await-endpoints")
         ? { fixedBy: "ServiceEndpoints" }
         : {
-            left: `The API server on the retired host is still running, or stopped so recently that its address has not been removed yet. Wait a minute, then check with \`oc get ${objectArgs(mention).join(" ")}\`.`,
+            left: `The API server on the retired host is still running, or stopped so recently that its address has not been removed yet. Wait a minute, then check with \`oc get ${objectArgs(mention).map(quote).join(" ")}\`.`,
           };
     if (key === "leader" || key === "holderIdentity")
       return hasStep(removals, "Controllers", (step) => step.do === "disable-manifest" && step.lease)

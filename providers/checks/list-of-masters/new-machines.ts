@@ -14,7 +14,7 @@ import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { isSameMachine, machineConfirmation } from "../../formats/machines.ts";
 import { verbatim } from "../../formats/text/explained-error.ts";
 import { manualPathInProject } from "../../formats/text/own-command.ts";
-import { escapeAsOneLine, escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls, quote, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { hostsWithEtcdDown } from "../broken-hosts.ts";
 import { identityRiskOf } from "../host-identities.ts";
@@ -69,7 +69,7 @@ export function refuseRestoreOn(
         summary: `${name} cannot be restored onto a machine that runs a node service.`,
         details: `${facts.nodeService.unit} is running on the machine at ${address}, so that machine may be in use.`,
         fix: [
-          `If the machine is not a node of any cluster, run \`systemctl disable --now ${facts.nodeService.unit}\` on it.`,
+          `If the machine is not a node of any cluster, run \`systemctl disable --now ${quote(facts.nodeService.unit)}\` on it.`,
           "If the machine is in use, leave the service running. The restore then needs another, freshly installed machine.",
         ],
       },
@@ -117,7 +117,7 @@ export function refuseWrongHostName(name: string, world: World, change: Change, 
   if (identity === undefined || identity.hostname === "") return [];
   if ([name, ...identityOf(name, change).addresses].some((known) => hasHostName(identity, known))) return [];
   const node = escapeControls(nodeNameOf(name, change));
-  const command = `hostnamectl set-hostname ${node}`;
+  const command = `hostnamectl set-hostname ${quote(node)}`;
   return [
     new Refusal(
       "restore-other-name",

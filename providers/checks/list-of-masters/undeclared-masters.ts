@@ -8,7 +8,7 @@ import { canonicalAddress } from "../../formats/addresses.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
 import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeControls, quote } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { addMasterEntryAdvice, explanationAsNote } from "./advice.ts";
 import { type UndeclaredHost, describeSightings, sightingListItems } from "./undeclared/hosts.ts";
@@ -138,7 +138,7 @@ function reappearance(undeclared: UndeclaredHost, name: string, address: string)
         "If you reinstalled it as a master, add it to `openshift-masters:masters`. Otherwise, the retired machine has been started again, and runs an API server with an outdated configuration. Take the machine out of service in three steps.",
         `(1) On ${name}, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}. Wait until these three pods have closed their ports.`,
         `(2) Run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}.`,
-        `(3) Run \`oc delete node ${name}\`. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`,
+        `(3) Run \`oc delete node ${quote(name)}\`. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`,
       ]
     : "If it is a master again, add it to `openshift-masters:masters`. Otherwise, remove these references manually.";
   return { summary, fix };

@@ -112,6 +112,8 @@ const contentDescriptions = {
   key: "private keys",
 } as const;
 
+const shownGlob = (glob: string): string => glob.replace(/(?<=^~\/|^(?!~\/)).+/s, quoteGlob);
+
 /** Returns the shred commands to display in the plan. They list every file that might be destroyed. */
 export function plannedShredCommands(table: readonly Credential[]): string[] {
   const pathEntries = table.filter(({ content }) => content === undefined);
@@ -119,13 +121,13 @@ export function plannedShredCommands(table: readonly Credential[]): string[] {
     if (content === undefined) return [];
     const paths = [...files, ...searchFolders.map((folder) => `${folder}/**`)];
     const homeFolderNote = paths.some((path) => path.startsWith("~")) ? " in every home folder" : "";
-    return `shred -u -- ${paths.join(" ")}   # searches these paths${homeFolderNote} and shreds only ${contentDescriptions[content]}`;
+    return `shred -u -- ${paths.map(shownGlob).join(" ")}   # searches these paths${homeFolderNote} and shreds only ${contentDescriptions[content]}`;
   });
   return [
-    `shred -u -- ${pathEntries.flatMap(({ files = [] }) => files).join(" ")}`,
+    `shred -u -- ${pathEntries.flatMap(({ files = [] }) => files.map(shownGlob)).join(" ")}`,
     ...pathEntries
       .flatMap(({ folders = [] }) => folders)
-      .map((folder) => `find ${folder} -xdev -type f ${findShredAction}`),
+      .map((folder) => `find ${shownGlob(folder)} -xdev -type f ${findShredAction}`),
     "# The commands below are not run as written. The step searches their paths, and shreds only the kind of file that is named at the end of each line.",
     ...contentMatchCommands,
   ];

@@ -1,5 +1,5 @@
 /** Instructions for manually fixing API objects that still refer to a leaving host. */
-import { sh } from "../../formats/text/quote.ts";
+import { quote, sh } from "../../formats/text/quote.ts";
 import type { ObjectMention } from "./cluster.ts";
 
 export const objectArgs = ({ kind, namespace, name }: ObjectMention): string[] => [
@@ -21,7 +21,7 @@ const namespaceMatcher =
 
 const publicUrlPhrase = "the public URL of the remaining masters (masterPublicURL in their master-config.yaml)";
 const consoleAdvice = (namespace: string): string =>
-  `replace the URL with ${publicUrlPhrase}. Then run \`oc delete pods --all -n ${namespace}\` to load the change. Without this change, nobody can log in to this console.`;
+  `replace the URL with ${publicUrlPhrase}. Then run \`oc delete pods --all -n ${quote(namespace)}\` to load the change. Without this change, nobody can log in to this console.`;
 
 /** The objects that have specific advice. If several entries match an object, the first is used. */
 const knownObjects: readonly KnownObject[] = [

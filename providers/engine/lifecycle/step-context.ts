@@ -4,6 +4,7 @@ import { endpointsProbe, nodeListProbe, podsProbe } from "../../cluster/api/prob
 import { unitCommand } from "../../cluster/commands.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { quote } from "../../formats/text/quote.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import { encodeLikeOriginal, originalBytes, replaceFile } from "../../remote/host/files.ts";
 import { type RemoteHost, queryOrThrow } from "../../remote/host/host.ts";
@@ -148,7 +149,7 @@ export async function disableService(context: StepContext, name: string, unit: s
   throw new ExplainedError({
     summary: `${unit} on ${name} is still ${state} after \`systemctl disable --now\`.`,
     details: `systemd reports the unit as ${stdout.trim().replace("\n", " and ")}.`,
-    fix: `Run \`systemctl disable --now ${unit}\` manually on ${name}, and look for errors. Then check the result with \`systemctl status ${unit}\`.`,
+    fix: `Run \`systemctl disable --now ${quote(unit)}\` manually on ${name}, and look for errors. Then check the result with \`systemctl status ${quote(unit)}\`.`,
   });
 }
 

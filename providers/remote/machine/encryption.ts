@@ -9,6 +9,7 @@ import { Readable } from "node:stream";
 import type { ReadableStream } from "node:stream/web";
 import { Encrypter, generateX25519Identity, identityToRecipient } from "age-encryption";
 import { messageOf, verbatim } from "../../formats/text/explained-error.ts";
+import { quote } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "./home.ts";
 
@@ -40,7 +41,7 @@ export async function loadEncryptionKeys(file: string): Promise<EncryptionKeys> 
       details: `${path} must contain only the public key.`,
       fix: [
         "Save the output of this command in a new file, and set `backup.encrypt` to that file:",
-        verbatim(`age-keygen -y ${path}`),
+        verbatim(`age-keygen -y ${quote(path)}`),
       ],
     });
   const recipients = text.match(/\bage1[a-z0-9]{10,}\b/g) ?? [];

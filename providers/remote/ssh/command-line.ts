@@ -1,4 +1,5 @@
 /** Encodes a script as the single command string of an SSH exec request. */
+import { quote } from "../../formats/text/quote.ts";
 
 export interface CommandLineOptions {
   /** Whether to run the script as root with `sudo -n`. */
@@ -63,7 +64,7 @@ export function parseSudoError(stderr: string, user: string): { seen: string; re
   if (/^sudo: .*(expired|account validation failure)/m.test(stderr))
     return {
       seen: `sudo reports that the account or password of ${user} is expired or locked`,
-      remedy: `Check the account with \`chage -l ${user}\` on the host, and renew it or its password.`,
+      remedy: `Check the account with \`chage -l ${quote(user)}\` on the host, and renew it or its password.`,
     };
   if (/^sudo: .*password is required/m.test(stderr))
     return { seen: `sudo requires a password for ${user}`, remedy: sudoersHint };

@@ -5,7 +5,7 @@ import ssh2, { type BaseAgent, type IdentityCallback, type ParsedKey } from "ssh
 import { hiddenKey, isPrivateKeyText, keyFileAdvice } from "../../formats/inline-keys.ts";
 import { type Explanation, messageOf, verbatim } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { truncatedList } from "../../formats/text/quote.ts";
+import { quote, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
@@ -184,7 +184,7 @@ async function readKeyFile(path: string, setting: string): Promise<Buffer> {
       throw new Refusal("private-key", {
         summary: `The SSH key in \`${setting}\` is accessible to other users.`,
         details: `${path} has mode ${(mode & 0o777).toString(8).padStart(4, "0")}.`,
-        fix: `Run \`chmod 600 ${path}\`.`,
+        fix: `Run \`chmod 600 ${quote(path)}\`.`,
       });
     return await readFile(path);
   } catch (cause) {
@@ -209,7 +209,7 @@ function explainUnusableKey(path: string, setting: string, message: string, hasP
   if (message === "PKCS#8")
     return {
       summary: `${subject} is in PKCS#8 format, which is not supported.`,
-      fix: `Convert the key to the OpenSSH format with \`ssh-keygen -p -f ${path}\`.`,
+      fix: `Convert the key to the OpenSSH format with \`ssh-keygen -p -f ${quote(path)}\`.`,
     };
   if (/no passphrase/i.test(message))
     return {

@@ -10,6 +10,7 @@ import { leavingMasterFacts, noHostLeaves, requireMasterFacts } from "../../engi
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
+import { quote } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 /** Where a CA is copied from: a running host, or the backup archive of a host that is gone. */
@@ -62,7 +63,7 @@ function planAdditionalCa(world: World, change: Change, folder: string): Step[] 
       folder,
       from: archive === undefined || host !== undefined ? { host: host ?? "" } : { archive },
       title: `copy the additional CA in ${folder} from ${source} to ${target}`,
-      commands: [`${host === undefined ? source : `tar on ${host}`} | tar -x ${folder.slice(1)}`],
+      commands: [`${host === undefined ? source : `tar on ${host}`} | tar -x ${quote(folder.slice(1))}`],
     },
   ];
 }
@@ -98,7 +99,7 @@ function handOverStep(authority: CaName, { source, target, replaces }: CaHandove
       ...commonFields,
       from: { made: serial },
       title: `set ${serialCounter} to ${serial}, which is above every serial number that this CA has issued, and sign a test certificate`,
-      commands: [`echo ${serial} >${path}`],
+      commands: [`echo ${quote(serial)} >${quote(path)}`],
     };
   return {
     ...commonFields,

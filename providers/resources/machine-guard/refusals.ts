@@ -8,6 +8,7 @@ import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
 import { type Settings, declaredHosts, hostLoginSettings } from "../../formats/settings.ts";
 import { type Explanation, verbatim } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
+import { quote } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 /** Lists the hosts whose machines this run may delete or replace without any check, separated by commas, or `all`. */
@@ -25,7 +26,7 @@ const refuse = (host: string, { summary, details = [], fix }: Explanation & { fi
       fix: [
         fix,
         "To give up this machine regardless, set this variable for one run:",
-        verbatim(`${releaseVariable}=${host}`),
+        verbatim(`${releaseVariable}=${quote(host)}`),
       ],
     },
     { about: host },

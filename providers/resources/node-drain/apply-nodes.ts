@@ -12,7 +12,7 @@ import type { Step } from "../../engine/model/step.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { truncatedList } from "../../formats/text/quote.ts";
+import { quote, truncatedList } from "../../formats/text/quote.ts";
 import { makeSchedulable } from "./apply-rollback.ts";
 import { awaitPods } from "./apply-scheduling.ts";
 import { scaleArgs } from "./plan-nodes.ts";
@@ -24,7 +24,7 @@ const schedulerWaitSeconds = 60;
 export async function scaleWorkload(context: StepContext, step: Step<"scale">): Promise<void> {
   const { host, workload, from } = step;
   const name = namespacedName(workload);
-  const fix = `Check the pods of ${name} with \`oc get pods -n ${workload.namespace} -o wide\`. Fix the problem, then run \`${pulumiCli("up")}\` again.`;
+  const fix = `Check the pods of ${name} with \`oc get pods -n ${quote(workload.namespace)} -o wide\`. Fix the problem, then run \`${pulumiCli("up")}\` again.`;
   const waitOptions = { host, fix, seconds: schedulerWaitSeconds, namespaces: [workload.namespace] };
   const podsOfWorkload = (pods: readonly CapacityPod[]): CapacityPod[] =>
     pods.filter((pod) => workloadKey(infraWorkloadOf(pod)) === workloadKey(workload));

@@ -13,7 +13,7 @@ import { addressMatcher } from "../../../formats/addresses.ts";
 import { hasAnswered, ifReachable, isReachable } from "../../../formats/facts.ts";
 import { verbatim, withoutQuotedOutput } from "../../../formats/text/explained-error.ts";
 import { manualPathInProject, pulumiCli } from "../../../formats/text/own-command.ts";
-import { escapeAsOneLine, sh } from "../../../formats/text/quote.ts";
+import { escapeAsOneLine, quote, sh } from "../../../formats/text/quote.ts";
 import { addressInChange, stayingMasters, staysAs } from "../change-hosts.ts";
 import { identityOf, nodeNameOf, stayingEtcdHosts } from "../identity.ts";
 import { hasMember } from "../members.ts";
@@ -171,7 +171,7 @@ function nodeFaults({ host, facts, world, change }: CheckedHost): Finding[] {
   const node = cluster.nodes.find(({ name }) => name === host);
   if (node?.ready === true) return [];
   const { unit = "atomic-openshift-node" } = facts.nodeService ?? {};
-  const register = `To register it, run \`systemctl restart ${unit}\` on that host.`;
+  const register = `To register it, run \`systemctl restart ${quote(unit)}\` on that host.`;
   if (node === undefined) return [fault("node", host, "missing", `${host} is not registered as a Node.`, register)];
   return [notReadyFault(host, nodeNameOf(host, change))];
 }

@@ -7,7 +7,8 @@ import { parseArgs } from "node:util";
 import { defaultInventory, expandAnsiblePath } from "../providers/cluster/inventory/collect-default.ts";
 import { declaredHostsIn } from "../providers/engine/ledger/ledger.ts";
 import { renderExplanation } from "../providers/engine/pages/error-page.ts";
-import { escapeControls, sh } from "../providers/formats/text/quote.ts";
+import { cliCommand } from "../providers/formats/text/own-command.ts";
+import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { backupKeyName, ignoreInGit, ignoreState } from "../providers/remote/machine/git-ignore.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
@@ -19,6 +20,7 @@ import { configText, ignoreText, programText, projectText } from "./init/files.t
 import { unpackProject } from "./init/from-backup.ts";
 import { restoredPaths } from "./init/saved-settings.ts";
 import { describeNoHostReached, findProjectSetup, ownKnownHosts } from "./init/setup.ts";
+import { suggestRun } from "./project.ts";
 import { promptToConfirm } from "./prompts.ts";
 import { readStoredRetirements } from "./stack-state.ts";
 
@@ -60,7 +62,8 @@ export async function initCommand(args: readonly string[]): Promise<number> {
     checkMasters(setup.hosts.flatMap((host) => (host.kind === "masters" ? [[host.name, host]] : [])));
     await createProject(options.stack, config, configText(setup));
     const warning = describeNoHostReached(setup, config);
-    if (warning === undefined) console.log(`Created ${config}. Review it, then run \`npx openshift-masters preview\`.`);
+    if (warning === undefined)
+      console.log(`Created ${config}. Review it, then run \`${cliCommand("pulumi", "preview")}\`.`);
     else console.error(`\n${renderExplanation(warning, { columns: terminalColumns(), label: "Warning" })}`);
     return 0;
   }
@@ -69,7 +72,7 @@ export async function initCommand(args: readonly string[]): Promise<number> {
   // An inventory often has passwords.
   ignoreInGit(".", [`${restoredPaths.inventory.slice(1)}/`]);
   await askForSecrets(options.stack, secrets);
-  console.log(`Created ${config}. Run \`npx openshift-masters recover\` to see what is left of the cluster.`);
+  console.log(`Created ${config}. Run \`${cliCommand("recover")}\` to see what is left of the cluster.`);
   return 0;
 }
 
@@ -117,6 +120,7 @@ async function createProject(stack: string, config: string, text: string): Promi
   // Keep what pulumi has just written to the file, which is the salt for the stack's secrets.
   const salt = existsSync(config) ? readFileSync(config, "utf8") : "";
   writeFileSync(config, `${salt}${text}`);
+  suggestRun(process.env["PULUMI_STACK"] ? { stack } : { chosenStack: stack }, process.cwd());
 }
 
 /** Pulumi reads each value itself, without an echo. */
@@ -127,7 +131,7 @@ async function askForSecrets(stack: string, paths: readonly string[]): Promise<v
     const isWanted =
       process.stdin.isTTY && (await promptToConfirm(`The old stack had the secret ${path}. Enter it now?`));
     if (!isWanted || spawnSync(program, args, { stdio: "inherit", env }).status !== 0)
-      console.log(`To set the secret ${path}, run:\n  ${sh`npx openshift-masters ${args}`}`);
+      console.log(`To set the secret ${path}, run:\n  ${cliCommand("pulumi", ...args)}`);
   }
 }
 

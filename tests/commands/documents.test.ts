@@ -192,6 +192,19 @@ describe("text from users is escaped", () => {
     assert.doesNotMatch(text, /<script|alert\(1\)<\/script/);
     assert.match(text, /default-src 'none'/);
   });
+  it("in Markdown, where a link, a mention or a reference becomes code, as our commands do", () => {
+    for (const [text = "", expected] of [
+      ["see https://a.example/x or WWW.a.example", "see `https://a.example/x` or `WWW.a.example`"],
+      ["@all a@b.example #12 g/p!12 GH-3 :x: $a$", "`@all` `a@b.example` `#12` `g/p!12` `GH-3` `:x:` `$a$`"],
+      ["run `oc get pods | grep a_b`.", "run `oc get pods | grep a_b`."],
+      ["`a`@all `b``c`", "`a` `@all` `b` `c`"],
+      ["\\`a` <b> `@all", "\\\\`a` &lt;b> \\``@all`"],
+      [" > a\n/close", "\\> a /close"],
+    ])
+      assert.equal(/## Notes\n\n- (.*)/.exec(planMarkdown({ ...document, toKnow: [text] }, "up"))?.[1], expected);
+    const parts = document.parts.map((part) => ({ ...part, what: "a|b", on: "`a|@all`" }));
+    assert.ok(planMarkdown({ ...document, parts }, "up").includes("\n| 1 | a\\|b | \\`a\\|`@all`\\` | "));
+  });
   it("in Markdown, where it cannot form a tag or a link, or close a code block", () => {
     const text = planMarkdown(filled, "up");
     const blocks = /^( *)(`{3,})\w+\n[^]*?^\1\2\n/gm;

@@ -1,6 +1,7 @@
 /** Sends messages to Pulumi's log, because Pulumi would show stdout twice. Without Pulumi, they go to stdout. */
 import { resolve } from "node:path";
 import { PulumiArgs } from "../../formats/pulumi-args.ts";
+import { disarmProse } from "../../formats/text/invocation.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type EngineLogger, connectEngineLog } from "../../remote/library-internals.ts";
@@ -71,7 +72,7 @@ export class EngineLog {
 
   async #log(urn: string, text: string, isEphemeral: boolean): Promise<void> {
     const log = await (this.#logger ??= connectEngineLog(this.#engineAddress ?? ""));
-    await log(urn, escapeControls(text, true), isEphemeral);
+    await log(urn, escapeControls(disarmProse(text), true), isEphemeral);
   }
 }
 

@@ -1,5 +1,5 @@
 /** Formats references to this program's commands and manual, which differ between a checkout and the npm package. */
-import { invocation } from "./invocation.ts";
+import { disarmProse, invocation } from "./invocation.ts";
 import { quote } from "./quote.ts";
 
 /** Whether this program runs from a git checkout (TypeScript sources) rather than from the npm package (JavaScript). */
@@ -55,7 +55,10 @@ export const pulumiCli = (...words: readonly string[]): string =>
 
 /** Prepares a message for the state, which must not depend on how and where a run was started. */
 export const withPlainCommands = (text: string): string =>
-  [...plainForms].reduce((plain, [command, form]) => plain.replaceAll(`\`${command}\``, () => `\`${form}\``), text);
+  [...plainForms].reduce(
+    (plain, [command, form]) => plain.replaceAll(`\`${command}\``, () => `\`${form}\``),
+    disarmProse(text),
+  );
 
 /** A page of the manual, relative to the root of the package, with an optional anchor. */
 export type ManualLocation = `${string}.md${"" | `#${string}`}`;

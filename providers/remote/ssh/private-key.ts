@@ -184,7 +184,7 @@ async function readKeyFile(path: string, setting: string): Promise<Buffer> {
       throw new Refusal("private-key", {
         summary: `The SSH key in \`${setting}\` is accessible to other users.`,
         details: `${path} has mode ${(mode & 0o777).toString(8).padStart(4, "0")}.`,
-        fix: `Run \`chmod 600 ${quote(path)}\`.`,
+        fix: `Run \`chmod 600 ${quote(resolve(path))}\`.`,
       });
     return await readFile(path);
   } catch (cause) {
@@ -209,7 +209,7 @@ function explainUnusableKey(path: string, setting: string, message: string, hasP
   if (message === "PKCS#8")
     return {
       summary: `${subject} is in PKCS#8 format, which is not supported.`,
-      fix: `Convert the key to the OpenSSH format with \`ssh-keygen -p -f ${quote(path)}\`.`,
+      fix: `Convert the key to the OpenSSH format with \`ssh-keygen -p -f ${quote(resolve(path))}\`.`,
     };
   if (/no passphrase/i.test(message))
     return {

@@ -84,7 +84,10 @@ describe("the tutorial", () => {
   });
 
   it("retires a master", async () => {
-    assert.match(await follow(first), /master-3.example.com is retired[^]*\nmaster-3 +on +- +- +- +- +-\n/);
+    assert.match(
+      await follow(first),
+      /master-3.example.com is retired[^]*# simulated: shred [^]*\nmaster-3 +on +- +- +- +- +-\n/,
+    );
   });
 
   it("retires a sick first master", async () => {

@@ -34,9 +34,9 @@ function copiesIn(cluster: Cluster): ModelCopy[] {
   ];
 }
 
-/** A long list of folders and archives is cut off. A member or a set must be named. */
+/** A long list of folders, archives and sets is cut off. A member must be named. */
 const names = (text: string, label: string): boolean =>
-  text.includes(label) || (label.startsWith("/") && /every write of [^]* and \d+ more\./.test(text));
+  text.includes(label) || (!label.startsWith("the data of") && /every write of [^]* and \d+ more\./.test(text));
 
 /** Remembers which writes the user has chosen to discard. */
 export class WriteAuditor {

@@ -1,7 +1,8 @@
 /** Ranks the copies of etcd's data. Only a revision within one history is evidence. No clock or file time is. */
+import { upgradeBackupPattern } from "../../cluster/recovery/survey-scripts.ts";
 import { branchOf, knownRecoveries, lastFinished, lastRecovery } from "../../engine/model/recovered-cluster.ts";
 import { parseBackupSetId } from "../../formats/backup-names.ts";
-import { sortedKeysJson } from "../../formats/collections.ts";
+import { groupBy, sortedKeysJson } from "../../formats/collections.ts";
 import type { DataPosition, PastRecovery, RecoveryRequest } from "../../formats/recovery-record.ts";
 import { isBeforeLastRecovery, listCopies, type DataCopy } from "./copies.ts";
 import type { RecoverySurvey } from "./survey.ts";
@@ -20,7 +21,7 @@ export interface Ranking {
   copyOf(source: RecoveryRequest["source"]): DataCopy | undefined;
 }
 
-/** Orders the copies that evidence does not. The first is the most likely to have the newest writes. */
+/** Orders the copies that evidence does not, the most likely to be newest first. Within each, the revision decides. */
 const standings = [
   "has a quorum",
   "set of a later recovery",
@@ -53,6 +54,15 @@ function recoveriesIn({ world, sets }: RecoverySurvey): PastRecovery[] {
   return knownRecoveries(world).map((past) => (past.id === id ? { ...past, base: past.base ?? base } : past));
 }
 
+const byRevision = (a: DataCopy, b: DataCopy): number => Number(b.revision ?? 0) - Number(a.revision ?? 0);
+
+const historyOf = ({ kind, label, position }: DataCopy): string =>
+  kind === "set" ? [position?.recovery, position?.clusterId].join() : label;
+
+/** Keeps the highest set of each history, and every other copy. If a set covers a copy, so does its history's highest. */
+const leadersOf = (copies: readonly DataCopy[]): Map<string, DataCopy> =>
+  new Map([...groupBy(copies, historyOf)].map(([key, all]) => [key, all.toSorted(byRevision)[0] ?? all[0]]));
+
 export function rankSources(survey: RecoverySurvey): Ranking {
   const recoveries = recoveriesIn(survey);
   const last = lastFinished(recoveries);
@@ -82,8 +92,16 @@ export function rankSources(survey: RecoverySurvey): Ranking {
     return hasWritesOf(position, other.position, recoveries) === true;
   };
   const isAhead = (copy: DataCopy, other: DataCopy): boolean => covers(copy, other) && !covers(other, copy);
-  const unbeaten = (all: readonly DataCopy[]): DataCopy[] =>
-    all.filter((copy) => !all.some((other) => isAhead(other, copy)));
+  /** Drops each copy that another beats. A set can beat another history's copy only through a known recovery. */
+  const unbeaten = (all: readonly DataCopy[], beats: Ranking["covers"]): DataCopy[] => {
+    const leaders = leadersOf(all);
+    const general = [...leaders.values()].filter(
+      ({ kind, position }) => kind !== "set" || recoveries.some(({ id }) => id === position?.recovery),
+    );
+    const rivalsOf = (copy: DataCopy): DataCopy[] =>
+      copy.kind === "set" ? [...general, leaders.get(historyOf(copy)) ?? copy] : [...leaders.values()];
+    return all.filter((copy) => !rivalsOf(copy).some((other) => beats(other, copy)));
+  };
   const usable = copies.filter(({ excluded }) => excluded === undefined);
   const onHosts = usable.filter((copy) => copy.source && copy.kind !== "set" && !isOutdated(copy));
 
@@ -95,13 +113,12 @@ export function rankSources(survey: RecoverySurvey): Ranking {
 
   const replaced = new Set(survey.sets.flatMap((set) => (set.owner === "own" && set.earlierRecoveries) || []));
 
+  const latest = recoveries.at(-1);
+  const isRecovered =
+    latest?.state === "restored" && usable.some(({ source, position }) => source && position?.recovery === latest.id);
   /** The user has confirmed a recovery that replaces this data, and the recovered data can be used. */
-  const isGivenUp = ({ position }: DataCopy): boolean => {
-    const { id, state } = recoveries.at(-1) ?? {};
-    const isRecovered = (other: DataCopy): boolean => !!other.source && other.position?.recovery === id;
-    const isEarlier = !position?.recovery || recoveries.slice(0, -1).some((past) => past.id === position.recovery);
-    return state === "restored" && isEarlier && usable.some(isRecovered);
-  };
+  const isGivenUp = ({ position }: DataCopy): boolean =>
+    isRecovered && (!position?.recovery || recoveries.slice(0, -1).some(({ id }) => id === position.recovery));
 
   const standingOf = (copy: DataCopy): (typeof standings)[number] => {
     const { clusterId, recovery = "" } = copy.position ?? {};
@@ -119,18 +136,26 @@ export function rankSources(survey: RecoverySurvey): Ranking {
     return isLeading ? "set that seems ahead" : "other set";
   };
   const placeOf = (copy: DataCopy): number => standings.indexOf(standingOf(copy));
-  const byRevision = (a: DataCopy, b: DataCopy): number => Number(b.revision ?? 0) - Number(a.revision ?? 0);
-  const ranked = usable.toSorted((a, b) => placeOf(a) - placeOf(b) || (a.kind === "set" ? 0 : byRevision(a, b)));
-  const distinct = (all: readonly DataCopy[]): DataCopy[] =>
-    unbeaten(all).filter((copy, at, rest) => !rest.slice(0, at).some((other) => covers(other, copy)));
+  const ranked = usable.toSorted((a, b) => placeOf(a) - placeOf(b) || byRevision(a, b));
+  const distinct = (all: readonly DataCopy[]): DataCopy[] => {
+    const order = new Map(all.map((copy, at) => [copy, at]));
+    const isBefore = (a: DataCopy, b: DataCopy): boolean => (order.get(a) ?? 0) < (order.get(b) ?? 0);
+    return unbeaten(unbeaten(all, isAhead), (other, copy) => isBefore(other, copy) && covers(other, copy));
+  };
+  const later = onHosts.length === 0 ? [] : distinct(ranked.filter((copy) => isLater(copy) && !isOutdated(copy)));
+  const bySource = groupBy(copies, ({ source }) => sortedKeysJson(source));
   return {
     copies,
     best: distinct(ranked.filter(({ source }) => source)),
-    later: onHosts.length === 0 ? [] : distinct(ranked.filter((copy) => isLater(copy) && !isOutdated(copy))),
+    later: [...leadersOf(later).values()],
     recoveries,
     covers,
     gapsOf: (copy) => {
-      const others = ranked.filter((other) => !covers(copy, other) && (isOutdated(copy) || !isHidden(other)));
+      const isOlderBackup = (other: DataCopy): boolean =>
+        upgradeBackupPattern.test(other.name) && byRevision(copy, other) <= 0;
+      const others = ranked.filter(
+        (other) => !covers(copy, other) && !isOlderBackup(other) && (isOutdated(copy) || !isHidden(other)),
+      );
       const leading = [
         ...new Set([
           ...distinct(others.filter(({ source }) => source)),
@@ -142,6 +167,6 @@ export function rankSources(survey: RecoverySurvey): Ranking {
         unrelated: leading.filter((other) => !covers(other, copy)).toSorted(byRevision),
       };
     },
-    copyOf: (source) => copies.find((copy) => sortedKeysJson(copy.source) === sortedKeysJson(source)),
+    copyOf: (source) => bySource.get(sortedKeysJson(source))?.[0],
   };
 }

@@ -55,7 +55,8 @@ export function smallerRepairs(survey: RecoverySurvey): string[] {
   ];
 }
 
-function whyUnrelated({ position, hasReusedId }: DataCopy, other: DataCopy): string {
+function whyUnrelated({ position, hasReusedId, isCurrent }: DataCopy, other: DataCopy): string {
+  if (isCurrent && other.isCurrent) return "they run as separate clusters";
   if (!position || !other.position) return "nothing shows whether they have the same history";
   if (position.recovery !== other.position.recovery) return "they have been through different recoveries";
   if (
@@ -72,10 +73,15 @@ function whyUnrelated({ position, hasReusedId }: DataCopy, other: DataCopy): str
 /** Says which other copies have writes that this one lacks, or may have some. */
 export function describeNewerCopies(copy: DataCopy, ranking: Ranking): string[] {
   const { ahead, unrelated } = ranking.gapsOf(copy);
-  // Only copies that need manual work are ever left out of the list.
   const [sources, others] = [unrelated.filter(({ source }) => source), unrelated.filter(({ source }) => !source)];
   const likely = [...sources, ...others.filter(({ revision }) => Number(revision) > Number(copy.revision))].slice(0, 2);
-  const rest = [...sources, ...others].flatMap((other) => (likely.includes(other) ? [] : other.label));
+  // Every host's data is named. Old releases left any number of sets without a cluster ID, so those come last.
+  const placeOf = ({ kind, position }: DataCopy): number => (kind !== "set" ? 0 : position?.clusterId ? 1 : 2);
+  const rest = [...sources.toSorted((a, b) => placeOf(a) - placeOf(b)), ...others].filter(
+    (each) => !likely.includes(each),
+  );
+  const named = rest.filter((other) => other.source && placeOf(other) === 0).length + 3;
+  const [rival] = sources.filter(({ kind }) => kind === "set");
   return [
     ...ahead.map(({ label, revision = "", howToUse }) =>
       joinSentences([`Less would be lost with ${label}, which has revision ${revision}.`, howToUse ?? ""]),
@@ -87,7 +93,15 @@ export function describeNewerCopies(copy: DataCopy, ranking: Ranking): string[] 
       ]),
     ),
     ...(rest.length > 0
-      ? [`Nothing shows that it has every write of ${truncatedList(rest, Math.max(3, sources.length))}.`]
+      ? [
+          `Nothing shows that it has every write of ${truncatedList(
+            rest.map(({ label }) => label),
+            named,
+          )}.`,
+        ]
+      : []),
+    ...(copy.kind === "set" && Number(copy.revision) > Number(rival?.revision)
+      ? ["The source has the highest revision of these sets, but it is unproved that its data is the newest."]
       : []),
   ];
 }

@@ -13,6 +13,7 @@ import {
   parseMemberDisk,
   parseOpenPorts,
   snapshotPathPattern,
+  upgradeBackupPattern,
   walFolder,
   type MemberDisk,
   type OtherCopies,
@@ -36,7 +37,9 @@ export async function probeOtherCopies(
   const list = await queryOrUnknown(host, copyListProbe(folders, backupDirectory), listOptions, parseCopyList);
   if ("unknown" in list) return list;
   const byPath: Record<string, MemberDisk | Unknown> = {};
-  const paths = list.paths.filter((path) => !knownSets.includes(parseBackupSetId(path)));
+  const paths = list.paths
+    .filter((path) => !knownSets.includes(parseBackupSetId(path)))
+    .toSorted((a, b) => Number(upgradeBackupPattern.test(a)) - Number(upgradeBackupPattern.test(b)));
   for (const [at, path] of paths.slice(0, 10 * maxCopiesRead).entries())
     if (at >= maxCopiesRead) byPath[path] = { unknown: `only ${maxCopiesRead} copies on each host are read` };
     else if (!snapshotPathPattern.test(path)) byPath[path] = await probeMemberDisk(host, foldersOfCopy(folders, path));

@@ -55,6 +55,9 @@ export const walFolder = ({ member, wal }: EtcdFolders): string => wal ?? `${mem
 
 export const snapshotPathPattern = /[./]db$/;
 
+/** openshift-ansible makes two of these in each upgrade, with `etcdctl backup`, which invents a cluster ID for each. */
+export const upgradeBackupPattern = /\/openshift-backup-[^/]*\/member$/;
+
 /** A separate log folder is renamed in the same way as `member`. */
 export function foldersOfCopy(folders: EtcdFolders, path: string): EtcdFolders {
   const { member, wal = `${member}/wal` } = folders;

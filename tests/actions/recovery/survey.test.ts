@@ -1,11 +1,20 @@
 /** Whether etcd still has a quorum, and which source a recovery should use. */
 import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
+import { surveyPage } from "../../../commands/recover/survey-page.ts";
+import { describeNewerCopies } from "../../../providers/checks/recovery/advice.ts";
+import { probeOtherCopies } from "../../../providers/cluster/recovery/collect.ts";
+import { ifKnown } from "../../../providers/formats/facts.ts";
 import { rankSources } from "../../../providers/actions/recovery/ranking.ts";
 import { type RecoverySurvey, quorumStatus } from "../../../providers/actions/recovery/survey.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import type { RecoveryRequest } from "../../../providers/formats/recovery-record.ts";
 import type { SnapshotSet } from "../../../providers/formats/snapshot-sets.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
+import { cpuMilliseconds } from "../../support/cpu-time.ts";
 import {
   diskAt,
   finishedRecovery,
@@ -36,6 +45,24 @@ describe("the quorum", () => {
   for (const [status, when, world] of cases)
     it(`is ${status} if ${when}`, () => assert.equal(quorumStatus(surveyOf(world)), status));
 });
+
+const upgradeBackup = (n: number, data = "/var/lib/etcd"): string =>
+  `${data}/openshift-backup-pre-upgrade-201901011200${n}/member`;
+
+/** The set with revision 7000 was taken last, by a clock that was behind. */
+const withSlowClock = (clusterId: string | undefined): RecoverySurvey =>
+  surveyOf(worldWithoutQuorum, {
+    disks: {},
+    sets: [
+      snapshotSetOf(2, { revision: "2000", clusterId }),
+      snapshotSetOf(1, { revision: "7000", clusterId: clusterId && "c1" }),
+    ],
+  });
+
+function adviceOn(survey: RecoverySurvey): string {
+  const ranking = rankSources(survey);
+  return describeNewerCopies(ranking.best[0] ?? assert.fail("no source"), ranking).join(" ");
+}
 
 describe("the recommended source", () => {
   const [older, newer] = [{ set: snapshotSetOf(1).name }, { set: snapshotSetOf(2).name }];
@@ -113,7 +140,62 @@ describe("the recommended source", () => {
       surveyOf(worldWithoutQuorum, { disks: {}, sets: [snapshotSetOf(2), snapshotSetOf(1, { revision: "101" })] }),
       older,
     ],
+    ["is the higher of two sets without a cluster ID, whatever their dates", withSlowClock(undefined), older],
+    ["is the higher of two sets with different cluster IDs, whatever their dates", withSlowClock("c0"), older],
   ];
   for (const [title, survey, source] of cases)
     it(title, () => assert.deepEqual(rankSources(survey).best[0]?.source, source));
+
+  it("is said to be unproved if only its revision speaks for it", () => {
+    assert.match(adviceOn(withSlowClock(undefined)), /\(revision 2000\).*highest revision.*unproved/);
+    assert.equal(adviceOn(withoutMembers({})), "");
+  });
+
+  it("is the higher of two unsigned sets, whatever their dates", () => {
+    const survey = withSlowClock(undefined);
+    const sets = survey.sets.map((set) => ({ ...set, owner: "untrusted" as const }));
+    assert.ok(surveyPage({ ...survey, sets }, 0).includes(`--from ${older.set}`));
+  });
+
+  it("is compared with openshift-ansible's upgrade backups by their revision alone", () => {
+    const withBackupAt = (revision: number): RecoverySurvey => ({
+      ...withRevisions(worldWithoutQuorum, [900]),
+      copies: { [master(0)]: { byPath: { [upgradeBackup(0)]: { ...diskAt(revision), clusterId: "b0" } } } },
+    });
+    assert.equal(adviceOn(withBackupAt(900)), "");
+    assert.match(adviceOn(withBackupAt(901)), /openshift-backup-\S+ on master-0\S+ \(revision 901\), because nothing/);
+  });
+});
+
+it("the upgrade backups on a host are read last, so that they hide no snapshot", async (t) => {
+  const data = mkdtempSync(join(tmpdir(), "etcd-data-"));
+  t.after(() => rmSync(data, { recursive: true }));
+  const backups = Array.from({ length: 20 }, (_, n) => upgradeBackup(10 + n, data));
+  for (const file of [...backups.map((path) => `${path}/snap/db`), `${data}/snapshot.db`]) {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, "");
+  }
+  const found = await probeOtherCopies(localRunner, { data, member: `${data}/member`, inPod: { data } }, data, []);
+  const paths = Object.keys(ifKnown(found)?.byPath ?? {}).filter((path) => path.startsWith(data));
+  assert.deepEqual(paths, [`${data}/snapshot.db`, ...backups]);
+});
+
+describe("many sets", () => {
+  const kinds: Record<string, (n: number) => Partial<SnapshotSet>> = {
+    "of one history": () => ({}),
+    "without a cluster ID": () => ({ clusterId: undefined }),
+    "with a cluster ID each": (n) => ({ clusterId: n.toString(16) }),
+    "of a recovery that no host records": () => ({ clusterId: undefined, recovery: finishedRecovery.id }),
+  };
+  for (const [kind, fields] of Object.entries(kinds))
+    it(`${kind} fill no page, and are not compared in pairs`, () => {
+      const linesWith = (length: number): number => {
+        const sets = Array.from({ length }, (_, n) =>
+          snapshotSetOf(1, { name: `20250101-${100_000 + n}-abcdef`, revision: String(5000 - n), ...fields(n) }),
+        );
+        return surveyPage(surveyOf(worldWithoutQuorum, { sets }), 0).split("\n").length;
+      };
+      const few = linesWith(30);
+      assert.ok(cpuMilliseconds(1000, () => assert.ok(linesWith(2000) <= few + 2)) < 1000);
+    });
 });

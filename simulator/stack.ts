@@ -267,6 +267,7 @@ export class Stack {
     const { steps, stoppedAt, isKilled } = interrupter;
     const succeeded = done.refusal === "" && done.error === "" && !isKilled;
     const pages = `${preview?.page ?? ""} ${done.page}`;
+    if (preview) auditor.checkAbandoned(pages);
     const isAdoptionPostponed = /After this run, run `[^`]+` again to add /.test(pages.replaceAll(/\s+/g, " "));
     if (succeeded && options.targets === undefined && !isAdoptionPostponed) auditor.afterSuccess(pages);
     return {

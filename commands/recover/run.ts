@@ -3,7 +3,7 @@ import { collectFitnessForSteps } from "../../providers/actions/fitness/collect.
 import { surveyCluster, surveyPorts } from "../../providers/actions/recovery/collect.ts";
 import { inRow, planRecovery, type RecoveryInput } from "../../providers/actions/recovery/plan.ts";
 import { decideScope, hostsWithPod, type RecoveryScope } from "../../providers/actions/recovery/scope.ts";
-import { quorumStatus, type RecoverySurvey } from "../../providers/actions/recovery/survey.ts";
+import { clustersToChooseFrom, quorumStatus, type RecoverySurvey } from "../../providers/actions/recovery/survey.ts";
 import { hostsInService } from "../../providers/backup/in-service.ts";
 import { memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
 import { collectProfiles, onlySiteFiles } from "../../providers/checks/master-comparison/collect.ts";
@@ -96,9 +96,9 @@ function backupSteps({ world, change }: Observation): Step[] {
   return [...planBackups(world, inService), ...planSnapshot(world, inService)];
 }
 
-/** If no member answers, there can be no snapshot, so the members' files are copied instead. */
+/** Unless exactly one cluster answers, no snapshot has all data, so the members' files are copied instead. */
 const stepsBeforeRollBack = (survey: RecoverySurvey): Step[] =>
-  stayingEtcd(survey.world, survey.change)
+  stayingEtcd(survey.world, survey.change) && clustersToChooseFrom(survey).length === 0
     ? backupSteps(survey)
     : Object.keys(mapValues(survey.disks, ifKnown)).map((host) => memberDataBackupStep(host, survey.world));
 

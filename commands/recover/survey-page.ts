@@ -3,6 +3,7 @@ import { recoveryChoices, type RecoveryChoice } from "../../providers/actions/re
 import { describeSource, isBeforeLastRecovery, type DataCopy } from "../../providers/actions/recovery/copies.ts";
 import { rankSources, type Ranking } from "../../providers/actions/recovery/ranking.ts";
 import {
+  clustersToChooseFrom,
   doubtfulHosts,
   missingHosts,
   quorumStatus,
@@ -11,6 +12,7 @@ import {
 } from "../../providers/actions/recovery/survey.ts";
 import { formatAge } from "../../providers/backup/collect-status.ts";
 import { describeUnsigned } from "../../providers/backup/store/unsigned-files.ts";
+import { describeCluster } from "../../providers/checks/etcd/separate-clusters.ts";
 import {
   describeMissedRecoveries,
   describeNewerCopies,
@@ -75,8 +77,9 @@ function describeChoice({ purpose, request, copy }: RecoveryChoice, survey: Reco
     "call off": `To call the ${unfinishedRecovery(survey.world)?.request.rollBack ? "roll-back" : "recovery"} off and keep ${source}, run this. The API is down while it runs.`,
     "keep old": `To keep the old cluster, run this. It starts from ${source}, and discards every write that the recovered cluster has accepted.`,
     "keep recovered": `To keep the recovered cluster, power off ${contested}, and run this. It discards every write of the old cluster that ${source} lacked.`,
+    "keep one": `To keep ${source}, run this. It discards every write that only another cluster has.`,
   }[purpose];
-  const showsGaps = copy && !request.rollBack && purpose !== "alternative";
+  const showsGaps = copy && !request.rollBack && purpose !== "alternative" && purpose !== "keep one";
   return joinSentences([opening, ...(showsGaps ? describeNewerCopies(copy, ranking) : [])]);
 }
 
@@ -97,7 +100,9 @@ function describeNoChoice(survey: RecoverySurvey, { copies }: Ranking): string {
 function unsignedRequest(survey: RecoverySurvey, choices: readonly RecoveryChoice[]) {
   const { world, sets } = survey;
   if (quorumStatus(survey) !== "lost" || unfinishedRecovery(world) || revivedHosts(world).length > 0) return undefined;
-  const set = sets.find(({ owner, offSite }) => owner === "untrusted" && offSite !== "damaged");
+  const [set] = sets
+    .filter(({ owner, offSite }) => owner === "untrusted" && offSite !== "damaged")
+    .toSorted((a, b) => Number(b.revision) - Number(a.revision));
   if (set === undefined || Number(set.revision) <= Number(choices[0]?.copy?.revision)) return undefined;
   return { source: { set: set.name }, gone: Object.keys(missingHosts(survey)).sort(), leaveOut: [], rollBack: false };
 }
@@ -139,11 +144,14 @@ export function surveyPage(survey: RecoverySurvey, now: number, options: readonl
   ];
   const hosts = Object.keys({ ...world.hosts, ...missingHosts(survey), ...doubtfulHosts(survey) });
   const unsigned = unsignedRequest(survey, choices);
+  const clusters = clustersToChooseFrom(survey).map((names) => describeCluster(names, world));
+  const status = clusters.length > 0 ? "The hosts run separate etcd clusters." : quorumTexts[quorumStatus(survey)];
   const paragraph = (text: string): string[] => ["", ...wrapText(text, pageColumns)];
   return toPage([
-    `${contested.length > 0 ? "There are two clusters. Wipe neither until you have chosen one." : quorumTexts[quorumStatus(survey)]} Nothing was changed.`,
+    `${contested.length > 0 ? "There are two clusters. Wipe neither until you have chosen one." : status} Nothing was changed.`,
     ...(record ? [`The recovery ${record.id} is not finished.`] : []),
     ...pageSection("Urgent", refusalTexts(refuseRevivedHosts(world).filter(({ about }) => !contested.includes(about)))),
+    ...pageSection("Clusters, of which you can keep one", clusters),
     ...pageSection(
       contested.length > 0 ? "Hosts of the recovered cluster" : "Hosts",
       hosts.flatMap((name) => (contested.includes(name) ? [] : describeHost(name, survey, ranking))),

@@ -2,6 +2,7 @@
 import {
   checkFence,
   completedRecord,
+  peerUrlRepair,
   recoveryActions,
   type BuildResult,
   type NodesResult,
@@ -12,6 +13,7 @@ import { parseBackupSetId } from "../../providers/formats/backup-names.ts";
 import { parseRecoveryRecord, type RecoveryRecord } from "../../providers/formats/recovery-record.ts";
 import { snapshotOfSet } from "../model/archives.ts";
 import { logOf } from "../model/cluster.ts";
+import { masterFactsOf } from "../model/facts.ts";
 import {
   components,
   dataIn,
@@ -22,6 +24,7 @@ import {
   renameData,
   type Machine,
 } from "../model/machine.ts";
+import { setPeerUrls } from "../model/restored-apart.ts";
 import { cureMachine } from "../model/sickness.ts";
 import { requireLeader } from "./etcd-steps.ts";
 import type { SimulatedSteps } from "./step-scope.ts";
@@ -70,9 +73,11 @@ export const recoverySteps: SimulatedSteps<keyof typeof recoveryActions> = {
     if (backup === undefined) requireStopped(machine);
     const [set, own] = [backup && parseBackupSetId(backup.snapshot.archive), dataIn(machine, folders.member)];
     const newId = (): string => cluster.newId().slice(0, 16);
+    const { peerURLs } =
+      (cluster.formerClusters[own?.cluster ?? ""] ?? cluster).members.find((each) => each.id === own?.member) ?? {};
     const built = set
       ? { member: newId(), set, log: { ...snapshotOfSet(cluster, set).data.log, clusterId: newId() } }
-      : own && { member: own.member, log: logOf(own) };
+      : own && { member: own.member, log: logOf(own), peerURLs };
     if (built === undefined) throw new Error(`${host} has no data`);
     machine.builtData = { ...machine.builtData, [id]: { ...built, recovery: id } };
     return { revision, discarded: 0, wasCompacted: cluster.alarms.length > 0 };
@@ -98,8 +103,10 @@ export const recoverySteps: SimulatedSteps<keyof typeof recoveryActions> = {
     machine.builtData = {};
   },
   "add-member": (scope, step) => {
-    const { host, joining, through, isService } = step;
+    const { host, joining, through, throughUrls, isService } = step;
     const { cluster, context } = scope;
+    const [, id] = peerUrlRepair(masterFactsOf(cluster, scope.connect(through)).etcd, throughUrls) ?? [];
+    setPeerUrls(cluster, id, [...throughUrls]);
     if (memberOfHost(host, context.change, cluster.members) === undefined) {
       requireLeader(cluster, scope.connect(through));
       cluster.addMember(joining.peerURLs);

@@ -6,6 +6,7 @@ import { mergeEncryptionKeys } from "../model/encryption.ts";
 import { releaseAddress } from "../model/floating-address.ts";
 import { setPower } from "../model/install.ts";
 import type { Machine } from "../model/machine.ts";
+import { setPeerUrls } from "../model/restored-apart.ts";
 import { cureMachine, disarmAlarms } from "../model/sickness.ts";
 import { shortName } from "../model/texts.ts";
 import type { Stack } from "../stack.ts";
@@ -16,7 +17,7 @@ export interface AdvisedAction {
   apply(stack: Stack): void;
 }
 
-/** Applies a remedy. What the model cannot do, such as a command or a repair of a deleted machine, has no effect. */
+/** Applies a remedy. What the model cannot do, such as most commands or a repair of a deleted machine, has no effect. */
 export function applyRemedy(stack: Stack, remedy: Remedy, accepted: StackConfig): void {
   if ("hosts" in remedy) for (const host of remedy.hosts) hostActions[remedy.do](stack, host, accepted);
   else if (remedy.do === "declare") declareHost(stack, remedy);
@@ -24,6 +25,8 @@ export function applyRemedy(stack: Stack, remedy: Remedy, accepted: StackConfig)
   else if (remedy.do === "clear-state") stack.restoreState();
   else if (remedy.do === "restart-later") stack.configure({ restart: "later" });
   else if (remedy.do === "disarm") disarmAlarms(stack.cluster);
+  const [, id, url] = (remedy.do === "run" && /member update (\S+) '?--peer-urls=([^\s']+)/.exec(remedy.command)) || [];
+  if (url) setPeerUrls(stack.cluster, id, [url]);
   if (remedy.and) applyRemedy(stack, remedy.and, accepted);
 }
 
@@ -105,6 +108,7 @@ function fingerprint({ config, state, cluster }: Stack): string {
     machines,
     cluster.machines.map(({ keepalived, loadedKeys, keys }) => [keepalived, loadedKeys, keys.entries]),
     cluster.alarms,
+    cluster.members.map(({ peerURLs }) => peerURLs),
     state.settings === undefined,
   ]);
 }

@@ -1,12 +1,12 @@
 /**
- * Checks invariants 1 to 3, 7 to 9 and the second half of 5 (see violation.ts). It takes the administrator's intent only
+ * Checks invariants 1 to 3, 7 to 9, 11 and the second half of 5 (see violation.ts). It takes the administrator's intent only
  * from the configuration, and the outcome only from the model. It never reads the product's state or decisions.
  */
 import type { Step } from "../../providers/engine/model/step.ts";
 import { type HostList, type StackConfig, hostEntriesOf, hostLists } from "../config.ts";
 import { describeStep } from "../describe.ts";
 import type { Cluster } from "../model/cluster.ts";
-import type { Machine } from "../model/machine.ts";
+import { type Machine, peerUrlOf } from "../model/machine.ts";
 import { shortName } from "../model/texts.ts";
 import { type Exceptions, allowedGains, allowedLosses, isQuorumRiskAccepted, isReportedMissing } from "./exceptions.ts";
 import { brokenGuarantees } from "./guarantees.ts";
@@ -129,6 +129,8 @@ export class Auditor {
   readonly #watched: readonly WatchedMachine[];
   #hadQuorum: boolean;
   #lastStep: Step | undefined;
+  /** The machines that ran a separate cluster with writes of its own when the run began. */
+  readonly #apart: readonly Machine[];
 
   /** @param histories the history of each machine, which is updated in place */
   constructor(cluster: Cluster, config: StackConfig, histories: Histories) {
@@ -136,6 +138,20 @@ export class Auditor {
     this.#config = config;
     this.#watched = cluster.machines.map((machine) => new WatchedMachine(cluster, config, machine, histories));
     this.#hadQuorum = cluster.hasQuorum;
+    this.#apart = Object.entries(cluster.formerClusters).flatMap(([name, { log }]) =>
+      log.writes.every((write) => cluster.log?.writes.includes(write)) ? [] : cluster.formerQuorum(name),
+    );
+  }
+
+  /** @param pages the output of the run */
+  checkAbandoned(pages: string): void {
+    for (const watched of this.#watched) {
+      const { machine, parts, history } = watched;
+      const isStopped = history.turnedOff.includes("etcd") || (parts.has("member") && machine.powered);
+      const isSaid = pages.replaceAll(/\s+/g, " ").includes(`${machine.name} runs a separate etcd cluster`);
+      if (this.#apart.includes(machine) && isStopped && !isSaid)
+        this.#report(11, "a separate cluster is stopped without a word", watched);
+    }
   }
 
   /** Accepts the cluster as it is now, so that a host's failure is not blamed on the next step. */
@@ -181,6 +197,9 @@ export class Auditor {
     const isAllowed = watched.mayGain(part) || this.#isException(allowedGains, watched, part, step);
     watched.history.turnedOff = watched.history.turnedOff.filter((other) => other !== part);
     const subject = watched.needs(kind) ? "a host that nobody changed" : "a host that is declared without it";
+    const isAstray = (voter: Machine): boolean => !this.#cluster.memberOn(voter)?.peerURLs.includes(peerUrlOf(voter));
+    if (kind === "member" && this.#cluster.voters.some(isAstray))
+      this.#report(1, "a member is added beside a wrong peer URL", watched, step);
     if (!isAllowed) this.#report(3, `${subject} gets its ${kind} back`, watched, step);
   }
 

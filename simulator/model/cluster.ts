@@ -400,8 +400,14 @@ export class Cluster {
     const member = this.members.find(({ peerURLs }) => peerURLs.includes(peerUrlOf(machine)));
     const conf = textOf(machine, masterPaths.etcdConf);
     const listed = /^ETCD_INITIAL_CLUSTER=(.*)$/m.exec(conf)?.[1]?.split(",") ?? [];
-    const joins = /^ETCD_INITIAL_CLUSTER_STATE=existing$/m.test(conf) && listed.length === this.members.length;
-    if (member === undefined || member.started || !joins) return false;
+    const [urls, expected] = [
+      listed.map((entry) => entry.replace(/.*=/, "")),
+      this.members.flatMap(({ peerURLs }) => peerURLs),
+    ];
+    const joins = /^ETCD_INITIAL_CLUSTER_STATE=existing$/m.test(conf) && urls.sort().join() === expected.sort().join();
+    // It fetches the cluster from the first peer URL that answers.
+    const findsPeer = this.voters.some((voter) => this.memberOn(voter)?.peerURLs.includes(peerUrlOf(voter)));
+    if (member === undefined || member.started || !joins || !findsPeer) return false;
     this.bootstrap(machine, member.id);
     return true;
   }
@@ -429,7 +435,8 @@ export class Cluster {
   /** The first start of a recovery's data makes all other data that of a former cluster. */
   #beginNewCluster(first: Machine, { member: id, built, created = 0 }: EtcdData): void {
     this.#leaveCluster();
-    this.members = [{ id, name: "", peerURLs: [peerUrlOf(first)], clientURLs: [], started: false, learner: false }];
+    const peerURLs = built?.peerURLs ?? [peerUrlOf(first)];
+    this.members = [{ id, name: "", peerURLs, clientURLs: [], started: false, learner: false }];
     [this.alarms, this.log] = [[], built?.log];
     this.bootstrap(first, id);
     first.etcdData &&= { ...first.etcdData, created };

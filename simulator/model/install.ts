@@ -195,7 +195,7 @@ export function editHaproxies(cluster: Cluster, change: (text: string) => string
 }
 
 const memberHosts = ({ members }: Cluster): texts.NamedHost[] =>
-  members.filter(({ started }) => started).map(({ name, peerURLs }) => ({ name, address: hostOfUrl(peerURLs) }));
+  members.filter(({ started }) => started).map(({ name, clientURLs }) => ({ name, address: hostOfUrl(clientURLs) }));
 
 const hostOfUrl = ([url = ""]: readonly string[]): string => new URL(url).hostname;
 

@@ -74,6 +74,8 @@ export interface BuiltData {
   readonly member: string;
   readonly recovery: string;
   readonly log: DataLog;
+  /** A member's data keeps the peer URLs that it had. */
+  readonly peerURLs?: string[] | undefined;
   /** The backup set that the data comes from, if any. */
   readonly set?: string;
 }

@@ -14,6 +14,7 @@ import { WriteAuditor } from "../invariants/sources.ts";
 import { type Violation, describeViolation } from "../invariants/violation.ts";
 import { reinstall, restoreByHand, setPower, site } from "../model/install.ts";
 import type { Machine } from "../model/machine.ts";
+import { restoreApart, setPeerUrls, wrongPeerUrls } from "../model/restored-apart.ts";
 import { makeSick } from "../model/sickness.ts";
 import { shortName } from "../model/texts.ts";
 import { adoptedStack } from "../prepared-stacks.ts";
@@ -88,7 +89,7 @@ class OutageRunner {
   #liveCalmly(): void {
     const { cluster } = this.#stack;
     for (let left = 2 + this.#below(6); left > 0; left -= 1) {
-      const [event, member] = [this.#below(20), this.#pick(cluster.voters)];
+      const [event, member] = [this.#below(22), this.#pick(cluster.voters)];
       const set = this.#pick(cluster.archives.filter(({ etcd }) => etcd))?.set;
       if (event < 8) this.#write();
       else if (event < 13) this.#backUp();
@@ -97,7 +98,11 @@ class OutageRunner {
         member.etcdFault = "unhealthy";
         cluster.settle();
       } else if (event < 19 && member) member.clockOffset = (this.#below(61) - 30) * 86_400;
-      else if (set && cluster.voters.length === cluster.members.length) {
+      else if (event > 19 && member) {
+        const url = (this.#pick(Object.values(wrongPeerUrls)) ?? wrongPeerUrls.localhost)(member);
+        this.#log(`${member.name} gets the peer URL ${url}`);
+        setPeerUrls(cluster, member.etcdData?.member, [url]);
+      } else if (set && cluster.voters.length === cluster.members.length) {
         this.#log(`an administrator restores ${set} manually`);
         restoreByHand(cluster, set);
         this.#auditor.finish();
@@ -120,6 +125,17 @@ class OutageRunner {
     }
     for (const machine of lagging) machine.etcdFault = undefined;
     cluster.settle();
+  }
+
+  #split(): void {
+    const { cluster } = this.#stack;
+    for (const machine of this.#hosts) if (machine.etcdFault === "unhealthy") machine.etcdFault = undefined;
+    const from = this.#pick(["snapshot", "force"] as const) ?? "force";
+    for (const machine of cluster.voters.slice(1 + this.#below(2))) {
+      this.#log(`${machine.name} is restored as a cluster of its own (${from})`);
+      restoreApart(cluster, machine, from);
+    }
+    this.#isHistoryUnknown = true;
   }
 
   #troubleDuringRun(): RecoveryOptions {
@@ -268,7 +284,9 @@ class OutageRunner {
       this.#liveCalmly();
       const set = this.#pick(cluster.archives.filter(({ etcd }) => etcd))?.set ?? "";
       const gone = this.#hosts.flatMap(({ name, powered }) => (powered ? [] : name)).sort();
-      if (this.#below(5) > 0) this.#loseQuorum();
+      const kind = this.#below(6);
+      if (kind > 1) this.#loseQuorum();
+      else if (kind === 1) this.#split();
       else {
         for (const machine of this.#hosts) if (machine.etcdFault === "unhealthy") machine.etcdFault = undefined;
         await this.#run(

@@ -9,6 +9,7 @@ import type { Explanation } from "../../formats/text/explained-error.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { refuseExpiringCerts } from "./health.ts";
+import { refuseOwnPeerUrl, refuseWrongPeerUrls } from "./peer-urls.ts";
 import { etcdDownRefusal } from "./stopped-members.ts";
 
 const secondMemberRisk = "second-member";
@@ -20,8 +21,10 @@ function describeMemberFault({ started, healthy }: ObservedMember): string {
   return healthy ? "has an active alarm" : "is unhealthy";
 }
 
-/** Refuses to add a member to etcd unless every existing member is healthy and has no alarms. */
+/** Refuses to add a member to etcd unless every existing member is healthy, has no alarms, and can be reached. */
 export function memberJoinRefusals(host: string, world: World, change: Change): Refusal[] {
+  const urlRefusals = [...refuseWrongPeerUrls(world, change), ...refuseOwnPeerUrl(host, world, change)];
+  if (urlRefusals.length > 0) return urlRefusals;
   const members = currentEtcdMembers(world, change);
   if (members === undefined) return [etcdDownRefusal(world, change)];
   const remedies = ["repair-etcd", { do: "leave-etcd", hosts: [host] }] as const;

@@ -10,6 +10,7 @@ import { groupLinesByKey } from "../../cluster/archive/script.ts";
 import { etcdLogsCommand, masterLogsCommand, unitCommand } from "../../cluster/commands.ts";
 import { parentsOfMemberFolders } from "../../cluster/etcd/folders.ts";
 import { summarizeOutput } from "../../cluster/host/sections.ts";
+import type { MemberFacts } from "../../cluster/master/facts.ts";
 import { firstStartScript, lateFlannelCommands } from "../../cluster/master/first-start.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
 import { etcdPod, etcdUnit, masterPaths, unitLinksFolder } from "../../cluster/paths.ts";
@@ -164,19 +165,28 @@ async function replaceData(context: StepContext, step: Step<"replace-data">): Pr
   await remoteHostOf(context, step.host).run(script, { what: "renaming etcd's data", deadline: buildSeconds });
 }
 
+/** `--force-new-cluster` keeps the source's peer URL, which a manual restore may have set to localhost. */
+export function peerUrlRepair(view: MemberFacts | undefined, urls: readonly string[]): string[] | undefined {
+  const first = view?.healthy ? view.members.find(({ id }) => id === view.status?.memberId) : undefined;
+  const isWrong = first && first.peerURLs.toSorted().join() !== urls.toSorted().join();
+  return isWrong ? ["update", first.id, `--peer-urls=${urls.join()}`] : undefined;
+}
+
 /**
  * If the first member is not healthy, a killed run may have added this one, and only its start brings the quorum back.
  * Starting it too early does no harm, because etcd.conf lets it only join.
  */
 async function addMember(
   context: StepContext,
-  { host, joining, through, isService }: Step<"add-member">,
+  { host, joining, through, throughUrls, isService }: Step<"add-member">,
 ): Promise<void> {
   const logs = etcdLogsCommand(isService);
   const fix = `Run \`${logs}\` on ${host}. If the member cannot start, add \`--leave-out ${host}\`.`;
   let [isAdded, isStarted] = [false, false];
   await pollUntilDone(context, { what: `the etcd member on ${host} is healthy`, fix }, 600, async () => {
     const { etcd: view } = isAdded ? {} : await queryMember(context, through);
+    const repair = peerUrlRepair(view, throughUrls);
+    if (repair) return { seen: await requestMemberChange(context, through, repair, "correcting the peer URL") };
     isAdded ||= matchingMembers(host, context.change, view?.members ?? []).length > 0;
     if (!isAdded && view?.healthy === true) {
       const args = ["add", joining.name, `--peer-urls=${joining.peerURLs.join()}`];

@@ -3,10 +3,17 @@ import { contestedHosts, revivedHosts, unfinishedRecovery } from "../../engine/m
 import type { RecoveryRecord, RecoveryRequest } from "../../formats/recovery-record.ts";
 import type { DataCopy } from "./copies.ts";
 import { rankSources, type Ranking } from "./ranking.ts";
-import { emptyMasters, missingHosts, quorumStatus, survivingMembers, type RecoverySurvey } from "./survey.ts";
+import {
+  clustersToChooseFrom,
+  emptyMasters,
+  missingHosts,
+  quorumStatus,
+  survivingMembers,
+  type RecoverySurvey,
+} from "./survey.ts";
 
 export interface RecoveryChoice {
-  readonly purpose: "recover" | "alternative" | "continue" | "call off" | "keep old" | "keep recovered";
+  readonly purpose: "recover" | "alternative" | "continue" | "call off" | "keep old" | "keep recovered" | "keep one";
   readonly request: RecoveryRequest;
   /** The data that the request starts from. Undefined after the point of no return. */
   readonly copy: DataCopy | undefined;
@@ -24,6 +31,8 @@ export function recoveryChoices(survey: RecoverySurvey, ranking = rankSources(su
       : [];
   const [best, ...rivals] = ranking.best.filter(({ kind }) => kind !== "set" || status === "lost");
   if (record === undefined || !((record.members[0] ?? "") in members)) {
+    const clusters = clustersToChooseFrom(survey).flatMap((names) => from("keep one", newestMember(ranking, names)));
+    if (clusters.length > 0) return clusters;
     const isNeedless = record === undefined && status === "present" && emptyMasters(world).length === 0;
     const rival = best && ranking.gapsOf(best).unrelated.find((copy) => rivals.includes(copy));
     if (isNeedless || Object.keys(members).length === 0) return [];
@@ -33,9 +42,7 @@ export function recoveryChoices(survey: RecoverySurvey, ranking = rankSources(su
   const request = { ...record.request, gone, leaveOut: record.request.leaveOut.filter((name) => !gone.includes(name)) };
   const copy = record.isRestored ? undefined : ranking.copyOf(request.source);
   if (contested.length > 0) {
-    const [old] = ranking.copies
-      .filter(({ host = "", source }) => source && contested.includes(host))
-      .toSorted((a, b) => Number(b.isCurrent) - Number(a.isCurrent) || Number(b.revision) - Number(a.revision));
+    const old = newestMember(ranking, contested);
     const current = ranking.copies.find((other) => other.isCurrent && other.source && !contested.includes(other.name));
     const kept = copy && isOutvoted(copy, ranking) && current?.source ? current : copy;
     const source = kept?.source ?? request.source;
@@ -59,6 +66,11 @@ export function recoveryChoices(survey: RecoverySurvey, ranking = rankSources(su
   return better ? [...from("call off", better), resume] : [resume, ...from("call off", best)];
 }
 
+const newestMember = ({ copies }: Ranking, hosts: readonly string[]): DataCopy | undefined =>
+  copies
+    .filter(({ host = "", source }) => source && hosts.includes(host))
+    .toSorted((a, b) => Number(b.isCurrent) - Number(a.isCurrent) || Number(b.revision) - Number(a.revision))[0];
+
 /** An older release did not record the earlier recoveries. */
 const isUnknownTo = ({ id, earlier }: RecoveryRecord, { position }: DataCopy): boolean =>
   earlier !== undefined && [{ id }, ...earlier].every((known) => known.id !== position?.recovery);
@@ -67,5 +79,9 @@ const isUnknownTo = ({ id, earlier }: RecoveryRecord, { position }: DataCopy): b
 export const isOutvoted = ({ kind, isCurrent, position }: DataCopy, { copies }: Ranking): boolean =>
   !isCurrent &&
   copies.some(
-    (other) => other.isCurrent && other.source && (kind === "set" || other.position?.recovery === position?.recovery),
+    (other) =>
+      other.isCurrent &&
+      other.source &&
+      (kind === "set" ||
+        (other.position?.recovery === position?.recovery && other.position?.clusterId === position?.clusterId)),
   );

@@ -1,7 +1,12 @@
 /** Lists every copy of etcd's data, with what is known about its history, and how a recovery can use it. */
 import { etcdFoldersOf, type EtcdFolders } from "../../cluster/etcd/folders.ts";
 import { runsEtcd, seesLeader, type MasterFacts } from "../../cluster/master/facts.ts";
-import { foldersOfCopy, snapshotPathPattern, type MemberDisk } from "../../cluster/recovery/survey-scripts.ts";
+import {
+  foldersOfCopy,
+  snapshotPathPattern,
+  upgradeBackupPattern,
+  type MemberDisk,
+} from "../../cluster/recovery/survey-scripts.ts";
 import { matchingMembers } from "../../engine/model/members.ts";
 import {
   contestedHosts,
@@ -20,7 +25,7 @@ import type { SnapshotSet } from "../../formats/snapshot-sets.ts";
 import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { startEtcdAdvice } from "../etcd/stopped-members.ts";
-import { hasClusterCa, survivingHosts, survivingMembers, type RecoverySurvey } from "./survey.ts";
+import { clustersToChooseFrom, hasClusterCa, survivingHosts, survivingMembers, type RecoverySurvey } from "./survey.ts";
 
 export interface DataCopy {
   readonly kind: "member" | "set" | "other";
@@ -63,12 +68,19 @@ export function listCopies(survey: RecoverySurvey): DataCopy[] {
       BigInt(ifKnown(data)?.revision ?? 0) > BigInt(revision);
     return kind === "member" && position?.clusterId && moved.some(isBehind) ? position.clusterId : [];
   });
+  // An ID that two clusters share shows no history. Once a recovery has stopped them, only its base still says so.
+  const ids = clustersToChooseFrom(survey).map(([name = ""]) => ifKnown(survey.disks[name])?.clusterId);
+  const { id, base, request } = unfinishedRecovery(survey.world) ?? {};
+  const isShared = new Set(ids).size < ids.length;
+  const wasShared = base && !base.clusterId && request && "member" in request.source;
   return [
-    ...onHosts.map((copy) =>
-      copy.kind === "member" && reusedIds.includes(copy.position?.clusterId ?? "")
-        ? { ...copy, hasReusedId: true }
-        : copy,
-    ),
+    ...onHosts.map((copy) => {
+      const { kind, position } = copy;
+      if (kind === "member" && reusedIds.includes(position?.clusterId ?? "") && !isShared)
+        return { ...copy, hasReusedId: true };
+      const isUnclear = position && (isShared || (wasShared && position.recovery !== id));
+      return isUnclear ? { ...copy, position: { ...position, clusterId: undefined } } : copy;
+    }),
     ...survey.sets.map((set) => setCopy(set, survey)),
     ...survey.memberArchives.map(({ archive, position }): DataCopy => ({
       kind: "other",
@@ -177,6 +189,7 @@ function otherCopy(
     const copying = set && `copy the set ${set} from the machine that took it to \`backup.archive\`, or `;
     return { ...copy, revision, howToUse: `To use it, ${copying}follow ${manually}.` };
   }
+  if (upgradeBackupPattern.test(path)) return { ...copy, revision };
   if (path.includes(".removed-")) return { ...copy, revision, excluded: "its member was removed from etcd" };
   if (path.includes(".before-recovery-") && !unfinishedRecovery(world))
     return { ...copy, revision, excluded: "a finished recovery replaced it" };

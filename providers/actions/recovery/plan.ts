@@ -41,7 +41,13 @@ declare module "../../engine/model/step.ts" {
     /** Fails if an observer gets an answer from one of the `host:port`s of a gone host. */
     "check-fence": { readonly observers: readonly string[]; readonly ports: Readonly<Record<string, string[]>> };
     /** Unlike `join-member`, this continues after the new member has cost the cluster its quorum. */
-    "add-member": { readonly joining: EtcdPeer; readonly through: string; readonly isService: boolean };
+    "add-member": {
+      readonly joining: EtcdPeer;
+      readonly through: string;
+      /** The peer URLs under which the new member's etcd.conf lists the member on `through`. */
+      readonly throughUrls: readonly string[];
+      readonly isService: boolean;
+    };
     "verify-write": { readonly id: string };
     "restart-kubelet": object;
     "await-nodes": { readonly masters: readonly string[] };
@@ -234,13 +240,16 @@ function startFirstSteps(input: RecoveryInput, confs: readonly Step[]): Step[] {
 
 function addStep(host: string, { record, world, change }: RecoveryInput): Step {
   const [joining, isService] = [joiningMember(host, world, change), runsAsService(requireMasterFacts(world, host))];
+  const [through = ""] = record.members;
   return {
     do: "add-member",
     host,
     joining,
-    through: record.members[0] ?? "",
+    through,
+    throughUrls: joiningMember(through, world, change).peerURLs,
     isService,
     title: "add an etcd member, start it, and wait until it is healthy",
+    notes: [`If the data has another peer URL for ${through} than its etcd.conf, that is corrected first.`],
     commands: [
       sh`etcdctl member add ${joining.name} ${`--peer-urls=${joining.peerURLs.join()}`}`,
       ...(isService ? [] : [newPodComment(etcdPod.manifest)]),

@@ -10,6 +10,7 @@ import { stayingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
+import { separateClusters } from "../../engine/model/members.ts";
 import { identityAtBalancer } from "../../engine/model/pools.ts";
 import {
   configuredPeers,
@@ -95,12 +96,15 @@ function isDeclaredAddress(address: string, { world, change }: Observation): boo
 function knownPeers(observed: Observation): Record<"members" | "doubtful", HostAddresses> {
   const [enabled, all] = [survivingMembers, survivingHosts].map((find) => Object.values(find(observed.world)));
   const hosts = (enabled?.length ? enabled : all) ?? [];
+  // After a manual restore, a peer URL may be a former address, or localhost. Each start updates the client URLs.
+  const isDeclared = (url: string): boolean => isDeclaredAddress(hostAndPort(url)?.host ?? "", observed);
   const listed = hosts
     .flatMap(({ etcd }) => etcd?.members ?? [])
-    .map(({ name, peerURLs }) => ({ name, url: peerURLs[0] }));
+    .map(({ name, clientURLs, peerURLs }) => ({ name, url: clientURLs.find(isDeclared) ?? peerURLs[0] }));
   const peers = Object.fromEntries(
     (listed.length > 0 ? listed : hosts.flatMap(configuredPeers)).flatMap(({ name, url = "" }) => {
-      const address = hostAndPort(url)?.host ?? "";
+      const host = hostAndPort(url)?.host ?? "";
+      const address = /^(?:localhost\b.*|127\.0\.0\.1|[0.:]+|[0:]+:1)$/.test(host) ? name : host;
       return isAddress(address) ? [[isHostName(name) ? name : address, address] as const] : [];
     }),
   );
@@ -178,6 +182,10 @@ export const uncheckedFenceRefusal = (observer: string, details: string): Refusa
     details,
     fix: `Fix this error on ${observer}.`,
   });
+
+/** Returns the members of each cluster, if a manual restore has left several. A recovery's record explains all others. */
+export const clustersToChooseFrom = ({ world }: Observation): string[][] =>
+  revivedHosts(world).length > 0 ? [] : separateClusters(world, Object.keys(survivingMembers(world)));
 
 export function majorityOf(observed: Observation): number {
   const lists = [knownPeers(observed).members, survivingMembers(observed.world)];

@@ -1,4 +1,5 @@
 /** Turns the facts into the one list of findings that `doctor`, the plan, refusals and the summary show. */
+import { refuseWrongPeerUrls } from "../../actions/etcd/peer-urls.ts";
 import { etcdDownRefusal } from "../../actions/etcd/stopped-members.ts";
 import { stayingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { type Finding, withCauses } from "../../engine/model/health/findings.ts";
@@ -13,6 +14,7 @@ import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { describeEtcdctlCalls } from "../broken-hosts.ts";
 import { describeLostQuorum, recoverAdvice } from "../etcd/lost-quorum.ts";
 import { refuseWrongMembers } from "../etcd/members.ts";
+import { refuseSeparateClusters } from "../etcd/separate-clusters.ts";
 import { refuseFailedBalancer } from "../load-balancers.ts";
 import { findUnknownFacts } from "../not-checked.ts";
 import { refuseAllUnreachable } from "../reaching-the-hosts/unreachable.ts";
@@ -30,14 +32,17 @@ export function diagnoseCluster(observed: Observation, failedChecks: readonly Fi
   if (noLogin) return [noLogin, ...[...faults, ...failedChecks].map((each) => ({ ...each, causedBy: noLogin }))];
   const isDeep = ({ code }: Finding): boolean => code === "host-unreachable" || code === "member-missing";
   return withCauses([
+    ...refuseSeparateClusters(world, change),
     ...lostQuorum(observed),
     ...noMasterReachable(observed),
     ...alarms(observed),
     ...hosts.flatMap((host) => findHostCauses(host, observed)),
+    ...refuseWrongPeerUrls(world, change),
     ...faults.filter(isDeep),
     // The faults include the missing members of the reachable hosts.
     ...[...refuseWrongMembers(world, change, stayingAs(change, "master"))].filter(
-      ({ code, host }) => code !== "member-missing" || !isReachable(world.hosts[host]),
+      ({ code, host }) =>
+        code !== "clusters-separate" && (code !== "member-missing" || !isReachable(world.hosts[host])),
     ),
     ...failedBalancers(observed),
     ...faults.filter((fault) => !isDeep(fault) && fault.code !== "not-checked"),

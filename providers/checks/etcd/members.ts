@@ -23,6 +23,7 @@ import { Refusal, type Remedy, undefinedIfRefused } from "../../formats/text/ref
 import { refusalOf } from "../diagnosis/refusals.ts";
 import { refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
 import { describeLostQuorum, recoverAdvice } from "./lost-quorum.ts";
+import { refuseSeparateClusters } from "./separate-clusters.ts";
 
 /** Refuses if no remaining master runs etcd and no etcd host is declared. No other etcd check is possible then. */
 export function refuseNoRemainingEtcd(world: World, change: Change): Refusal[] {
@@ -70,7 +71,8 @@ const declareMemberHost = (host: string): Remedy[] =>
 /** Finds the differences between etcd's members and the declared hosts. */
 export function* refuseWrongMembers(world: World, change: Change, previousMasters?: HostAddresses): Generator<Refusal> {
   const etcdSource = stayingEtcd(world, change);
-  if (etcdSource === undefined) return;
+  const split = refuseSeparateClusters(world, change);
+  if (etcdSource === undefined || split.length > 0) return yield* split;
   const hosts = allEtcdHosts(change);
   const memberList = etcdSource.etcd.members;
   const hostByMemberId = new Map(

@@ -1,4 +1,5 @@
 /** The reasons not to begin or continue a recovery. */
+import { refuseOwnPeerUrl } from "../../actions/etcd/peer-urls.ts";
 import { findHostProblems, type RefusableFinding } from "../../actions/fitness/problems.ts";
 import { isOutvoted } from "../../actions/recovery/choices.ts";
 import type { DataCopy } from "../../actions/recovery/copies.ts";
@@ -6,6 +7,7 @@ import type { RecoveryInput } from "../../actions/recovery/plan.ts";
 import { rankSources } from "../../actions/recovery/ranking.ts";
 import { hostsWithPod, type RecoveryScope } from "../../actions/recovery/scope.ts";
 import {
+  clustersToChooseFrom,
   controlPlanePorts,
   emptyMasters,
   hasClusterCa,
@@ -82,8 +84,8 @@ function* refuseWithQuorum(survey: RecoverySurvey, scope: RecoveryScope) {
     if (contestedHosts(world).includes(buildFrom.member)) return;
     const ranking = rankSources(survey);
     const copy = ranking.copyOf(buildFrom);
-    if (status === "unknown" || ((unfinishedRecovery(world) ?? hasNoMaster) && copy && !isOutvoted(copy, ranking)))
-      return;
+    const isNeeded = unfinishedRecovery(world) ?? (hasNoMaster || clustersToChooseFrom(survey).length > 0);
+    if (status === "unknown" || (isNeeded && copy && !isOutvoted(copy, ranking))) return;
   }
   yield new Refusal("quorum-present", {
     summary:
@@ -302,7 +304,7 @@ export function refuseUnfitHosts(input: RecoveryInput, fitness: NonNullable<Worl
 function* memberProblems(
   name: string,
   fitness: HostFitness,
-  { world, record, data, buildFrom }: RecoveryInput,
+  { world, change, record, data, buildFrom }: RecoveryInput,
 ): Generator<RefusableFinding> {
   const facts = requireMasterFacts(world, name);
   const folder = etcdFoldersOf(facts).data;
@@ -319,6 +321,7 @@ function* memberProblems(
         fix: "Free space on that disk.",
       },
     };
+  if (record.members.length > 1) yield* refuseOwnPeerUrl(name, world, change);
   const expired = expiredEtcdCertificates(facts);
   const summary = `The etcd certificates of ${name} have expired.`;
   const explanation = { summary, details: expired.join(", "), fix: renewalAdvice(expired) };

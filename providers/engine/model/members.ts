@@ -42,6 +42,28 @@ export function isNoLeaderSeen(world: Pick<World, "hosts">, change: Change): boo
   return members.length > 0 && !members.some(seesLeader);
 }
 
+/** True if two running members are in different clusters. `--force-new-cluster` keeps the ID, and drops the others. */
+export function areApart(a: EtcdFacts | undefined, b: EtcdFacts | undefined): boolean {
+  if (!a?.status || !b?.status || [a.status.clusterId, b.status.clusterId].includes("0")) return false;
+  const entryOf = (of: EtcdFacts, { members } = of) => members.find(({ id }) => id === of.status?.memberId);
+  // `snapshot restore` without options gives every host the same IDs.
+  const isTwin = a.status.memberId === b.status.memberId && entryOf(a)?.name !== entryOf(b)?.name;
+  const hasTwoLeaders = a.healthy && b.healthy && a.status.leaderId !== b.status.leaderId;
+  return a.status.clusterId !== b.status.clusterId || isTwin || (hasTwoLeaders && !(entryOf(a, b) && entryOf(b, a)));
+}
+
+/** Groups the hosts whose etcd answers by their cluster, the largest first. Empty unless there are several clusters. */
+export function separateClusters({ hosts }: Pick<World, "hosts">, names = Object.keys(hosts)): string[][] {
+  const etcdOn = (name: string): EtcdFacts | undefined => ifReachable(hosts[name])?.etcd;
+  const clusters: string[][] = [];
+  for (const name of names.filter((each) => etcdOn(each)?.status)) {
+    const own = clusters.find((others) => !others.some((other) => areApart(etcdOn(name), etcdOn(other))));
+    if (own) own.push(name);
+    else clusters.push([name]);
+  }
+  return clusters.length > 1 ? clusters.toSorted((a, b) => b.length - a.length) : [];
+}
+
 /** Finds the etcd members whose peer URL points to this host or, if there are none, that are named after the host. */
 export function matchingMembers(name: string, change: KnownHosts, members: readonly ListedMember[]): ListedMember[] {
   const identity = identityOf(name, change);
@@ -102,7 +124,7 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
       name,
       id: member.id,
       started: member.started,
-      healthy: isReachable(facts) && facts.etcd?.healthy === true,
+      healthy: isReachable(facts) && facts.etcd?.healthy === true && !areApart(etcd, facts.etcd),
       ...(isReachable(facts) && facts.etcd === undefined && listensForEtcd(facts) && { isUnknown: true }),
       ...(membersDown(change).includes(name) && { down: true }),
       leader: etcd.status?.leaderId === member.id,

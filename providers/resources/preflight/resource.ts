@@ -12,6 +12,7 @@ import { findEarlyReversal } from "../../checks/list-of-masters/early-reversals.
 import { refuseFreshMachines } from "../../checks/list-of-masters/new-machines.ts";
 import { refuseWrongReturnHost } from "../../checks/list-of-masters/returning-masters.ts";
 import { refuseAfterRecovery } from "../../checks/recovery/later-runs.ts";
+import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
 import { declaredHostsIn, fieldByHost, withField } from "../../engine/ledger/ledger.ts";
 import type { ResourceDefinition, RunDecider } from "../../engine/lifecycle/resource-definition.ts";
 import { mergeCheckResults } from "../../engine/model/check-result.ts";
@@ -86,7 +87,7 @@ export const preflight = {
         ? redeclareRefusals
         : [...refuseWrongReturnHost(world, change), ...refuseFreshMachines(world, change, before)];
     if (earlyRefusals.length > 0) return { refusals: earlyRefusals, transient: [], notes: [] };
-    const resumedHosts = resumedRetirements(oldLedger);
+    const resumedHosts = resumedRetirements(closeFinishedOperations(oldLedger, world, change));
     const identities = fieldByHost(ledger, "identity");
     const result = runPreflightChecks(world, change, before, plans, identities, acknowledged, resumedHosts);
     const isRefused = result.refusals.length + result.transient.length > 0;

@@ -175,7 +175,7 @@ it("our command gets past an empty .attrs file, a full disk and a stale lock", o
   assert.equal(readFileSync(file, "utf8"), saved);
 
   rmSync(`${disk}/fill`);
-  await assert.rejects(cli("up", "-yf"), /lock file with `npm run pulumi -- cancel --stack full`/);
+  await assert.rejects(cli("up", "-yf"), /lock file with `npm .*run pulumi -- cancel --stack full --cwd \S+`/);
   await cli("cancel", "--yes");
   await cli("up", "-yf");
 });

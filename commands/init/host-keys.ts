@@ -164,7 +164,7 @@ async function confirm(scanned: readonly ScannedKey[], yes: boolean): Promise<vo
       summary: "An SSH host key was rejected.",
       details: wrong.map(
         ({ route, verdict }) =>
-          `- The key of ${describeHop(route)} ${verdict === "revoked" ? "is marked as revoked" : "differs from the key"} in known_hosts.`,
+          `- The key of ${describeHop(route)} ${verdict === "revoked" ? "is marked as revoked in known_hosts or RevokedHostKeys" : "differs from the key in known_hosts"}.`,
       ),
       fix: [
         ...(wrong.some(({ verdict }) => verdict === "mismatch")

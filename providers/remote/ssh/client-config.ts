@@ -126,7 +126,7 @@ function parseOptions(stdout: string): SshConfigOptions {
 
 const supportedOptions = [
   ...["hostname", "user", "port", "proxyjump", "proxycommand"],
-  ...["identityfile", "identityagent", "hostkeyalias", "userknownhostsfile", "globalknownhostsfile"],
+  ...["identityfile", "identityagent", "hostkeyalias", "userknownhostsfile", "globalknownhostsfile", "revokedhostkeys"],
 ];
 
 export const hasSupportedOption = (options: SshConfigOptions): boolean =>
@@ -134,7 +134,7 @@ export const hasSupportedOption = (options: SshConfigOptions): boolean =>
 
 const unsupportedOptions = [
   ...["CertificateFile", "PKCS11Provider", "HostbasedAuthentication", "BindAddress", "BindInterface"],
-  ...["KnownHostsCommand", "RevokedHostKeys", "VerifyHostKeyDNS", "StrictHostKeyChecking", "ProxyUseFdpass"],
+  ...["VerifyHostKeyDNS", "StrictHostKeyChecking", "ProxyUseFdpass"],
 ];
 
 /** Returns the configured options that can affect an OpenSSH login, but that this program does not support. */

@@ -1,15 +1,22 @@
+import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { ServerHostKeyAlgorithm } from "ssh2";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
+import { envWithoutSecrets } from "../machine/local-host.ts";
+import { tryOrUndefined } from "../machine/process.ts";
 import { findKnownKeys, keyType, type HostKeyVerdict, type KnownKeys } from "./known-hosts.ts";
 
 export interface HostKeyLookup {
   /** The known_hosts files. The first file that lists the host is used, but any of them can revoke a key. */
   readonly files: readonly string[];
+  /** ssh's own known_hosts files. Their `@revoked` lines count even if `ssh.knownHosts` replaces them. */
+  readonly revokingFiles?: readonly string[];
+  /** The file that ssh's option RevokedHostKeys names. */
+  readonly revokedKeys?: string;
   /** The host's names and addresses, in order of precedence. */
   readonly names: readonly string[];
   readonly port: number;
@@ -40,7 +47,7 @@ const algorithmsByType: Readonly<Record<string, readonly ServerHostKeyAlgorithm[
   "ssh-rsa": ["rsa-sha2-512", "rsa-sha2-256", "ssh-rsa"],
 };
 
-/** Returns the host's keys in each known_hosts file. @throws Refusal if no file can be read, and none is expected later */
+/** Returns the host's keys in known_hosts. @throws Refusal if no file can be read, and none is expected later */
 function readKnownKeys({ files, names, port, triesWithoutPort = false, isProvidedLate = false }: HostKeyLookup) {
   const errors: string[] = [];
   const contents = files.map(expandHome).flatMap((file) => {
@@ -55,7 +62,7 @@ function readKnownKeys({ files, names, port, triesWithoutPort = false, isProvide
     contents.map(({ file, text }) => ({ file, known: findKnownKeys(text, names, lookupPort) })),
   );
   const chosen = all.find(({ known }) => known.types.length > 0) ?? all[0];
-  if (chosen !== undefined) return { all, chosen };
+  if (chosen !== undefined) return chosen;
   throw new Refusal("known-hosts", {
     summary: "Could not read the known_hosts file.",
     details: `${errors[0] ?? ""} The file is required, because SSH host keys are always verified.`,
@@ -63,21 +70,43 @@ function readKnownKeys({ files, names, port, triesWithoutPort = false, isProvide
   });
 }
 
+const readText = (file: string): string | undefined => tryOrUndefined(() => readFileSync(file, "utf8"));
+
+/** Reads a key revocation list (KRL) or a list of public keys. OpenSSH 7.4's `ssh-keygen -Q` reads only a KRL. */
+function loadRevokedKeys(file: string): (key: Buffer) => boolean {
+  const [text, options] = [readText(file), { env: envWithoutSecrets(), timeout: 8000 }];
+  const passes = (script: string): boolean => spawnSync("sh", ["-ec", script, file], options).status === 0;
+  const query = (key: Buffer): string => sh`key=$(mktemp); trap 'rm -f "$key"' EXIT
+printf '%s %s\\n' ${keyType(key) ?? ""} ${key.toString("base64")} >"$key"; ssh-keygen -Q -f "$0" "$key"`;
+  if (text?.startsWith("SSHKRL\n") && passes('ssh-keygen -Q -f "$0"')) return (key) => !passes(query(key));
+  const lines = text?.split("\n").filter((line) => !/^\s*(?:#|$)/.test(line));
+  const keys = lines?.map((line) => Buffer.from(line.trim().split(/\s+/)[1] ?? "", "base64"));
+  if (keys?.every(keyType)) return (key) => keys.some((listed) => listed.equals(key));
+  throw new Refusal("known-hosts", {
+    summary: `Could not read the revoked host keys in ${file}, which ssh's option RevokedHostKeys names.`,
+    fix: "Make the file readable. It must have one public key on each line, or be a KRL that `ssh-keygen -Q` accepts.",
+  });
+}
+
 /** Builds a host key verifier. known_hosts is reread on every call. @throws Refusal if no file can be read */
 export function loadHostKeyCheck(lookup: HostKeyLookup): HostKeyCheck {
-  const { names, port } = lookup;
+  const { files, revokingFiles = [], revokedKeys, names, port } = lookup;
   const atStart = readKnownKeys(lookup);
-  const { keys, types } = atStart.chosen.known;
+  const { keys, types } = atStart.known;
+  const isRevoked = revokedKeys === undefined ? undefined : loadRevokedKeys(revokedKeys);
   let rejection: ReturnType<HostKeyCheck["refused"]>;
   return {
-    file: atStart.chosen.file,
+    file: atStart.file,
     knownKeys: keys,
     algorithms: types.flatMap((type) => algorithmsByType[type] ?? []),
     keyTypes: types,
     accepts(key) {
-      const { all, chosen } = lookup.isProvidedLate ? readKnownKeys(lookup) : atStart;
-      const { file, known } = all.find((each) => each.known.accepts(key) === "revoked") ?? chosen;
-      const verdict = known.accepts(key);
+      const { file: knownFile, known } = lookup.isProvidedLate ? readKnownKeys(lookup) : atStart;
+      const marksKey = (path: string): boolean =>
+        [port, 22].some((each) => findKnownKeys(readText(path) ?? "", names, each).accepts(key) === "revoked");
+      const revokingFile = isRevoked?.(key) ? revokedKeys : [...files, ...revokingFiles].map(expandHome).find(marksKey);
+      const file = revokingFile ?? knownFile;
+      const verdict = revokingFile === undefined ? known.accepts(key) : "revoked";
       rejection =
         verdict === "match" ? undefined : { verdict, ...hostKeyRefusal(verdict, { file, known, key, names, port }) };
       return verdict === "match";
@@ -105,8 +134,8 @@ function hostKeyRefusal(
   switch (verdict) {
     case "revoked":
       return {
-        seen: `the host key is marked @revoked in ${file}`,
-        remedy: `${presentedText} Do not log in over SSH while the host uses this key. Generate new host keys on the host's console, and add them to ${file}.`,
+        seen: `the host key is revoked in ${file}`,
+        remedy: `${presentedText} Do not log in over SSH while the host uses this key. Generate new host keys on the host's console, and add them to known_hosts.`,
       };
     case "mismatch":
       if (otherHost !== undefined)

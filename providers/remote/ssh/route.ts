@@ -103,6 +103,11 @@ export class SshRoutes {
 
   async #resolveHop(input: HopInput): Promise<SshRoute> {
     const { name, host, settings, options, depth } = input;
+    if (options.has("knownhostscommand"))
+      throw new Refusal("ssh-config", {
+        summary: `The OpenSSH configuration sets \`KnownHostsCommand\` for ${host}, which can revoke keys but is not supported.`,
+        fix: `Put the keys that it prints into known_hosts, including any \`@revoked\` lines. Then set \`KnownHostsCommand none\` for ${host}, at the top of the configuration.`,
+      });
     const defaults = await this.#config?.defaults();
     const option = (key: string): string | undefined => options.get(key)?.[0];
     const localUser = defaults?.get("user")?.[0] ?? "root";
@@ -113,7 +118,7 @@ export class SshRoutes {
     const bastions = input.bastions ?? bastionsInOptions(options, tokens);
     const command = bastions === undefined ? option("proxycommand") : undefined;
     const through = await this.#bastionRoute(bastions ?? [], settings, depth + 1);
-    const alias = option("hostkeyalias");
+    const [alias, revokedKeys] = [option("hostkeyalias"), option("revokedhostkeys")];
     const { privateKeyPath, agent, knownHosts } = settings;
     return {
       user,
@@ -126,6 +131,8 @@ export class SshRoutes {
       },
       hostKey: {
         files: knownHosts === undefined ? knownHostsInOptions(options, defaults) : [knownHosts],
+        revokingFiles: knownHostsInOptions(options, defaults),
+        ...(revokedKeys !== undefined && { revokedKeys: expandHome(expandPathTokens(revokedKeys, tokens)) }),
         ...(defaults && { triesWithoutPort: true }),
         ...(command !== undefined && { isProvidedLate: true }),
         // ssh looks up a HostKeyAlias without the port.

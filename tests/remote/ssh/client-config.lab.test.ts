@@ -60,7 +60,8 @@ it("a host's own settings override the common ones, which override ssh's configu
 
 it("host keys are looked up in ~/.ssh/known_hosts by default", async () => {
   const { hostKey } = await new SshRoutes({ become: false }).routeTo({ name: "m0", address: "192.168.55.8" });
-  assert.deepEqual(hostKey, { files: ["~/.ssh/known_hosts"], names: ["m0", "192.168.55.8"], port: 22 });
+  const files = ["~/.ssh/known_hosts"];
+  assert.deepEqual(hostKey, { files, revokingFiles: files, names: ["m0", "192.168.55.8"], port: 22 });
 });
 
 it("options for the address apply if those for the name define no route, and another file can be configured", async () => {
@@ -145,7 +146,41 @@ it("a host key is found by its alias in any of the files, and any file can revok
   putInHome({ b: `first-master ${sshd.hostKey("ed25519")}\n` });
   assert.equal(await logIn(), 1);
   putInHome({ c: `@revoked * ${sshd.hostKey("ed25519")}\n` });
-  await assert.rejects(logIn(), /marked @revoked in \S+\/c\. /);
+  await assert.rejects(logIn(), /is revoked in \S+\/c\. /);
+  putInHome({ own: `first-master ${sshd.hostKey("ed25519")}\n` });
+  await assert.rejects(logIn(["m0"], { knownHosts: resolve("own") }), /is revoked in \S+\/c\. /);
+});
+
+it("RevokedHostKeys is honored as a list of keys and as a KRL, also for a bastion", async () => {
+  keygen("unrelated", "ed25519");
+  const other = readFileSync("unrelated.pub", "utf8");
+  for (const file of ["list", "krl"]) {
+    const revoke = (keys: string): void => {
+      putInHome({ list: `# keys\n\n${keys}` });
+      execFileSync("ssh-keygen", ["-q", "-k", "-f", "krl", "list"]);
+    };
+    revoke(`${other}${sshd.hostKey("ed25519")}\n${bastion.hostKey("ed25519")}\n`);
+    configure(`RevokedHostKeys ${resolve(file)}`);
+    await assert.rejects(logIn(), new RegExp(`the host key is revoked in \\S+/${file}\\. `));
+    configure(`Host m0\n ProxyJump jump\nHost jump\n RevokedHostKeys ${resolve(file)}`);
+    await assert.rejects(logIn(), /bastion: .* is revoked in /);
+    revoke(other);
+    assert.equal(await logIn(), 2);
+  }
+});
+
+it("no key is trusted while RevokedHostKeys cannot be read, or KnownHostsCommand is set", async () => {
+  configure(`RevokedHostKeys ${resolve("revoked")}`);
+  for (const content of [undefined, "not a key\n", "SSHKRL\n\0cut"]) {
+    if (content !== undefined) putInHome({ revoked: content });
+    await assert.rejects(logIn(), /Could not read the revoked host keys in /);
+  }
+  putInHome({ revoked: "" });
+  assert.equal(await logIn(), 1);
+  configure("KnownHostsCommand /bin/true");
+  await assert.rejects(logIn(), /sets `KnownHostsCommand` for m0/);
+  configure("Host m0\n KnownHostsCommand none\nHost *\n KnownHostsCommand /bin/true");
+  assert.equal(await logIn(), 1);
 });
 
 it("keys are tried in order, and a missing key file is skipped", async () => {

@@ -133,9 +133,9 @@ describe("host keys", () => {
 
   test("a revoked key is refused, even when it is also listed", async () => {
     const key = sshd.hostKey("ed25519");
-    assert.match((await failure(withKnown(`${place()} ${key}`, `@revoked * ${key}`))).message, /@revoked/);
+    assert.match((await failure(withKnown(`${place()} ${key}`, `@revoked * ${key}`))).message, /is revoked in/);
     const all = (["ed25519", "rsa", "ecdsa"] as const).map((type) => `@revoked * ${sshd.hostKey(type)}`);
-    assert.match((await failure(withKnown(...all))).message, /@revoked/);
+    assert.match((await failure(withKnown(...all))).message, /is revoked in/);
   });
 
   test("without a known_hosts file, no connection is made", async () => {

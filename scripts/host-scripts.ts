@@ -127,6 +127,7 @@ import { clearLockScript, inspectLockScript, takeLockScript } from "../providers
 import { journalScript, readJournalScript } from "../providers/remote/record/journal-script.ts";
 import { sshCommandLine } from "../providers/remote/ssh/command-line.ts";
 import {
+  ignoreInGitScript,
   moveHostVarsScript,
   restoreHostVarsScript,
   unusedCopyPathScript,
@@ -385,6 +386,7 @@ export const hostScripts = (): Record<string, string> => ({
   memberViewScript: memberViewScript("192.0.2.1"),
   folderLinksScript: folderLinksScript("", ["etc", "root"]),
   unusedCopyPathScript: unusedCopyPathScript(file.path),
+  ignoreInGitScript: ignoreInGitScript("/etc/ansible", ["*.before-*.cfg"]),
   moveHostVarsScript: moveHostVarsScript(`/etc/ansible/host_vars/${sampleHost}`, "/etc/ansible/host_vars/retired-1"),
   restoreHostVarsScript: restoreHostVarsScript(`/etc/ansible/host_vars/retired-1/${sampleHost}`),
 });

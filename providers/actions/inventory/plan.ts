@@ -123,12 +123,10 @@ const isInventoryLocal = ({ settings }: Change): boolean => settings.inventory.h
 function moveHostVarsSteps(paths: readonly string[], change: Change): Step[] {
   if (paths.length === 0) return [];
   const title = `move ${truncatedList(paths, maxNamesInTitle)} into the subfolder retired-<run>, which Ansible ignores`;
-  const extraNotes = paths.length > maxNamesInTitle && {
-    notes: [`The rest of the list: ${paths.slice(maxNamesInTitle).join(", ")}.`],
-  };
-  return [
-    { do: "move-host-vars", host: inventoryHost(change), local: isInventoryLocal(change), paths, title, ...extraNotes },
-  ];
+  const rest =
+    paths.length > maxNamesInTitle ? [`The rest of the list: ${paths.slice(maxNamesInTitle).join(", ")}.`] : [];
+  const notes = [...rest, "The subfolder is listed in host_vars/.gitignore."];
+  return [{ do: "move-host-vars", host: inventoryHost(change), local: isInventoryLocal(change), paths, title, notes }];
 }
 
 function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], change: Change): Step[] {
@@ -177,7 +175,7 @@ function inventoryEditStep(file: InventoryFileFacts, newText: string, descriptio
     surplus: copiesToDelete,
     title: `${file.path}: ${description}`,
     notes: [
-      `A backup copy of the file is saved in the same folder. Only the newest ${pluralize(keep, "copy is", "copies are")} kept.${copiesToDelete.length === 0 ? "" : ` After the edit is verified, this step deletes the older ${copiesToDelete.length === 1 ? "copy" : "copies"} ${copiesToDelete.join(", ")}.`}`,
+      `A backup copy of the file is saved in the same folder, and listed in .gitignore there. Only the newest ${pluralize(keep, "copy is", "copies are")} kept.${copiesToDelete.length === 0 ? "" : ` After the edit is verified, this step deletes the older ${copiesToDelete.length === 1 ? "copy" : "copies"} ${copiesToDelete.join(", ")}.`}`,
       ...gitNotes(file, change),
     ],
   };

@@ -16,6 +16,8 @@ export async function replaceInventoryFile(context: StepContext, step: Step<"edi
   const { edit, real, surplus } = step;
   const machine = inventoryMachine(context, step);
   const backupPath = await findUnusedCopyPath(machine, savedCopyPath(context, real));
+  // The second pattern matches the temporary file, which remains if the machine loses power.
+  await ignoreOnMachine(machine, posix.dirname(real), ["*.before-*.cfg", "/.*.????????????"]);
   await replaceFile(machine, {
     path: real,
     expected: edit.before.sha256,
@@ -25,6 +27,18 @@ export async function replaceInventoryFile(context: StepContext, step: Step<"edi
     deadline: 60,
   });
 }
+
+/** Does what `ignoreInGit` does, on any host. It needs no git, and also covers a repository that is created later. */
+export const ignoreInGitScript = (folder: string, patterns: readonly string[]): string => sh`cd -- ${folder} || exit 1
+[ ! -L .gitignore ] || { echo "$PWD/.gitignore is a symbolic link, which git does not read. Replace it with a file." >&2; exit 1; }
+[ -e .gitignore ] || { : >.gitignore && { chown --reference=. .gitignore 2>/dev/null || :; }; } || exit 1
+for pattern in ${patterns}; do
+  sed 's/^[#!] *//' .gitignore | grep -qxF -e "$pattern" && continue
+  { [ -z "$(tail -c 1 .gitignore)" ] || echo; printf '%s\\n' "$pattern"; } >>.gitignore || exit 1
+done`;
+
+const ignoreOnMachine = (machine: ScriptRunner, folder: string, patterns: readonly string[]): Promise<unknown> =>
+  machine.run(ignoreInGitScript(folder, patterns), { what: `updating ${folder}/.gitignore`, deadline: 30 });
 
 /** Prints an unused backup name. It must end in `.cfg`, or openshift-ansible would read the copy as an inventory. */
 export const unusedCopyPathScript = (path: string): string => sh`n=1; to=${path}.cfg
@@ -52,6 +66,7 @@ mv -T -- ${path} ${destination} && [ ! -e ${path} ] && { [ -e ${destination} ] |
 export async function moveHostVars(context: StepContext, step: Step<"move-host-vars">): Promise<void> {
   for (const path of step.paths) {
     const folder = posix.join(posix.dirname(path), `retired-${context.session.run}`);
+    await ignoreOnMachine(inventoryMachine(context, step), posix.dirname(path), ["/retired-[0-9]*/"]);
     const options = { what: `moving ${path} to ${folder}`, deadline: 30 };
     await inventoryMachine(context, step).run(moveHostVarsScript(path, folder), options);
   }

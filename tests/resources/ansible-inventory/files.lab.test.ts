@@ -264,7 +264,7 @@ describe("editing an inventory", () => {
     writeFileSync(path, `${inventoryText(4)}# mine\n`);
     const context = { session: { run: run(4) }, change } as unknown as StepContext;
     await assert.rejects(replaceInventoryFile(context, step), /changed since this run read it/);
-    assert.equal(readdirSync(folder).length, 4);
+    assert.equal(readdirSync(folder).filter((name) => name !== ".gitignore").length, 4);
   });
 
   it("edits each file of a folder, and Ansible does not read the kept copies", { skip: withoutAnsible }, async () => {
@@ -273,6 +273,7 @@ describe("editing an inventory", () => {
     assert.equal((await carryOut(folder, 7, run(1))).length, 2);
     assert.equal(readFileSync(join(folder, "01"), "utf8"), "[masters]\nmaster-[0:2].example.com\n");
     assert.deepEqual(readdirSync(folder).toSorted(), [
+      ".gitignore",
       "01",
       `01.before-${run(1)}.cfg`,
       "02.yml",
@@ -386,7 +387,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
       await carryOut();
     }
     const names = ["hosts", "hosts.before-101010-abcdef.2.cfg", "hosts.before-101010-abcdef.cfg"];
-    assert.deepEqual(readdirSync(folder).toSorted(), names);
+    assert.deepEqual(readdirSync(folder).toSorted(), [".gitignore", ...names]);
     assert.equal(inventoryFiles(await readableInventory())[0]?.kept?.length, 2);
   });
 });

@@ -195,7 +195,11 @@ describe("an inventory folder on another host", () => {
     assert.deepEqual(kindsAndHosts(steps)[0], ["move-host-vars", admin.name]);
     for (let n = 0; n < 2; n += 1) await applyRemote(steps.slice(0, 1), change, testRunName(1));
     const aside = join(folder, "host_vars", `retired-${testRunName(1)}`);
-    assert.deepEqual(readdirSync(join(folder, "host_vars")), ["master-0.example.com.yml", `retired-${testRunName(1)}`]);
+    assert.deepEqual(readdirSync(join(folder, "host_vars")), [
+      ".gitignore",
+      "master-0.example.com.yml",
+      `retired-${testRunName(1)}`,
+    ]);
     assert.equal(readFileSync(join(aside, "master-3.example.com/main.yml"), "utf8"), "password: canary\n");
     assert.equal(statSync(aside).mode & 0o777, 0o700);
     assert.ok(existsSync(join(folder, "group_vars/OSEv3.yml")));

@@ -78,7 +78,7 @@ export function printOrWrite(text: string, output: string | undefined): void {
   if (output === undefined) process.stdout.write(text);
   else
     try {
-      writeFileSync(output, text);
+      writeFileSync(output, text, { mode: 0o600 });
     } catch (error) {
       throw unwritableOutput(output, error);
     }

@@ -1,6 +1,7 @@
 /** Parses a Pulumi configuration file. Errors never quote its content, which may include secrets. */
 import { type Document, LineCounter, isMap, isNode, isScalar, isSeq, parseDocument, visit } from "yaml";
 import type { SettingsSource } from "./check-settings.ts";
+import { yamlErrorKind } from "./masked-file.ts";
 import { Refusal } from "./text/refusal.ts";
 
 export const isYamlMapping = (value: unknown): value is Record<string, unknown> =>
@@ -47,7 +48,7 @@ export function parseYamlMapping(file: string, text: string): Record<string, unk
   const position = error?.pos[0] ?? findDuplicateKey(document);
   if (position !== undefined) {
     const { line, col } = lineCounter.linePos(position);
-    const kind = error?.code.toLowerCase().replaceAll("_", " ") ?? "duplicate key";
+    const kind = error ? yamlErrorKind(error) : "duplicate key";
     throw new Refusal("settings", {
       summary: `${file} is not valid YAML at line ${line}, column ${col} (${kind}).`,
       fix: error

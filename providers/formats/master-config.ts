@@ -19,6 +19,7 @@ import { type HostIdentity, addressMatcher, isAddressOf, withoutReusedAddresses 
 import { memoizeRecent, sortedKeysJson } from "./collections.ts";
 import { hostAndPort } from "./etcd/conf.ts";
 import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-assignments.ts";
+import { maskValue, yamlErrorKind } from "./masked-file.ts";
 import type { Explanation } from "./text/explained-error.ts";
 import type { RefusalCode } from "./text/refusal-codes.ts";
 import { Refusal } from "./text/refusal.ts";
@@ -163,13 +164,13 @@ function dropUrls(yaml: string, host: HostIdentity, otherHostNames: readonly str
   const location = `line ${lineNumberAt(yaml, node.range[0])}`;
   if (urls.length === 1)
     throw new Refusal("last-url", {
-      summary: `Removing ${url} would leave ${URLS_KEY} empty.`,
+      summary: `Removing ${maskValue(url)} would leave ${URLS_KEY} empty.`,
       details: "The API server on this master has no other etcd URL, so it could no longer connect to etcd.",
       fix: `Add the client URLs of the remaining etcd members to ${URLS_KEY}.`,
     }).at(location);
   if (node.anchor !== undefined || node.tag !== undefined) {
     throw new Refusal("url-anchored", {
-      summary: `${url} in ${URLS_KEY} has a YAML anchor or tag.`,
+      summary: `${maskValue(url)} in ${URLS_KEY} has a YAML anchor or tag.`,
       details: "Other lines may depend on the anchor or tag, so the URL cannot be removed safely.",
       fix: "Write the URL without the anchor or tag.",
     }).at(location);
@@ -317,7 +318,7 @@ function parseRootMapping(yaml: string): YAMLMap {
   if (error !== undefined)
     throw refusalAt(yaml, error.pos[0], "yaml-invalid", {
       summary: "The file is not valid YAML.",
-      details: `The YAML parser reports: ${error.message}`,
+      details: `The YAML parser reports: ${yamlErrorKind(error)}.`,
       fix: "Fix the syntax error.",
     });
   const [root] = documents.map((document) => document.contents);

@@ -13,7 +13,7 @@ import { leavingHostNames, leavingHosts } from "../../providers/engine/model/cha
 import { clusterPlanners } from "../../providers/engine/model/resource-plans.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { Planner, World } from "../../providers/engine/model/world.ts";
-import { diffOf, editsOfStep } from "../../providers/engine/pages/steps.ts";
+import { diffInStep, editsOfStep } from "../../providers/engine/pages/steps.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import type { Role } from "../../providers/formats/roles.ts";
 import { FactsUnavailable, Refusal } from "../../providers/formats/text/refusal.ts";
@@ -71,10 +71,11 @@ describe("retiring one of four masters", () => {
 
   it("every edit includes the original text and its hash, and its diff shows a removed line", () => {
     for (const [, plan] of chainPlanners)
-      for (const edit of plan(world, change).flatMap(editsOfStep)) {
-        assert.deepEqual(edit.before, fileFactsOf(edit.before.path, edit.before.text));
-        assert.match(diffOf(edit), /^-/m);
-      }
+      for (const step of plan(world, change))
+        for (const edit of editsOfStep(step)) {
+          assert.deepEqual(edit.before, fileFactsOf(edit.before.path, edit.before.text));
+          assert.match(diffInStep(step, edit), /^-/m);
+        }
   });
 
   it("the only steps on the leaving host stop its own pods and services", () => {

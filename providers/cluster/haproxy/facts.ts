@@ -3,7 +3,7 @@ import { isIpLiteral } from "../../formats/addresses.ts";
 import type { FileFacts, PartlyKnown } from "../../formats/facts.ts";
 import { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { type ServerStats, parseServerStats } from "../../formats/haproxy/stats.ts";
-import { maskLine } from "../../formats/text/mask.ts";
+import { maskHaproxyOutput } from "../../formats/masked-file.ts";
 import { escapeControls, lastLines, truncatedList } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type IdentityFacts, type Readiness, parseIdentity, parseReadiness, parseUnitSection } from "../host/facts.ts";
@@ -63,7 +63,7 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
     options: sections.lines("options"),
     valid: configCheck.state === "present",
     checkOutput:
-      escapeControls(lastLines(printedBy(configCheck), 4).map(maskLine).join(" / ")) ||
+      escapeControls(lastLines(maskHaproxyOutput(printedBy(configCheck)), 4).join(" / ")) ||
       ("unknown" in configCheck ? configCheck.unknown : ""),
     active,
     canReload: unitProperties.get("CanReload") === "yes",

@@ -1,5 +1,5 @@
 /** The scripts that drain servers, reload haproxy, and verify the result on a load balancer. */
-import { maskLine } from "../../formats/text/mask.ts";
+import { maskHaproxyOutput } from "../../formats/masked-file.ts";
 import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
 import { readinessShell } from "../host/probe.ts";
 import { querySocketShell, portOfApi, startTimeShell } from "./probe.ts";
@@ -164,6 +164,6 @@ done
 
 /** Formats the end of haproxy's output for the user, with secrets masked. */
 export const formatHaproxyOutput = (output: string): string =>
-  lastLines(output, 8)
-    .map((line) => `  ${maskLine(escapeControls(line))}`)
+  lastLines(maskHaproxyOutput(output), 8)
+    .map((line) => `  ${escapeControls(line)}`)
     .join("\n");

@@ -1,45 +1,11 @@
-/** Renders steps as a numbered list with commands and unified diffs. Possible secrets are masked. */
-import { createTwoFilesPatch } from "diff";
+/** Renders steps as a numbered list with commands and unified diffs. */
 import type { FileReplacement } from "../../formats/facts.ts";
-import { formatInventoryDiff } from "../../formats/inventory/masked-diff.ts";
+import { hostsFilePath } from "../../formats/hosts-file.ts";
+import { detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
+import { maskedDiff } from "../../formats/masked-file.ts";
 import { disarm, disarmProse } from "../../formats/text/invocation.ts";
-import { maskLine } from "../../formats/text/mask.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import type { Step } from "../model/step.ts";
-
-/** Masks secrets in a diff. A PEM key is masked completely, even if a hunk shows only its BEGIN or END line. */
-function maskLines(lines: readonly string[]): string[] {
-  const maskedLines: string[] = [];
-  const maskAt = (index: number) => (maskedLines[index] = `${lines[index]?.slice(0, 1) ?? ""}[masked]`);
-  let isInPemBlock = false;
-  for (const [index, line] of lines.entries()) {
-    const isHeader = line.startsWith("@@");
-    isInPemBlock = !isHeader && (isInPemBlock || line.includes("-----BEGIN"));
-    maskedLines.push(isHeader ? line : maskLine(truncateLine(line, 2000)));
-    if (isInPemBlock) maskAt(index);
-    if (!line.includes("-----END")) continue;
-    isInPemBlock = false;
-    for (let row = index; row === index || !/^@@|-----END/.test(lines[row] ?? "@@"); row -= 1) {
-      maskAt(row);
-      if (lines[row]?.includes("-----BEGIN") === true) break;
-    }
-  }
-  return maskedLines;
-}
-
-/** Returns the unified diff of an edit, with secrets masked and control characters escaped. */
-export function diffOf(edit: FileReplacement): string {
-  const { path, text } = edit.before;
-  const patch = createTwoFilesPatch(path, path, text, edit.after, "", "", { context: 2 });
-  const [oldHeader = "", newHeader = "", ...hunkLines] = patch
-    .split("\n")
-    .filter((line) => line !== "" && !/^(Index: |===|\\ No newline)/.test(line));
-  return [oldHeader.trimEnd(), newHeader.trimEnd(), ...maskLines(hunkLines).map((line) => truncateLine(line, 500))]
-    .map((line) => escapeControls(line))
-    .join("\n");
-}
-const truncateLine = (line: string, maxLength: number): string =>
-  line.length > maxLength ? `${line.slice(0, maxLength)}…` : line;
 
 export const editsOfStep = (step: Step): readonly FileReplacement[] =>
   "edit" in step ? [step.edit] : "edits" in step ? step.edits : [];
@@ -50,8 +16,13 @@ export const areOnlyBackups = (steps: readonly Step[]): boolean =>
 /** Returns `host: title`, which identifies a step across runs. */
 export const stepLabel = (step: Step): string => `${step.host}: ${step.title}`;
 
-export const diffInStep = (step: Step, edit: FileReplacement): string =>
-  (step.do === "edit-inventory" ? formatInventoryDiff : diffOf)(edit);
+/** An unknown kind of file counts as a shell file, of which only the known settings are shown. */
+export function diffInStep(step: Step, edit: FileReplacement): string {
+  const { path } = edit.before;
+  if (step.do === "edit-inventory") return maskedDiff(edit, detectInventoryFormat(edit.before));
+  if (step.do === "balance") return maskedDiff(edit, "haproxy");
+  return maskedDiff(edit, path === hostsFilePath ? "hosts" : /\.ya?ml$/.test(path) ? "yaml" : "shell");
+}
 
 export function renderSteps(steps: readonly Step[]): string {
   return steps

@@ -3,6 +3,7 @@ import { canonicalAddress } from "../addresses.ts";
 import { mapValues } from "../collections.ts";
 import { appendItem, dropItems, effectiveAssignment, setValue, splitItems } from "../shell-assignments.ts";
 import { systemdAssignment } from "../systemd-assignments.ts";
+import { maskValue } from "../masked-file.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../text/refusal.ts";
 
@@ -165,7 +166,7 @@ function memberMatcher(
   if (conflictingEntry === undefined) return belongsToMember;
   throw new Refusal("initial-member-elsewhere", {
     summary: `${CLUSTER_KEY} has an unexpected peer URL for ${member.name}.`,
-    details: `The file has ${conflictingEntry.url}, but the running etcd cluster reports ${member.peerURLs.join(", ")}. The entry may belong to another member, so it cannot be removed automatically.`,
+    details: `The file has ${maskValue(conflictingEntry.url)}, but the running etcd cluster reports ${member.peerURLs.join(", ")}. The entry may belong to another member, so it cannot be removed automatically.`,
     fix: `Correct the entry for ${member.name} on that line manually.`,
   }).at(`line ${line}`);
 }
@@ -173,7 +174,7 @@ function memberMatcher(
 function comparableHostPort(url: string, location: string): string {
   const parsed = hostAndPort(url);
   if (parsed === undefined)
-    throw new Refusal("url-invalid", { summary: `"${url}" is not a valid URL.`, fix: "Correct the URL manually." }).at(
+    throw new Refusal("url-invalid", { summary: "An entry is not a valid URL.", fix: "Correct the URL manually." }).at(
       location,
     );
   return `${parsed.host} ${parsed.port}`;
@@ -184,7 +185,7 @@ function parseInitialMember(item: string, line: number): InitialMember {
   const [, name, url] = /^([^=\s]+)=(\S+)$/.exec(item) ?? [];
   if (name !== undefined && url !== undefined) return { name, url };
   throw new Refusal("initial-member-invalid", {
-    summary: `"${item}" in ${CLUSTER_KEY} is not a valid name=URL entry.`,
+    summary: `An item in ${CLUSTER_KEY} is not a valid name=URL entry.`,
     fix: "Write each entry on that line as `<name>=<peer URL>`, with commas between the entries.",
   }).at(`line ${line}`);
 }

@@ -2,12 +2,10 @@
 import type { HostIdentity } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import { alignLines } from "../text/align-lines.ts";
-import { verbatim } from "../text/explained-error.ts";
 import { type TextLine, eolOf } from "../text/lines.ts";
-import { maskLine } from "../text/mask.ts";
 import { Refusal } from "../text/refusal.ts";
 import { type ConfigLine, parseLineAt } from "./lines.ts";
-import { type ServerLine, lineLocation } from "./servers.ts";
+import { type ServerLine, lineLocation, quotedLine } from "./servers.ts";
 
 /** A haproxy section in two versions: as saved before the host was removed (`lines`), and as it is now. */
 export interface SectionVersions {
@@ -142,6 +140,6 @@ function refuseInsideIfBlock(
   throw new Refusal("lines-not-restorable", {
     summary: `The former haproxy server line of ${host.name} belongs in a conditional block.`,
     details: `Its position is after ${lineLocation(lineAbove)}. Lines between \`.if\` and \`.endif\` are not edited automatically.`,
-    fix: ["Add this line at that position manually:", verbatim(maskLine(line.body.trim()))],
+    fix: ["Add this line at that position manually. A `.before-*` copy has any masked words:", quotedLine(line)],
   });
 }

@@ -1,10 +1,9 @@
 /** Saves enough of haproxy's configuration in the Pulumi state to restore a removed server line, but no secrets. */
 import { hash } from "node:crypto";
 import type { HostIdentity } from "../addresses.ts";
-import { groupBy } from "../collections.ts";
-import { verbatim } from "../text/explained-error.ts";
+import { groupBy, mapValues } from "../collections.ts";
+import { maskHaproxyLine } from "../masked-file.ts";
 import { joinLines } from "../text/lines.ts";
-import { maskLine } from "../text/mask.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { HaproxyConfig } from "./config.ts";
 import { type ServerFileLocation, serverLocationOf, withoutDisabledMark } from "./edit.ts";
@@ -24,6 +23,7 @@ import {
   lineLocation,
   optionsOf,
   parseServerLines,
+  quotedLine,
   sectionKey,
   serversOfHost,
 } from "./servers.ts";
@@ -39,7 +39,7 @@ export type RecordedLines = Readonly<Record<string, string>>;
 /** The number of neighboring lines that are saved above and below each server line. */
 const CONTEXT_LINES = 3;
 
-/** Returns the hosts' server lines and their neighbors, to be saved. @throws Refusal for an ambiguous line */
+/** Returns the hosts' server lines and their neighbors. @throws Refusal for an ambiguous line */
 export function recordServerLines({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): RecordedLines {
   const hostSections = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
   const hashLine = lineHasher();
@@ -48,6 +48,18 @@ export function recordServerLines({ lines, servers }: HaproxyConfig, hosts: read
       .filter(([, [header]]) => header && hostSections.has(header.section))
       .map(([label, section]) => [label, encodeSection(section, hashLine).join("\n")]),
   );
+}
+
+/** Options whose values are paths, names and keywords, or are sent to every client. */
+const publicOptions = /^(?:cookie|(?:ca|crl)-file|crt|verifyhost|(?:check-)?(?:sni|alpn)|ciphers|resolvers|init-addr)$/;
+
+/** Returns the lines for the state. A server line loses its comment, and is hashed if it has an unknown word. */
+export const publicServerLines = (config: HaproxyConfig, hosts: readonly HostIdentity[]): RecordedLines =>
+  mapValues(recordServerLines(config, hosts), (text) => text.replace(/^(?!~)[^\n]+/gm, publicPartOf));
+
+function publicPartOf(line: string): string {
+  const bare = line.includes("#") ? line.slice(0, haproxyWords(line).words.at(-1)?.end) : line;
+  return maskHaproxyLine(bare, publicOptions) === bare ? bare : lineHasher()(line);
 }
 
 /**
@@ -78,7 +90,6 @@ function insertMissingLines(
   host: HostIdentity,
 ): { config: HaproxyConfig; restored: ServerFileLocation[] } {
   const hashLine = lineHasher();
-  const keyOf = (line: ConfigLine): string => (isStoredAsText(line) ? lineKey(line) : hashLine(line.body));
   const servers = groupBySection(config.servers);
   const sectionsToRestore = sections
     .map((section) => ({ ...section, missing: findMissingServers(section, servers, host) }))
@@ -88,6 +99,9 @@ function insertMissingLines(
   const newLines = sectionsToRestore.flatMap((section) => {
     const [header] = section.liveLines;
     if (!header) return refuseMissingSection(section, host);
+    const saved = new Set(section.lines.map(({ body }) => body));
+    const keyOf = (line: ConfigLine): string =>
+      isServer(line) && !saved.has(hashLine(line.body)) ? lineKey(line) : hashLine(line.body);
     return placeMissingServers(section, section.missing, linesByFile.get(header.file) ?? [], host, keyOf);
   });
   const mergedFiles = new Map(
@@ -178,8 +192,8 @@ function refuseMissingSection({ path, servers: [firstServer] }: SectionVersions,
     summary: `The former haproxy backend of ${host.name} no longer exists.`,
     details: `The section \`${firstServer?.section.title ?? ""}\` is no longer in ${path}.`,
     fix: [
-      `Manually add this line to the backend that should send traffic to ${host.name}:`,
-      verbatim(maskLine(firstServer?.line.body.trim() ?? "")),
+      `Manually add this line to the backend that should send traffic to ${host.name}. A \`.before-*\` copy has any masked words:`,
+      firstServer ? quotedLine(firstServer.line) : "",
     ],
   });
 }
@@ -206,11 +220,10 @@ function encodeSection(section: readonly ConfigLine[], hashLine: (body: string) 
   });
   return section
     .filter((_, at) => isNearServer[at] === 1)
-    .map((line) => (isStoredAsText(line) ? withoutDisabledMark(line.body) : hashLine(line.body)));
+    .map((line) => (isServer(line) ? withoutDisabledMark(line.body) : hashLine(line.body)));
 }
 
 const isServer = (line: ConfigLine): boolean => line.keyword === "server";
-const isStoredAsText = (line: ConfigLine): boolean => isServer(line) && maskLine(line.body) === line.body;
 
 /** Returns a function that hashes a line, e.g. to `~3f0a`. Hashes are cached, as lines repeat thousands of times. */
 function lineHasher(): (body: string) => string {

@@ -7,8 +7,8 @@ import {
   withoutReusedAddresses,
 } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
+import { maskHaproxyLine } from "../masked-file.ts";
 import { type Explanation, verbatim } from "../text/explained-error.ts";
-import { maskLine } from "../text/mask.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { ConfigLine, ConfigSection } from "./lines.ts";
@@ -91,7 +91,7 @@ export const lineRefusal = (
   );
 
 /** Formats a line for the details of a refusal, with its secrets masked. */
-export const quotedLine = ({ body }: ConfigLine): string => verbatim(maskLine(body.trim()));
+export const quotedLine = ({ body }: ConfigLine): string => verbatim(maskHaproxyLine(body.trim()));
 
 /** Returns e.g. `line 12`, preceded by the path if the line is not in the same file as `from`. */
 export function relativeLocation(from: ConfigLine, { file, number }: ConfigLine): string {

@@ -1,8 +1,7 @@
-/** Detects and masks likely secrets in a line of text. */
+/** Masks likely secrets in free text, such as a program's output. For a file's lines, use `../masked-file.ts`. */
 
 const secretWord =
   "(?:pass(?:word|phrase|wd)?|secret|token|auth(?:entication|orization)?|encryption|credential|private|api_?key|bindpw)";
-export const isSecretKey = (key: string): boolean => new RegExp(secretWord, "i").test(key);
 
 const secretAssignment = new RegExp(
   String.raw`(?<![\w.-])(["']?[\w.-]*${secretWord}[\w.-]*["']?(?:\s*[:=]\s*|\s+))("(?:\\.|[^"\\])*(?:"|$)|'[^']*(?:'|$)|\S.*?(?=\s+[\w.-]+=|$))`,
@@ -13,7 +12,7 @@ const secretAssignment = new RegExp(
 export function maskLine(line: string): string {
   if (/-----BEGIN|^[+\- ]?\s*[A-Za-z0-9+/=]{60,}$/.test(line)) return `${line.slice(0, 1)}[masked]`;
   return line
-    .replace(/(:\/\/[^\s/:@]*:)[^\s@]+@/g, "$1[masked]@")
+    .replace(/:\/\/\S+/g, (url) => url.replace(/^:\/\/.*@/, "://[masked]@"))
     .replace(/[A-Za-z0-9+/=]{60,}/g, "[masked]")
     .replace(secretAssignment, "$1[masked]");
 }

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
 import { type FileFacts, fileFromBytes } from "../../formats/facts.ts";
-import { maskLine } from "../../formats/text/mask.ts";
+import { maskHaproxyOutput } from "../../formats/masked-file.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
@@ -169,7 +169,7 @@ export async function replaceFile(host: ScriptRunner, options: ReplaceFileOption
     command: script,
     exit: code,
     // The validator's output is masked, because it may quote a rejected line that contains a secret.
-    output: failure === replaceFailures.validation ? stderr.split("\n").map(maskLine).join("\n") : stderr,
+    output: failure === replaceFailures.validation ? maskHaproxyOutput(stderr) : stderr,
     took,
   });
 }

@@ -7,7 +7,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
-import { type RecordedLines, recordServerLines, restoreHostServers } from "../../formats/haproxy/recorded-lines.ts";
+import { type RecordedLines, publicServerLines, restoreHostServers } from "../../formats/haproxy/recorded-lines.ts";
 import { withRole } from "../../formats/roles.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
@@ -57,5 +57,5 @@ export function serverLinesToStore(
   const hasAllLines = names.every(
     (name) => restoreLostLines(facts.config, facts, oldLines, name, withStaying(change, hosts)) === facts.config,
   );
-  return hasAllLines ? (undefinedIfRefused(() => recordServerLines(facts.config, identities)) ?? oldLines) : oldLines;
+  return hasAllLines ? (undefinedIfRefused(() => publicServerLines(facts.config, identities)) ?? oldLines) : oldLines;
 }

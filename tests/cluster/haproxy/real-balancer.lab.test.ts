@@ -188,7 +188,7 @@ describe("a real haproxy", { concurrency: true }, () => {
     await host.write(config, `${balancerCfgText(everywhere)}  nonsense\n`);
     const broken = await probe(host);
     assert.equal(broken.valid, false);
-    assert.match(broken.checkOutput, /unknown keyword 'nonsense'/);
+    assert.match(broken.checkOutput, /unknown keyword '\[masked\]'/);
   });
 
   // `python` is RHEL 7's Python 2, which comes with `--tools`.

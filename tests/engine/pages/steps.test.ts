@@ -1,14 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { applyPatch } from "diff";
 import type { Step } from "../../../providers/engine/model/step.ts";
-import { diffOf, editsOfStep, renderSteps, stepLabel } from "../../../providers/engine/pages/steps.ts";
+import { editsOfStep, renderSteps, stepLabel } from "../../../providers/engine/pages/steps.ts";
 import { type FileReplacement, isReachable } from "../../../providers/formats/facts.ts";
 import { maskLine } from "../../../providers/formats/text/mask.ts";
 import { planMembership } from "../../../providers/resources/etcd-membership/plan.ts";
 import { planMasterConfig } from "../../../providers/actions/plan-master-config.ts";
 import { cpuMilliseconds } from "../../support/cpu-time.ts";
-import { fc } from "../../support/fast-check.ts";
 import { fileFactsOf, master, memberIdOf, removalPlanOf, withFile } from "../../support/world.ts";
 
 const edit = (before: string, after: string, path = "/etc/origin/master/master-config.yaml"): FileReplacement => ({
@@ -17,7 +15,7 @@ const edit = (before: string, after: string, path = "/etc/origin/master/master-c
 });
 const canary = "CANARYcanary1";
 
-describe("a secret's value is masked, but its name is shown", () => {
+describe("in free text, a secret's value is masked, but its name is shown", () => {
   const yaml = [
     `bindPassword: ${canary}`,
     `"bindPassword": "${canary}"`,
@@ -47,6 +45,7 @@ describe("a secret's value is masked, but its name is shown", () => {
     `export TOKEN=${canary}`,
     `AWS_SECRET_ACCESS_KEY="${canary}"`,
     `HTTP_PROXY=http://user:${canary}@proxy.example.com:3128`,
+    `HTTP_PROXY=http://user@corp:a@${canary}@proxy.example.com:3128`,
   ];
   for (const line of [...yaml, ...haproxy, ...ini, ...shell])
     it(line, () => {
@@ -84,11 +83,11 @@ describe("a secret's value is masked, but its name is shown", () => {
       [`password='${canary} unclosed x=${canary}`, "password=[masked]"],
       [
         ` HTTP_PROXY=http://user:${canary}@proxy.example.com:3128`,
-        " HTTP_PROXY=http://user:[masked]@proxy.example.com:3128",
+        " HTTP_PROXY=http://[masked]@proxy.example.com:3128",
       ],
       [
         `- https://a:${canary}@b.example.com/x https://c:${canary}@d`,
-        "- https://a:[masked]@b.example.com/x https://c:[masked]@d",
+        "- https://[masked]@b.example.com/x https://[masked]@d",
       ],
       [`+    certificate-authority-data: ${blob}`, "+    certificate-authority-data: [masked]"],
       [`+  x: "${blob}", y: ${blob}`, `+  x: "[masked]", y: [masked]`],
@@ -96,74 +95,6 @@ describe("a secret's value is masked, but its name is shown", () => {
       ["-  - https://[fd00::8]:2379", "-  - https://[fd00::8]:2379"],
     ];
     for (const [line, shown] of cases) it(line, () => assert.equal(maskLine(line), shown));
-  });
-
-  describe("a multi-line PEM key", () => {
-    const body = "QUJD".repeat(16);
-    const [begin, end] = ["-----BEGIN RSA PRIVATE KEY-----", "-----END RSA PRIVATE KEY-----"];
-    const pem = (last: string, lines = 1) => `${begin}\n${`${body}\n`.repeat(lines)}${last}\n${end}\n`;
-    const shown = (before: string, after: string) => diffOf(edit(before, after)).split("\n").slice(2);
-    it("is masked in its short last line, before and after the edit", () =>
-      assert.deepEqual(shown(`a: 1\n${pem("U0hPUlQx")}z: 1\n`, `a: 1\n${pem("U0hPUlQy")}z: 1\n`), [
-        "@@ -2,5 +2,5 @@",
-        " [masked]",
-        " [masked]",
-        "-[masked]",
-        "+[masked]",
-        " [masked]",
-        " z: 1",
-      ]));
-    it("is masked in a hunk that starts inside it", () => {
-      const text = (z: number) => `${pem("U0hPUlQx", 4)}z: ${z}\n`;
-      assert.deepEqual(shown(text(1), text(2)), ["@@ -6,3 +6,3 @@", " [masked]", " [masked]", "-z: 1", "+z: 2"]);
-    });
-    it("is masked in a hunk that starts at its last line", () => {
-      const text = (z: number) => `${pem("U0hPUlQx", 4)}y: 1\nz: ${z}\n`;
-      assert.deepEqual(shown(text(1), text(2)), ["@@ -7,3 +7,3 @@", " [masked]", " y: 1", "-z: 1", "+z: 2"]);
-    });
-    it("is masked if one hunk ends inside it and the next starts after it", () => {
-      const text = (n: number) => `a: ${n}\n${pem("U0hPUlQx", 9)}z: ${n}\n`;
-      assert.deepEqual(shown(text(1), text(2)), [
-        "@@ -1,3 +1,3 @@",
-        "-a: 1",
-        "+a: 2",
-        " [masked]",
-        " [masked]",
-        "@@ -12,3 +12,3 @@",
-        " [masked]",
-        " [masked]",
-        "-z: 1",
-        "+z: 2",
-      ]);
-    });
-    it("is masked in both last lines if one key replaces another", () => {
-      const other = pem("U0hPUlQy").replaceAll("RSA ", "");
-      const diff = shown(`a: 1\n${pem("U0hPUlQx")}z: 1\n`, `a: 1\n${other}z: 1\n`);
-      assert.doesNotMatch(diff.join("\n"), /U0hPUlQ|QUJD|-----/);
-      assert.deepEqual([diff.at(1), diff.at(-1)], [" a: 1", " z: 1"]);
-    });
-    it("does not hide text outside its BEGIN and END lines", () => {
-      const text = (n: number) => `a: 1\n${pem("U0hPUlQx")}b: ${n}\nc: 1\n${pem("U0hPUlQx")}`;
-      const diff = shown(text(1), text(2));
-      assert.deepEqual(diff.slice(3), ["-b: 1", "+b: 2", " c: 1", " [masked]"]);
-    });
-    it("is never shown, wherever the edit is, while the edit itself is shown", () =>
-      fc.assert(
-        fc.property(
-          fc.integer({ min: 0, max: 6 }),
-          fc.integer({ min: 0, max: 6 }),
-          fc.integer({ min: 0, max: 6 }),
-          fc.boolean(),
-          (above, inside, below, first) => {
-            const fill = (n: number, key: string) => Array.from({ length: n }, (_, at) => `${key}${at}: 1\n`).join("");
-            const text = (n: number) =>
-              `${first ? `edit: ${n}\n` : ""}${fill(above, "a")}${pem("U0hPUlQx", inside)}${fill(below, "b")}edit: ${n}\n`;
-            const diff = diffOf(edit(text(1), text(2)));
-            assert.doesNotMatch(diff, /U0hPUlQ|QUJD/);
-            assert.equal(diff.match(/^[-+]edit: [12]$/gm)?.length, first ? 4 : 2);
-          },
-        ),
-      ));
   });
 
   for (const [what, line] of [
@@ -174,7 +105,7 @@ describe("a secret's value is masked, but its name is shown", () => {
     ["quotes", `password="${'\\"'.repeat(100_000)}`],
   ] as const)
     it(`masks a hostile line of ${what} quickly`, () => {
-      const taken = cpuMilliseconds(2000, () => diffOf(edit("a\n", `${line}\n`)));
+      const taken = cpuMilliseconds(2000, () => maskLine(line.slice(0, 4000)));
       assert.ok(taken < 2000, `${taken} ms of the processor's time`);
     });
 });
@@ -192,87 +123,6 @@ describe("text that is not a secret is shown", () => {
     "",
   ])
     it(JSON.stringify(line), () => assert.equal(maskLine(line), line));
-});
-
-describe("diffOf", () => {
-  const lines = (n: number) => Array.from({ length: n }, (_, at) => `line ${at}\n`).join("");
-
-  /** The diff package may put an `Index:` line before the header. */
-  const unified = (edit: FileReplacement): string => diffOf(edit).replace(/^Index: .*\n/, "");
-
-  it("is a unified diff with two lines of context", () =>
-    assert.equal(
-      unified(
-        edit(
-          lines(9),
-          lines(9).replace("line 4\n", "").replace("line 8\n", "line eight\n"),
-          "/etc/haproxy/haproxy.cfg",
-        ),
-      ),
-      [
-        "--- /etc/haproxy/haproxy.cfg",
-        "+++ /etc/haproxy/haproxy.cfg",
-        "@@ -3,7 +3,6 @@",
-        " line 2",
-        " line 3",
-        "-line 4",
-        " line 5",
-        " line 6",
-        " line 7",
-        "-line 8",
-        "+line eight",
-      ].join("\n"),
-    ));
-
-  it("can be applied as a patch if it has no secrets", () =>
-    fc.assert(
-      fc.property(
-        fc.array(fc.nat(6), { minLength: 1, maxLength: 30 }),
-        fc.array(fc.nat(6), { maxLength: 30 }),
-        (a, b) => {
-          const text = (numbers: number[]) => numbers.map((n) => `x${n}\n`).join("");
-          const diff = diffOf(edit(text(a), text(b)));
-          assert.equal(applyPatch(text(a), `${diff}\n`), text(b));
-        },
-      ),
-    ));
-
-  it("handles a last line without a newline", () => {
-    const diff = unified(edit("a\nb", "a\nc"));
-    assert.deepEqual(diff.split("\n").slice(3), [" a", "-b", "+c"]);
-  });
-
-  it("escapes control characters in a host's file", () => {
-    const diff = diffOf(edit("a\n\x1b[2Jb\x07\u202e\nc\n", "a\nd\r\nc\n"));
-    assert.match(diff, /^-\\x1b\[2Jb\\x07\\u202e$/m);
-    assert.match(diff, /^\+d\\x0d$/m);
-    assert.doesNotMatch(diff, /[\0-\x09\x0b-\x1f\x7f-\x9f\u202e]/);
-  });
-
-  it("escapes control characters in a path", () => {
-    const diff = diffOf(edit("a\n", "b\n", "/etc/\x1b[31mx"));
-    assert.doesNotMatch(diff, /\x1b/);
-  });
-
-  it("truncates a line of 4 MiB, and marks it as truncated", () => {
-    const [line = ""] = diffOf(edit("a\n", `${"x y".repeat(100_000)}\n`))
-      .split("\n")
-      .slice(-1);
-    assert.ok(line.length <= 501, String(line.length));
-    assert.match(line, /…$/);
-  });
-
-  it("masks the secrets near an edit", () => {
-    const secrets = `bindDN: x\n    bindPassword: ${canary}\n    masterCount: 4\n    stats auth admin:${canary}\n`;
-    const diff = diffOf(edit(secrets, secrets.replace("masterCount: 4", "masterCount: 3")));
-    assert.match(diff, /^\+ {4}masterCount: 3$/m);
-    assert.doesNotMatch(diff, new RegExp(canary));
-  });
-
-  it("shows that an edited secret has changed, but not its value", () => {
-    const diff = diffOf(edit(`p:\n  bindPassword: ${canary}old\n`, `p:\n  bindPassword: ${canary}new\n`));
-    assert.deepEqual(diff.split("\n").slice(-2), ["-  bindPassword: [masked]", "+  bindPassword: [masked]"]);
-  });
 });
 
 describe("render", () => {

@@ -9,6 +9,7 @@ import {
   type RecordedLines,
   recordServerLines,
   restoreHostServers,
+  publicServerLines,
 } from "../../../providers/formats/haproxy/recorded-lines.ts";
 import { fc } from "../../support/fast-check.ts";
 import { samples } from "../../support/samples.ts";
@@ -67,7 +68,7 @@ describe("recording a host's sections", () => {
   it("stores no secrets", () => {
     const secret = m(2, " check password geheim");
     const kept = JSON.stringify(
-      recordServerLines(configOf(backend("  stats auth admin:geheim", m(1), secret)), [rememberedHost]),
+      publicServerLines(configOf(backend("  stats auth admin:geheim", m(1), secret)), [rememberedHost]),
     );
     assert.doesNotMatch(kept, /geheim|stats|m2/);
     assert.equal(
@@ -178,7 +179,7 @@ describe("restoring server lines", () => {
   it("restores only the requested host, and no line that is stored as a hash", () => {
     const secret = m(1, " check token geheim");
     const file = backend(m(0), secret, m(2));
-    const remembered = recordServerLines(configOf(file), [rememberedHost, { name: "o", addresses: ["192.168.55.13"] }]);
+    const remembered = publicServerLines(configOf(file), [rememberedHost, { name: "o", addresses: ["192.168.55.13"] }]);
     const lost = withoutLine(withoutLine(file, "m1"), "m2");
     assert.deepEqual(restoreHostServers(configOf(lost), remembered, rememberedHost), {
       config: configOf(lost),

@@ -222,7 +222,7 @@ describe("replaceFile", () => {
 
   test("masks likely secrets in the lines that a validator quotes", async () => {
     const no = () => "echo \"parsing [x.cfg:3] : unknown 'stats auth admin:hunter2'\" >&2; exit 1";
-    await refused(replaceFile(host, replacement({ validate: no })), /stats auth \[masked\]/);
+    await refused(replaceFile(host, replacement({ validate: no })), /x\.cfg:3\] : unknown '\[masked\]/);
     await refused(replaceFile(host, replacement({ validate: no })), /^(?![^]*hunter2)/);
   });
   test("changes nothing if the validator modifies the file, hangs or cannot be run", async () => {

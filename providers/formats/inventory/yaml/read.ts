@@ -11,6 +11,7 @@ import {
   parseDocument,
   visit,
 } from "yaml";
+import { yamlErrorKind } from "../../masked-file.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { type HostPattern, parseHostPattern } from "../model/host-pattern.ts";
 import {
@@ -128,7 +129,7 @@ function parseAsAnsible(text: string): ParsedYaml {
   const [error] = document.errors;
   if (error)
     refuseLine("inventory-line", error.linePos?.[0].line ?? 1, "is not valid YAML", {
-      details: `The YAML parser reports: ${error.message.replace(/:?\n[^]*/, "")}`,
+      details: `The YAML parser reports: ${yamlErrorKind(error)}.`,
     });
   return { text, document, lineAt: (offset) => lines.linePos(offset).line, repeated: new Set() };
 }

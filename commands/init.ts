@@ -7,7 +7,7 @@ import { parseArgs } from "node:util";
 import { defaultInventory, expandAnsiblePath } from "../providers/cluster/inventory/collect-default.ts";
 import { declaredHostsIn } from "../providers/engine/ledger/ledger.ts";
 import { renderExplanation } from "../providers/engine/pages/error-page.ts";
-import { cliCommand } from "../providers/formats/text/own-command.ts";
+import { cliCommand, manualLink } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { backupKeyName, ignoreInGit, ignoreState } from "../providers/remote/machine/git-ignore.ts";
@@ -61,6 +61,10 @@ export async function initCommand(args: readonly string[]): Promise<number> {
     const setup = await findProjectSetup(options);
     checkMasters(setup.hosts.flatMap((host) => (host.kind === "masters" ? [[host.name, host]] : [])));
     await createProject(options.stack, config, configText(setup));
+    if (!setup.hosts.some(({ kind }) => kind === "loadBalancers"))
+      console.log(
+        `The inventory has no hosts in [lb]. Unless the API's name resolves to the masters, add its load balancer to ${config}, or retirements are refused. ${manualLink("docs/how-to/use-another-load-balancer.md")}`,
+      );
     const warning = describeNoHostReached(setup, config);
     if (warning === undefined)
       console.log(`Created ${config}. Review it, then run \`${cliCommand("pulumi", "preview")}\`.`);

@@ -60,5 +60,5 @@ export function configFor(cluster: Cluster): StackConfig {
 export const newMachineRisk = (machine: Machine): string =>
   `machine-changed:${machine.name}:${machineConfirmation(machineIdsOf(machine))}`;
 
-/** The risks of going below three etcd members, or to an even number of members. */
+/** The risks of going down to two etcd members. */
 export const smallClusterRisks: readonly string[] = ["below-three-masters", "even-members"];

@@ -28,7 +28,12 @@ import {
 } from "../engine/model/planner.ts";
 import { haproxyNames, isOutOfPool } from "../engine/model/pools.ts";
 import { faultOnMaster } from "../engine/model/read-back.ts";
-import { isApiOlderThanConfig, isRestartUnderWay, usesTooFewMembers } from "../engine/model/restart-reasons.ts";
+import {
+  hasUnloadedEdit,
+  isApiOlderThanConfig,
+  isRestartUnderWay,
+  usesTooFewMembers,
+} from "../engine/model/restart-reasons.ts";
 import type { Step } from "../engine/model/step.ts";
 import type { Change, Planner, World } from "../engine/model/world.ts";
 import type { HostIdentity } from "../formats/addresses.ts";
@@ -79,12 +84,11 @@ export function mastersInRestartOrder(world: World, change: Change): string[] {
   return stayingMasters(change).toSorted((first, second) => restartRank(first) - restartRank(second));
 }
 
-/** Keeps the edited file's modification time, because a file newer than the API process causes an API restart. */
+/** Keeps the edited file's modification time, which shows later runs that the edit needs no restart. */
 export const withFileTimeKept = (step: Step): Step =>
   step.do === "edit" ? { ...step, edit: { ...step.edit, keepsTime: true } } : step;
 
 export const planMasterConfig: Planner = (world, change) => {
-  // An API that has not loaded its edited master-config.yaml is restarted, even if the retirement was long ago.
   if (noHostEverLeft(change) && !stayingMasters(change).some((host) => hasPendingRestart(host, world, change)))
     return stayingMasters(change).flatMap((host) => reenableInPoolsSteps(host, world, change));
   const plans = mastersInRestartOrder(world, change).map((host) => planOnMaster(host, world, change));
@@ -92,10 +96,13 @@ export const planMasterConfig: Planner = (world, change) => {
   return [...plans.flatMap(({ back }) => back), ...plans.flatMap(({ steps }) => steps)];
 };
 
-/** Checks a master's facts for a pending API restart. After a return or an etcd rejoin, the state does not show it. */
+/** Checks a master's facts for a pending API restart. The state may not show it, or may be lost. */
 function hasPendingRestart(host: string, world: World, change: Change): boolean {
   const facts = ifReachable(world.hosts[host]);
-  return facts !== undefined && (isRestartUnderWay(facts) || usesTooFewMembers(facts, change, false));
+  return (
+    facts !== undefined &&
+    (isRestartUnderWay(facts) || hasUnloadedEdit(facts) || usesTooFewMembers(facts, change, false))
+  );
 }
 
 function planOnMaster(host: string, world: World, change: Change): { back: Step[]; steps: Step[] } {
@@ -116,8 +123,9 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
   const isRejoinOnly = noHostLeaves(change) && adoptedMasters(change).length === 0;
   // The controllers never connect to etcd, so they need no restart. See origin pkg/cmd/server/start/start_master.go.
   const isApiOutdated =
-    (edits.length > 0 && !isRejoinOnly) ||
-    (isApiOlderThanConfig(facts) && !noHostEverLeft(change)) ||
+    // While a host leaves, an administrator may have removed it from the file already.
+    (!isRejoinOnly && (edits.length > 0 || isApiOlderThanConfig(facts))) ||
+    hasUnloadedEdit(facts) ||
     usesTooFewMembers(facts, change, configEdit !== undefined);
   const needsRestart =
     isRestartUnderWay(facts) || (isApiOutdated && change.settings.restart === "now" && !hasOperation(change, "return"));

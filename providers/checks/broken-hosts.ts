@@ -32,7 +32,7 @@ export const mastersWithApiDown = ({ hosts }: World, change: Change): string[] =
 export type Advice = Readonly<{ text: string; remedies: readonly Remedy[]; risks?: readonly string[] }>;
 export const noAdvice: Advice = { text: "", remedies: [] };
 
-export const memberCountRisks = ["below-three-masters", "even-members"];
+export const memberCountRisks = ["below-three-masters", "even-members", "one-master"];
 
 /** Returns the advice to retire the broken masters instead of repairing them. Empty if they cannot be retired. */
 export function retireInsteadAdvice(world: World, change: Change, previousMasters: HostAddresses | undefined): Advice {

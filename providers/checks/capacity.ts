@@ -1,4 +1,4 @@
-/** Reports whether evicted pods fit on the remaining nodes. A shortage is only a warning here (see `dependents/`). */
+/** Reports whether evicted pods fit on the remaining nodes. `dependents/` refuses if a workload keeps no pod. */
 import { findDegradedApplications } from "../actions/drain/applications.ts";
 import { type ReschedulingResult, predictRescheduling } from "../actions/drain/capacity.ts";
 import { namespacedName } from "../actions/drain/dry-run.ts";

@@ -1,4 +1,4 @@
-/** Checks what would block a drain or be lost in it: bare pods, local data, PDBs and Jobs. */
+/** Checks what would block a drain or be lost in it: bare pods, local data, PDBs, Jobs and stuck pods. */
 import { nodesToDrain, podsToMove } from "../actions/drain/applications.ts";
 import {
   describePdb,
@@ -8,6 +8,7 @@ import {
   isFinished,
   listFirstFive,
   namespacedName,
+  staysOnNode,
 } from "../actions/drain/dry-run.ts";
 import { describeNodeStatus, isCordonedOrOutOfPool, nodeServiceStatus } from "../actions/drain/node-status.ts";
 import type { PodFacts } from "../cluster/api/facts.ts";
@@ -20,9 +21,10 @@ import {
 } from "../engine/model/check-result.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
 import { type Change, type World, cannotBeDrained, isAcknowledgedGone } from "../engine/model/world.ts";
-import { isReachable } from "../formats/facts.ts";
+import { ifKnown, ifReachable, isReachable } from "../formats/facts.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
+import { hasRetirementBegun } from "./dependents/check.ts";
 
 /** Checks the drain of each leaving host. A dead host is not drained, but its pods without a controller are lost too. */
 export const checkDrains: PreflightCheck = (world, change) => {
@@ -42,6 +44,37 @@ export const checkDrains: PreflightCheck = (world, change) => {
   });
   return mergeCheckResults(results);
 };
+
+/** A pod counts as stuck this many seconds after its grace period, which covers a slow kubelet and the clocks. */
+const stuckSeconds = 300;
+
+/** A drain waits for every terminating pod, and by then the master is out of its pools and has no controllers. */
+export const checkTerminatingPods: PreflightCheck = (world, change, _before, _plans, _findings, resumed = []) =>
+  mergeCheckResults(
+    Object.keys(leavingAs(change, "node")).map((name) => {
+      const detailsOf = (pod: PodFacts) => ifKnown(world.budgets)?.pods.get(name)?.get(`${pod.namespace}/${pod.name}`);
+      const pods = (ifReachable(world.cluster)?.pods[name] ?? []).filter(
+        (p) => !staysOnNode(p) && detailsOf(p)?.ending,
+      );
+      const now = ifReachable(world.hosts[name])?.identity.time;
+      if (pods.length === 0 || now === undefined) return {};
+      const stuck = pods.filter((pod) => (detailsOf(pod)?.graceEnds ?? now) < now - stuckSeconds);
+      const risk = `stuck-pods:${name}`;
+      const isAllowed =
+        change.settings.acknowledge.includes(risk) || hasRetirementBegun(name, world, change, resumed.includes(name));
+      const note = `These pods on ${name} are already terminating, and block the drain until they are gone: ${listFirstFive(pods.map(namespacedName))}.`;
+      if (stuck.length === 0 || isAllowed) return { notes: [note] };
+      const explanation = {
+        summary: `${name} has pods that are stuck in Terminating.`,
+        details: `The drain would wait for them until it times out: ${listFirstFive(stuck.map(namespacedName))}.`,
+        fix: [
+          "Find the cause with `oc describe pod`. It is usually a finalizer, or a volume that cannot be unmounted.",
+          `To begin the retirement anyway, acknowledge \`${risk}\`.`,
+        ],
+      };
+      return { refusals: [new Refusal("stuck-pods", explanation, { about: name, risks: [risk] })] };
+    }),
+  );
 
 function withBlockersAsNotes({ transient, notes, ...result }: PreflightResult): PreflightResult {
   const blockers = transient.filter(({ code }) => code === "drain-blocked");

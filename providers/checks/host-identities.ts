@@ -115,14 +115,14 @@ export function newNamesOf(stored: MachineIdentity | undefined, world: World, st
   );
 }
 
-export const undeclaredBalancers = (world: World, change: Change, storedIds: KnownIdentities): string[] => [
+export const deletedBalancers = (world: World, change: Change, storedIds: KnownIdentities): string[] => [
   ...new Set([
     ...undeclaredBalancerHosts(change, storedIds).filter((name) => !isRenamed(name, world, storedIds)),
     ...deletedSharedBalancers(change),
   ]),
 ];
 
-const isRenamed = (name: string, world: World, storedIds: KnownIdentities): boolean =>
+export const isRenamed = (name: string, world: World, storedIds: KnownIdentities): boolean =>
   newNamesOf(storedIds[name]?.machine, world, storedIds).length > 0;
 
 /** Returns the dedicated load balancer hosts that were deleted from the configuration. */

@@ -5,7 +5,7 @@ import { allWithRole, leavesAs, returningMasters } from "../engine/model/change-
 import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import type { Change, World } from "../engine/model/world.ts";
-import { hostApiPort, isAddressOf, isIpLiteral } from "../formats/addresses.ts";
+import { hostApiPort, isAddressOf, isIpLiteral, isLoopback } from "../formats/addresses.ts";
 import { ifReachable } from "../formats/facts.ts";
 import { type Bind, allBinds, bindsEveryAddress, describeBind, isBoundAt } from "../formats/haproxy/binds.ts";
 import { type ServerLine, addressPart, lineLocation, portPart } from "../formats/haproxy/servers.ts";
@@ -76,15 +76,15 @@ function apiPortProblems(
     : [];
 }
 
-const isLoopback = ({ bareHost }: ServerLine): boolean => /^(?:127\.|::1$|localhost(?:\.|$))/i.test(bareHost);
+const isLocal = ({ bareHost }: ServerLine): boolean => isLoopback(bareHost);
 
 /** Finds the haproxy server lines with a loopback address that use the API's port or share a pool with other hosts. */
 function loopbackServers({ config }: BalancerFacts, apiPort: number | undefined): ServerLine[] {
   const servers = undefinedIfRefused(() => config.servers) ?? [];
-  return servers.filter(isLoopback).filter(({ section, address }) => {
+  return servers.filter(isLocal).filter(({ section, address }) => {
     const port = portPart(address);
     const isOtherHostInPool = (otherServer: ServerLine): boolean =>
-      otherServer.section === section && !isLoopback(otherServer) && portPart(otherServer.address) === port;
+      otherServer.section === section && !isLocal(otherServer) && portPart(otherServer.address) === port;
     return (port !== undefined && port === apiPort) || servers.some(isOtherHostInPool);
   });
 }

@@ -53,6 +53,8 @@ export function addressMatcher({ name, addresses }: HostIdentity): (address: str
   return (address) => hostAddresses.has(canonicalAddress(address));
 }
 
+export const isLoopback = (host: string): boolean => /^(?:127(?:\.\d+){3}$|::1$|localhost(?:\.|$))/i.test(host);
+
 /** Puts an IPv6 address in brackets, which are required before a port and in a URL. */
 export const bracketIpv6 = (address: string): string => (address.includes(":") ? `[${address}]` : address);
 

@@ -157,16 +157,19 @@ const remoteId = z
 const riskForms = [
   "below-three-masters",
   "even-members",
+  "one-master",
   "authority-lost",
   "second-member",
   "host-gone:<name>",
   "member-down:<name>",
   "evict-bare-pods:<name>",
   "local-data:<name>",
+  "stuck-pods:<name>",
   "lost-replicas:<name>",
   "egress-lost:<name>",
   "address-lost:<name>",
   "key-lost:<name>",
+  "login-lost:<name>",
   "no-host-left:<workload>",
   "machine-changed:<name>[:<id>]",
   "member-changed:<name>[:<id>]",
@@ -393,7 +396,7 @@ export const settingsSchema = z.strictObject({
       z
         .string()
         .regex(
-          /^(below-three-masters|even-members|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|lost-replicas|egress-lost|address-lost|key-lost|no-host-left|balancer-forgotten|resume):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64}(:[0-9A-Fa-f-]{36})?)?)$/,
+          /^(below-three-masters|even-members|one-master|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|stuck-pods|lost-replicas|egress-lost|address-lost|key-lost|login-lost|no-host-left|balancer-forgotten|resume):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64}(:[0-9A-Fa-f-]{36})?)?)$/,
           { error: ({ input }) => describeExpectedRisk(input) },
         ),
     )

@@ -15,6 +15,7 @@ import type { FileFacts } from "../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import type { ServerStats } from "../../providers/formats/haproxy/stats.ts";
 import { machineOf } from "../../providers/formats/machines.ts";
+import { clientUrls, masterCountOf } from "../../providers/formats/master-config.ts";
 import { type Cluster, etcdClusterId, logOf, masterRoleLabel } from "./cluster.ts";
 import {
   type EtcdData,
@@ -47,11 +48,14 @@ const readinessFacts = (ready: boolean): Readiness => ({
 const fileOn = (machine: Machine, path: string): FileFacts | undefined =>
   path in machine.files ? fileFacts(path, textOf(machine, path)) : undefined;
 
+/** Returns the copies that runs have made of a file since a process started, newest first. */
+const copiesSince = ({ keptCopies }: Machine, file: string, since = Infinity): Machine["keptCopies"] =>
+  keptCopies.filter(({ path, at }) => path === file && at > since);
+
 function serviceOn(machine: Machine, unit: Unit): ServiceFacts | undefined {
   const service = machine.services[unit];
   if (service === undefined) return undefined;
-  const modified = unit === "flanneld" ? (machine.files[masterPaths.flanneld]?.modified ?? 0) : 0;
-  const stale = modified > (service.since ?? Infinity);
+  const stale = unit === "flanneld" && copiesSince(machine, masterPaths.flanneld, service.since).length > 0;
   const isCrashing = unit === nodeUnit && machine.sickness === "kubelet-crashing" && isActive(machine, unit);
   return {
     unit,
@@ -109,10 +113,8 @@ export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
     const since = machine.running[component];
     return since === undefined ? [] : [{ port: componentPorts[component], since }];
   });
-  const { modified = 0 } = machine.files[masterConfig] ?? {};
-  const apiStart = machine.running["apiserver.yaml"] ?? 0;
-  const hasUnreadEndpoints =
-    modified < apiStart && machine.keptCopies.some(({ path, at }) => path === masterConfig && at > apiStart);
+  const copies = copiesSince(machine, masterConfig, machine.running["apiserver.yaml"]);
+  const [edited, oldText = ""] = [copies[0]?.at, copies.at(-1)?.text];
   return {
     identity: identityFacts(cluster, machine),
     files: {
@@ -129,7 +131,7 @@ export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
     ...(machine.recovery && { recovery: machine.recovery }),
     ...(machine.finished && { finished: machine.finished }),
     configChanged: Math.max(...[masterConfig, masterEnv].map((path) => machine.files[path]?.modified ?? 0)),
-    ...(hasUnreadEndpoints && { apiEtcdUrls: machine.apiEndpoints.map((host) => `https://${host}:2379`) }),
+    ...(edited && { loaded: { etcdUrls: clientUrls(oldText), masterCount: masterCountOf(oldText), edited } }),
     listeners: [...listeners, ...machine.otherPorts.map((port) => ({ port, since: 0 }))],
     nodeService: serviceOn(machine, nodeUnit),
     ...(etcdService && { etcdService }),

@@ -75,6 +75,24 @@ describe("with the real tools", { concurrency: true }, () => {
       assert.equal(parseReadiness(sections.text("ready")).ready, true);
     });
 
+  it("only a run's own edit shows that the API or flanneld has not loaded its file", async (t) => {
+    const host = await PrivateHost.start(t);
+    const files = [masterPaths.masterConfig, masterPaths.flanneld];
+    await host.startApi("here", "0.0.0.0:8443");
+    host.fake("systemctl", "echo 'ActiveEnterTimestamp=Mon 2020-01-06 10:00:00 UTC'");
+    host.fake("ps", "echo 3600");
+    for (const path of files) await host.write(path, "edited: true\n");
+    const probe = async (): Promise<string[]> => {
+      const script = masterProbe({ address: "192.0.2.5", backupFolder: "/run/backup" });
+      const sections = parseFramedOutput(await host.output(withAllTools(script)));
+      return [sections.text("config-at-start"), sections.text("stale:flanneld")];
+    };
+    assert.deepEqual(await probe(), ["", ""]);
+    for (const run of ["270101-aaaaaa", "270101-bbbbbb"])
+      for (const path of files) await host.write(`${path}.before-${run}`, `run: ${run}\n`);
+    assert.match((await probe()).join(), /^\d{10}\nrun: 270101-aaaaaa\n,stale\n$/);
+  });
+
   for (const address of ["192.0.2.5", "[fd00::5]"])
     it(`etcd on ${address} is reached, entered and awaited, and keeps its data until it stops`, async (t) => {
       const host = await PrivateHost.start(t, ["nsenter"]);

@@ -66,6 +66,6 @@ export async function rejoinWithFaults(
     const facts = parseMasterFacts(
       (await runScriptOn("master-1", masterProbe({ address: "", backupFolder: "/" }))).output,
     );
-    assert.equal(facts.apiEtcdUrls?.length, 2, "the probe finds the members that the running API has read");
+    assert.equal(facts.loaded?.etcdUrls.length, 2, "the probe finds the members that the running API has read");
   });
 }

@@ -106,7 +106,8 @@ test("the refusals lead to a cluster that needs neither the first master's addre
   assert.match(await outputOn("master-1", readSecret), /no matching (?:key|prefix)/);
   editLabFile(configFile(), (text) => text.replace(/^ +master-0\.example\.com:.*\n/gm, ""));
   const forgotten = await runTool("preview", "fails");
-  addSetting(`acknowledge: ["${captured(forgotten, /acknowledge `(balancer-forgotten:[^`]+)`/)}"]`);
+  const risks = [/acknowledge `(balancer-forgotten:[^`]+)`/, /acknowledge `(login-lost:[^`]+)`/];
+  addSetting(`acknowledge: ${JSON.stringify(risks.map((risk) => captured(forgotten, risk)))}`);
   const refusal = await runTool("preview", "fails");
 
   await runAsRoot(first, captured(refusal, /On master-0\S+ run `([^`]+)`/));

@@ -124,6 +124,7 @@ test("two are drained while the third is blocked; later runs finish all three, a
 test("a pod that fits on no remaining node is reported", async () => {
   const config = readFileSync(stack.config, "utf8");
   for (const n of [3, 4, 5, 6, 7, 8, 9]) stack.drop(`node-${n}`);
+  stack.acknowledge("no-host-left:filler");
   assert.match(
     onOneLine(await stack.previewInBrief().finally(() => stack.edit(() => config))),
     /shop\/filler-\S+, .* would stay Pending, because no remaining node matches the node selector lab\.example\.com\/kubelet=simulated/,

@@ -430,7 +430,13 @@ describe("the drains of several nodes", () => {
 
   it("[slow] take one line of the plan, and the routers take another", async () => {
     const planOf = async (...names: string[]): Promise<string> =>
-      oneLineOf((await without(await adoptedWithNodes(), ...names).mustUp()).plan);
+      oneLineOf(
+        (
+          await without(await adoptedWithNodes(), ...names)
+            .acknowledge("no-host-left:web", "no-host-left:mail")
+            .mustUp()
+        ).plan,
+      );
     assert.match(
       await planOf(infra1, node1),
       /^Retire 2 nodes: infra-1, node-1 nodes: 6 → 4 · .* 2 drain infra-1, then node-1: evict 2 pods .* 3 scale down default\/router 2 → 1/,

@@ -73,7 +73,7 @@ describe("a floating address", () => {
     ["is not the API's", "console.example.com", ["192.168.55.251"], "yes"],
   ] as const)
     it(`[slow] that ${title} can retire: ${expected}`, async () => {
-      const stack = await withKeepalived();
+      const stack = (await withKeepalived()).acknowledge(`balancer-forgotten:${host.toLowerCase()}`);
       const { cluster } = stack;
       cluster.edit(
         cluster.machine(m1),
@@ -216,8 +216,9 @@ it("[slow] the plan lists the users and passwords that only the leaving master h
   for (const user of ["bob", "eve"]) addUser(stack.cluster, stack.cluster.machine(m0), user, "new");
   assert.match((await stack.doctor()).differences[0]?.fix ?? "", /^merge .* Keep every user/);
   const unread = await answerFor(stack, () => ({ profile: () => Promise.resolve({ unknown: "denied" }) }));
-  assert.match(`${unread.answer}: ${unread.text}`, /^yes: .*could not be compared.*denied/);
-  assert.match(oneLineOf((await stack.deleteLine(m0).mustUp()).plan), /htpasswd \(passwords of bob; users eve\)/);
+  assert.match(`${unread.answer}: ${unread.text}`, /^no: .*could not be compared.*denied/);
+  stack.deleteLine(m0).acknowledge(`login-lost:${m0}`);
+  assert.match(oneLineOf((await stack.mustUp()).plan), /htpasswd \(passwords of bob; users eve\)/);
 });
 
 it("invariant 9 fails if Preflight does not refuse", async (t) => {

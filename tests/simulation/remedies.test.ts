@@ -8,7 +8,7 @@ import { type Unknown, isReachable } from "../../providers/formats/facts.ts";
 import { settingsSchema } from "../../providers/formats/settings.ts";
 import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
 import { killAt } from "../../simulator/interruption.ts";
-import { addEncryptionKeys } from "../../simulator/model/encryption.ts";
+import { addEncryptionKeys, addUser } from "../../simulator/model/encryption.ts";
 import { installKeepalived } from "../../simulator/model/floating-address.ts";
 import { addMaster, editHaproxies, installCluster, reinstall, site } from "../../simulator/model/install.ts";
 import { type NamedHost, backendText } from "../../simulator/model/texts.ts";
@@ -77,8 +77,8 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     provoke: async () => (await adoptedStack({ masters: 3 })).deleteLine(m2),
   },
   "two masters become one": {
-    codes: ["below-three-masters"],
-    risks: ["below-three-masters"],
+    codes: ["below-three-masters", "one-master"],
+    risks: ["below-three-masters", "one-master"],
     provoke: async () => (await adoptedStack({ masters: 2 })).deleteLine(m1),
   },
   "two masters are left, and etcd has hosts of its own": {
@@ -91,7 +91,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     risks: ["second-member"],
     provoke: async () => {
       const stack = await adoptedStack({ members: [0, 1].map(site.master) });
-      await quickUp(stack.acknowledge("below-three-masters").putLine(m1, { etcd: false }));
+      await quickUp(stack.acknowledge("below-three-masters", "one-master").putLine(m1, { etcd: false }));
       return stack.putLine(m1);
     },
   },
@@ -230,6 +230,22 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     risks: ["balancer-forgotten"],
     provoke: async () => (await adoptedStack()).deleteLine(lb1).deleteLine(m3),
   },
+  "the load balancers were never declared": {
+    codes: ["balancer-forgotten"],
+    risks: ["balancer-forgotten"],
+    provoke: async () => (await adoptedStack({}, { loadBalancers: {} })).deleteLine(m3),
+  },
+  "a master has the only copy of a user, and a pod that is stuck": {
+    codes: ["login-lost", "stuck-pods"],
+    risks: ["login-lost", "stuck-pods"],
+    provoke: async () => {
+      const stack = await adoptedStack();
+      addUser(stack.cluster, stack.cluster.machine(m3), "alice");
+      const stuckPod = { ...appPod("ledger", m3, { ending: true }), graceEnds: 1 };
+      stack.cluster.pods.push(stuckPod);
+      return stack.deleteLine(m3);
+    },
+  },
   "one master is left in a pool": {
     codes: ["server-line-needed"],
     risks: ["lone-server"],
@@ -244,8 +260,8 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     },
   },
   "both nodes of a pool leave, and one is its backup": {
-    codes: ["pool-emptied"],
-    risks: ["lone-server"],
+    codes: ["pool-emptied", "no-host-left"],
+    risks: ["lone-server", "no-host-left"],
     provoke: async () => {
       const stack = withPool(await withNodes(), "shard", [0, 1].map(site.node), 443);
       editHaproxies(stack.cluster, (text) => text.replace(/check\n$/, "check backup\n"));
@@ -266,8 +282,8 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     provoke: async () => powerOff(withBarePod(await withNodes(), node0), node0).deleteLine(node0),
   },
   "more nodes serve volumes than a page can list": {
-    codes: ["host-stores-data"],
-    risks: ["lost-replicas"],
+    codes: ["host-stores-data", "no-host-left"],
+    risks: ["lost-replicas", "no-host-left"],
     provoke: async () => {
       const stack = await adoptedStack({ nodes: 14 }, { retireNodes: true });
       const names = Array.from({ length: 13 }, (_, n) => nodeName(n));

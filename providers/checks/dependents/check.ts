@@ -19,7 +19,6 @@ import { type Change, type World, cannotBeDrained } from "../../engine/model/wor
 import { groupBy } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
-import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findDependents, hostsLeavingCluster } from "./dependents.ts";
 
@@ -58,15 +57,15 @@ const formatDependents = (name: string, { found, unchecked }: Dependents): strin
   );
 
 /** Refused in a half-finished retirement too, because an address can move at any time, and keys are destroyed last. */
-const lateLosses: readonly RefusalCode[] = ["api-address-held", "encryption-key-lost", "key-query-failed"];
+const isLateLoss = ({ risk }: Loss): boolean => /^(?:address|key)-lost:/.test(risk);
 
 function checkHost(name: string, world: World, change: Change, isResumed: boolean): Partial<PreflightResult> {
   const { found, unchecked } = findDependents(name, world, change);
   const isUndrainable = cannotBeDrained(name, world, change);
   const hasBegun = hasRetirementBegun(name, world, change, isResumed);
   // A half-drained node can safely stay as it is, whereas finishing its drain would stop the last router.
-  const isAlwaysBlocking = ({ code }: Loss): boolean =>
-    (lateLosses.includes(code) && !isUndrainable) || (code === "no-host-left" && isLeavingNode(name, change));
+  const isAlwaysBlocking = (loss: Loss): boolean =>
+    (isLateLoss(loss) && !isUndrainable) || (loss.isInfrastructure === true && isLeavingNode(name, change));
   const isRefused = <T extends { readonly loss?: Loss }>(item: T): item is T & { readonly loss: Loss } =>
     item.loss !== undefined &&
     !change.settings.acknowledge.includes(item.loss.risk) &&
@@ -111,7 +110,7 @@ function refuseLoss(
 }
 
 /** A master must show two of three signs, since a run that failed early or an administrator could cause any one sign. */
-function hasRetirementBegun(name: string, world: World, change: Change, isResumed: boolean): boolean {
+export function hasRetirementBegun(name: string, world: World, change: Change, isResumed: boolean): boolean {
   const facts = ifReachable(world.hosts[name]);
   if (!leavesAs(name, change, "node"))
     return hasMember(name, world, change) === false || (isResumed && facts?.etcd?.healthy !== true);

@@ -5,7 +5,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { findSharedAddresses } from "./addresses.ts";
 import { findStoredData } from "./data.ts";
 import { findEgressProjects } from "./egress.ts";
-import { findOnlyCopies } from "./only-copies.ts";
+import { findOnlyCopies, findOnlyProviders } from "./only-copies.ts";
 import { findStrandedWorkloads } from "./workloads.ts";
 
 /** Returns the hosts whose Node or whole machine leaves. `change` must list the leaving nodes among its leaving hosts. */
@@ -27,6 +27,7 @@ export const findDependents = (name: string, world: World, change: Change): Depe
     [
       findBalancerClients,
       findOnlyCopies,
+      findOnlyProviders,
       findSharedAddresses,
       findStoredData,
       findEgressProjects,

@@ -1,8 +1,9 @@
 /** Finds the encryption keys, users and certificates of a leaving master that no remaining master has. */
 import { hasUnparsableConfig } from "../../cluster/archive/configured-content.ts";
-import { comparedItems } from "../../cluster/master/configured-files.ts";
+import { comparedItems, identityProviderNames } from "../../cluster/master/configured-files.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
+import { masterPaths } from "../../cluster/paths.ts";
 import { leavesAs, stayingMasters } from "../../engine/model/change-hosts.ts";
 import type { Dependent, Dependents, Loss } from "../../engine/model/dependent.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -48,8 +49,11 @@ export function findOnlyCopies(name: string, world: World, change: Change): Part
     "unknown" in profile ? `${host}: ${profile.unknown}` : [],
   );
   const text = `${name} could not be compared with the remaining masters in ${items.map((item) => comparedItems[item].title).join(" and ")}. Cause: ${truncatedList(causes, 2)}`;
-  const mayLoseKey = own ? found.some(({ loss }) => loss) : items.includes("encryption-config");
-  return { unchecked: [{ text, ...(mayLoseKey && { loss }) }] };
+  const possibleRisks = own
+    ? found.flatMap((each) => each.loss?.risk ?? [])
+    : items.map((item) => (item === "encryption-config" ? loss.risk : loginRisk(name)));
+  const unchecked = [...new Set(possibleRisks)].map((risk) => ({ text, loss: { ...loss, risk } }));
+  return { unchecked: unchecked.length > 0 ? unchecked : [{ text }] };
 }
 
 /** Undefined if the API server does not run, and 0 if its start time is unknown. */
@@ -112,9 +116,27 @@ function findLoginFiles({ name, profile }: ComparedMaster, peers: readonly Compa
       return namesOf(entries) === "" ? path : `${path} (${lists.join("; ")})`;
     });
     const paths = files.map(([path]) => path);
-    return {
-      relation: `has the only copy of ${truncatedList(parts, 4)}`,
-      followUp: `Before the retirement, add what is still needed from ${truncatedList(paths, 4)} on ${name} to the remaining masters, and keep what they have. Afterwards, the master's backup has these files.`,
-    };
+    return neededToLogIn(name, `has the only copy of ${truncatedList(parts, 4)}`, truncatedList(paths, 4));
   });
+}
+
+const loginRisk = (name: string): string => `login-lost:${name}`;
+
+function neededToLogIn(name: string, relation: string, files: string): Dependent {
+  const remedy = `Before the retirement, add what is still needed from ${files} on ${name} to the remaining masters, and keep what they have.`;
+  const followUp = `${remedy} Afterwards, the master's backup has these files.`;
+  return { relation, followUp, loss: { code: "login-lost", risk: loginRisk(name), remedy } };
+}
+
+/** An identity provider such as LDAP or GitHub may have no file of its own. */
+export function findOnlyProviders(name: string, { hosts }: World, change: Change): Partial<Dependents> {
+  const configOf = (host: string) => ifReachable(hosts[host])?.files.masterConfig;
+  const providersOn = (host: string): string[] => identityProviderNames(configOf(host)?.text ?? "");
+  // Other checks refuse a remaining master whose file cannot be read.
+  const peers = stayingMasters(change).filter(configOf);
+  if (!leavesAs(name, change, "master") || peers.length === 0) return {};
+  const elsewhere = peers.flatMap(providersOn);
+  const unique = providersOn(name).filter((provider) => !elsewhere.includes(provider));
+  const relation = `is the only master with the identity provider ${truncatedList(unique, 4)}`;
+  return { found: unique.length === 0 ? [] : [neededToLogIn(name, relation, masterPaths.masterConfig)] };
 }

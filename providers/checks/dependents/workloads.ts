@@ -1,4 +1,4 @@
-/** Finds workloads that would stop permanently with a host: the last router or registry pod, and pods pinned to it. */
+/** Finds workloads that would stop permanently with a host: those whose last pod fits nowhere, and pinned pods. */
 import {
   isRouterOrRegistryPod,
   isRouterPod,
@@ -6,7 +6,7 @@ import {
   workloadNameOf,
 } from "../../actions/drain/capacity.ts";
 import { namespacedName, staysOnNode } from "../../actions/drain/dry-run.ts";
-import type { CapacityFacts, CapacityPod } from "../../cluster/api/capacity-facts.ts";
+import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import type { Dependent, Dependents } from "../../engine/model/dependent.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -20,13 +20,28 @@ export function findStrandedWorkloads(name: string, { room }: World, change: Cha
   const facts = ifKnown(room);
   if (facts === undefined) return {};
   const node = nodeNameOf(name, change);
+  const { movingPods, unplacedPods } = predictRescheduling(facts, change);
+  const reasons = new Map(unplacedPods.map(({ pod, why }) => [pod, why]));
   const podsAtRisk = facts.pods.filter(
-    (pod) => pod.node === node && !pod.ending && (pod.pinned || isRouterOrRegistryPod(pod)),
+    (pod) => pod.node === node && !pod.ending && (pod.pinned || isRouterOrRegistryPod(pod) || reasons.has(pod)),
   );
+  const leavingNodes = nodesBeingRemoved(change);
+  const namespaces = new Set(podsAtRisk.map(({ namespace }) => namespace));
+  const rescheduled = new Set(movingPods.filter((pod) => !reasons.has(pod)));
+  const remaining = facts.pods.filter(
+    (pod) =>
+      namespaces.has(pod.namespace) &&
+      (rescheduled.has(pod) || (!pod.ending && pod.node !== "" && !leavingNodes.has(pod.node))),
+  );
+  const replicas = groupBy(remaining, workloadOf);
   return {
-    found: [...groupBy(podsAtRisk, workloadOf).values()].flatMap(([pod]) =>
-      pod.pinned ? [pinnedWorkload(pod)] : findLostRouterOrRegistry(pod, facts, change),
-    ),
+    found: [...groupBy(podsAtRisk, workloadOf)].flatMap(([workload, [pod, ...others]]) => {
+      if (pod.pinned) return pinnedWorkload(pod);
+      // A remaining pod that is not ready cannot replace a ready pod.
+      const isReady = [pod, ...others].some(({ ready }) => ready);
+      const survives = replicas.get(workload)?.some((other) => other.ready || !isReady || rescheduled.has(other));
+      return survives ? [] : lostWorkload(pod, reasons.get(pod));
+    }),
   };
 }
 
@@ -39,33 +54,21 @@ function pinnedWorkload(pod: CapacityPod): Dependent {
   };
 }
 
-/** Reports the router or registry as lost, unless one of its pods is ready or can be scheduled on a remaining host. */
-function findLostRouterOrRegistry(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
-  const { movingPods, unplacedPods } = predictRescheduling(facts, change);
-  const leavingNodes = nodesBeingRemoved(change);
-  const isSameWorkload = (otherPod: CapacityPod): boolean => workloadOf(otherPod) === workloadOf(pod);
-  // A remaining pod that is not ready cannot replace a ready pod.
-  const isReplacement = (otherPod: CapacityPod): boolean =>
-    (otherPod.ready || !pod.ready) && !otherPod.ending && otherPod.node !== "" && !leavingNodes.has(otherPod.node);
-  const unplacedReplicas = unplacedPods.filter((otherPod) => isSameWorkload(otherPod.pod));
-  if (
-    facts.pods.some((otherPod) => isReplacement(otherPod) && isSameWorkload(otherPod)) ||
-    movingPods.filter(isSameWorkload).length > unplacedReplicas.length
-  )
-    return [];
+/** @param whyUnplaced why the pod's replacement fits on no remaining host, or undefined if it gets no replacement */
+function lostWorkload(pod: CapacityPod, whyUnplaced: string | undefined): Dependent {
+  const [workload, isInfrastructure] = [workloadOf(pod), isRouterOrRegistryPod(pod)];
+  const kind = isRouterPod(pod) ? "router" : isInfrastructure ? "registry" : "workload";
   const reason =
-    unplacedReplicas[0]?.why ??
+    whyUnplaced ??
     (staysOnNode(pod)
       ? "DaemonSet and static pods are not rescheduled, and no remaining node runs a ready replica"
       : "the pod has no controller that would recreate it on another node");
   const remedy =
-    unplacedReplicas.length > 0
-      ? `Make sure that ${workloadOf(pod)} can be scheduled on a remaining node.`
-      : `Start a pod of ${workloadOf(pod)} on a remaining node, and wait until that pod is ready.`;
-  return [
-    {
-      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}. After the retirement, ${workloadOf(pod)} would have no running pod. Cause: ${reason}`,
-      loss: { code: "no-host-left", risk: `no-host-left:${workloadNameOf(pod)}`, remedy },
-    },
-  ];
+    whyUnplaced === undefined
+      ? `Start a pod of ${workload} on a remaining node, and wait until that pod is ready.`
+      : `Make sure that ${workload} can be scheduled on a remaining node.`;
+  return {
+    relation: `runs the ${kind} ${workload}. After the retirement, ${workload} would have no running pod. Cause: ${reason}`,
+    loss: { code: "no-host-left", risk: `no-host-left:${workloadNameOf(pod)}`, remedy, isInfrastructure },
+  };
 }

@@ -11,6 +11,7 @@ import {
 import { etcdPod } from "../../cluster/paths.ts";
 import {
   isLeaving,
+  leavingAs,
   leavingMasters,
   retiringHosts,
   stayingHosts,
@@ -19,7 +20,8 @@ import {
 } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
-import { currentEtcdMembers, memberRemovalInput } from "../../engine/model/members.ts";
+import { stayingEtcdHosts } from "../../engine/model/identity.ts";
+import { currentEtcdMembers, hasMember, memberRemovalInput } from "../../engine/model/members.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
@@ -29,6 +31,7 @@ import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { powerOffAdvice } from "../broken-hosts.ts";
+import { hasRetirementBegun } from "../dependents/check.ts";
 import { refusalOf } from "../diagnosis/refusals.ts";
 import { unreachableMemberIds } from "../list-of-masters/undeclared-masters.ts";
 
@@ -72,6 +75,26 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   };
 };
 
+/** The risks of a small cluster may still be acknowledged from the step down to two, so they do not cover this one. */
+export const checkLastMaster: PreflightCheck = (world, change, _before, _plans, _findings, resumed = []) => {
+  const isNew = (name: string): boolean =>
+    isReachable(world.hosts[name]) && !hasRetirementBegun(name, world, change, resumed.includes(name));
+  const [masters, members] = [stayingMasters(change), Object.keys(stayingEtcdHosts(change))];
+  const isLastMaster = masters.length === 1 && leavingMasters(change).some(isNew);
+  const leavingMembers = Object.keys(leavingAs(change, "etcd")).filter((name) => hasMember(name, world, change));
+  if (!isLastMaster && !(members.length === 1 && leavingMembers.some(isNew))) return {};
+  const explanation = isLastMaster
+    ? {
+        summary: `${masters.join()} would be the only master.`,
+        details: "The API would be down during each of its restarts, and whenever that machine fails.",
+      }
+    : {
+        summary: `${members.join()} would be the only etcd member.`,
+        details: "If that machine is lost, so is everything that was written since the last backup.",
+      };
+  return { refusals: requireAcknowledged("one-master", change.settings.acknowledge, explanation).map(withUndoAdvice) };
+};
+
 export const checkAlarms: PreflightCheck = (world, change, _before, _plans, findings) => {
   const isRemoving = currentEtcdMembers(world, change)?.some(({ name }) => isLeaving(name, change)) === true;
   const refusals = findings
@@ -88,7 +111,7 @@ export const checkAlarms: PreflightCheck = (world, change, _before, _plans, find
 /** Too few masters often means that the wrong entry was deleted, so that refusal first advises putting it back. */
 function withUndoAdvice(refusal: Refusal): Refusal {
   const { code, explanation, about, risks } = refusal;
-  if (code !== "below-three-masters") return refusal;
+  if (code !== "below-three-masters" && code !== "one-master") return refusal;
   const advice = "If you deleted a host's entry from the stack configuration by mistake, put it back.";
   return new Refusal(code, { ...explanation, fix: [advice, ...linesOfParagraphs(explanation.fix)] }, { about, risks });
 }

@@ -1,5 +1,6 @@
 /** Lists the follow-up actions for files and cluster objects that still refer to retired hosts. */
 import type { Leftover } from "../../cluster/leftovers/finding.ts";
+import { forgottenBalancerRisk } from "../../engine/ledger/shared-balancers.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type HostsEntry, hostsFilePath } from "../../formats/hosts-file.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -33,6 +34,22 @@ export function referenceActions(search: ReferenceSearch, context: ReferenceCont
     ...hostsFileFindings.flatMap((finding) => keptEntryActions(finding, search)),
     ...findings.filter(({ what }) => what !== hostsFilePath).map(adviceAction),
   ];
+}
+
+/** An undeclared load balancer cannot be read, so its step stays open for as long as its risk is acknowledged. */
+export function poolActions(hosts: readonly FormerHost[], acknowledge: readonly string[]): FollowUpAction[] {
+  const retired = hosts.flatMap(({ name, retiredRole, isReused }) =>
+    retiredRole === "master" && !isReused ? name : [],
+  );
+  const prefix = forgottenBalancerRisk("");
+  return acknowledge
+    .filter((risk) => risk.startsWith(prefix) && retired.length > 0)
+    .map((risk) =>
+      newAction("remove-references", `Remove the retired master from the pools of ${risk.slice(prefix.length)}`, {
+        retired,
+        details: [`Then remove \`${risk}\` from \`openshift-masters:acknowledge\`, which closes this step.`],
+      }),
+    );
 }
 
 const formatLineNumbers = ({ lines }: Pick<Leftover, "lines">): string =>

@@ -4,7 +4,7 @@ import type { Settings } from "../../formats/settings.ts";
 import { type FollowUpAction, groupActions, newAction } from "./action.ts";
 import type { FollowUpFacts, FormerHostState } from "./facts.ts";
 import { actionsOnHost, untrackedHostAction, upCommand } from "./host-actions.ts";
-import { referenceActions } from "./reference-actions.ts";
+import { poolActions, referenceActions } from "./reference-actions.ts";
 
 export interface ReportedHost {
   readonly name: string;
@@ -27,7 +27,11 @@ export interface FollowUpReport {
   readonly forgotten?: readonly string[];
 }
 
-export function followUpReport(facts: FollowUpFacts, settings: Pick<Settings, "etcHosts">, now: Date): FollowUpReport {
+export function followUpReport(
+  facts: FollowUpFacts,
+  settings: Pick<Settings, "etcHosts" | "acknowledge">,
+  now: Date,
+): FollowUpReport {
   const { hosts, searches, mastersToRestart, untracked = [] } = facts;
   const createdAt = now.toISOString();
   const timestamp = createdAt.slice(0, 19).replaceAll(/\D/g, "");
@@ -44,6 +48,7 @@ export function followUpReport(facts: FollowUpFacts, settings: Pick<Settings, "e
   const actions = groupActions([
     ...(mastersToRestart.length === 0 ? [] : [restartAction]),
     ...hosts.flatMap(actionsOnHost),
+    ...poolActions(hosts, settings.acknowledge),
     ...untracked.map(untrackedHostAction),
     ...searches.flatMap((search) => referenceActions(search, { hosts, settings, timestamp })),
   ]);

@@ -26,7 +26,7 @@ import {
   identityRiskOf,
   isNewIdAccepted,
   isNewMaster,
-  undeclaredBalancers,
+  deletedBalancers,
 } from "../host-identities.ts";
 import { hostEntryYaml } from "../list-of-masters/advice.ts";
 
@@ -48,7 +48,7 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
     comparisons.flatMap((compared) => (compared.what === idKind ? compareIdentity(compared, change, lastUp) : []));
   const masters = leavingMasters(change);
   const hasRemoval = masters.length + leavingMembers(change).length > 0;
-  const forgottenBalancers = undeclaredBalancers(world, change, identities).filter(
+  const forgottenBalancers = deletedBalancers(world, change, identities).filter(
     (name) => !change.settings.acknowledge.includes(forgottenBalancerRisk(name)),
   );
   const balancerRefusals = forgottenBalancers.map(
@@ -93,7 +93,7 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
 }
 
 /** Matches the risks that apply to the removal of one host, and captures the host's name. */
-const removalRiskPattern = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
+const removalRiskPattern = /^(?:host-gone|evict-bare-pods|local-data|stuck-pods|lost-replicas|login-lost):(.*)$/;
 
 /** Warns if a removal risk is acknowledged for a host that stays, since it would go unnoticed at a later retirement. */
 export const checkEarlyAcknowledgements: PreflightCheck = (_world, change) => ({

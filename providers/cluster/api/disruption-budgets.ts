@@ -38,6 +38,8 @@ export interface PodLabels {
   readonly labels: Labels;
   /** Whether the pod is terminating. */
   readonly ending: boolean;
+  /** The end of a terminating pod's grace period, in seconds since the epoch. */
+  readonly graceEnds?: number;
 }
 
 export interface PdbFacts {
@@ -136,10 +138,11 @@ function toPdb({ apiVersion, metadata, spec, status }: z.infer<typeof pdbSchema>
 
 const objectKey = (row: URLSearchParams): string => `${row.get("namespace") ?? ""}/${row.get("name") ?? ""}`;
 
-const parsePodLabels = (row: URLSearchParams): [string, PodLabels] => [
-  objectKey(row),
-  { labels: parseLabelFields(row), ending: Boolean(row.get("ending")) },
-];
+function parsePodLabels(row: URLSearchParams): [string, PodLabels] {
+  const graceEnds = Date.parse(row.get("ending") ?? "") / 1000;
+  const ending = Boolean(row.get("ending"));
+  return [objectKey(row), { labels: parseLabelFields(row), ending, ...(graceEnds > 0 && { graceEnds }) }];
+}
 
 const isFinishedJob = (row: URLSearchParams): boolean =>
   hasCondition(row, "Complete True ") || hasCondition(row, "Failed True ");

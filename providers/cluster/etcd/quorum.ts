@@ -323,7 +323,7 @@ function memberCountRefusals(count: number, hostNoun: string, acknowledge: reado
 }
 
 export function requireAcknowledged(
-  risk: "below-three-masters" | "even-members",
+  risk: "below-three-masters" | "even-members" | "one-master",
   acceptedRisks: readonly string[],
   explanation: Explanation,
 ): Refusal[] {

@@ -34,6 +34,9 @@ function valuesAt(value: unknown, keys: readonly string[]): unknown[] {
 const identityProviderKeys = (keys: string): string[] =>
   keys.split(" ").map((key) => `oauthConfig.identityProviders.provider.${key}`);
 
+export const identityProviderNames = (masterConfig: string): string[] =>
+  valuesAt(parseMasterSettings(masterConfig), ["oauthConfig", "identityProviders", "name"]).map(String);
+
 /** The API resolves relative paths against the folder of its configuration. */
 const configFolder = masterPaths.masterFolder;
 

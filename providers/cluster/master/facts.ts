@@ -12,7 +12,7 @@ import {
   parseMembers,
 } from "../../formats/etcd/etcdctl-output.ts";
 import type { FileFacts, PartlyKnown } from "../../formats/facts.ts";
-import { clientUrls, servingPortOf } from "../../formats/master-config.ts";
+import { clientUrls, masterCountOf, servingPortOf } from "../../formats/master-config.ts";
 import { parseRecoveryRecord, type RecoveryRecord } from "../../formats/recovery-record.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -75,6 +75,12 @@ export interface CaFacts {
   readonly digest: string;
 }
 
+interface LoadedConfig {
+  readonly etcdUrls: readonly string[];
+  readonly masterCount: number | undefined;
+  readonly edited: number;
+}
+
 export interface MasterFacts extends PartlyKnown {
   readonly identity: IdentityFacts;
   readonly files: {
@@ -98,8 +104,8 @@ export interface MasterFacts extends PartlyKnown {
   /** The ids of finished retirements and other operations, as recorded on this master. Undefined if there are none. */
   readonly finished?: readonly string[];
   readonly configChanged: number;
-  /** The etcd URLs that the running API uses. Set only if master-config.yaml was edited without a restart. */
-  readonly apiEtcdUrls?: readonly string[];
+  /** What the running API has loaded. Set only if this program has edited master-config.yaml since, last at `edited`. */
+  readonly loaded?: LoadedConfig;
   /** When this program last restarted the API pod through its annotation, in seconds since the epoch. */
   readonly restartRequested?: number;
   readonly listeners: readonly Listener[];
@@ -237,8 +243,14 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
   const etcdService = parseServiceFacts(parts, etcdUnit);
   const keepalived = parseKeepalived(parts);
   const finishedIds = parts.text("finished").split(/\s+/).filter(Boolean);
-  const loadedConfig = parts.text("config-at-start");
-  const apiEtcdUrls = loadedConfig !== "" && undefinedIfRefused(() => clientUrls(loadedConfig));
+  const [, edited, oldText = ""] = /^(\d+)\n(.*)$/s.exec(parts.text("config-at-start")) ?? [];
+  const loaded =
+    edited &&
+    undefinedIfRefused(() => ({
+      etcdUrls: clientUrls(oldText),
+      masterCount: masterCountOf(oldText),
+      edited: Number(edited),
+    }));
   const [pods, disabledPods] = [parts.lines("pods"), parts.lines("disabled")];
   const isEtcdPodMoved =
     parts.lines("pods-stopped").includes(etcdPod.manifest) && ![...pods, ...disabledPods].includes(etcdPod.manifest);
@@ -269,7 +281,7 @@ export function parseMasterFacts(stdout: string, onUnknown?: OnUnknown): MasterF
     ...parseRecovery(parts),
     ...(finishedIds.length > 0 && { finished: finishedIds }),
     configChanged: configFiles.masterConfig ? parts.positive("config-mtime") : parts.number("config-mtime"),
-    ...(apiEtcdUrls && { apiEtcdUrls }),
+    ...(loaded && { loaded }),
     ...(restartRequested > 0 && { restartRequested }),
     ...apiFacts,
     nodeService: nodeServiceUnits.map((unit) => parseServiceFacts(parts, unit)).find(Boolean),

@@ -10,13 +10,18 @@ import { caFactsShell } from "./ca-shell.ts";
 import { certificatesShell } from "./certificates.ts";
 import { storedDataShell } from "./stored-data.ts";
 
-/** Reads flannel's settings and service state. Prints `stale` if the settings changed after flanneld started. */
+/** `copies_since TIME FILE` prints the time and path of each copy that a run has made of the file since then, oldest first. */
+const copiesSinceShell = `copies_since() { if_present stat -c '%.9Z %n' "$2".before-[0-9]* | sort -n | awk -v since="$1" '$1 >= since'; }`;
+
+/** Reads flannel's settings and service state. Prints `stale` if a run edited the settings after flanneld started. */
 const flannelProbe = `
+${copiesSinceShell}
 file flanneld ${masterPaths.flanneld}
 part service:flanneld systemctl show -p LoadState -p ActiveState -p UnitFileState -p RequiredBy -p BoundBy -p ConsistsOf flanneld.service
 stale() { at=$(TZ=UTC systemctl show -p ActiveEnterTimestamp flanneld.service) || return; at=\${at#*=}
   case $at in "" | n/a) return 0 ;; esac
-  ! exists ${masterPaths.flanneld} || [ "$(stat -Lc %Y ${masterPaths.flanneld})" -le "$(date -d "$at" +%s)" ] || echo stale; }
+  at=$(date -d "$at" +%s) || return
+  ! exists ${masterPaths.flanneld} || [ "$(stat -Lc %Y ${masterPaths.flanneld})" -le "$at" ] || [ -z "$(copies_since "$at" ${masterPaths.flanneld})" ] || echo stale; }
 part stale:flanneld stale
 `;
 
@@ -36,15 +41,14 @@ started() { now=$(date +%s); { listeners -p || echo "ss failed with status $?" >
 `;
 
 /**
- * `loaded_config` prints the master-config.yaml that the running API loaded, if this program has since edited it without
- * a restart. That is the first `.before-*` copy made after the API started, with the same modification time.
+ * If this program has edited master-config.yaml since the API started, `loaded_config` prints the time of its last edit,
+ * followed by the file as it was before its first edit.
  */
-const loadedConfigShell = `loaded_config() { config=${masterPaths.masterConfig}
-since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3 }')
-[ "\${since:-0}" = 0 ] || ! exists $config || [ "$(stat -Lc %Z $config)" -lt "$since" ] || {
-  copy=$(if_present stat -c '%.9Z %.9Y %n' "$config".before-[0-9]* | sort -n |
-    awk -v since="$since" -v modified="$(stat -Lc %.9Y $config)" '$1 >= since && ($2 "") == modified { print $3; exit }')
-  [ -z "$copy" ] || head -c ${maxFileBytes + 1} -- "$copy"; }; }`;
+const loadedConfigShell = `loaded_config() { since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3 }')
+[ "\${since:-0}" = 0 ] || ! exists ${masterPaths.masterConfig} || {
+  copies=$(copies_since "$since" ${masterPaths.masterConfig})
+  [ -z "$copies" ] || { printf '%s\\n' "$copies" | sed -n '$s/[. ].*//p'
+    head -c ${maxFileBytes + 1} -- "$(printf '%s\\n' "$copies" | sed -n '1s/^[^ ]* //p')"; }; }; }`;
 
 /** `free FOLDER` prints the folder's line of `df`, `unusable`, or `squashed` if NFS has given it to another user. */
 const freeSpaceShell = String.raw`free() { answer=$(unless_hung 'd=$1; while [ ! -d "$d" ]; do d=$(dirname "$d") || exit; done

@@ -8,7 +8,8 @@ import { type Settings, haproxiesIn } from "../../formats/settings.ts";
 import { type Ledger, fieldByHost, removalsOn, withField } from "./ledger.ts";
 
 /** The `acknowledge` entry that lets this program stop managing a load balancer whatever its pools still list. */
-export const forgottenBalancerRisk = (name: string): string => `balancer-forgotten:${name}`;
+export const forgottenBalancerRisk = (name: string): string =>
+  `balancer-forgotten:${name.toLowerCase().replaceAll(/[^a-z0-9.]/g, "-")}`;
 
 /** Checks whether a recorded load balancer is still declared. Undefined if unrecorded, or replaced by another one. */
 export function sharedBalancerState(

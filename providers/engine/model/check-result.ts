@@ -28,6 +28,8 @@ export type PreflightCheck = (
   before: HostAddresses | undefined,
   plans: ResourcePlans,
   findings: readonly Finding[],
+  /** The hosts whose retirement was unfinished at the last `up`. */
+  resumed?: readonly string[],
 ) => Partial<PreflightResult>;
 
 export const mergeCheckResults = (parts: readonly Partial<PreflightResult>[]): Required<PreflightResult> => ({

@@ -19,6 +19,8 @@ export interface Loss {
   readonly remedy: string;
   /** The same remedy as data. */
   readonly action?: Remedy;
+  /** Set for a router or the registry, which other workloads need. */
+  readonly isInfrastructure?: boolean;
 }
 
 export interface SkippedCheck {

@@ -4,12 +4,11 @@ import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
 import { ifReachable } from "../../formats/facts.ts";
-import { clientUrls } from "../../formats/master-config.ts";
+import { clientUrls, masterCountOf } from "../../formats/master-config.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { hasOperation, stayingMasters } from "./change-hosts.ts";
 import { stayingEtcdHosts, identityOf } from "./identity.ts";
-import { noHostEverLeft } from "./planner.ts";
-import { afterReturn, asRejoining } from "./returns.ts";
+import { asRejoining } from "./returns.ts";
 import type { Change, World } from "./world.ts";
 
 /** The API's start time in seconds since the epoch. Undefined if the API is not running, or the time is unknown. */
@@ -18,6 +17,23 @@ const apiStartOf = ({ listeners, apiPort }: MasterFacts): number | undefined =>
 
 export const isApiOlderThanConfig = (facts: MasterFacts): boolean =>
   (apiStartOf(facts) ?? Infinity) <= facts.configChanged;
+
+/** A run writes a master's two files, and copies them, within this many seconds. */
+const editSeconds = 60;
+
+/**
+ * True if this program has changed the API's list of members or masters, and the restart was interrupted or postponed.
+ * An edit that needs no restart only adds to the lists, and keeps the file's time.
+ */
+export function hasUnloadedEdit(facts: MasterFacts): boolean {
+  const { loaded, configChanged, files } = facts;
+  const text = files.masterConfig?.text ?? "";
+  const urls = loaded && isApiOlderThanConfig(facts) && undefinedIfRefused(() => clientUrls(text));
+  if (!urls) return false;
+  const hasFewerMasters = (undefinedIfRefused(() => masterCountOf(text)) ?? Infinity) < (loaded.masterCount ?? 0);
+  const isLastEditOwn = Math.abs(configChanged - loaded.edited) <= editSeconds;
+  return isLastEditOwn || hasFewerMasters || loaded.etcdUrls.some((url) => !urls.includes(url));
+}
 
 /** The start time of a process is only accurate to about a second. */
 const toleranceSeconds = 2;
@@ -32,7 +48,7 @@ export const isRestartUnderWay = (facts: MasterFacts): boolean =>
  */
 export function usesTooFewMembers(facts: MasterFacts, change: Change, isEdited: boolean): boolean {
   const configuredUrls = () => undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""));
-  const hosts = (facts.apiEtcdUrls ?? (isEdited ? configuredUrls() : undefined) ?? []).map(
+  const hosts = (facts.loaded?.etcdUrls ?? (isEdited ? configuredUrls() : undefined) ?? []).map(
     (url) => hostAndPort(url)?.host ?? "",
   );
   if (hosts.length === 0) return false;
@@ -45,9 +61,9 @@ export function usesTooFewMembers(facts: MasterFacts, change: Change, isEdited: 
 
 /** Returns the masters whose API needs a restart that is postponed, because this run brings back a retired master. */
 export const restartsAfterReturn = (world: World, change: Change): string[] =>
-  hasOperation(change, "return") && change.settings.restart === "now" && !noHostEverLeft(afterReturn(change))
+  hasOperation(change, "return") && change.settings.restart === "now"
     ? stayingMasters(change).filter((host) => {
         const facts = ifReachable(world.hosts[host]);
-        return facts !== undefined && isApiOlderThanConfig(facts);
+        return facts !== undefined && hasUnloadedEdit(facts);
       })
     : [];

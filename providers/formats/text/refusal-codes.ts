@@ -29,6 +29,7 @@ const codesBySection = {
     "quorum-lost-by-removal",
     "below-three-masters",
     "even-members",
+    "one-master",
     "last-member",
     "removal-order",
     "removal-unsafe",
@@ -156,6 +157,7 @@ const codesBySection = {
     "pod-labels-unknown",
     "bare-pods",
     "local-data",
+    "stuck-pods",
   ],
   Nodes: [
     "node-not-recorded",
@@ -172,6 +174,7 @@ const codesBySection = {
     "api-address-held",
     "encryption-key-lost",
     "key-query-failed",
+    "login-lost",
     "egress-lost",
     "egress-query-failed",
     "no-host-left",

@@ -11,10 +11,10 @@ import { checkReturningKeepalived } from "../../checks/dependents/addresses.ts";
 import { checkDependents, checkReturningEgress } from "../../checks/dependents/check.ts";
 import { refusalsOfCauses } from "../../checks/diagnosis/refusals.ts";
 import { diagnoseCluster } from "../../checks/diagnosis/diagnose.ts";
-import { checkDrains } from "../../checks/drain.ts";
+import { checkDrains, checkTerminatingPods } from "../../checks/drain.ts";
 import { checkEtcdRejoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";
 import { checkEtcdEndpoints, checkMembers, refuseNoRemainingEtcd } from "../../checks/etcd/members.ts";
-import { checkAlarms, checkQuorum } from "../../checks/etcd/quorum.ts";
+import { checkAlarms, checkLastMaster, checkQuorum } from "../../checks/etcd/quorum.ts";
 import { checkHostsFiles } from "../../checks/hosts-file/notes.ts";
 import { checkInventory } from "../../checks/inventory.ts";
 import { checkLeftovers, refuseOcOnLeavingMaster } from "../../checks/kubeconfigs.ts";
@@ -50,6 +50,7 @@ import {
 import { refuseAfterRecovery } from "../../checks/recovery/later-runs.ts";
 import { checkSharedBalancers } from "../../checks/shared-balancers.ts";
 import { checkSickHosts } from "../../checks/sick-hosts.ts";
+import { checkUndeclaredBalancers } from "../../checks/undeclared-balancers.ts";
 import { hasEtcdManifest } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
@@ -71,6 +72,7 @@ const checks: readonly (readonly [PreflightCheck, RetiredRoles])[] = [
   [checkUndeclaredMasters, controlPlaneRoles],
   [checkAlarms, controlPlaneRoles],
   [checkQuorum, controlPlaneRoles],
+  [checkLastMaster, controlPlaneRoles],
   [checkEtcdHealth, controlPlaneRoles],
   [checkEtcdRejoins, controlPlaneRoles],
   [checkReturns, controlPlaneRoles],
@@ -89,6 +91,7 @@ const checks: readonly (readonly [PreflightCheck, RetiredRoles])[] = [
   [checkPoolsOfNodes, everyRole],
   [checkUnmanagedRouters, ["node"]],
   [checkDrains, everyRole],
+  [checkTerminatingPods, everyRole],
   [checkCapacity, everyRole],
   [checkCaHandOver, controlPlaneRoles],
   [checkInventory, everyRole],
@@ -147,10 +150,13 @@ export function runPreflightChecks(
   );
   const mergedResult = mergeCheckResults([
     ...checks.map(([check, roles]) =>
-      runCheck(check.name, () => check(world, forRoles(roles, change), before, plans, findings)),
+      runCheck(check.name, () => check(world, forRoles(roles, change), before, plans, findings, resumedHosts)),
     ),
     runCheck("checkDependents", () => checkDependents(world, forRoles(everyRole, change), resumedHosts)),
     runCheck("sameHosts", () => checkChangedHosts(world, forRoles(controlPlaneRoles, change), lastUp)),
+    runCheck("checkUndeclaredBalancers", () =>
+      checkUndeclaredBalancers(world, forRoles(controlPlaneRoles, change), identities, resumedHosts),
+    ),
   ]);
   const { refusals, transient } = refusalsOfCauses(
     { refusals: dedupeRefusals(mergedResult.refusals), transient: dedupeRefusals(mergedResult.transient) },

@@ -39,7 +39,9 @@ for (const kind of ["another machine", "a clone"])
     const { address, id } = cluster.machine(m2);
     const balancer = cluster.addMachine("lb-2.example.com", address, kind === "a clone" ? id : undefined);
     installHaproxy(cluster, balancer, haproxyCfg(cluster.servingMasters, false));
-    await quickUp(stack.deleteLine(m2).acknowledge(...smallClusterRisks, `host-gone:${m2}`));
+    await quickUp(
+      stack.deleteLine(m2).acknowledge(...smallClusterRisks, `host-gone:${m2}`, `balancer-forgotten:${balancer.name}`),
+    );
     assert.ok(cluster.inventoryGroup("lb").includes(balancer.name));
     assert.ok(!cluster.inventoryGroup("masters").includes(m2));
   });

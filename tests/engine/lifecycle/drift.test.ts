@@ -20,7 +20,10 @@ const change = changeWithout(4, []);
 const world = healthyWorld(4);
 
 it("reports an API that started before a retirement edited its configuration", () => {
-  const old = withMaster(world, master(1), { configChanged: probedAt + 60 });
+  const old = withMaster(world, master(1), {
+    configChanged: probedAt + 60,
+    loaded: { etcdUrls: ["https://192.168.55.99:2379"], masterCount: 5, edited: probedAt + 60 },
+  });
   const messages = masterConfig
     .plan(old, withRetired(change, { "master-9.example.com": "192.168.55.99" }))
     .map(describeStepDrift);

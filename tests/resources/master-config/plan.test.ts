@@ -8,6 +8,7 @@ import { leavingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { outOfPoolMessages } from "../../../providers/engine/model/pools.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { addressesOf } from "../../../providers/formats/roles.ts";
+import { clientUrls } from "../../../providers/formats/master-config.ts";
 import { masterConfig } from "../../../providers/resources/master-config/resource.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
@@ -101,7 +102,9 @@ describe("retiring one of four masters", () => {
     const later = { ...change, settings: { ...change.settings, restart: "later" as const } };
     const steps = planMasterConfig(world, later);
     assert.deepEqual(new Set(steps.map((step) => step.do)), new Set(["edit"]));
-    const done = steps.reduce((state, step) => worldAfter(state, step), world);
+    const loaded = { etcdUrls: clientUrls(masterConfigText(0, 4)), masterCount: 4, edited: probedAt };
+    const marked = [0, 1, 2].reduce((state, n) => withMaster(state, master(n), { loaded }), world);
+    const done = steps.reduce((state, step) => worldAfter(state, step), marked);
     assert.deepEqual(planMasterConfig(done, later), []);
     const next = withRetired(withLeaving(later, {}), addressesOf(leavingHosts(later)));
     assert.deepEqual(mastersAwaitingRestart(done, next), [1, 2, 0].map(master));

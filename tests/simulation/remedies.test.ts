@@ -11,6 +11,7 @@ import { killAt } from "../../simulator/interruption.ts";
 import { addEncryptionKeys, addUser } from "../../simulator/model/encryption.ts";
 import { installKeepalived } from "../../simulator/model/floating-address.ts";
 import { addMaster, editHaproxies, installCluster, reinstall, site } from "../../simulator/model/install.ts";
+import { restoreApart } from "../../simulator/model/restored-apart.ts";
 import { type NamedHost, backendText } from "../../simulator/model/texts.ts";
 import { appPod, nfsVolume } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
@@ -329,6 +330,15 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       const stack = await adoptedStack();
       stack.cluster.pods.push(appPod("licences", m3, { pinned: true }));
       return stack.deleteLine(m3);
+    },
+  },
+  "a master that leaves etcd runs a cluster of its own": {
+    codes: ["clusters-separate"],
+    risks: ["writes-lost"],
+    provoke: async () => {
+      const stack = await adoptedStack();
+      restoreApart(stack.cluster, stack.cluster.machine(m3), "snapshot");
+      return stack.putLine(m3, { etcd: false });
     },
   },
   "all hosts of the router leave": {

@@ -10,7 +10,6 @@ import { bracketIpv6, isAddressOf, isIpLiteral } from "../../formats/addresses.t
 import { confReaders, hostAndPort } from "../../formats/etcd/conf.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { splitItems } from "../../formats/shell-assignments.ts";
-import { verbatim } from "../../formats/text/explained-error.ts";
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
@@ -51,7 +50,7 @@ export const refuseWrongPeerUrls = (world: World, change: Change): Refusal[] =>
     const explanation = {
       summary: `The peer URL ${escapeAsOneLine(unusable(member.peerURLs))} does not lead to the etcd member on ${host}.`,
       details: "A new member could not reach it, and would still count for the quorum. No member is added until then.",
-      fix: [`Correct the URL. etcd needs no restart. As root on ${host}, run:`, verbatim(command)],
+      fix: `As root on ${host}, run \`${command}\`. etcd needs no restart.`,
     };
     return new Refusal("peer-url-wrong", explanation, {
       about: member.id,

@@ -15,6 +15,7 @@ import { checkDrains, checkTerminatingPods } from "../../checks/drain.ts";
 import { checkEtcdRejoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";
 import { checkEtcdEndpoints, checkMembers, refuseNoRemainingEtcd } from "../../checks/etcd/members.ts";
 import { checkAlarms, checkLastMaster, checkQuorum } from "../../checks/etcd/quorum.ts";
+import { checkAbandonedWrites, refuseSeparateClusters } from "../../checks/etcd/separate-clusters.ts";
 import { checkHostsFiles } from "../../checks/hosts-file/notes.ts";
 import { checkInventory } from "../../checks/inventory.ts";
 import { checkLeftovers, refuseOcOnLeavingMaster } from "../../checks/kubeconfigs.ts";
@@ -144,6 +145,8 @@ export function runPreflightChecks(
     ...refuseOcOnLeavingMaster(world, change, plans),
   ];
   if (wrongHostRefusals.length > 0) return { refusals: wrongHostRefusals, transient: [], notes: [] };
+  const splitRefusals = refuseSeparateClusters(world, change);
+  if (splitRefusals.length > 0) return { refusals: splitRefusals, transient: [], notes: [] };
   const lastUp = { identities, before, acknowledgedRisks: acceptedRisks };
   const findings = runCheck("diagnoseCluster", () =>
     diagnoseCluster({ world, change: forRoles(controlPlaneRoles, change) }),
@@ -153,6 +156,7 @@ export function runPreflightChecks(
       runCheck(check.name, () => check(world, forRoles(roles, change), before, plans, findings, resumedHosts)),
     ),
     runCheck("checkDependents", () => checkDependents(world, forRoles(everyRole, change), resumedHosts)),
+    runCheck("checkAbandonedWrites", () => checkAbandonedWrites(world, change, resumedHosts)),
     runCheck("sameHosts", () => checkChangedHosts(world, forRoles(controlPlaneRoles, change), lastUp)),
     runCheck("checkUndeclaredBalancers", () =>
       checkUndeclaredBalancers(world, forRoles(controlPlaneRoles, change), identities, resumedHosts),

@@ -52,7 +52,7 @@ describe("a member's peer URL", () => {
     it(`is ${isUsable ? "usable" : "corrected"} with ${what}`, () =>
       assert.deepEqual(
         refuseWrongPeerUrls(state, withAlias).map(({ message }) =>
-          /member update .*/.exec(message)?.[0].replaceAll("'", ""),
+          /member update [^`]*/.exec(message)?.[0].replaceAll("'", ""),
         ),
         isUsable ? [] : [`member update ${memberIdOf(1)} --peer-urls=${own}`],
       ));

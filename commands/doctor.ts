@@ -98,8 +98,7 @@ export function doctorExitStatus({ urgent, masters, attention = [] }: Diagnosis,
 
 /** @param readLedger reads the ledger from the Pulumi state */
 export async function diagnose(session: Session, readLedger: () => Promise<Ledger>): Promise<Diagnosis> {
-  const { settings } = session;
-  if (Object.keys(settings.masters).length === 0)
+  if (Object.keys(session.settings.masters).length === 0)
     throw new Refusal("settings", {
       summary: "The stack configuration has no masters to check.",
       fix: "Add an entry for each master to `openshift-masters:masters`.",
@@ -114,18 +113,16 @@ export async function diagnose(session: Session, readLedger: () => Promise<Ledge
   );
   const { world, change } = observed;
   const all = { hosts: { ...cutOffHosts, ...world.hosts } };
-  const refusals = [...refuseAfterRecovery(all), ...refuseLostControlPlane(all, settings)];
+  const refusals = [...refuseAfterRecovery(all), ...refuseLostControlPlane(all, session.settings)];
   const uncheckedHosts = describeUncheckedHosts(all);
-  const ofState = refusals.length > 0 ? [] : observed.ofState;
-  const failedChecks = [...failedComparisons(profiles), ...certificates.failedChecks];
-  const inCluster = diagnoseCluster(observed, failedChecks);
+  const inCluster = diagnoseCluster(observed, [...failedComparisons(profiles), ...certificates.failedChecks]);
   const ofRecovery = [
     ...refusals,
     ...uncheckedHosts.map((summary) => ({ code: "gone-host-revived" as const, host: "", explanation: { summary } })),
   ].map(({ code, host, explanation }): Finding => ({ code, host, explanation, part: "cluster" }));
   // During and after a recovery, the hosts may describe different clusters, so no other cause can be trusted.
-  const findings = [...ofRecovery, ...ofState, ...(refusals.length > 0 ? [] : inCluster)];
-  const urgent = [...ofRecovery, ...ofState].map(({ explanation }) => explanationAsNote(explanation));
+  const findings = refusals.length > 0 ? ofRecovery : [...ofRecovery, ...observed.ofState, ...inCluster];
+  const urgent = findings.flatMap((each) => (inCluster.includes(each) ? [] : explanationAsNote(each.explanation)));
   const made = new Date(session.driver.clock.now());
   const { lastBackups, ...backups } = await session.driver.probes.backupStatus(
     session,
@@ -133,14 +130,13 @@ export async function diagnose(session: Session, readLedger: () => Promise<Ledge
   );
   const drift = driftAndCertificates(profiles, certificates, made);
   const hosts = hostStates(observed, inCluster, lastBackups);
-  const isHealthy = hosts.map(({ healthy }) => healthy);
   const diagnosis: Diagnosis = {
     format: 1,
     made: made.toISOString(),
     ...(urgent.length > 0 && { urgent }),
     problems: listProblems(findings, change).toSorted((a, b) => Number(b.outage) - Number(a.outage)),
     pending: leavingHostNames(change),
-    standing: describeCurrentStatus(world, change, isHealthy),
+    standing: describeCurrentStatus(world, change, hosts),
     hosts,
     masters: retirements.map((each) => checkRetirement(each.name, each, secondsOf, findings)),
     ...drift,
@@ -156,7 +152,7 @@ export async function diagnose(session: Session, readLedger: () => Promise<Ledge
 async function collectForDoctor(session: Session, readLedger: () => Promise<Ledger>) {
   const { settings } = session;
   session.replaceProbes(cachedFactProbes(session, Object.keys(settings.masters)));
-  const idle = await session.collectFacts(noChangeOf(settings), undefined, ["allNodes"]);
+  const idle = await session.collectFacts(noChangeOf(settings));
   const { pending, ofState } = await compareWithState(idle, readLedger, await readLastUp(session.archive));
   const current = noChangeOf(settings, pending);
   const names = Object.keys(allWithRole(current, "master"));

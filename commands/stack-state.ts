@@ -11,10 +11,7 @@ import { queryPulumi } from "../tools/engine.ts";
 
 type StoredState = StoredRetirements & { readonly hasResources: boolean };
 
-export const readStoredRetirements = async (stack: string): Promise<StoredState> =>
-  retirementsInState(await exportState(stack));
-
-async function exportState(stack: string): Promise<string> {
+export async function readStoredRetirements(stack: string): Promise<StoredState> {
   // Without a name, pulumi would export the selected stack.
   if (stack === "")
     throw new Refusal("usage", {
@@ -22,13 +19,14 @@ async function exportState(stack: string): Promise<string> {
       details: "The list of retired hosts is read from the Pulumi state of the stack.",
       fix: "Add --stack <name>.",
     });
-  return queryPulumi(["stack", "export", "--stack", stack]).catch((error: unknown) => {
+  const text = await queryPulumi(["stack", "export", "--stack", stack]).catch((error: unknown) => {
     throw new Refusal("usage", {
       summary: `Could not read the Pulumi state of the stack ${stack}.`,
       details: messageOf(error),
       fix: "Check the name of the stack and your access to the state backend.",
     });
   });
+  return retirementsInState(text);
 }
 
 const properties = z.record(z.string(), z.unknown()).default({});

@@ -250,7 +250,6 @@ export function hostStates(
   backups: Readonly<Record<string, number>>,
 ): HostState[] {
   const members = currentEtcdMembers(world, change);
-  const cordoned = cordonedMasters(world, change);
   // A load balancer that is down is not a fault of a master, even of one on the same host.
   const isOfBalancer = (each: Finding) => partOf(rootOf(each))?.endsWith("balancer") && componentOf(each) !== "node";
   const ofStaying = findings.filter((each) => staysAs(each.host, change, "master") && !isFailedCheck(each));
@@ -274,7 +273,7 @@ export function hostStates(
       healthy: faults.length === 0,
       ...(own[0] && { fault: own[0].code === "not-checked" ? "unknown" : (partOf(own[0]) ?? "host") }),
       faults,
-      cordoned: cordoned.includes(name),
+      cordoned: cordonedMasters(world, change).includes(name),
       retiring: leavesAs(name, change, "master"),
     };
     if (!isReachable(facts)) return { ...common, api: facts?.unreachable ?? "not checked", etcd: "unknown" };

@@ -140,7 +140,7 @@ function firstProblemParagraphs(diagnosis: Diagnosis): string[] {
   const host = diagnosis.hosts.find((each) => each.name === name && !each.retiring);
   if (host === undefined || problem.outage || others.length > 0 || hasOneMaster(diagnosis))
     return paragraphsOf(problem);
-  // `doctor` does not read the state, but an adoption leaves a backup.
+  // `doctor` may not have read the state, but an adoption leaves a backup.
   const adoption =
     host.backup === undefined
       ? ` If the cluster is not adopted yet, first see ${manualPathInProject("docs/how-to/retire-a-sick-master.md")}`

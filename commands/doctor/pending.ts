@@ -66,17 +66,13 @@ export async function compareWithState(
   // An entry that was renamed is not a retirement.
   const isUndeclared = (name: string, address: string): boolean =>
     !(name in declared) && !Object.values(declared).includes(address);
-  const masters = filterKeys(
-    { ...startedRetirements(stored, settings), ...deletedMasters(stored, settings) },
-    isUndeclared,
-  );
+  const requested = { ...startedRetirements(stored, settings), ...deletedMasters(stored, settings) };
+  const masters = filterKeys(requested, isUndeclared);
   const startedRemovals = filterKeys(removalsOn(stored, "etcd"), (_name, removal) => isUnfinished(removal));
+  const losesMember = (name: string) => mastersWithoutEtcd(settings).includes(name) && hasMember(name, world, change);
   const members = {
     ...filterKeys({ ...addressesOf(startedRemovals), ...deletedEtcdHosts(stored, settings) }, isUndeclared),
-    ...filterKeys(
-      declared,
-      (name) => mastersWithoutEtcd(settings).includes(name) && hasMember(name, world, change) === true,
-    ),
+    ...filterKeys(declared, (name) => losesMember(name) === true),
   };
   const removals = mapValues(members, (address): Operation<"etcd"> => ({
     id: "undecided",

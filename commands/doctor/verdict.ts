@@ -33,9 +33,8 @@ const inWords = (items: readonly string[]): string => new Intl.ListFormat("en-GB
 
 export function verdictOf(diagnosis: Diagnosis): Verdict {
   const { problems, pending, masters } = diagnosis;
-  const [problem] = problems;
-  if (problem !== undefined) {
-    const { code, outage, summary, fix } = problem;
+  if (problems[0] !== undefined) {
+    const { code, outage, summary, fix } = problems[0];
     const standsAlone = outage || ["run-unfinished", "retired-master-active", "state-foreign"].includes(code);
     return { summary: standsAlone ? summary : `The cluster is degraded: ${asClause(summary)}`, next: fix[0] };
   }

@@ -73,18 +73,18 @@ function describeToleranceChange(before: number, after: number): string {
   return before === after ? `etcd tolerates ${failures}, as before` : `etcd will tolerate ${failures} (now: ${before})`;
 }
 
-/** @param rows whether each master in a table is healthy. The counts must agree with that table. */
-export function describeCurrentStatus(world: World, change: Change, rows?: readonly boolean[]): string {
+/** @param rows the masters in a table, which the counts must agree with */
+export function describeCurrentStatus(world: World, change: Change, rows?: readonly { healthy: boolean }[]): string {
   const etcd = currentEtcdMembers(world, change);
   const masters = stayingMasters(change);
   // A load balancer that is down is counted on its own, because the masters may all be serving.
   const balancers = workingBalancers(world);
   const degraded = new Set(findMasterFaults({ ...world, balancers }, change).map(({ host }) => host));
-  const degradedCount = rows?.filter((isHealthy) => !isHealthy).length ?? degraded.size;
+  const degradedCount = rows?.filter(({ healthy }) => !healthy).length ?? degraded.size;
   const cordonedNames = cordonedMasters(world, change);
   const cordonedText = cordonedNames.length === masters.length ? "all" : shortNames(cordonedNames, masters).join(", ");
   const cordonSuffix = cordonedNames.length === 0 ? "" : ` (${cordonedText} cordoned)`;
-  const nodeCount = ifReachable(world.cluster)?.nodes ?? [];
+  const nodes = ifReachable(world.cluster)?.nodes ?? [];
   const parts = [`${masters.length - degradedCount} of ${pluralize(masters.length, "master")} ready${cordonSuffix}`];
   if (rows && rows.length > masters.length) parts.push(`${rows.length - masters.length} more being retired`);
   if (etcd !== undefined) {
@@ -94,8 +94,8 @@ export function describeCurrentStatus(world: World, change: Change, rows?: reado
   }
   const [working, all] = [Object.keys(balancers).length, Object.keys(world.balancers).length];
   if (working < all) parts.push(`${working} of ${pluralize(all, "load balancer")} working`);
-  if (nodeCount.length > 0)
-    parts.push(`${nodeCount.filter((node) => node.ready).length} of ${pluralize(nodeCount.length, "node")} ready`);
+  if (nodes.length > 0)
+    parts.push(`${nodes.filter((node) => node.ready).length} of ${pluralize(nodes.length, "node")} ready`);
   return parts.join(", ");
 }
 

@@ -101,10 +101,8 @@ export function decide(oldLedger: Ledger, facts: DecisionFacts, context: Decisio
   const resumeRefusals = refuseUnconfirmedOperations(combinedPlan.ledger);
   const foreign = refuseForeignState(updatedLedger, initialInput);
   const wrongHostRefusals = foreign ? [foreign] : [...retirements.refusals, ...nodeDecision.refusals];
-  const refusals =
-    wrongHostRefusals.length > 0
-      ? wrongHostRefusals
-      : refuseOutdatedState(retirements, nodeDecision.deletedNodes, input);
+  const outdated = refuseOutdatedState(retirements, nodeDecision.deletedNodes, input);
+  const refusals = wrongHostRefusals.length > 0 ? wrongHostRefusals : outdated;
   return {
     ledger: combinedPlan.ledger,
     oldLedger,

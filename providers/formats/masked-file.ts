@@ -28,7 +28,7 @@ export function maskValue(value: string, holdsHosts = true): string {
 
 /** A word as the shell and Ansible split it. Its quotes may be unclosed, or span lines. */
 const word = String.raw`(?:[^\s"'\\#]+|\\[^]?|"(?:[^"\\]+|\\[^]?)*"?|'[^']*'?)*`;
-const assignment = new RegExp(String.raw`^([ \t]*(?:export[ \t]+)?(\w+)=)(${word})([^\n]*)|[^\n]+`, "gm");
+const assignment = new RegExp(String.raw`^([ \t]*(?:export[ \t]+)?(\w+)[ \t]*=[ \t]*)(${word})([^\n]*)|[^\n]+`, "gm");
 const iniHost = /^(\s*["']?[\w.:[\]-]+["']?(?=[\s#]|$)|)([^]*)/;
 const iniVariable = new RegExp(String.raw`([ \t]+([\w.-]+)=)(${word})()|[^]+`, "g");
 

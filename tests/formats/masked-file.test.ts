@@ -165,6 +165,9 @@ describe("a diff shows what a reviewer needs", () => {
   for (const [format, edit, text, shown] of cases)
     it(`${format}: ${shown[0] ?? ""}`, () => assert.deepEqual(diff(format, text, edit(text)), shown));
 
+  it("also with the spaces that systemd allows around =", () =>
+    assert.equal(diff("shell", "", "ETCD_NAME = m1\n").at(-1), "+ETCD_NAME = m1"));
+
   it("with control characters escaped, and long lines cut", () => {
     assert.deepEqual(diff("yaml", "", '"a\x1b\u202e": 1\n').at(-1), '+"a\\x1b\\u202e": [masked]');
     assert.match(diff("shell", "", `NO_PROXY=${"a,".repeat(1000)}\n`).at(-1) ?? "", /^.{500}…$/);

@@ -440,7 +440,7 @@ describe("host variables next to an inventory", () => {
       const context = { session: { run: "101010-abcdef" }, change: checkWithAnsible } as unknown as StepContext;
       for (let n = 0; n < 2; n += 1) await moveHostVars(context, step);
       const at = join(folder, "host_vars");
-      assert.deepEqual(readdirSync(at).toSorted(), ["m1", "retired-101010-abcdef"]);
+      assert.deepEqual(readdirSync(at).toSorted(), [".gitignore", "m1", "retired-101010-abcdef"]);
       assert.deepEqual(readdirSync(join(at, "retired-101010-abcdef")).toSorted(), [
         "alias.yml",
         "master-3.example.com",

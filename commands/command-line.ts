@@ -2,6 +2,7 @@
 import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { explanationsOf, linesOfParagraphs, messageOf } from "../providers/formats/text/explained-error.ts";
+import { disarmProse } from "../providers/formats/text/invocation.ts";
 import { manualLink } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
@@ -93,11 +94,14 @@ export function chosenFormat({ html, json }: { readonly html: boolean; readonly 
   return html ? "html" : json ? "json" : "text";
 }
 
+export const jsonText = (document: unknown): string =>
+  `${JSON.stringify(document, (_, value: unknown) => (typeof value === "string" ? disarmProse(value) : value), 2)}\n`;
+
 export const renderDocument = <T>(
   form: DocumentFormat,
   document: T,
   pages: Readonly<Record<"text" | "html", (document: T) => string>>,
-): string => (form === "json" ? `${JSON.stringify(document, null, 2)}\n` : pages[form](document));
+): string => (form === "json" ? jsonText(document) : pages[form](document));
 
 /** After a negative result, prints a link to the manual (except with JSON output), and returns exit status 1. */
 export function failWithManualLink(form: DocumentFormat, code: keyof typeof manualLocationByCode): 1 {

@@ -12,6 +12,7 @@ import { withProgress } from "../tools/progress.ts";
 import { readPlanFile, withPlanFile } from "./approved.ts";
 import {
   flagOption,
+  jsonText,
   pathOption,
   printOrWrite,
   requireWritable,
@@ -60,11 +61,11 @@ const stackArguments = (stack: string | undefined, configFile: string | undefine
   ...(configFile === undefined ? [] : ["--config-file", configFile]),
 ];
 
-const planSchemaText = (): string => `${JSON.stringify(z.toJSONSchema(planSchema), null, 2)}\n`;
+const planSchemaText = (): string => jsonText(z.toJSONSchema(planSchema));
 
 function planText(plan: PlanDocument, form: "html" | "markdown" | "json"): string {
   const command = cliCommand("pulumi", "up", "--approved", plan.plan);
-  if (form === "json") return `${JSON.stringify(plan, null, 2)}\n`;
+  if (form === "json") return jsonText(plan);
   return form === "html" ? planHtml(plan, command) : planMarkdown(plan, command);
 }
 

@@ -11,14 +11,14 @@ import { type Machine, components, isActive, isStarted, nodeUnit, peerUrlOf, ren
 import * as texts from "./texts.ts";
 import { appPod, consolePod, routerReplica } from "./workloads.ts";
 
-const labNetwork = "192.168.55";
+const defaultNetwork = "192.168.55";
 
 /** The host names and addresses match those of the lab. */
 const numbered =
   (role: string, lastOctet: (n: number) => number) =>
   (n: number): texts.NamedHost => ({
     name: `${role}-${n}${texts.siteDomain}`,
-    address: `${labNetwork}.${lastOctet(n)}`,
+    address: `${defaultNetwork}.${lastOctet(n)}`,
   });
 
 export const site = {
@@ -69,7 +69,7 @@ export function installCluster(shape: ClusterShape = {}): Cluster {
   const createHosts = (count: number, host: (n: number) => texts.NamedHost): texts.NamedHost[] =>
     Array.from({ length: count }, (_, n) => host(n)).map(({ name, address }) => ({
       name,
-      address: address.replace(labNetwork, shape.network ?? labNetwork),
+      address: address.replace(defaultNetwork, shape.network ?? defaultNetwork),
     }));
   const cluster = new Cluster();
   if (shape.clones === true) cluster.templateId = cluster.newId();

@@ -22,12 +22,12 @@ export function findEngineProcess(pid = process.ppid): EngineProcess | undefined
   }
 }
 
-const engine = invocation.isOwnCli ? undefined : findEngineProcess();
+const parentEngine = invocation.isOwnCli ? undefined : findEngineProcess();
 
 /** Makes the suggested commands fit the engine's command. @param stack the name of the stack, once it is known */
 export function suggestEngineRun(stack = process.env["PULUMI_NODEJS_STACK"]): void {
-  if (engine === undefined) return;
-  const [{ args, cwd }, ownCliFolder] = [engine, process.env[ownCliVariable]];
+  if (parentEngine === undefined) return;
+  const [{ args, cwd }, ownCliFolder] = [parentEngine, process.env[ownCliVariable]];
   // With --cwd, pulumi has left the user's folder.
   const user = ownCliFolder ?? (args.value("cwd") === undefined ? cwd : undefined);
   const [file, chosenStack] = [args.value("config-file"), process.env["PULUMI_STACK"] || stack];

@@ -6,7 +6,7 @@ import { homedir, tmpdir, userInfo } from "node:os";
 import { join, resolve } from "node:path";
 import { groupBy } from "../../formats/collections.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
-import { escapeControls, lastLines } from "../../formats/text/quote.ts";
+import { escapeControls, lastLines, quote } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "../machine/home.ts";
 import { envWithoutSecrets } from "../machine/local-host.ts";
@@ -105,12 +105,12 @@ function explainSshFailure(error: ExecFileException, host: string, stderr: strin
       details: "`ssh.config` is set, so the ssh command is needed to read your OpenSSH configuration.",
       fix: "Install the OpenSSH client on this machine.",
     };
-  const purpose = `\`ssh.config\` is set, so the SSH options of ${host} are read with \`ssh -G ${host}\`.`;
+  const purpose = `\`ssh.config\` is set, so the SSH options of ${host} are read with \`ssh -G ${quote(host)}\`.`;
   if (error.killed === true)
     return {
       summary: `Reading the OpenSSH configuration timed out after ${timeoutSeconds} s.`,
       details: purpose,
-      fix: `Run \`ssh -G ${host}\` manually to see why it hangs.`,
+      fix: `Run \`ssh -G ${quote(host)}\` manually to see why it hangs.`,
     };
   return {
     summary: "The ssh command rejects the OpenSSH configuration on this machine.",

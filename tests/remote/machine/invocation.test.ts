@@ -9,15 +9,15 @@ import { type RunOptions, invocationOf } from "../../../providers/remote/machine
 import { runCli, stackText, writeProject } from "../../commands/cli.ts";
 
 const files = { "Pulumi.yaml": "name: p", "Pulumi.prod.yaml": "", "sub/file": "" };
-const one = writeProject({ ...files, "node_modules/.bin/openshift-masters": "" });
+const single = writeProject({ ...files, "node_modules/.bin/openshift-masters": "" });
 const two = writeProject({ ...files, "Pulumi.test.yaml": "" });
 
 test("the stack is named unless it is the only one, and no option chose it", () => {
   const cases: [project: string, run: RunOptions, stack: string | undefined][] = [
-    [one, { chosenStack: "prod" }, undefined],
-    [one, { stack: "prod", chosenStack: "prod" }, "prod"],
-    [one, { chosenStack: "acme/p/prod" }, "acme/p/prod"],
-    [one, { chosenStack: "prod", configFile: "/other.yaml" }, "prod"],
+    [single, { chosenStack: "prod" }, undefined],
+    [single, { stack: "prod", chosenStack: "prod" }, "prod"],
+    [single, { chosenStack: "acme/p/prod" }, "acme/p/prod"],
+    [single, { chosenStack: "prod", configFile: "/other.yaml" }, "prod"],
     [two, { chosenStack: "prod" }, "prod"],
   ];
   for (const [project, run, stack] of cases) assert.equal(invocationOf(true, project, project, run).stack, stack);
@@ -35,14 +35,14 @@ test("the package suggests npx only where it is installed, and --cwd only outsid
     ...{ bundle: true, platform: "node", write: false },
   });
   mkdirSync(dist, { recursive: true });
-  writeFileSync(join(dist, "bundle.cjs"), outputFiles?.[0]?.text ?? "");
+  writeFileSync(join(dist, "bundle.cjs"), outputFiles[0]?.text ?? "");
   const node = `node '${dist}/commands/cli.js'`;
   const cases = [
-    [one, one, "npx openshift-masters doctor"],
-    [join(one, "sub"), one, "npx openshift-masters doctor"],
-    [one, two, `npx openshift-masters doctor --cwd ${two}`],
+    [single, single, "npx openshift-masters doctor"],
+    [join(single, "sub"), single, "npx openshift-masters doctor"],
+    [single, two, `npx openshift-masters doctor --cwd ${two}`],
     [two, two, `${node} doctor`],
-    [two, one, `${node} doctor --cwd ${one}`],
+    [two, single, `${node} doctor --cwd ${single}`],
   ];
   const script = `const p = require("./bundle.cjs");
     for (const [user, project] of ${JSON.stringify(cases)}) {

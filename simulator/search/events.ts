@@ -4,6 +4,7 @@ import { masterPaths } from "../../providers/cluster/paths.ts";
 import { type HostList, type StackConfig, hostEntriesOf, newMachineRisk, smallClusterRisks } from "../config.ts";
 import type { StackState } from "../engine.ts";
 import { type Machine, isActive, isEtcdEnabled, nodeUnit } from "../model/machine.ts";
+import { restoreApart, setPeerUrls, wrongPeerUrls } from "../model/restored-apart.ts";
 import { canBeSick, cureMachine, makeSick } from "../model/sickness.ts";
 import { type NamedHost, haproxyCfg, shortName } from "../model/texts.ts";
 import { asFirstRelease, asFormat2 } from "../released-state.ts";
@@ -70,6 +71,8 @@ const isEtcdHealthy = ({ cluster }: Stack): boolean =>
 const spareMasters = machinesWhere(
   (machine, stack) => isEtcdHealthy(stack) && stack.cluster.serves(machine) && stack.cluster.servingMasters.length > 1,
 );
+
+const voters = machinesWhere((machine, { cluster }) => cluster.voters.includes(machine));
 
 const isRetired = (machine: Machine, { cluster }: Stack): boolean =>
   machine.services[nodeUnit] !== undefined &&
@@ -260,6 +263,30 @@ export const storyEvents = {
   "take a master out of service manually": [
     1,
     hostEvent(spareMasters, ({ stack: { cluster } }, name) => install.takeOutOfService(cluster, cluster.machine(name))),
+  ],
+  "a member gets a wrong peer URL": [
+    2,
+    hostEvent(voters, ({ stack: { cluster }, pick }, name) => {
+      const url = (pick(Object.values(wrongPeerUrls)) ?? wrongPeerUrls.localhost)(cluster.machine(name));
+      setPeerUrls(cluster, cluster.machine(name).etcdData?.member, [url]);
+      return url;
+    }),
+  ],
+  "a member is restored as a cluster of its own": [
+    2,
+    hostEvent(
+      (scene) => (isEtcdHealthy(scene.stack) ? voters(scene) : []),
+      ({ stack, pick }, name) => {
+        const [{ cluster, config }, from = "force"] = [stack, pick(["snapshot", "force"] as const)];
+        const [isRemoved, edit] = [pick([true, false]), pick(["leaves etcd", "is deleted", "stays"])];
+        const id = cluster.machine(name).etcdData?.member ?? "";
+        restoreApart(cluster, cluster.machine(name), from);
+        if (isRemoved) cluster.removeMember(id);
+        if (edit === "is deleted") stack.deleteLine(name, "masters").deleteLine(name, "etcd");
+        if (edit === "leaves etcd") Object.assign(config.masters[name] ?? {}, { etcd: false });
+        return `(${from}), is ${isRemoved ? "removed" : "still listed"}, and its entry ${edit ?? ""}`;
+      },
+    ),
   ],
   "disable a master in haproxy": [
     1,

@@ -134,7 +134,7 @@ describe("AnsibleInventory with an inventory folder", () => {
   it("shows how many backup copies are kept, and which are deleted", () => {
     assert.match(
       renderSteps(planInventory(folder, keeping(7))),
-      /saved in the same folder\. Only the newest 7 copies are kept\.(?! After)/,
+      /saved in the same folder, and listed in \.gitignore there\. Only the newest 7 copies are kept\.(?! After)/,
     );
     const [step] = planInventory(folder, keeping(2));
     assert.ok(step?.do === "edit-inventory");

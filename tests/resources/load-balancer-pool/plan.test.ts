@@ -210,7 +210,7 @@ describe("a lost server line of a remaining master", () => {
     });
     it("is reported, except for hosts that have lines in other sections", () =>
       assert.deepEqual(describeLostServerLines(renamed, change, lb0, knownLines), [
-        `${lb0}: The former haproxy backend of ${master(2)} no longer exists. The section \`backend atomic-openshift-api\` is no longer in /etc/haproxy/haproxy.cfg. Manually add this line to the backend that should send traffic to ${master(2)}:\n  server      master2 ${masterAddress(2)}:8443 check`,
+        `${lb0}: The former haproxy backend of ${master(2)} no longer exists. The section \`backend atomic-openshift-api\` is no longer in /etc/haproxy/haproxy.cfg. Manually add this line to the backend that should send traffic to ${master(2)}. A \`.before-*\` copy has any masked words:\n  server      master2 ${masterAddress(2)}:8443 check`,
       ]));
     it("is not reported if the load balancer is unreachable", () =>
       assert.deepEqual(

@@ -1,4 +1,4 @@
-import type { ManualLocation } from "../providers/formats/text/own-command.ts";
+import type { ManualLocation } from "../providers/formats/text/refusal-codes.ts";
 import { sicknesses } from "../simulator/model/sicknesses.ts";
 
 /** What `--help` and the command reference say about each command. */

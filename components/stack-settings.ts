@@ -7,7 +7,7 @@ import { settingsSource } from "../providers/formats/config-yaml.ts";
 import { findInlineKeys } from "../providers/formats/inline-keys.ts";
 import { type Settings, settingKeys } from "../providers/formats/settings.ts";
 import { explanationText } from "../providers/formats/text/explained-error.ts";
-import type { ManualLocation } from "../providers/formats/text/own-command.ts";
+import type { ManualLocation } from "../providers/formats/text/refusal-codes.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
 import { findEngineProcess } from "../providers/remote/machine/engine-command.ts";

@@ -10,7 +10,7 @@ import { readStackConfig } from "../commands/stack-file.ts";
 import { settingsFromConfig } from "../commands/stack-settings.ts";
 import { findMisplacedSettings } from "../providers/formats/misplaced-settings.ts";
 import { type Settings, loginFields, settingsSchema } from "../providers/formats/settings.ts";
-import type { ManualLocation } from "../providers/formats/text/own-command.ts";
+import type { ManualLocation } from "../providers/formats/text/refusal-codes.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 import { commandReferencePath } from "../scripts/manual/command-reference.ts";
 import { generatedManualFiles } from "../scripts/manual/generated-files.ts";

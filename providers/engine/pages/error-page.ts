@@ -7,8 +7,8 @@ import {
   linesOfParagraphs,
   quotedOutput,
 } from "../../formats/text/explained-error.ts";
-import { type ManualLocation, manualLink } from "../../formats/text/own-command.ts";
-import { manualLocationByCode } from "../../formats/text/refusal-codes.ts";
+import { manualLink } from "../../formats/text/own-command.ts";
+import { type ManualLocation, manualLocationByCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal, acknowledgeLine, missingRisks } from "../../formats/text/refusal.ts";
 import { pluralize, wrapText } from "./layout.ts";
 

@@ -1,6 +1,7 @@
 /** Formats references to this program's commands and manual, which differ between a checkout and the npm package. */
 import { disarmProse, invocation } from "./invocation.ts";
 import { quote } from "./quote.ts";
+import type { ManualLocation } from "./refusal-codes.ts";
 
 /** Whether this program runs from a git checkout (TypeScript sources) rather than from the npm package (JavaScript). */
 export const isCheckout = import.meta.filename.endsWith(".ts");
@@ -59,9 +60,6 @@ export const withPlainCommands = (text: string): string =>
     (plain, [command, form]) => plain.replaceAll(`\`${command}\``, () => `\`${form}\``),
     disarmProse(text),
   );
-
-/** A page of the manual, relative to the root of the package, with an optional anchor. */
-export type ManualLocation = `${string}.md${"" | `#${string}`}`;
 
 /** Returns the absolute path of a page of the manual, so that it can be opened from any folder. */
 export const manualPath = (location: ManualLocation): string => `${programRoot}/${location}`;

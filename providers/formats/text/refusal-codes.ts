@@ -1,5 +1,7 @@
 /** Defines a code for each reason to refuse, and the place in the manual that explains it. */
-import type { ManualLocation } from "./own-command.ts";
+
+/** A page of the manual, relative to the root of the package, with an optional anchor. */
+export type ManualLocation = `${string}.md${"" | `#${string}`}`;
 
 /** The refusal codes, grouped by their section in `docs/reference/errors.md`. */
 const codesBySection = {

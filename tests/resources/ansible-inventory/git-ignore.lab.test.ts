@@ -10,7 +10,7 @@ import { moveHostVars, replaceInventoryFile } from "../../../providers/resources
 import { putFilesIn } from "../../remote/home.ts";
 import { fileFactsOf } from "../../support/world.ts";
 
-const context = { session: { run: "101500-abc123" } } as StepContext;
+const context = { session: { run: "101500-abc123" } } as unknown as StepContext;
 const [text, here] = ["[masters]\nm0 pw=Hunter2\nm1\n", { host: "this machine", local: true, title: "" }];
 
 function inventoryFolder(t: TestContext, files: Record<string, string>) {

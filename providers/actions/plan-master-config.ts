@@ -29,7 +29,7 @@ import {
 import { haproxyNames, isOutOfPool } from "../engine/model/pools.ts";
 import { faultOnMaster } from "../engine/model/read-back.ts";
 import {
-  hasUnloadedEdit,
+  hasUnloadedLists,
   isApiOlderThanConfig,
   isRestartUnderWay,
   usesTooFewMembers,
@@ -101,7 +101,7 @@ function hasPendingRestart(host: string, world: World, change: Change): boolean 
   const facts = ifReachable(world.hosts[host]);
   return (
     facts !== undefined &&
-    (isRestartUnderWay(facts) || hasUnloadedEdit(facts) || usesTooFewMembers(facts, change, false))
+    (isRestartUnderWay(facts) || hasUnloadedLists(facts) || usesTooFewMembers(facts, change, false))
   );
 }
 
@@ -125,7 +125,7 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
   const isApiOutdated =
     // While a host leaves, an administrator may have removed it from the file already.
     (!isRejoinOnly && (edits.length > 0 || isApiOlderThanConfig(facts))) ||
-    hasUnloadedEdit(facts) ||
+    hasUnloadedLists(facts) ||
     usesTooFewMembers(facts, change, configEdit !== undefined);
   const needsRestart =
     isRestartUnderWay(facts) || (isApiOutdated && change.settings.restart === "now" && !hasOperation(change, "return"));

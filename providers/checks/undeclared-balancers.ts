@@ -84,7 +84,7 @@ export function checkUndeclaredBalancers(
     }));
   const manualStep = (name: string): string =>
     masters.length > 0
-      ? `take ${masters.join(", ")} out of the pools of ${name}`
+      ? `take the master being retired out of the pools of ${name}`
       : `make sure that the health check of ${name} requests /healthz/ready`;
   const refused = balancers.filter(({ risk }) => isStarting && !acknowledge.includes(risk));
   return {

@@ -21,8 +21,8 @@ const diff = (format: FileFormat, before: string, after: string): string[] =>
     .split("\n")
     .slice(2);
 const haproxy = (text: string): HaproxyConfig => new HaproxyConfig([{ path: "haproxy.cfg", text }]);
-const configText = ({ config }: { config: HaproxyConfig }): string => config.files[0]?.text ?? "";
-const dropServer = (text: string): string => configText(dropHostServers(haproxy(text), host));
+const editedText = ({ config }: { config: HaproxyConfig }): string => config.files[0]?.text ?? "";
+const dropServer = (text: string): string => editedText(dropHostServers(haproxy(text), host));
 const dropIni = (text: string): string => editInventory(text, "ini", [host]).text;
 const dropYaml = (text: string): string => editInventory(text, "yaml", [host]).text;
 const dropMaster = (text: string): string => dropMasterFromConfig(text, host, 1).text;
@@ -55,7 +55,7 @@ const files: readonly (readonly [FileFormat, (text: string) => string, string])[
   ["shell", (text) => dropEndpoint(text, host).text, `FLANNEL_OPTIONS="-etcd-password=§"\nFLANNEL_ETCD_ENDPOINTS="https://u:§@m0:2379,https://m1:2379" # §\nX=§`],
   ["hosts", dropHostsEntry, `# §\n10.0.0.0 m0 # §\n10.0.0.1 m1 #§\n# §`],
   ["haproxy", dropServer, `${pool}  stats auth u:"§"\n  server m1 10.0.0.1:8443 check agent-send "§" unknown "§" "§" # §\n  http-request set-header X "§"\n`],
-  ["haproxy", (text) => configText(disableHostServers(haproxy(text), host, true)), `${pool}  server m1 10.0.0.1:8443 cookie "§" check #§\n`],
+  ["haproxy", (text) => editedText(disableHostServers(haproxy(text), host, true)), `${pool}  server m1 10.0.0.1:8443 cookie "§" check #§\n`],
   ["haproxy", dropServer, `${pool}  server m1 10.0.0.1:8443\n  use-server m1 if { hdr(x) "§" } # §\n`],
   ["haproxy", dropServer, `${pool}  server m1 10.0.0.1:8443\n  server x 10.0.0.9:1 addr 10.0.0.1 agent-send "§" # §\n`],
 ]; // prettier-ignore
@@ -147,7 +147,7 @@ describe("a diff shows what a reviewer needs", () => {
     ],
     [
       "haproxy",
-      (text) => configText(disableHostServers(haproxy(text), host, true)),
+      (text) => editedText(disableHostServers(haproxy(text), host, true)),
       `${pool}  server  m1 10.0.0.1:8443 check inter 2s cookie c\n`,
       [
         "@@ -3,1 +3,1 @@ backend api",
@@ -200,5 +200,5 @@ it("masks what haproxy quotes from its configuration", () => {
 it("a server line is restored from the state with its options, but without its comment", () => {
   const line = "  server m1 10.0.0.1:8443 check ssl ca-file /etc/ca.crt cookie c1";
   const stored = publicServerLines(haproxy(`${pool}${line} # Zq\n`), [host]);
-  assert.equal(configText(restoreHostServers(haproxy(pool), stored, host)), `${pool}${line}\n`);
+  assert.equal(editedText(restoreHostServers(haproxy(pool), stored, host)), `${pool}${line}\n`);
 });

@@ -84,6 +84,7 @@ it("the plan warns if all node lines are deleted, and shows a Node name that dif
   const { address } = stack.cluster.machine(node1);
   const others = stack.deleteLine(node1).config.nodes;
   await quickUp(stack.configure({ nodes: { ...others, worker: { address } } }));
+  stack.cluster.pods = [];
   const { plan } = await stack.configure({ nodes: {} }).up();
   assert.match(
     oneLineOf(plan),

@@ -73,7 +73,7 @@ describe("`lone-server` does not empty the pool of the API", () => {
         (text) => text.replace(/(?: +server .*\n)+/, serverLine(leaving, 8443)).replaceAll(apiPool, "api") + more,
       );
       stack.cluster.machine(site.node(0).name).otherPorts.push(8443);
-      stack.deleteLine(leaving.name);
+      stack.deleteLine(leaving.name).cluster.pods = [];
       for (const risks of [[], ["lone-server:api"]]) {
         const refusal = await refusalOfUp(stack.acknowledge(...risks));
         assert.match(refusal, /\(backend api\)\. That backend would then have no active server to receive traffic/);

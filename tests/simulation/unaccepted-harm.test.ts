@@ -82,7 +82,7 @@ describe("an undeclared load balancer", () => {
     const risks = [`balancer-forgotten:${lb0}`, `balancer-forgotten:${lb1}`];
     const stack = (await undeclared()).deleteLine(m3).acknowledge(...risks);
     const { plan } = await stack.mustUp({ stop: killAt("remove-member") });
-    assert.match(oneLineOf(plan), /take master-3\S* out of the pools of lb-0/);
+    assert.match(oneLineOf(plan), /take the master being retired out of the pools of lb-0/);
     await quickUp(stack.configure({ acknowledge: [] }));
     const poolSteps = async () => (await stack.report()).actions.filter(({ title }) => title.includes("pools of"));
     assert.equal((await poolSteps()).length, 0);

@@ -25,7 +25,7 @@ const editSeconds = 60;
  * True if this program has changed the API's list of members or masters, and the restart was interrupted or postponed.
  * An edit that needs no restart only adds to the lists, and keeps the file's time.
  */
-export function hasUnloadedEdit(facts: MasterFacts): boolean {
+export function hasUnloadedLists(facts: MasterFacts): boolean {
   const { loaded, configChanged, files } = facts;
   const text = files.masterConfig?.text ?? "";
   const urls = loaded && isApiOlderThanConfig(facts) && undefinedIfRefused(() => clientUrls(text));
@@ -64,6 +64,6 @@ export const restartsAfterReturn = (world: World, change: Change): string[] =>
   hasOperation(change, "return") && change.settings.restart === "now"
     ? stayingMasters(change).filter((host) => {
         const facts = ifReachable(world.hosts[host]);
-        return facts !== undefined && hasUnloadedEdit(facts);
+        return facts !== undefined && hasUnloadedLists(facts);
       })
     : [];

@@ -1,6 +1,6 @@
 /** Reads a host's etcd endpoint from its static pod manifest (Red Hat's guide, section 5.2.1.2). */
 import { parse } from "yaml";
-import { type HostIdentity, isAddressOf } from "../addresses.ts";
+import { type HostIdentity, isAddressOf, isLoopback } from "../addresses.ts";
 import { memoizeRecent } from "../collections.ts";
 import { messageOf } from "../text/explained-error.ts";
 import { escapeControls } from "../text/quote.ts";
@@ -49,7 +49,7 @@ const arrayOrEmpty = (value: unknown): unknown[] => (Array.isArray(value) ? (val
  * @throws Refusal if the text is not YAML or lists only other hosts, since the wrong etcd would then be backed up
  */
 export function findOwnEndpoint(yaml: string, host: HostIdentity): string | undefined {
-  const endpoints = livenessEndpoints(yaml).filter((url) => !isLoopback(url));
+  const endpoints = livenessEndpoints(yaml).filter((url) => !isLoopback(parseUrlHost(url)));
   const endpoint = endpoints.find((url) => isAddressOf(host, parseUrlHost(url)));
   if (endpoint !== undefined || endpoints.length === 0) return endpoint;
   throw new Refusal("manifest-wrong-endpoint", {
@@ -64,5 +64,3 @@ function parseUrlHost(url: string): string {
   const [, ipv6, nameOrIpv4] = /^https?:\/\/(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9.-]+)):\d{1,5}\/?$/.exec(url) ?? [];
   return ipv6 ?? nameOrIpv4 ?? "";
 }
-
-const isLoopback = (url: string): boolean => /^(127(\.\d+){3}|localhost|::1)$/.test(parseUrlHost(url));

@@ -100,7 +100,7 @@ describe("parsing the output of the PDB probe", () => {
                 ending: false,
               },
             ],
-            ["demo/web-1", { labels: new Map([["app", "web"]]), ending: true }],
+            ["demo/web-1", { labels: new Map([["app", "web"]]), ending: true, graceEnds: Date.UTC(2026, 0) / 1000 }],
             ["kube-system/bare", { labels: new Map(), ending: false }],
           ]),
         ],

@@ -1169,7 +1169,7 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
 describe("notes", () => {
   const { world, change } = removalPlanOf(4, [3]);
   it("describes the last etcd member when only one master is left", () => {
-    const { world: two, change: last } = removalPlanOf(2, [1], ["below-three-masters"]);
+    const { world: two, change: last } = removalPlanOf(2, [1], ["below-three-masters", "one-master"]);
     assert.deepEqual(refusalsAndNotes(two, last, mastersOf(2)), {
       refusals: [],
       transient: [],

@@ -8,6 +8,7 @@ import type { Change, World } from "../engine/model/world.ts";
 import { mapValues } from "../formats/collections.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
 import { type Role, withRole } from "../formats/roles.ts";
+import { cliCommand } from "../formats/text/own-command.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
 /** Checks that the host runs this role. If it does not, a new backup could cause its good backups to be pruned. */
@@ -73,7 +74,7 @@ export function hostsInService(world: World, change: Change): { change: Change; 
       summary: `${clusterIds[0]?.[0] ?? ""} and ${foreignMember[0]} belong to different etcd clusters.`,
       details:
         "Both hosts are in the stack configuration, but a backup must come from a single cluster. Nothing was backed up.",
-      fix: "Correct the stack configuration, so that it lists the hosts of only one cluster.",
+      fix: `If an address is wrong, correct it. After a manual restore, choose one cluster with \`${cliCommand("recover")}\`.`,
     });
   return { change: withStaying(change, liveHosts), missed: skipMessages };
 }

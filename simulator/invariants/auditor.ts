@@ -1,6 +1,6 @@
 /**
- * Checks invariants 1 to 3, 7 to 9, 11 and the second half of 5 (see violation.ts). It takes the administrator's intent only
- * from the configuration, and the outcome only from the model. It never reads the product's state or decisions.
+ * Checks invariants 1 to 3, 7 to 9, 11 and the second half of 5 (see violation.ts). It takes the administrator's intent
+ * only from the configuration, and the outcome only from the model. It never reads the product's state or decisions.
  */
 import type { Step } from "../../providers/engine/model/step.ts";
 import { type HostList, type StackConfig, hostEntriesOf, hostLists } from "../config.ts";

@@ -400,10 +400,8 @@ export class Cluster {
     const member = this.members.find(({ peerURLs }) => peerURLs.includes(peerUrlOf(machine)));
     const conf = textOf(machine, masterPaths.etcdConf);
     const listed = /^ETCD_INITIAL_CLUSTER=(.*)$/m.exec(conf)?.[1]?.split(",") ?? [];
-    const [urls, expected] = [
-      listed.map((entry) => entry.replace(/.*=/, "")),
-      this.members.flatMap(({ peerURLs }) => peerURLs),
-    ];
+    const urls = listed.map((entry) => entry.replace(/.*=/, ""));
+    const expected = this.members.flatMap(({ peerURLs }) => peerURLs);
     const joins = /^ETCD_INITIAL_CLUSTER_STATE=existing$/m.test(conf) && urls.sort().join() === expected.sort().join();
     // It fetches the cluster from the first peer URL that answers.
     const findsPeer = this.voters.some((voter) => this.memberOn(voter)?.peerURLs.includes(peerUrlOf(voter)));

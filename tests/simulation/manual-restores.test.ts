@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { diagnosisText } from "../../commands/doctor/page.ts";
 import { surveyPage } from "../../commands/recover/survey-page.ts";
+import { needRules } from "../../providers/actions/collect-needs.ts";
 import { recoveryChoices } from "../../providers/actions/recovery/choices.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { preflight } from "../../providers/resources/preflight/resource.ts";
@@ -64,6 +65,15 @@ describe("beside a wrong peer URL", () => {
     const stack = withWrongUrl(await threeMasters());
     assert.match(oneLineOf(diagnosisText(await stack.doctor())), /localhost:2380 does not lead .* member update/);
     await quickUp(stack.deleteLine(third));
+  });
+
+  it("[slow] invariant 1 fails if a member is added", async (t) => {
+    const stack = await threeMasters();
+    await quickUp(stack.putLine(third, { etcd: false }));
+    t.mock.method(preflight, "checkChange", () => ({ refusals: [], transient: [], notes: [] }));
+    t.mock.method(needRules["etcd ready for member"], "check", () => Promise.resolve({ reasons: [] }));
+    const { violations } = await withWrongUrl(stack).putLine(third).up({ skipPreview: true });
+    assert.deepEqual(violations.map(classOf), ["1: a member is added beside a wrong peer URL"]);
   });
 
   it("the model's second member never starts", async () => {

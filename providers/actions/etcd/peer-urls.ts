@@ -52,11 +52,8 @@ export const refuseWrongPeerUrls = (world: World, change: Change): Refusal[] =>
       details: "A new member could not reach it, and would still count for the quorum. No member is added until then.",
       fix: `As root on ${host}, run \`${command}\`. etcd needs no restart.`,
     };
-    return new Refusal("peer-url-wrong", explanation, {
-      about: member.id,
-      host,
-      remedies: [{ do: "run", host, command }],
-    });
+    const remedies = [{ do: "run", host, command }] as const;
+    return new Refusal("peer-url-wrong", explanation, { about: member.id, host, remedies });
   });
 
 /** Checks the URL with which a host would be added. */

@@ -1,5 +1,5 @@
 /** Finds the hosts that run separate etcd clusters, as after a manual restore on each. Each has writes of its own. */
-import { leavesAs, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
+import { leavesAs, rejoiningMasters, returningHosts, stayingHosts } from "../../engine/model/change-hosts.ts";
 import type { PreflightResult } from "../../engine/model/check-result.ts";
 import { allEtcdHosts, stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { areApart, hasMember, separateClusters, stayingEtcd } from "../../engine/model/members.ts";
@@ -17,22 +17,21 @@ export function describeCluster(names: readonly string[], { hosts }: World): str
 const chooseAdvice = (): string =>
   `Run \`${cliCommand("recover")}\`, which shows each cluster's data, and how to keep it.`;
 
+const isJoining = (name: string, change: Change): boolean =>
+  rejoiningMasters(change).includes(name) || name in returningHosts(change);
+
 /** Lists the hosts whose etcd this change stops: those that leave, and those that get a new member. */
 const stoppedHosts = (world: World, change: Change): string[] =>
-  Object.keys(allEtcdHosts(change)).filter((name) =>
-    name in stayingEtcdHosts(change)
-      ? !staysAs(name, change, "etcd") && !change.hosts[name]?.isMemberDown && hasMember(name, world, change) === false
-      : true,
+  Object.keys(allEtcdHosts(change)).filter(
+    (name) => leavesAs(name, change, "etcd") || (isJoining(name, change) && hasMember(name, world, change) === false),
   );
 
 /** While this holds, no single member list describes the cluster. */
 export function refuseSeparateClusters(world: World, change: Change): Refusal[] {
   const stopped = stoppedHosts(world, change);
   const names = Object.keys({ ...stayingHosts(change), ...stayingEtcdHosts(change) });
-  const clusters = separateClusters(
-    world,
-    names.filter((name) => !stopped.includes(name)),
-  );
+  const kept = names.filter((name) => !stopped.includes(name));
+  const clusters = separateClusters(world, kept);
   if (clusters.length === 0) return [];
   const explanation = {
     summary: `The hosts run ${clusters.length} separate etcd clusters, and each may have writes that the others lack.`,

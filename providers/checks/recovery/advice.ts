@@ -77,10 +77,9 @@ export function describeNewerCopies(copy: DataCopy, ranking: Ranking): string[] 
   const likely = [...sources, ...others.filter(({ revision }) => Number(revision) > Number(copy.revision))].slice(0, 2);
   // Every host's data is named. Old releases left any number of sets without a cluster ID, so those come last.
   const placeOf = ({ kind, position }: DataCopy): number => (kind !== "set" ? 0 : position?.clusterId ? 1 : 2);
-  const rest = [...sources.toSorted((a, b) => placeOf(a) - placeOf(b)), ...others].filter(
-    (each) => !likely.includes(each),
-  );
-  const named = rest.filter((other) => other.source && placeOf(other) === 0).length + 3;
+  const ordered = [...sources.toSorted((a, b) => placeOf(a) - placeOf(b)), ...others];
+  const rest = ordered.flatMap((other) => (likely.includes(other) ? [] : other.label));
+  const named = sources.filter(({ kind }) => kind !== "set").length + 3;
   const [rival] = sources.filter(({ kind }) => kind === "set");
   return [
     ...ahead.map(({ label, revision = "", howToUse }) =>
@@ -92,14 +91,7 @@ export function describeNewerCopies(copy: DataCopy, ranking: Ranking): string[] 
         other.howToUse ?? "",
       ]),
     ),
-    ...(rest.length > 0
-      ? [
-          `Nothing shows that it has every write of ${truncatedList(
-            rest.map(({ label }) => label),
-            named,
-          )}.`,
-        ]
-      : []),
+    ...(rest.length > 0 ? [`Nothing shows that it has every write of ${truncatedList(rest, named)}.`] : []),
     ...(copy.kind === "set" && Number(copy.revision) > Number(rival?.revision)
       ? ["The source has the highest revision of these sets, but it is unproved that its data is the newest."]
       : []),

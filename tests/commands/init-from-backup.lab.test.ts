@@ -111,6 +111,13 @@ async function approvedSettings(options: Options = {}): Promise<Settings> {
   return settingsFromConfig(readStackConfig("stack", undefined, text), {});
 }
 
+it("has the masters checked before it shows or writes anything", async () => {
+  await save(1);
+  const checkMasters: Options["checkMasters"] = (masters) => assert.fail(masters.map(([name]) => name).join());
+  await assert.rejects(unpack({ checkMasters }), { message: "m0" });
+  assert.deepEqual([printed().includes("has this project"), readdirSync(".")], [false, []]);
+});
+
 it("saves no SSH key and no secret setting, and restores the rest after an approval and the new host keys", async () => {
   assert.doesNotMatch(JSON.stringify(await save(1)), /hunter2/);
   const approved = await approvalFor();

@@ -239,6 +239,16 @@ describe("a refusal has one error for one cause", () => {
   });
 });
 
+it("[slow] the risks that were accepted for two masters do not let one more retire", async () => {
+  const stack = (await adoptedStack()).deleteLine(m2).deleteLine(m3).acknowledge("below-three-masters", "even-members");
+  await quickUp(stack, killAt("remove-member"));
+  const { masters, standing, codes } = await examine(stack);
+  assert.deepEqual(codes, ["run-unfinished"]);
+  assert.match(standing, /^2 of 2 masters ready, 2 more being retired/);
+  for (const { answer, risks } of masters.filter(({ name }) => [m0, m1].includes(name)))
+    assert.deepEqual([answer, risks], ["with a risk", ["one-master"]]);
+});
+
 describe("a pending removal", () => {
   const pending = /^The remaining hosts are healthy, and the retirement of master-3\S+ is pending\. Run `[^`]*preview`/;
 

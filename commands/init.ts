@@ -88,7 +88,7 @@ async function guardStack(stack: string): Promise<(masters: [string, { address: 
   if (!existsSync("Pulumi.yaml")) writeFileSync("Pulumi.yaml", projectText(hasBackend() ? undefined : ownBackend));
   const mayExist = existsSync(findLocalBackend(process.cwd(), process.env)?.folder ?? ".");
   const state = await (mayExist ? readStoredRetirements(stack) : Promise.resolve(undefined))
-    .catch((error: Error) => (error.message.includes("no stack named") ? undefined : Promise.reject(error)))
+    .catch((error: unknown) => (String(error).includes("no stack named") ? undefined : Promise.reject(error as Error)))
     .finally(removeNewFiles);
   return (masters) => {
     if (!state?.hasResources) return;

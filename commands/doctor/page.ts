@@ -16,7 +16,7 @@ import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { joinSentences } from "../../providers/formats/text/explained-error.ts";
 import { cliCommand, manualPathInProject, pulumiCli } from "../../providers/formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
-import { type ManualLocation } from "../../providers/formats/text/refusal-codes.ts";
+import type { ManualLocation } from "../../providers/formats/text/refusal-codes.ts";
 import { alignColumns } from "../../providers/remote/record/show.ts";
 import type { Diagnosis, HostState, Problem, RetirementAnswer } from "./diagnosis.ts";
 import { driftSections, limitLines } from "./drift.ts";

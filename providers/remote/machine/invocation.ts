@@ -1,7 +1,7 @@
 /** Works out how the user types a command for this run's project and stack, in the folder where the user is. */
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
-import { type Invocation } from "../../formats/text/invocation.ts";
+import type { Invocation } from "../../formats/text/invocation.ts";
 import { isCheckout, programRoot } from "../../formats/text/own-command.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { findProjectFolder, findUpwards, readProject, stackNamesOf } from "./project-files.ts";

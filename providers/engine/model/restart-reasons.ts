@@ -27,12 +27,15 @@ const editSeconds = 60;
  */
 export function hasUnloadedLists(facts: MasterFacts): boolean {
   const { loaded, configChanged, files } = facts;
+  if (!loaded || !isApiOlderThanConfig(facts)) return false;
   const text = files.masterConfig?.text ?? "";
-  const urls = loaded && isApiOlderThanConfig(facts) && undefinedIfRefused(() => clientUrls(text));
-  if (!urls) return false;
-  const hasFewerMasters = (undefinedIfRefused(() => masterCountOf(text)) ?? Infinity) < (loaded.masterCount ?? 0);
-  const isLastEditOwn = Math.abs(configChanged - loaded.edited) <= editSeconds;
-  return isLastEditOwn || hasFewerMasters || loaded.etcdUrls.some((url) => !urls.includes(url));
+  const now = undefinedIfRefused(() => ({ urls: clientUrls(text), count: masterCountOf(text) }));
+  // The restart's own check then refuses the file.
+  if (!now) return true;
+  const hasFewer =
+    (now.count ?? Infinity) < (loaded.masterCount ?? 0) || loaded.etcdUrls.some((url) => !now.urls.includes(url));
+  const hasMore = now.count !== loaded.masterCount || now.urls.some((url) => !loaded.etcdUrls.includes(url));
+  return hasFewer || (hasMore && Math.abs(configChanged - loaded.edited) <= editSeconds);
 }
 
 /** The start time of a process is only accurate to about a second. */

@@ -258,7 +258,10 @@ export function hostStates(
     const { node, others = [] } = aliasesByHost(change)[name] ?? {};
     const member = members?.find((candidate) => candidate.name === name);
     const own = ofStaying.filter((each) => each.host === name && !isOfBalancer(each));
-    const faults = own.map((fault) => {
+    // A deeper cause is not listed again if a failing part already has its fix.
+    const explained = new Set(own.filter(componentOf).map(rootOf));
+    const listed = own.filter((fault) => componentOf(fault) ?? !explained.has(fault));
+    const faults = listed.map((fault) => {
       const [part = "host", fix] = [componentOf(fault), joinSentences(rootOf(fault).explanation.fix ?? [])];
       return { part, problem: fault.explanation.summary, fix };
     });

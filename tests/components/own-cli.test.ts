@@ -37,5 +37,8 @@ test("[slow] a provider under plain pulumi repeats its options, and names the se
     `pulumi up --stack prod --config-file '${project}/a b' --cwd ${project}`,
   );
   const read = `${load("providers/engine-providers.ts")}.providersByType.Preflight.read`;
-  assert.equal(suggestedUp(`${read}("", { __urn: "urn:pulumi:test::p::t::n" })`, []), "pulumi up --stack test");
+  assert.equal(
+    suggestedUp(`${read}("", { __urn: "urn:pulumi:test::p::t::n" })`, []),
+    `pulumi up --stack test --cwd ${project}`,
+  );
 });

@@ -419,7 +419,10 @@ describe("a master with `etcd: false`", () => {
   });
 
   it("[slow] becomes the second member only if that is acknowledged", async () => {
-    const stack = await adoptedStack({ members: [0, 1].map(site.master) }, { acknowledge: [...smallClusterRisks] });
+    const stack = await adoptedStack(
+      { members: [0, 1].map(site.master) },
+      { acknowledge: [...smallClusterRisks, "one-master"] },
+    );
     await quickUp(stack.putLine(m1, { etcd: false }));
     assert.match(await refusalOfUp(stack.putLine(m1)), /acknowledge `second-member`/);
     const { actions } = await quickUp(stack.acknowledge("second-member"));

@@ -89,7 +89,7 @@ describe("a returning master's NO_PROXY", () => {
 });
 
 it("[slow] the only master gets no new entries while its restore waits for an unreachable node", async () => {
-  const stack = await adoptedStack({ masters: 3 }, { acknowledge: [...smallClusterRisks] });
+  const stack = await adoptedStack({ masters: 3 }, { acknowledge: [...smallClusterRisks, "one-master"] });
   await quickUp(stack.deleteLine(masterName(0)));
   await quickUp(powerOff(stack, nodeName(0)).putLine(masterName(0)));
   await quickUp(stack.deleteLine(masterName(1)).deleteLine(masterName(2)));

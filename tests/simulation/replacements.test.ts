@@ -272,7 +272,7 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
   });
 
   it("[slow] replacing the only master, no pool or list is ever empty", async () => {
-    const stack = (await scaledUp(1)).deleteLine(m0).acknowledge("below-three-masters");
+    const stack = (await scaledUp(1)).deleteLine(m0).acknowledge("below-three-masters", "one-master");
     await quickUp(stack);
     assert.match(
       textOf(stack.cluster.machine(lb0), haproxyPath),

@@ -134,7 +134,7 @@ describe("a leaving host that cannot do its steps", () => {
   });
 
   it("[slow] loses its member first if etcd has only two", async () => {
-    const stack = await adoptedStack({ masters: 3 }, { acknowledge: [...smallClusterRisks] });
+    const stack = await adoptedStack({ masters: 3 }, { acknowledge: [...smallClusterRisks, "one-master"] });
     await quickUp(stack.deleteLine(m2));
     assert.match(
       await refusalOfUp(sick(stack, m0, "containerd-hung").deleteLine(m0)),

@@ -5,6 +5,7 @@ import { diagnosisText } from "../../commands/doctor/page.ts";
 import { surveyPage } from "../../commands/recover/survey-page.ts";
 import { needRules } from "../../providers/actions/collect-needs.ts";
 import { recoveryChoices } from "../../providers/actions/recovery/choices.ts";
+import { rankSources } from "../../providers/actions/recovery/ranking.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { preflight } from "../../providers/resources/preflight/resource.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
@@ -132,6 +133,22 @@ describe("separate clusters", () => {
       assert.deepEqual(stack.cluster.log?.writes, etcdData && logOf(etcdData).writes);
       await assertNoAction(stack);
     });
+
+  it("[slow] stay incomparable through interrupted recoveries, although they share a cluster ID", async () => {
+    const stack = await restoredApart("force", second, third);
+    for (const member of [third, second]) {
+      const request = { gone: [], leaveOut: [], rollBack: false, source: { member } };
+      assert.match((await stack.recover(request, { stop: killAt("add-member") })).error, /on purpose/);
+      const { copies, covers } = rankSources(await stack.survey());
+      const old = copies.filter(({ kind, position }) => kind !== "set" && position && !position.recovery);
+      assert.ok(old.some(({ host }) => host === undefined) && old.some(({ host }) => host !== undefined));
+      const covered = old.filter((copy) => old.some((other) => other !== copy && covers(other, copy)));
+      assert.deepEqual(
+        covered.map(({ label }) => label),
+        [],
+      );
+    }
+  });
 
   it("[slow] are each saved before a roll-back", async () => {
     const stack = await restoredApart("snapshot", third);

@@ -73,24 +73,26 @@ export function listCopies(survey: RecoverySurvey): DataCopy[] {
   const { id, base, request } = unfinishedRecovery(survey.world) ?? {};
   const isShared = new Set(ids).size < ids.length;
   const wasShared = base && !base.clusterId && request && "member" in request.source;
-  return [
-    ...onHosts.map((copy) => {
-      const { kind, position } = copy;
-      if (kind === "member" && reusedIds.includes(position?.clusterId ?? "") && !isShared)
-        return { ...copy, hasReusedId: true };
-      const isUnclear = position && (isShared || (wasShared && position.recovery !== id));
-      return isUnclear ? { ...copy, position: { ...position, clusterId: undefined } } : copy;
-    }),
-    ...survey.sets.map((set) => setCopy(set, survey)),
-    ...survey.memberArchives.map(({ archive, position }): DataCopy => ({
-      kind: "other",
-      name: archive,
-      label: archive,
-      revision: position?.revision,
-      position,
-      howToUse: goingBack,
-    })),
-  ];
+  const abandoned = knownRecoveries(survey.world).filter((past) => past.id !== id && past.state !== "finished");
+  const isUnclear = ({ recovery }: DataPosition): boolean =>
+    isShared ||
+    (wasShared === true && recovery !== id) ||
+    abandoned.some((past) => past.base && !past.base.clusterId && past.base.recovery === recovery);
+  const withHistory = (copy: DataCopy): DataCopy => {
+    const { kind, position } = copy;
+    if (kind === "member" && reusedIds.includes(position?.clusterId ?? "") && !isShared)
+      return { ...copy, hasReusedId: true };
+    return position && isUnclear(position) ? { ...copy, position: { ...position, clusterId: undefined } } : copy;
+  };
+  const archives = survey.memberArchives.map(({ archive, position }): DataCopy => ({
+    kind: "other",
+    name: archive,
+    label: archive,
+    revision: position?.revision,
+    position,
+    howToUse: goingBack,
+  }));
+  return [...onHosts.map(withHistory), ...survey.sets.map((set) => setCopy(set, survey)), ...archives.map(withHistory)];
 }
 
 function setCopy(set: SnapshotSet, { world }: RecoverySurvey): DataCopy {

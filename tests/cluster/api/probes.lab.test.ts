@@ -89,7 +89,7 @@ for (const hosts of [few, many])
       ],
     );
     assert.deepEqual(Object.fromEntries(facts.pods.get("m1") ?? []), {
-      "demo/web-1": { labels, ending: true },
+      "demo/web-1": { labels, ending: true, graceEnds: Date.UTC(2026, 0) / 1000 },
       "demo/static": { labels: new Map(), ending: false },
     });
     assert.deepEqual(facts.jobs, new Set(["demo/running"]));

@@ -129,6 +129,15 @@ describe("what users need in order to log in", () => {
     assert.deepEqual(await risksOf(stack), []);
   });
 
+  it("is refused although an administrator has cordoned the master and stopped its controllers", async () => {
+    const stack = (await adoptedStack()).deleteLine(m3);
+    const { cluster } = stack;
+    addUser(cluster, cluster.machine(m3), "alice");
+    cluster.setManifest(cluster.machine(m3), "controller.yaml", "disabled");
+    (cluster.findNode(m3) ?? assert.fail()).unschedulable = true;
+    assert.deepEqual(await risksOf(stack), [`login-lost:${m3}`]);
+  });
+
   it("includes an identity provider that has no file", async () => {
     const stack = (await adoptedStack()).deleteLine(m3);
     const addLdap = (name: string): void =>

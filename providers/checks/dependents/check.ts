@@ -2,7 +2,7 @@
 import { isCordonedOrOutOfPool } from "../../actions/drain/node-status.ts";
 import { formatTakenIp, planEgressRestore } from "../../actions/remembered-egress.ts";
 import { isManifestDisabled } from "../../cluster/master/facts.ts";
-import { controllersPod } from "../../cluster/paths.ts";
+import { apiPod, controllersPod } from "../../cluster/paths.ts";
 import { type Ledger, isUnfinished, listOperations, updateOperations } from "../../engine/ledger/ledger.ts";
 import { leavesAs, returningHosts } from "../../engine/model/change-hosts.ts";
 import {
@@ -109,15 +109,16 @@ function refuseLoss(
   });
 }
 
-/** A master must show two of three signs, since a run that failed early or an administrator could cause any one sign. */
+/** A run that failed early leaves only the state, and an administrator may cordon a master and stop its controllers. */
 export function hasRetirementBegun(name: string, world: World, change: Change, isResumed: boolean): boolean {
   const facts = ifReachable(world.hosts[name]);
   if (!leavesAs(name, change, "node"))
     return hasMember(name, world, change) === false || (isResumed && facts?.etcd?.healthy !== true);
   if (ifReachable(world.cluster)?.nodes.every((node) => node.name !== name)) return true;
   if (isLeavingNode(name, change)) return isResumed;
-  const areControllersOff = facts !== undefined && isManifestDisabled(facts, controllersPod.manifest);
-  return [isResumed, areControllersOff, isCordonedOrOutOfPool(name, world, change)].filter(Boolean).length >= 2;
+  const isOff = ({ manifest }: { manifest: string }): boolean => !!facts && isManifestDisabled(facts, manifest);
+  const signs = [isOff(controllersPod), isCordonedOrOutOfPool(name, world, change)];
+  return isResumed ? signs.includes(true) : !signs.includes(false) && isOff(apiPod);
 }
 
 /** Reports the egress IPs that cannot be given back to a returning master. */

@@ -112,10 +112,13 @@ test("… each API is a new pod, and the manifests' folder has no other file", a
 });
 
 test("a manifest that cannot be replaced is left unchanged, and master-restart restarts that API", async () => {
-  const manifest = "/etc/origin/node/pods/apiserver.yaml";
+  const [manifest, config] = ["/etc/origin/node/pods/apiserver.yaml", "/etc/origin/master/master-config.yaml"];
   const read = async (): Promise<string> => (await runScriptOn("master-2", `cat ${manifest}`)).output;
   const text = await read();
-  await runScriptOn("master-2", `mount --bind ${manifest} ${manifest}; touch /etc/origin/master/master-config.yaml`);
+  await runScriptOn("master-2", `mount --bind ${manifest} ${manifest}; touch ${config}`);
+  await assertNothingToDo(stack);
+  // A run that is killed after its edit leaves such a copy, with a member that the file no longer has.
+  await runScriptOn("master-2", `cp $(ls ${config}.before-* | head -n 1) ${config}.before-20990101-000000`);
   const again = await stack.upInBrief();
   assert.equal(again.code, 0, again.output.slice(-6000));
   assert.match(

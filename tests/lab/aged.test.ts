@@ -141,6 +141,8 @@ test("the first master is retired without a failed request, and its credentials 
     assert.doesNotMatch(await runAsRoot(host, "cat /etc/haproxy/haproxy.cfg"), /192\.168\.55\.8:/);
     assert.equal(await runAsRoot(host, readSecret), btoa("kept"));
   }
+  assert.match(await runTool("report", "fails"), /has the API's audit logs/);
+  await runAsRoot(first, "rm /var/lib/origin/audit/api*.log");
   const report = await runTool("report", "fails");
   for (const path of ["facts.d/openshift.fact", "/etc/ansible/hosts", "/var/lib/etcd-wal", "keepalived.conf"])
     assert.ok(report.includes(path), `${path} is not in: ${report}`);

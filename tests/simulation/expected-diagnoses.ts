@@ -20,7 +20,7 @@ const openings: Record<Sickness | "lost quorum", RegExp> = {
   "stray-manifest": /master-1\S+ has a second manifest.*`mv -bf \S+apiserver\.yaml\.bak/,
   partitioned: /master-1\S+ cannot reach any etcd member.*`iptables -S`/,
   "lost quorum":
-    /^etcd has lost its quorum: 1 of 3 members is left\. First start .* do not answer: master-.* Run `[^`]*recover`/,
+    /^etcd has lost its quorum: 1 of 3 members is left\. First start .* do not answer: master-.* Run `[^`]*recover\b[^`]*`/,
 };
 
 export function assertDiagnosed(page: string, situation: keyof typeof openings): void {

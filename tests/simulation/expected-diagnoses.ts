@@ -19,13 +19,14 @@ const openings: Record<Sickness | "lost quorum", RegExp> = {
   "mount-hung": /mount on master-1\S+ does not respond.*`umount -f -l /,
   "stray-manifest": /master-1\S+ has a second manifest.*`mv -bf \S+apiserver\.yaml\.bak/,
   partitioned: /master-1\S+ cannot reach any etcd member.*`iptables -S`/,
-  "lost quorum":
-    /^etcd has lost its quorum: 1 of 3 members is left\. First start .* do not answer: master-.* Run `[^`]*recover\b[^`]*`/,
+  "lost quorum": /^etcd has lost its quorum: 1 of 3 members is left\. First start .* do not answer: master-/,
 };
 
 export function assertDiagnosed(page: string, situation: keyof typeof openings): void {
   const lines = page.trimEnd().split("\n");
   assert.match(lines.slice(0, 5).join(" ").replaceAll(/ +/g, " "), openings[situation], page);
+  // Starting the machines comes first. With a stack's options, the command after that needs a line of its own.
+  if (situation === "lost quorum") assert.match(lines.slice(0, 6).join(" "), /Run +`[^`]*recover\b[^`]*`/, page);
   assert.ok(lines.length <= 40, page);
   assert.doesNotMatch(page, /^Other problems/m);
 }

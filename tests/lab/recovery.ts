@@ -31,7 +31,7 @@ export const goneArgs = (...hosts: readonly string[]): string[] =>
 /** Shows the plan without a terminal, and returns it with the arguments that approve it. */
 export async function plannedRecovery(stack: TestStack, ...args: readonly string[]) {
   const { code, output } = await stack.own("recover", ...args);
-  const [, id = ""] = /--approved ([0-9a-f-]{14})$/m.exec(output) ?? assert.fail(output);
+  const [, id = ""] = /--approved ([0-9a-f-]{14})\b/.exec(output) ?? assert.fail(output);
   assert.equal(code, 1);
   return { plan: output.replaceAll(/\s+/g, " "), approved: [...args, "--approved", id] };
 }

@@ -1,12 +1,12 @@
 /** Checks whether a running API must be restarted, and finds the masters whose restart is postponed. */
 import { faultTolerance } from "../../cluster/etcd/quorum.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
-import { isAddressOf } from "../../formats/addresses.ts";
+import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { clientUrls, masterCountOf } from "../../formats/master-config.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { hasOperation, stayingMasters } from "./change-hosts.ts";
+import { hasOperation, returningHosts, stayingMasters } from "./change-hosts.ts";
 import { stayingEtcdHosts, identityOf } from "./identity.ts";
 import { asRejoining } from "./returns.ts";
 import type { Change, World } from "./world.ts";
@@ -24,17 +24,21 @@ const editSeconds = 60;
 /**
  * True if this program has changed the API's list of members or masters, and the restart was interrupted or postponed.
  * An edit that needs no restart only adds to the lists, and keeps the file's time.
+ * @param returning the masters that this run puts back into the lists
  */
-export function hasUnloadedLists(facts: MasterFacts): boolean {
+export function hasUnloadedLists(facts: MasterFacts, returning: readonly HostIdentity[] = []): boolean {
   const { loaded, configChanged, files } = facts;
   if (!loaded || !isApiOlderThanConfig(facts)) return false;
   const text = files.masterConfig?.text ?? "";
   const now = undefinedIfRefused(() => ({ urls: clientUrls(text), count: masterCountOf(text) }));
   // The restart's own check then refuses the file.
   if (!now) return true;
+  const isKept = (url: string): boolean =>
+    now.urls.includes(url) || returning.some((host) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
   const hasFewer =
-    (now.count ?? Infinity) < (loaded.masterCount ?? 0) || loaded.etcdUrls.some((url) => !now.urls.includes(url));
-  const hasMore = now.count !== loaded.masterCount || now.urls.some((url) => !loaded.etcdUrls.includes(url));
+    (now.count ?? Infinity) + returning.length < (loaded.masterCount ?? 0) || !loaded.etcdUrls.every(isKept);
+  const hasMore =
+    (now.count ?? 0) > (loaded.masterCount ?? 0) || now.urls.some((url) => !loaded.etcdUrls.includes(url));
   return hasFewer || (hasMore && Math.abs(configChanged - loaded.edited) <= editSeconds);
 }
 
@@ -67,6 +71,7 @@ export const restartsAfterReturn = (world: World, change: Change): string[] =>
   hasOperation(change, "return") && change.settings.restart === "now"
     ? stayingMasters(change).filter((host) => {
         const facts = ifReachable(world.hosts[host]);
-        return facts !== undefined && hasUnloadedLists(facts);
+        const returning = Object.keys(returningHosts(change)).map((name) => identityOf(name, change));
+        return facts !== undefined && hasUnloadedLists(facts, returning);
       })
     : [];

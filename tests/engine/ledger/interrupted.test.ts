@@ -39,14 +39,22 @@ it("[slow] a return that is killed late adds its master to [etcd] while another 
   await assertNoAction(stack);
 });
 
-it("[slow] a return reports that it leaves an API restart to the next run", async () => {
-  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
-  await quickUp(stack.deleteLine(m4));
+it("[slow] a return needs no API restart if it only undoes an edit that was never loaded", async () => {
+  const stack = await adoptedStack();
   await stack.deleteLine(m3).up({ skipPreview: true, stop: failAt("restart-master") });
   const run = await stack.putLine(m3).mustUp();
+  assert.ok(!announcesSecondRun(run), run.plan);
+  await assertNoAction(stack);
+});
+
+it("[slow] a return reports that it leaves an API restart to the next run", async () => {
+  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
+  await quickUp(stack.configure({ restart: "later" }).deleteLine(m4));
+  await quickUp(stack.deleteLine(m3));
+  const run = await stack.configure({ restart: "now" }).putLine(m3).mustUp();
   assert.ok(announcesSecondRun(run), run.plan);
   assert.match(oneLineOf(run.plan), /again to restart the API server on master-\d/);
-  assert.match((await quickUp(stack)).actions.join(), /^restart-master master-\d$/);
+  assert.match((await quickUp(stack)).actions.join(), /^(?:restart-master master-\d,?){3}$/);
   await assertNoAction(stack);
 });
 

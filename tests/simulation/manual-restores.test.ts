@@ -139,10 +139,10 @@ describe("separate clusters", () => {
     for (const member of [third, second]) {
       const request = { gone: [], leaveOut: [], rollBack: false, source: { member } };
       assert.match((await stack.recover(request, { stop: killAt("add-member") })).error, /on purpose/);
-      const { copies, covers } = rankSources(await stack.survey());
-      const old = copies.filter(({ kind, position }) => kind !== "set" && position && !position.recovery);
+      const ranking = rankSources(await stack.survey());
+      const old = ranking.copies.filter(({ kind, position }) => kind !== "set" && position && !position.recovery);
       assert.ok(old.some(({ host }) => host === undefined) && old.some(({ host }) => host !== undefined));
-      const covered = old.filter((copy) => old.some((other) => other !== copy && covers(other, copy)));
+      const covered = old.filter((copy) => old.some((other) => other !== copy && ranking.covers(other, copy)));
       assert.deepEqual(
         covered.map(({ label }) => label),
         [],

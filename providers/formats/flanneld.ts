@@ -1,6 +1,6 @@
 /** Edits `/etc/sysconfig/flanneld`. openshift-ansible sets FLANNEL_ETCD_ENDPOINTS; old flannel reads FLANNEL_ETCD. */
 import { type HostIdentity, isAddressOf } from "./addresses.ts";
-import { hostAndPort } from "./etcd/conf.ts";
+import { hostOfUrl } from "./etcd/conf.ts";
 import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-assignments.ts";
 import { Refusal } from "./text/refusal.ts";
 
@@ -21,7 +21,7 @@ export function dropEndpoint(conf: string, host: HostIdentity): { text: string; 
   const droppedEndpoints = ENDPOINT_KEYS.flatMap((key) => {
     const assignment = effectiveAssignment(text, key);
     if (assignment === undefined) return [];
-    const editResult = dropItems(text, assignment, (url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
+    const editResult = dropItems(text, assignment, (url) => isAddressOf(host, hostOfUrl(url)));
     if (editResult.dropped.length > 0 && editResult.remainingItems.length === 0) {
       throw new Refusal("last-endpoint", {
         summary: `Removing ${host.name} would leave ${key} empty.`,

@@ -17,7 +17,7 @@ import {
 } from "yaml";
 import { type HostIdentity, addressMatcher, isAddressOf, withoutReusedAddresses } from "./addresses.ts";
 import { memoizeRecent, sortedKeysJson } from "./collections.ts";
-import { hostAndPort } from "./etcd/conf.ts";
+import { hostOfUrl } from "./etcd/conf.ts";
 import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-assignments.ts";
 import { maskValue, yamlErrorKind } from "./masked-file.ts";
 import type { Explanation } from "./text/explained-error.ts";
@@ -157,7 +157,7 @@ function refersToOtherKey(env: string, key: string): boolean {
 function dropUrls(yaml: string, host: HostIdentity, otherHostNames: readonly string[]): EditResult<RemovedSetting> {
   const sequence = urlSequence(yaml);
   const urls = urlsOf(yaml, sequence);
-  const index = urls.findIndex(({ url }) => urlMatchesHost(host, hostAndPort(url)?.host ?? "", urls, otherHostNames));
+  const index = urls.findIndex(({ url }) => urlMatchesHost(host, hostOfUrl(url), urls, otherHostNames));
   const leavingUrl = urls[index];
   if (sequence === undefined || leavingUrl === undefined) return { text: yaml, dropped: [] };
   const { url, node } = leavingUrl;
@@ -190,7 +190,7 @@ function urlMatchesHost(
 ): boolean {
   if (isAddressOf(host, urlHost)) return true;
   const shortName = shortHostName(host.name);
-  const sameNameUrls = urls.filter(({ url }) => shortHostName(hostAndPort(url)?.host ?? "") === shortName);
+  const sameNameUrls = urls.filter(({ url }) => shortHostName(hostOfUrl(url)) === shortName);
   return (
     urlHost.toLowerCase() === shortName &&
     sameNameUrls.length === 1 &&

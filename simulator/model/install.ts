@@ -195,9 +195,9 @@ export function editHaproxies(cluster: Cluster, change: (text: string) => string
 }
 
 const memberHosts = ({ members }: Cluster): texts.NamedHost[] =>
-  members.filter(({ started }) => started).map(({ name, clientURLs }) => ({ name, address: hostOfUrl(clientURLs) }));
+  members.filter(({ started }) => started).map(({ name, clientURLs }) => ({ name, address: firstHostOf(clientURLs) }));
 
-const hostOfUrl = ([url = ""]: readonly string[]): string => new URL(url).hostname;
+const firstHostOf = ([url = ""]: readonly string[]): string => new URL(url).hostname;
 
 /** Simulates the scale-up of a compute node, and gives it a pod. @param id the machine id, if a machine is reused */
 export function addNode(cluster: Cluster, { name, address }: texts.NamedHost, id?: string): Machine {

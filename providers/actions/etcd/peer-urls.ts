@@ -7,7 +7,7 @@ import { isIdentifyingName } from "../../engine/model/host-names.ts";
 import { identityOf, nodeNameOf, stayingEtcdHosts } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { bracketIpv6, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
-import { confReaders, hostAndPort } from "../../formats/etcd/conf.ts";
+import { confReaders, hostAndPort, hostOfUrl } from "../../formats/etcd/conf.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { splitItems } from "../../formats/shell-assignments.ts";
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
@@ -25,7 +25,7 @@ function peerUrlsOn(name: string, facts: MasterFacts, change: Change) {
   const identity = identityOf(name, change);
   const [address = name] = identity.addresses;
   const isUsable = (url: string): boolean => {
-    const host = hostAndPort(url)?.host ?? "";
+    const host = hostOfUrl(url);
     const [isKnown, isConfigured] = [isAddressOf(identity, host), advertised.includes(url) && isIdentifyingName(host)];
     // The stored state also knows the host by its former addresses.
     const isCurrent = isAddressOf({ name: address, addresses: facts.identity.addresses ?? [] }, host);

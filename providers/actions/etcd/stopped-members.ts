@@ -17,7 +17,7 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
-import { hostAndPort } from "../../formats/etcd/conf.ts";
+import { hostOfUrl } from "../../formats/etcd/conf.ts";
 import { hasAnswered, isReachable } from "../../formats/facts.ts";
 import { type Explanation, verbatim } from "../../formats/text/explained-error.ts";
 import { cliCommand, manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
@@ -78,7 +78,7 @@ export function stoppedMembers(world: World, change: Change): Record<string, Mas
 }
 
 const isUrlOf = (name: string, url: string, change: Change): boolean =>
-  isAddressOf(identityOf(name, change), hostAndPort(url)?.host ?? "");
+  isAddressOf(identityOf(name, change), hostOfUrl(url));
 
 /** Returns the peers in the running members' etcd.conf. A member is deleted there right after its removal. */
 const initialPeerUrls = (world: World, change: Change): string[] =>

@@ -8,7 +8,7 @@ import { isIdentifyingName } from "../../engine/model/host-names.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Observation } from "../../engine/model/world.ts";
-import { hostAndPort } from "../../formats/etcd/conf.ts";
+import { hostOfUrl } from "../../formats/etcd/conf.ts";
 import { parseFlannelEndpoints } from "../../formats/flanneld.ts";
 import { withoutHostname } from "../../formats/machines.ts";
 import { firstStartOf, restoreSteps, startServiceSteps } from "../plan-machine.ts";
@@ -50,7 +50,7 @@ export function planMachines({ record: { rebuilt, members }, world }: MachinesIn
 /** The package's own file has only a loopback endpoint. */
 const isFlannelConfigured = ({ files: { flanneld, masterConfig } }: MasterFacts): boolean =>
   !usesOpenShiftSdn(masterConfig?.text ?? "") &&
-  parseFlannelEndpoints(flanneld?.text ?? "").some((url) => isIdentifyingName(hostAndPort(url)?.host ?? ""));
+  parseFlannelEndpoints(flanneld?.text ?? "").some((url) => isIdentifyingName(hostOfUrl(url)));
 
 /** flanneld waits for etcd, etcd's pod for docker, and docker for an enabled flanneld. So flanneld comes after etcd. */
 export const planFlannelStarts = ({ record, world }: MachinesInput): Step[] =>

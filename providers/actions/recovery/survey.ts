@@ -22,7 +22,7 @@ import { pendingArchive } from "../../engine/model/returns.ts";
 import type { Observation, World } from "../../engine/model/world.ts";
 import { bracketIpv6, isAddressOf, mayBeSameHost } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
-import { hostAndPort } from "../../formats/etcd/conf.ts";
+import { hostAndPort, hostOfUrl } from "../../formats/etcd/conf.ts";
 import { ifKnown, ifReachable, isReachable, type HostAddresses, type Unknown } from "../../formats/facts.ts";
 import { apiLines, serverEntries } from "../../formats/haproxy/edit.ts";
 import { clientUrls } from "../../formats/master-config.ts";
@@ -97,20 +97,20 @@ function knownPeers(observed: Observation): Record<"members" | "doubtful", HostA
   const [enabled, all] = [survivingMembers, survivingHosts].map((find) => Object.values(find(observed.world)));
   const hosts = (enabled?.length ? enabled : all) ?? [];
   // After a manual restore, a peer URL may be a former address, or localhost. Each start updates the client URLs.
-  const isDeclared = (url: string): boolean => isDeclaredAddress(hostAndPort(url)?.host ?? "", observed);
+  const isDeclared = (url: string): boolean => isDeclaredAddress(hostOfUrl(url), observed);
   const listed = hosts
     .flatMap(({ etcd }) => etcd?.members ?? [])
     .map(({ name, clientURLs, peerURLs }) => ({ name, url: clientURLs.find(isDeclared) ?? peerURLs[0] }));
   const peers = Object.fromEntries(
     (listed.length > 0 ? listed : hosts.flatMap(configuredPeers)).flatMap(({ name, url = "" }) => {
-      const host = hostAndPort(url)?.host ?? "";
+      const host = hostOfUrl(url);
       const address = /^(?:localhost\b.*|127\.0\.0\.1|[0.:]+|[0:]+:1)$/.test(host) ? name : host;
       return isAddress(address) ? [[isHostName(name) ? name : address, address] as const] : [];
     }),
   );
   const used = (all ?? [])
     .flatMap(({ files }) => undefinedIfRefused(() => clientUrls(files.masterConfig?.text ?? "")) ?? [])
-    .map((url) => hostAndPort(url)?.host ?? "");
+    .map(hostOfUrl);
   const isShown = (name: string, address: string): boolean =>
     listed.length > 0 ||
     isDeclaredAddress(address, observed) ||

@@ -117,8 +117,9 @@ export function hasRetirementBegun(name: string, world: World, change: Change, i
   if (ifReachable(world.cluster)?.nodes.every((node) => node.name !== name)) return true;
   if (isLeavingNode(name, change)) return isResumed;
   const isOff = ({ manifest }: { manifest: string }): boolean => !!facts && isManifestDisabled(facts, manifest);
-  const signs = [isOff(controllersPod), isCordonedOrOutOfPool(name, world, change)];
-  return isResumed ? signs.includes(true) : !signs.includes(false) && isOff(apiPod);
+  const isOutOfService = isCordonedOrOutOfPool(name, world, change);
+  if (isResumed) return isOutOfService || isOff(controllersPod);
+  return isOutOfService && isOff(controllersPod) && isOff(apiPod);
 }
 
 /** Reports the egress IPs that cannot be given back to a returning master. */

@@ -11,7 +11,7 @@ import { allEtcdHosts } from "../../engine/model/identity.ts";
 import { matchingMembers, memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
-import { hostAndPort } from "../../formats/etcd/conf.ts";
+import { hostOfUrl } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
@@ -56,7 +56,7 @@ const etcdUrlsOf = (facts: World["hosts"][string] | undefined): string[] =>
   (isReachable(facts) && undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""))) || [];
 
 export const listsEtcdHost = (facts: World["hosts"][string] | undefined, host: HostIdentity): boolean =>
-  etcdUrlsOf(facts).some((url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
+  etcdUrlsOf(facts).some((url) => isAddressOf(host, hostOfUrl(url)));
 
 export const expiredEtcdCertificates = (facts: MasterFacts): string[] =>
   expiredCertificatePaths(facts).filter((path) => etcdCertificatePaths.includes(path));

@@ -48,7 +48,7 @@ export function apiRoutes({ hosts, leftovers }: World, change: Change): ApiRoute
   });
   const records = searches.flatMap(({ api = [] }) => api);
   return [...new Set([...inKubeconfigs, ...configured])].flatMap((url) => {
-    const [host, port] = [hostOfUrl(new URL(url)), Number(new URL(url).port || 443)];
+    const [host, port] = [bareHostname(new URL(url)), Number(new URL(url).port || 443)];
     const answers = isIpLiteral(host)
       ? [host]
       : records.flatMap(({ name, addresses }) => (name.toLowerCase() === host ? addresses.join() : []));
@@ -86,9 +86,9 @@ function sharedApiUrl(masters: readonly ApiServer[], world: World, change: Chang
   ].flatMap((url) => (url !== undefined && URL.canParse(url) ? [new URL(url)] : []));
   const isValidOnAllMasters = (host: string) =>
     masters.length > 0 && !isLeavingHost(host, world, change) && masters.every((master) => servesCertFor(host, master));
-  const validUrls = candidates.filter((url) => isValidOnAllMasters(hostOfUrl(url)));
+  const validUrls = candidates.filter((url) => isValidOnAllMasters(bareHostname(url)));
   const masterNames = new Set(stayingMasters(change).flatMap((name) => namesOf(name, change)));
-  const bestUrl = validUrls.find((url) => !masterNames.has(canonicalAddress(hostOfUrl(url)))) ?? validUrls[0];
+  const bestUrl = validUrls.find((url) => !masterNames.has(canonicalAddress(bareHostname(url)))) ?? validUrls[0];
   return bestUrl && urlWithPort(bestUrl);
 }
 
@@ -101,7 +101,7 @@ function ownApiUrl(master: ApiServer | undefined): string | undefined {
   return hostname && `https://${bracketIpv6(hostname)}:${facts.apiPort}`;
 }
 
-const hostOfUrl = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, "$1");
+const bareHostname = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, "$1");
 const urlWithPort = ({ protocol, hostname, port }: URL): string =>
   `${protocol}//${hostname}:${port === "" ? 443 : port}`;
 

@@ -2,7 +2,7 @@
 import { YAMLParseError, parse } from "yaml";
 import { z } from "zod";
 import { isIpLiteral } from "../../formats/addresses.ts";
-import { type ConfReader, hostAndPort, parseEtcdSettings } from "../../formats/etcd/conf.ts";
+import { type ConfReader, hostAndPort, hostOfUrl, parseEtcdSettings } from "../../formats/etcd/conf.ts";
 import { isAddress } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
@@ -125,8 +125,6 @@ function currentContextOf(files: ArchivedFiles, path: string): { server: string 
   const caPem = cluster["certificate-authority-data"];
   return { server: cluster.server, authority: caPem, certificate: user["client-certificate-data"] };
 }
-
-const hostOfUrl = (text: string | null | undefined): string => hostAndPort(text ?? "")?.host ?? "";
 
 /** Checks whether an address must be assigned to an interface, which excludes wildcard and loopback addresses. */
 const isInterfaceAddress = (host: string): boolean =>

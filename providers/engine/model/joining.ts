@@ -3,7 +3,7 @@ import { applyPatch, structuredPatch } from "diff";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type HostIdentity, bracketIpv6, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
-import { type EtcdPeer, hostAndPort, parseOwnMember } from "../../formats/etcd/conf.ts";
+import { type EtcdPeer, hostAndPort, hostOfUrl, parseOwnMember } from "../../formats/etcd/conf.ts";
 import { type FileFacts, type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { isHostName } from "../../formats/settings.ts";
@@ -38,7 +38,7 @@ export function joiningMember(name: string, world: World, change: Change): EtcdP
         fix: "Restore the file from a backup.",
       });
     const member = parseOwnMember(etcdConf.text);
-    const other = member.peerURLs.find((url) => !isAddressOf(identityOf(name, change), hostAndPort(url)?.host ?? ""));
+    const other = member.peerURLs.find((url) => !isAddressOf(identityOf(name, change), hostOfUrl(url)));
     if (other === undefined) return member;
     throw new Refusal("initial-member-elsewhere", {
       summary: "The etcd peer URL in this file points to another host.",
@@ -202,8 +202,6 @@ export interface ListUpdateInput {
   /** The change in which the returning masters count as staying hosts. */
   readonly change: Change;
 }
-
-const hostOfUrl = (url: string): string => hostAndPort(url)?.host ?? "";
 
 /** Compares a master's etcd URLs with another master's. Returns the URLs to add (`lacking`) and hosts to remove. */
 export function urlDifferences(

@@ -5,7 +5,7 @@ import { clientUrl } from "../../cluster/etcd/shell.ts";
 import { type EtcdFacts, type MasterFacts, listensForEtcd, seesLeader } from "../../cluster/master/facts.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
-import { hostAndPort } from "../../formats/etcd/conf.ts";
+import { hostOfUrl } from "../../formats/etcd/conf.ts";
 import type { EndpointStatus, ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
@@ -67,9 +67,7 @@ export function separateClusters({ hosts }: Pick<World, "hosts">, names = Object
 /** Finds the etcd members whose peer URL points to this host or, if there are none, that are named after the host. */
 export function matchingMembers(name: string, change: KnownHosts, members: readonly ListedMember[]): ListedMember[] {
   const identity = identityOf(name, change);
-  const matches = members.filter((member) =>
-    member.peerURLs.some((url) => isAddressOf(identity, hostAndPort(url)?.host ?? "")),
-  );
+  const matches = members.filter((member) => member.peerURLs.some((url) => isAddressOf(identity, hostOfUrl(url))));
   return matches.length > 0 ? matches : members.filter((member) => [name, ...identity.addresses].includes(member.name));
 }
 

@@ -3,7 +3,7 @@ import { etcdConfReader, runsEtcd, type MasterFacts } from "../../cluster/master
 import { apiPod } from "../../cluster/paths.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
-import { hostAndPort, parseInitialCluster, type InitialMember } from "../../formats/etcd/conf.ts";
+import { hostOfUrl, parseInitialCluster, type InitialMember } from "../../formats/etcd/conf.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import type { PastRecovery, RecoveryRecord, SetHistory } from "../../formats/recovery-record.ts";
@@ -111,7 +111,7 @@ const memberUrlsOn = (facts: MasterFacts): string[] => [
 ];
 
 const isListedIn = (urls: readonly string[], name: string, address: string): boolean =>
-  urls.some((url) => isAddressOf({ name, addresses: [address] }, hostAndPort(url)?.host ?? ""));
+  urls.some((url) => isAddressOf({ name, addresses: [address] }, hostOfUrl(url)));
 
 const factsExcept = ({ hosts }: ObservedHosts, excluded: object): MasterFacts[] =>
   Object.entries(hosts).flatMap(([name, facts]) => (isReachable(facts) && !Object.hasOwn(excluded, name) ? facts : []));

@@ -2,7 +2,7 @@
 import { faultTolerance } from "../../cluster/etcd/quorum.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
-import { hostAndPort } from "../../formats/etcd/conf.ts";
+import { hostOfUrl } from "../../formats/etcd/conf.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { clientUrls, masterCountOf } from "../../formats/master-config.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -34,7 +34,7 @@ export function hasUnloadedLists(facts: MasterFacts, returning: readonly HostIde
   // The restart's own check then refuses the file.
   if (!now) return true;
   const isKept = (url: string): boolean =>
-    now.urls.includes(url) || returning.some((host) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
+    now.urls.includes(url) || returning.some((host) => isAddressOf(host, hostOfUrl(url)));
   const hasFewer =
     (now.count ?? Infinity) + returning.length < (loaded.masterCount ?? 0) || !loaded.etcdUrls.every(isKept);
   const hasMore =
@@ -55,9 +55,7 @@ export const isRestartUnderWay = (facts: MasterFacts): boolean =>
  */
 export function usesTooFewMembers(facts: MasterFacts, change: Change, isEdited: boolean): boolean {
   const configuredUrls = () => undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""));
-  const hosts = (facts.loaded?.etcdUrls ?? (isEdited ? configuredUrls() : undefined) ?? []).map(
-    (url) => hostAndPort(url)?.host ?? "",
-  );
+  const hosts = (facts.loaded?.etcdUrls ?? (isEdited ? configuredUrls() : undefined) ?? []).map(hostOfUrl);
   if (hosts.length === 0) return false;
   const finalChange = hasOperation(change, "return") ? asRejoining(change) : change;
   const members = Object.keys(stayingEtcdHosts(finalChange)).map((name) => identityOf(name, finalChange));
@@ -67,11 +65,11 @@ export function usesTooFewMembers(facts: MasterFacts, change: Change, isEdited: 
 }
 
 /** Returns the masters whose API needs a restart that is postponed, because this run brings back a retired master. */
-export const restartsAfterReturn = (world: World, change: Change): string[] =>
-  hasOperation(change, "return") && change.settings.restart === "now"
-    ? stayingMasters(change).filter((host) => {
-        const facts = ifReachable(world.hosts[host]);
-        const returning = Object.keys(returningHosts(change)).map((name) => identityOf(name, change));
-        return facts !== undefined && hasUnloadedLists(facts, returning);
-      })
-    : [];
+export function restartsAfterReturn(world: World, change: Change): string[] {
+  if (!hasOperation(change, "return") || change.settings.restart !== "now") return [];
+  const returning = Object.keys(returningHosts(change)).map((name) => identityOf(name, change));
+  return stayingMasters(change).filter((host) => {
+    const facts = ifReachable(world.hosts[host]);
+    return facts !== undefined && hasUnloadedLists(facts, returning);
+  });
+}

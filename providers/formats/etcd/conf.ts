@@ -34,6 +34,9 @@ export function hostAndPort(url: string): { host: string; port: string } | undef
   return host === undefined ? undefined : { host: canonicalAddress(host), port: match?.[3] ?? "" };
 }
 
+/** Empty if the URL cannot be parsed. */
+export const hostOfUrl = (url: string | null | undefined): string => hostAndPort(url ?? "")?.host ?? "";
+
 /** Returns the entries of ETCD_INITIAL_CLUSTER, or none if unset. @throws Refusal if one is not `name=url` */
 export function parseInitialCluster(conf: string, reader: ConfReader = "shell"): InitialMember[] {
   const assignment = confReaders[reader](conf, CLUSTER_KEY);

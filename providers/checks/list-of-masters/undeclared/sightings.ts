@@ -7,7 +7,7 @@ import { stayingEtcd } from "../../../engine/model/members.ts";
 import { identityAtBalancer } from "../../../engine/model/pools.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
 import { canonicalAddress, isIpLiteral } from "../../../formats/addresses.ts";
-import { hostAndPort, parseInitialCluster } from "../../../formats/etcd/conf.ts";
+import { hostOfUrl, parseInitialCluster } from "../../../formats/etcd/conf.ts";
 import { type HostAddresses, isReachable } from "../../../formats/facts.ts";
 import { apiLines, serverEntries } from "../../../formats/haproxy/edit.ts";
 import { addressPart } from "../../../formats/haproxy/servers.ts";
@@ -82,7 +82,7 @@ const emptyIfRefused = (find: () => Sighting[]): Sighting[] => undefinedIfRefuse
 
 function etcdSightings(world: World, change: Change): Sighting[] {
   return (stayingEtcd(world, change)?.etcd.members ?? []).map(({ id, name, peerURLs }) => {
-    const hosts = peerURLs.map((url) => hostAndPort(url)?.host ?? "");
+    const hosts = peerURLs.map(hostOfUrl);
     return newSighting("member", "etcd", { name, host: hosts.find(isIpLiteral) ?? hosts[0] ?? "", detail: id });
   });
 }
@@ -144,12 +144,12 @@ function fileSightings(host: string, { files }: MasterFacts): Sighting[] {
   return [
     ...emptyIfRefused(() =>
       (masterConfig === undefined ? [] : clientUrls(masterConfig.text)).map((url) =>
-        newSighting("client-url", host, { host: hostAndPort(url)?.host ?? "" }),
+        newSighting("client-url", host, { host: hostOfUrl(url) }),
       ),
     ),
     ...emptyIfRefused(() =>
       (etcdConf === undefined ? [] : parseInitialCluster(etcdConf.text)).map(({ name, url }) =>
-        newSighting("initial-cluster", host, { name, host: hostAndPort(url)?.host ?? "" }),
+        newSighting("initial-cluster", host, { name, host: hostOfUrl(url) }),
       ),
     ),
   ];

@@ -12,9 +12,11 @@ import { editInventory } from "../providers/formats/inventory/edit.ts";
 import { largeInventory, largeYamlInventory } from "../tests/formats/inventory/large.ts";
 import { dropFromInventory } from "../tests/formats/inventory/one-file.ts";
 import { readWithAnsible, withoutAnsible } from "../tests/resources/ansible-inventory/ansible.ts";
+import { cpuMilliseconds } from "../tests/support/cpu-time.ts";
 import { main, showProgress } from "../tools/progress.ts";
 
 const maxMilliseconds = 100;
+const shapes = ["ini", "yaml", "yaml with aliases"];
 
 function bestTime(runs: number, work: () => unknown): number {
   const times = Array.from({ length: runs }, () => {
@@ -47,8 +49,10 @@ function measure(): number {
     bestTime(5, () => dropFromInventory(yaml, host, "yaml")),
   );
   for (const hosts of [5000, 50_000])
-    for (const form of ["ini", "yaml"] as const) {
-      const { stdout } = spawnSync(process.execPath, [import.meta.filename, form, String(hosts)], { encoding: "utf8" });
+    for (const form of shapes) {
+      const { stdout } = spawnSync(process.execPath, [...process.execArgv, import.meta.filename, form, String(hosts)], {
+        encoding: "utf8",
+      });
       showProgress(`a whole run's edit and proof of ${hosts} hosts as ${form}: ${stdout.trim()}`);
     }
   const folder = mkdtempSync(join(tmpdir(), "bench-inventory-"));
@@ -73,18 +77,19 @@ function measure(): number {
 }
 
 /** Times everything that a run does with an inventory. It is called in a separate process, to measure the memory. */
-function wholeRun(form: "ini" | "yaml", hosts: number): number {
-  const text = form === "yaml" ? largeYamlInventory(hosts) : largeInventory(hosts).text;
+function wholeRun(form: string, hosts: number): number {
+  const text =
+    form === "ini" ? largeInventory(hosts).text : largeYamlInventory(hosts, form === "yaml" ? undefined : "aliases");
   const before = process.memoryUsage().rss;
-  const took = bestTime(1, () =>
-    editInventory(text, form, [{ name: "master-1.example.com", addresses: ["10.255.0.1"] }]),
+  const took = cpuMilliseconds(Number.MAX_VALUE, () =>
+    editInventory(text, form === "ini" ? "ini" : "yaml", [{ name: "master-1.example.com", addresses: ["10.255.0.1"] }]),
   );
   const grown = process.resourceUsage().maxRSS / 1024 - before / 2 ** 20;
   console.log(
-    `${took.toFixed(0)} ms, ${grown.toFixed(0)} MiB of memory for ${(text.length / 2 ** 20).toFixed(1)} MiB of text`,
+    `${took.toFixed(0)} ms of CPU, ${grown.toFixed(0)} MiB of memory for ${(text.length / 2 ** 20).toFixed(1)} MiB of text`,
   );
   return 0;
 }
 
-const [form, hosts] = process.argv.slice(2);
-await main(() => Promise.resolve(form === "ini" || form === "yaml" ? wholeRun(form, Number(hosts)) : measure()));
+const [form = "", hosts] = process.argv.slice(2);
+await main(() => Promise.resolve(shapes.includes(form) ? wholeRun(form, Number(hosts)) : measure()));

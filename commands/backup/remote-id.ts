@@ -12,7 +12,8 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { isMap, isScalar, parseDocument } from "yaml";
+import { isMap, isScalar } from "yaml";
+import { parseYamlDocument } from "../../providers/formats/parse-yaml.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
 import { messageOf, verbatim } from "../../providers/formats/text/explained-error.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
@@ -21,7 +22,7 @@ import { projectFolder } from "../project.ts";
 import { chooseStack, type StackChoice } from "../stack-file.ts";
 
 /** Like pulumi, this accepts a carriage return alone as a line break. All offsets stay the same. */
-const parseStackText = (text: string) => parseDocument(text.replaceAll(/\r(?!\n)/g, "\n"));
+const parseStackText = (text: string) => parseYamlDocument(text.replaceAll(/\r(?!\n)/g, "\n"));
 
 /** Inserts `remoteId` before `remote`, and changes no other byte. Returns undefined if the file has no place for it. */
 export function withRemoteId(text: string, id: string): string | undefined {
@@ -31,7 +32,7 @@ export function withRemoteId(text: string, id: string): string | undefined {
     .map((pair) => pair.key)
     .filter(isScalar)
     .find(({ value }) => value === "remote");
-  if (!backup || !key?.range) return undefined;
+  if (!backup || backup.has("remoteId") || !key?.range) return undefined;
   const before = text.slice(0, key.range[0]);
   const entry = key.type === "QUOTE_DOUBLE" ? `"remoteId": "${id}"` : `remoteId: ${id}`;
   const separator = backup.flow ? ", " : (/(?:\r\n|\r|\n) *$/.exec(before)?.[0] ?? "\n");

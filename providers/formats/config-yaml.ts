@@ -1,7 +1,7 @@
 /** Parses a Pulumi configuration file. Errors never quote its content, which may include secrets. */
-import { type Document, LineCounter, isMap, isNode, isScalar, isSeq, parseDocument, visit } from "yaml";
+import { type Document, LineCounter, isMap, isNode, isScalar, isSeq, visit } from "yaml";
 import type { SettingsSource } from "./check-settings.ts";
-import { yamlErrorKind } from "./masked-file.ts";
+import { parseYamlDocument, yamlErrorFix, yamlErrorKind } from "./parse-yaml.ts";
 import { Refusal } from "./text/refusal.ts";
 
 export const isYamlMapping = (value: unknown): value is Record<string, unknown> =>
@@ -22,10 +22,6 @@ export function refuseDeepNesting(file: string, text: string): void {
   }
 }
 
-/** The parser's own check for duplicate keys takes quadratic time. */
-const parse = (text: string, lineCounter: LineCounter): Document =>
-  parseDocument(text, { lineCounter, merge: true, prettyErrors: false, logLevel: "error", uniqueKeys: false });
-
 /** Returns the position of the first key that its mapping already has. */
 function findDuplicateKey(document: Document): number | undefined {
   const positions: number[] = [];
@@ -43,7 +39,7 @@ function findDuplicateKey(document: Document): number | undefined {
 /** Treats an empty file as an empty mapping. A syntax error throws a Refusal with the file and line. */
 export function parseYamlMapping(file: string, text: string): Record<string, unknown> {
   const lineCounter = new LineCounter();
-  const document = parse(text, lineCounter);
+  const document = parseYamlDocument(text, { lineCounter, merge: true });
   const [error] = document.errors;
   const position = error?.pos[0] ?? findDuplicateKey(document);
   if (position !== undefined) {
@@ -52,7 +48,7 @@ export function parseYamlMapping(file: string, text: string): Record<string, unk
     throw new Refusal("settings", {
       summary: `${file} is not valid YAML at line ${line}, column ${col} (${kind}).`,
       fix: error
-        ? "Correct the syntax of that line."
+        ? yamlErrorFix(error)
         : "Merge the contents of that key into the earlier key of the same name. A key, such as `config:`, may appear only once.",
     });
   }
@@ -67,12 +63,7 @@ export function parseYamlMapping(file: string, text: string): Record<string, unk
 function resolveAliases(file: string, document: Document): unknown {
   try {
     return document.toJS();
-  } catch (error) {
-    if (error instanceof Error && error.message.startsWith("Excessive alias count"))
-      throw new Refusal("settings", {
-        summary: `${file} has YAML aliases that expand to too many values.`,
-        fix: "Use an anchor at most 100 times, and do not nest aliases. Write the other values out.",
-      });
+  } catch {
     throw new Refusal("settings", {
       summary: `${file} has a YAML alias that cannot be resolved.`,
       details: "YAML treats an unquoted value that starts with `*` as an alias.",
@@ -103,6 +94,6 @@ function linesByPath(text: string): Map<string, number> {
     if (isSeq(value)) value.items.forEach((item, at) => add([...path, String(at)], item, item));
     if (isMap(value)) for (const pair of value.items) add([...path, String(pair.key)], pair.key, pair.value);
   };
-  add([], undefined, parse(text, lineCounter).contents);
+  add([], undefined, parseYamlDocument(text, { lineCounter, merge: true }).contents);
   return lines;
 }

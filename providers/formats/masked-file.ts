@@ -1,9 +1,10 @@
 /** Masks edited files for display. A password can look like any word, so only its position makes a word harmless. */
 import { structuredPatch } from "diff";
-import { type YAMLError, isPair, isScalar, parseDocument, visit } from "yaml";
+import { isPair, isScalar, visit } from "yaml";
 import type { FileReplacement } from "./facts.ts";
 import { haproxyWords } from "./haproxy/tokens.ts";
 import { parseHostsEntries } from "./hosts-file.ts";
+import { parseYamlDocument } from "./parse-yaml.ts";
 import { maskLine } from "./text/mask.ts";
 import { escapeControls } from "./text/quote.ts";
 
@@ -41,7 +42,7 @@ const maskAssignments = (text: string, pattern: RegExp): string =>
 function maskYaml(text: string): string {
   const maskGap = (gap: string): string => gap.replace(/#[^\n]*|[^\s:,?{}[\]-]\S*/g, maskRest);
   let [shown, end] = ["", 0];
-  visit(parseDocument(text, { uniqueKeys: false, logLevel: "silent" }), {
+  visit(parseYamlDocument(text), {
     Scalar(role, { range }, parents) {
       if (!range) return;
       const keys = parents.filter(isPair).map(({ key }) => (isScalar(key) ? String(key.value) : ""));
@@ -97,14 +98,19 @@ const lineMaskers: Partial<Record<FileFormat, (line: string) => string>> = {
 
 const sectionHeader = /(?<=^\s{0,20})(?:\[[^\]\s]+\](?=\s*(?:#|$))|(?:backend|listen|frontend)\s+[\w.:-]+)/;
 
-/** Names the section of the line with this number, such as `[masters]`, `backend api` or `masters.hosts`. */
-function sectionOf(lines: readonly string[], number: number, format: FileFormat, depth = 2): string {
-  const indentOf = (line = ""): number => line.search(/[^ -]|$/);
+/** Names the section of each line, such as `[masters]`, `backend api` or `masters.hosts`. */
+function sectionsOf(lines: readonly string[], format: FileFormat): string[] {
   const header = format === "yaml" ? /(?<=^ {0,80}"?)[^\s"#]+(?="?:(?:\s|$))/ : sectionHeader;
-  const indent = format === "yaml" ? indentOf(lines[number - 1]) : Infinity;
-  const at = lines.findLastIndex((line, index) => index < number && indentOf(line) < indent && header.test(line));
-  const parent = format === "yaml" && at > 0 && depth > 1 ? sectionOf(lines, at + 1, format, 1) : "";
-  return [parent, header.exec(lines[at] ?? "")?.[0]].filter(Boolean).join(".");
+  let open: { name: string; indent: number }[] = [];
+  return lines.map((line) => {
+    const [name, indent] = [header.exec(line)?.[0], format === "yaml" ? line.search(/[^ -]|$/) : 0];
+    const parents = open.filter((each) => each.indent < indent);
+    if (name !== undefined) open = [...parents, { name, indent }];
+    return (format === "yaml" ? parents : open)
+      .slice(-2)
+      .map((each) => each.name)
+      .join(".");
+  });
 }
 
 /** Returns a unified diff that is safe for a terminal. In place of context lines, each hunk names its section. */
@@ -112,11 +118,12 @@ export function maskedDiff({ before: { path, text }, after }: FileReplacement, f
   const linesOf = (file: string): string[] =>
     (format === "yaml" ? maskYaml(file) : format === "shell" ? maskAssignments(file, assignment) : file).split("\n");
   const [oldText, newText, mask] = [linesOf(text), linesOf(after), lineMaskers[format] ?? String];
+  const [oldSections, newSections] = [sectionsOf(oldText, format), sectionsOf(newText, format)];
   // As in a unified diff, a range of zero lines starts at the number of the preceding line.
   const range = (start: number, count: number): string => `${count === 0 ? start - 1 : start},${count}`;
   const { hunks } = structuredPatch(path, path, text, after, "", "", { context: 0 });
   const lines = hunks.flatMap(({ oldStart, oldLines, newStart, newLines }) => {
-    const section = oldLines > 0 ? sectionOf(oldText, oldStart, format) : sectionOf(newText, newStart, format);
+    const section = (oldLines > 0 ? oldSections[oldStart - 1] : newSections[newStart - 1]) ?? "";
     return [
       `@@ -${range(oldStart, oldLines)} +${range(newStart, newLines)} @@ ${section}`.trimEnd(),
       ...oldText.slice(oldStart - 1, oldStart - 1 + oldLines).map((line) => `-${mask(line)}`),
@@ -126,6 +133,3 @@ export function maskedDiff({ before: { path, text }, after }: FileReplacement, f
   const shorten = (line: string): string => escapeControls(line.length > 500 ? `${line.slice(0, 500)}…` : line);
   return [`--- ${path}`, `+++ ${path}`, ...lines].map(shorten).join("\n");
 }
-
-/** Describes a syntax error without the parser's message, which may quote the file. */
-export const yamlErrorKind = ({ code }: YAMLError): string => code.toLowerCase().replaceAll("_", " ");

@@ -2,24 +2,13 @@
  * Edits `etcdClientInfo.urls` and `masterCount` in master-config.yaml, and NO_PROXY in master.env. The `yaml` package
  * only finds positions. The text is edited in place, so that comments, quotes and line endings are preserved.
  */
-import {
-  type CST,
-  type Node,
-  type Scalar,
-  type YAMLMap,
-  type YAMLSeq,
-  isAlias,
-  isMap,
-  isScalar,
-  isSeq,
-  parseAllDocuments,
-  parseDocument,
-} from "yaml";
+import { type CST, type Node, type Scalar, type YAMLMap, type YAMLSeq, isAlias, isMap, isScalar, isSeq } from "yaml";
 import { type HostIdentity, addressMatcher, isAddressOf, withoutReusedAddresses } from "./addresses.ts";
 import { memoizeRecent, sortedKeysJson } from "./collections.ts";
 import { hostOfUrl } from "./etcd/conf.ts";
+import { parseYamlDocument, parseYamlDocuments, yamlErrorFix, yamlErrorKind } from "./parse-yaml.ts";
 import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-assignments.ts";
-import { maskValue, yamlErrorKind } from "./masked-file.ts";
+import { maskValue } from "./masked-file.ts";
 import type { Explanation } from "./text/explained-error.ts";
 import type { RefusalCode } from "./text/refusal-codes.ts";
 import { Refusal } from "./text/refusal.ts";
@@ -313,13 +302,13 @@ const cachedRootMapping = memoizeRecent(32, parseRootMapping);
 
 function parseRootMapping(yaml: string): YAMLMap {
   // OpenShift 3.11 uses the last of two duplicate keys, so duplicates only matter for the keys that are edited here.
-  const documents = [...parseAllDocuments(yaml, { keepSourceTokens: true, prettyErrors: false, uniqueKeys: false })];
+  const documents = parseYamlDocuments(yaml, { keepSourceTokens: true });
   const error = documents.flatMap((document) => document.errors)[0];
   if (error !== undefined)
     throw refusalAt(yaml, error.pos[0], "yaml-invalid", {
       summary: "The file is not valid YAML.",
       details: `The YAML parser reports: ${yamlErrorKind(error)}.`,
-      fix: "Fix the syntax error.",
+      fix: yamlErrorFix(error),
     });
   const [root] = documents.map((document) => document.contents);
   if (documents.length > 1)
@@ -371,11 +360,11 @@ export const parseMasterSettings = (text: string): Readonly<Record<string, unkno
 
 function parseMapping(text: string): Record<string, unknown> | undefined {
   try {
-    const document = parseDocument(text.replaceAll(/\r\n?/g, "\n"), { uniqueKeys: false, logLevel: "silent" });
+    const document = parseYamlDocument(text.replaceAll(/\r\n?/g, "\n"), { logLevel: "silent" });
     const settings: unknown = document.errors.length > 0 ? null : document.toJS();
     return typeof settings === "object" && settings !== null ? { ...settings } : undefined;
   } catch {
-    // The yaml package throws if a document has too many aliases.
+    // The yaml package throws for an alias without an anchor.
     return undefined;
   }
 }

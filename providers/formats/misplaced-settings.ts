@@ -1,17 +1,6 @@
 /** Finds settings in places of a configuration file that Pulumi ignores without a message. */
-import {
-  type Document,
-  LineCounter,
-  type Pair,
-  isAlias,
-  isMap,
-  isNode,
-  isPair,
-  isScalar,
-  isSeq,
-  parseAllDocuments,
-  visit,
-} from "yaml";
+import { type Document, LineCounter, type Pair, isAlias, isMap, isNode, isPair, isScalar, isSeq, visit } from "yaml";
+import { parseYamlDocuments } from "./parse-yaml.ts";
 import { settingKeys, settingsSchema } from "./settings.ts";
 import { escapeControls } from "./text/quote.ts";
 import { Refusal } from "./text/refusal.ts";
@@ -72,7 +61,7 @@ function misplacedPairs(document: Document, isFirst: boolean): { pair: Pair; pla
 /** Returns a refusal if the text has misplaced settings. It shows no values, because they may be secrets. */
 export function findMisplacedSettings(file: string, text: string, only?: "backup"): Refusal[] {
   const lineCounter = new LineCounter();
-  const lines = parseAllDocuments(text, { lineCounter, uniqueKeys: false, prettyErrors: false })
+  const lines = parseYamlDocuments(text, { lineCounter })
     .flatMap((document, index) => misplacedPairs(document, index === 0))
     .filter(({ pair }) => only === undefined || mayConcernBackups(pair))
     .map(({ pair, place }) => {

@@ -2,7 +2,6 @@
  * Lists the API's URLs, and chooses the one to recommend in place of a leaving master's URL. A kubelet accepts only
  * names that are in the API's certificate, to which openshift-ansible never adds a load balancer's own address.
  */
-import { parse } from "yaml";
 import { z } from "zod";
 import { apiThroughBalancer } from "../../cluster/haproxy/server-state.ts";
 import type { ApiUrl } from "../../cluster/leftovers/known-files.ts";
@@ -14,6 +13,7 @@ import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { bracketIpv6, canonicalAddress, defaultApiPort, isIpLiteral } from "../../formats/addresses.ts";
 import { isReachable } from "../../formats/facts.ts";
+import { parseYamlValue } from "../../formats/parse-yaml.ts";
 
 interface ApiServer {
   readonly name: string;
@@ -169,7 +169,7 @@ const masterConfigSchema = z.object({
 /** Parses the API's names from master-config.yaml. Another check refuses a file that cannot be parsed. */
 function apiSettings({ files: { masterConfig } }: MasterFacts): z.infer<typeof masterConfigSchema> {
   try {
-    return masterConfigSchema.parse(parse(masterConfig?.text ?? "", { uniqueKeys: false, logLevel: "silent" }) ?? {});
+    return masterConfigSchema.parse(parseYamlValue(masterConfig?.text ?? "", { logLevel: "silent" }) ?? {});
   } catch {
     return masterConfigSchema.parse({});
   }

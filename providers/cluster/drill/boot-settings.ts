@@ -1,8 +1,8 @@
 /** Reads from a backup the settings that are needed to start its API server and etcd member in a sandbox. */
-import { YAMLParseError, parse } from "yaml";
 import { z } from "zod";
 import { isIpLiteral } from "../../formats/addresses.ts";
 import { type ConfReader, hostAndPort, hostOfUrl, parseEtcdSettings } from "../../formats/etcd/conf.ts";
+import { parseYamlValue } from "../../formats/parse-yaml.ts";
 import { isAddress } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
@@ -99,9 +99,9 @@ function readYaml<T>(files: ArchivedFiles, path: string, schema: z.ZodType<T>): 
   const text = requiredText(files, path);
   let value: unknown;
   try {
-    value = parse(text, { uniqueKeys: false, merge: true, logLevel: "error" });
+    value = parseYamlValue(text, { merge: true });
   } catch (error) {
-    const line = error instanceof YAMLParseError ? ` (line ${error.linePos?.[0].line ?? 1})` : "";
+    const line = error instanceof SyntaxError ? ` (${error.message})` : "";
     throw unusableFileRefusal(files, path, `is not valid YAML${line}`);
   }
   const { data, error } = schema.safeParse(value);

@@ -1,7 +1,7 @@
 /** Finds out whether a host can write files, and can stop and start pods. The probe itself writes nothing. */
-import { parseDocument } from "yaml";
 import { z } from "zod";
 import type { PartlyKnown } from "../../formats/facts.ts";
+import { parseYamlValue } from "../../formats/parse-yaml.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { masterPaths, volumeFolderName } from "../paths.ts";
 import { withFramedOutput } from "./framed-output.ts";
@@ -108,8 +108,8 @@ const podSchema = z.object({ metadata: z.object({ name: z.string(), namespace: z
 /** Returns undefined for a file that is not a manifest, which the kubelet skips. */
 function podOfManifest(text: string): string | undefined {
   try {
-    const document = parseDocument(text.replaceAll(/\r\n?/g, "\n"), { uniqueKeys: false, logLevel: "silent" });
-    const { namespace, name } = podSchema.parse(document.toJS({ maxAliasCount: 10 })).metadata;
+    const pod = parseYamlValue(text.replaceAll(/\r\n?/g, "\n"), { logLevel: "silent" });
+    const { namespace, name } = podSchema.parse(pod).metadata;
     return `${namespace}/${name}`;
   } catch {
     return undefined;

@@ -1,6 +1,6 @@
 /** Finds the API server that each kubeconfig on a host uses. No key, token or user credential leaves the host. */
-import { parse } from "yaml";
 import { z } from "zod";
+import { parseYamlValue } from "../../formats/parse-yaml.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 
 /** The API server of a kubeconfig's current context. Kubeconfigs written by 3.11 also list other servers. */
@@ -77,7 +77,7 @@ function currentServer(yaml: string): { cluster: string; server: string } | unde
 function parseYaml(yaml: string): unknown {
   try {
     // The failsafe schema reads every value as a string, since a cluster may be named 311.
-    return parse(yaml, { schema: "failsafe", logLevel: "silent" });
+    return parseYamlValue(yaml, { schema: "failsafe", logLevel: "silent" });
   } catch {
     return undefined;
   }

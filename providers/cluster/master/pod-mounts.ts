@@ -1,8 +1,8 @@
 /** Finds the host paths and images that static pods use. Manifests are not trusted, so each path is validated. */
-import { parseAllDocuments } from "yaml";
 import { z } from "zod";
 import { memoizeRecent } from "../../formats/collections.ts";
 import { isWithin, resolveHostPath } from "../../formats/host-paths.ts";
+import { parseYamlDocuments } from "../../formats/parse-yaml.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { isInVolumeFolder } from "../paths.ts";
 
@@ -65,8 +65,8 @@ const podsSchema = validItems(
 
 const podSpecsIn = memoizeRecent(32, (manifest) => {
   try {
-    const documents = parseAllDocuments(manifest.replaceAll(/\r\n?/g, "\n"), { logLevel: "silent" });
-    const pods = documents.map((document) => document.toJS({ maxAliasCount: 10 }) as unknown);
+    const documents = parseYamlDocuments(manifest.replaceAll(/\r\n?/g, "\n"));
+    const pods = documents.map((document) => document.toJS() as unknown);
     return podsSchema.parse(pods).map(({ spec }) => spec);
   } catch {
     return [];

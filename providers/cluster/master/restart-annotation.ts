@@ -2,8 +2,9 @@
  * Restarts a static pod through an annotation. Any change to a manifest gives the pod a new UID, so the kubelet starts
  * it at once. `master-restart` stops the container instead, which counts as a crash and causes a back-off.
  */
-import { type YAMLMap, isMap, isScalar, parseDocument } from "yaml";
+import { type YAMLMap, isMap, isScalar } from "yaml";
 import { sortedKeysJson } from "../../formats/collections.ts";
+import { parseYamlDocument } from "../../formats/parse-yaml.ts";
 import { eolOf, splitLines } from "../../formats/text/lines.ts";
 import { masterPaths } from "../paths.ts";
 
@@ -24,13 +25,13 @@ export const restartRequestedAt = (manifest: string): number =>
 
 /** Sets the restart annotation, and changes nothing else. Returns undefined if the manifest is not block-style YAML. */
 export function withRestartAnnotation(manifest: string, value: string): string | undefined {
-  const document = parseDocument(manifest, { logLevel: "silent" });
+  const document = parseYamlDocument(manifest, { logLevel: "silent", uniqueKeys: true });
   const metadata: unknown = document.errors.length === 0 ? document.get("metadata", true) : undefined;
   if (!isBlockMap(metadata)) return undefined;
   const editedText = editMetadata(manifest, metadata, JSON.stringify(value));
   if (editedText === undefined) return undefined;
   document.setIn(["metadata", "annotations", restartAnnotation], value);
-  const editedDocument = parseDocument(editedText, { logLevel: "silent" });
+  const editedDocument = parseYamlDocument(editedText, { logLevel: "silent", uniqueKeys: true });
   return editedDocument.errors.length === 0 && sortedKeysJson(editedDocument.toJS()) === sortedKeysJson(document.toJS())
     ? editedText
     : undefined;

@@ -1,7 +1,7 @@
 /** Lists the keys of an encryption configuration, and the users of an htpasswd file. No secret leaves the host unhashed. */
-import { parse } from "yaml";
 import { z } from "zod";
 import { groupBy } from "../../formats/collections.ts";
+import { parseYamlValue } from "../../formats/parse-yaml.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 
@@ -65,7 +65,7 @@ const firstOfEach = <T>(items: readonly T[], keyOf: (item: T) => string): T[] =>
 export function parseMaskedKeys(masked: string): SecretEntry[] | undefined {
   let config;
   try {
-    config = encryptionSchema.parse(parse(masked, { schema: "failsafe", logLevel: "silent" }));
+    config = encryptionSchema.parse(parseYamlValue(masked, { schema: "failsafe", logLevel: "silent" }));
   } catch {
     return undefined;
   }

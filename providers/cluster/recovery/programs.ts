@@ -2,9 +2,9 @@
  * Copies etcd and etcdctl out of the image of etcd's pod. A master may have no other copy, or a newer one from a
  * package. That would raise the version of the data, and the pod would then refuse to start.
  */
-import { parse } from "yaml";
 import { z } from "zod";
 import { ifReachable, isReachable, orUnreachable } from "../../formats/facts.ts";
+import { parseYamlValue } from "../../formats/parse-yaml.ts";
 import { quote } from "../../formats/text/quote.ts";
 import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 import { enterEtcdCommand } from "../etcd/command.ts";
@@ -29,7 +29,7 @@ const podSchema = z.object({
 /** Returns the manifest of a pod that only copies the programs. Undefined if no manifest has an etcd container. */
 export function copyingPodManifest(manifests: readonly string[], run: string): string | undefined {
   for (const text of manifests) {
-    const pod = orUnreachable(() => podSchema.parse(parse(text, { logLevel: "error", uniqueKeys: false })));
+    const pod = orUnreachable(() => podSchema.parse(parseYamlValue(text)));
     const etcd = ifReachable(pod)?.spec.containers.find(({ name }) => name === "etcd");
     if (!isReachable(pod) || etcd === undefined) continue;
     const script = 'for p in etcd etcdctl; do cat "$(command -v $p)" >/programs/$p || exit; done; : >/programs/done';

@@ -1,8 +1,7 @@
 /** Reads a host's etcd endpoint from its static pod manifest (Red Hat's guide, section 5.2.1.2). */
-import { parse } from "yaml";
 import { type HostIdentity, isAddressOf, isLoopback } from "../addresses.ts";
 import { memoizeRecent } from "../collections.ts";
-import { messageOf } from "../text/explained-error.ts";
+import { parseYamlValue } from "../parse-yaml.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
@@ -29,11 +28,11 @@ const livenessCommand = memoizeRecent(16, (yaml): readonly string[] => {
 
 function parseManifest(yaml: string): unknown {
   try {
-    return parse(yaml, { logLevel: "error" }) as unknown;
+    return parseYamlValue(yaml);
   } catch (error) {
     throw new Refusal("manifest-invalid", {
       summary: "The static pod manifest of etcd is not valid YAML.",
-      details: `The YAML parser reports: ${messageOf(error).replace(/:?\n[^]*/, "")}`,
+      details: `The YAML parser reports: ${error instanceof SyntaxError ? error.message : "bad alias"}.`,
       fix: "Fix the syntax of the manifest.",
     });
   }

@@ -3,7 +3,7 @@
  * `@cert-authority` lines are never used as host keys, because that would accept the CA's key as the host's key.
  */
 import { createHmac } from "node:crypto";
-import { memoizeRecent } from "../../formats/collections.ts";
+import { groupBy, memoizeRecent } from "../../formats/collections.ts";
 
 interface KnownHostsLine {
   readonly line: number;
@@ -34,9 +34,9 @@ export interface KnownKeys {
  * @param port for any port other than 22, the names are looked up only as `[name]:port`
  */
 export function findKnownKeys(text: string, names: readonly string[], port: number): KnownKeys {
-  const { entries, caPatterns } = parseKnownHostsCached(text);
+  const { entries, entriesOf, caPatterns } = parseKnownHostsCached(text);
   const lookupNames = [...new Set(names.map((n) => knownHostsName(n, port)))];
-  const entriesPerName = lookupNames.map((name) => entries.filter((entry) => matchesHost(entry.hosts, name)));
+  const entriesPerName = lookupNames.map((name) => entriesOf(name));
   const keys = entriesPerName.map((entries) => entries.filter((entry) => !entry.isRevoked));
   const revokedEntries = entriesPerName.flat().filter((entry) => entry.isRevoked);
   const validEntries = keys.flat();
@@ -77,7 +77,7 @@ export function knownHostsName(name: string, port: number): string {
 /** Parses a known_hosts file and caches the result, because every host is looked up in the same few files. */
 const parseKnownHostsCached = memoizeRecent(4, parseKnownHosts);
 
-function parseKnownHosts(text: string): { entries: KnownHostsLine[]; caPatterns: string[] } {
+function parseKnownHosts(text: string) {
   const entries: KnownHostsLine[] = [];
   const caPatterns: string[] = [];
   for (const [index, rawLine] of text.split("\n").entries()) {
@@ -92,7 +92,24 @@ function parseKnownHosts(text: string): { entries: KnownHostsLine[]; caPatterns:
     if (keyType(key) !== type) continue;
     entries.push({ line: index + 1, isRevoked: marker === "@revoked", hosts, type, key });
   }
-  return { entries, caPatterns };
+  return { entries, entriesOf: indexByName(entries), caPatterns };
+}
+
+/** Plain names are indexed. A line with a wildcard or a salted hash must be tried, but only once for each name. */
+function indexByName(entries: readonly KnownHostsLine[]): (name: string) => KnownHostsLine[] {
+  const listed = entries.flatMap((entry) =>
+    [...new Set(/^\||[*?]/.test(entry.hosts) ? ["*"] : entry.hosts.toLowerCase().split(","))].map((name) => ({
+      name,
+      entry,
+    })),
+  );
+  const index = groupBy(listed, ({ name }) => name);
+  return memoizeRecent(10_000, (name) =>
+    [...(index.get(name) ?? []), ...(index.get("*") ?? [])]
+      .map(({ entry }) => entry)
+      .filter(({ hosts }) => matchesHost(hosts, name))
+      .sort((a, b) => a.line - b.line),
+  );
 }
 
 /** A known_hosts line applies to a host if at least one of its patterns matches, and no negated pattern does. */

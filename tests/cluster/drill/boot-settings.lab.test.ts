@@ -130,7 +130,7 @@ describe("names and addresses", () => {
     const refusal = (text: string) => () => masterWith({ "master-config.yaml": text });
     assert.throws(
       refusal(`${archivedConfig}  x: [CANARY`),
-      /^(?![^]*CANARY).*\/etc\/origin\/master\/master-config\.yaml in the archive of master-0 is not valid YAML \(line 1\d\)/,
+      /^(?![^]*CANARY).*\/etc\/origin\/master\/master-config\.yaml in the archive of master-0 is not valid YAML \(line 1\d: [a-z ]+\)/,
     );
     assert.throws(
       refusal(archivedConfig.replace("etcd-0.example.com", "a b")),

@@ -21,13 +21,14 @@ export function largeInventory(hosts: number): { text: string; gone: number[] } 
   return { text, gone };
 }
 
-/** Builds the same inventory as YAML. */
-export function largeYamlInventory(hosts: number): string {
+/** Builds the same inventory as YAML. With `aliases`, each node merges in the variables that all nodes share. */
+export function largeYamlInventory(hosts: number, style?: "aliases"): string {
   const masters = [0, 1, 2].map((n) => `master-${n}.example.com:`);
+  const shared = "openshift_node_group_name: node-config-compute";
   const nodes = Array.from({ length: hosts - masters.length }, (_, n) => [
     `node-${n}.example.com:`,
     `  ansible_host: 10.${Math.floor(n / 62500)}.${Math.floor(n / 250) % 250}.${n % 250}`,
-    "  openshift_node_group_name: node-config-compute",
+    style === undefined ? `  ${shared}` : n === 0 ? `  <<: &compute { ${shared} }` : "  <<: *compute",
     `  openshift_node_labels: { region: primary, zone: z${n % 3} }`,
   ]).flat();
   const group = (name: string, lines: readonly string[]): string =>

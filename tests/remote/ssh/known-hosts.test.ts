@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import { test } from "node:test";
 import { findKnownKeys, keyType } from "../../../providers/remote/ssh/known-hosts.ts";
+import { cpuMilliseconds } from "../../support/cpu-time.ts";
 
 /** Builds a fake raw key of the given type. Different seeds give different keys. */
 function blob(type: string, seed: string): Buffer {
@@ -105,4 +106,15 @@ test("corrupt lines are ignored", () => {
     mislabelled,
   ])
     assert.equal(findKnownKeys(text, declaredNames, 22).accepts(ed), "unknown", text);
+});
+
+test("looks up each of 2,000 hosts without trying the lines of the others", () => {
+  const names = Array.from({ length: 2000 }, (_, n) => `node-${n}.example.com`);
+  const text = names.map((name) => entry(`${name},${name}`, ed)).join("\n");
+  let runs = 0;
+  const took = cpuMilliseconds(200, () => {
+    const file = `${text}\n# ${(runs += 1)}`;
+    names.forEach((name, n) => assert.deepEqual(findKnownKeys(file, [name], 22).lineNumbers, [n + 1]));
+  });
+  assert.ok(took < 200, `${took.toFixed(0)} ms`);
 });

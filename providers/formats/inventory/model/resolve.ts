@@ -84,9 +84,9 @@ function buildGroupGraph(files: readonly Inventory[]): GroupGraph {
   ]);
   const children = new Map<string, string[]>([["all", ["ungrouped"]]]);
   const addEdge = (parent: string, child: string): void => {
-    const [parentList, childList] = [getOrCreateList(parents, child), getOrCreateList(children, parent)];
-    if (!parentList.includes(parent)) parentList.push(parent);
-    if (!childList.includes(child)) childList.push(child);
+    if (parents.get(child)?.includes(parent) === true) return;
+    getOrCreateList(parents, child).push(parent);
+    getOrCreateList(children, parent).push(child);
   };
   const childLines = new Map<string, number>();
   for (const file of files) {

@@ -8,10 +8,9 @@ import {
   isMap,
   isNode,
   isScalar,
-  parseDocument,
   visit,
 } from "yaml";
-import { yamlErrorKind } from "../../masked-file.ts";
+import { parseYamlDocument, yamlErrorFix, yamlErrorKind } from "../../parse-yaml.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { type HostPattern, parseHostPattern } from "../model/host-pattern.ts";
 import {
@@ -125,11 +124,12 @@ function parseAsAnsible(text: string): ParsedYaml {
       { fix: "Save the file with LF line endings." },
     );
   const lines = new LineCounter();
-  const document = parseDocument(text, { version: "1.1", lineCounter: lines, logLevel: "error", uniqueKeys: false });
+  const document = parseYamlDocument(text, { version: "1.1", lineCounter: lines });
   const [error] = document.errors;
   if (error)
-    refuseLine("inventory-line", error.linePos?.[0].line ?? 1, "is not valid YAML", {
+    refuseLine("inventory-line", lines.linePos(error.pos[0]).line, "is not valid YAML", {
       details: `The YAML parser reports: ${yamlErrorKind(error)}.`,
+      fix: yamlErrorFix(error),
     });
   return { text, document, lineAt: (offset) => lines.linePos(offset).line, repeated: new Set() };
 }

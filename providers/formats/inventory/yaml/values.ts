@@ -25,13 +25,7 @@ export interface MappingPair {
 export type DuplicateKeyHandler = (key: Scalar) => void;
 
 /** @throws SyntaxError for anything that PyYAML rejects; the caller adds the line number */
-export function pairsOfMapping(
-  document: Document,
-  map: YAMLMap,
-  onDuplicateKey: DuplicateKeyHandler,
-  parentMaps: readonly YAMLMap[] = [],
-): MappingPair[] {
-  if (parentMaps.includes(map)) throw new SyntaxError("A mapping contains an alias of itself.");
+export function pairsOfMapping(document: Document, map: YAMLMap, onDuplicateKey: DuplicateKeyHandler): MappingPair[] {
   const ownPairs: MappingPair[] = [];
   // Duplicates are detected here, because the yaml package's own check takes quadratic time.
   const seenKeys = new Set<unknown>();
@@ -40,7 +34,7 @@ export function pairsOfMapping(
     const { key, value } = pair;
     if (!isScalar(key))
       throw new SyntaxError("One of the keys is a list, a mapping or an alias (*name), but each key must be a string.");
-    if (isMergeKey(key)) pairsFromMerge.push(...resolveMergeKey(document, value, onDuplicateKey, [...parentMaps, map]));
+    if (isMergeKey(key)) pairsFromMerge.push(...resolveMergeKey(document, value, onDuplicateKey));
     else {
       if (seenKeys.size === seenKeys.add(key.value).size) onDuplicateKey(key);
       ownPairs.push({ key, value: isNode(value) ? value : undefined, pair, map });
@@ -55,19 +49,14 @@ export function pairsOfMapping(
 const isMergeKey = (key: Scalar): boolean => key.source === "<<" && key.type === "PLAIN";
 
 /** Returns the pairs that a `<<` key merges in, in reverse order: in YAML the first wins, for callers the last. */
-function resolveMergeKey(
-  document: Document,
-  value: unknown,
-  onDuplicateKey: DuplicateKeyHandler,
-  parentMaps: readonly YAMLMap[],
-): MappingPair[] {
+function resolveMergeKey(document: Document, value: unknown, onDuplicateKey: DuplicateKeyHandler): MappingPair[] {
   const target = resolveAlias(document, value);
-  if (isMap(target)) return pairsOfMapping(document, target, onDuplicateKey, parentMaps);
+  if (isMap(target)) return pairsOfMapping(document, target, onDuplicateKey);
   if (!isSeq(target)) throw new SyntaxError("The value of a merge key (<<) is not a mapping.");
   return target.items.toReversed().flatMap((item) => {
     const mapping = resolveAlias(document, item);
     if (!isMap(mapping)) throw new SyntaxError("An item of a merge key (<<) is not a mapping.");
-    return pairsOfMapping(document, mapping, onDuplicateKey, parentMaps);
+    return pairsOfMapping(document, mapping, onDuplicateKey);
   });
 }
 

@@ -12,7 +12,7 @@ import { commandVerbs, wordsOfCommand } from "./help.ts";
 import { noProjectRefusal, projectFolder } from "./project.ts";
 import { chooseStack } from "./stack-file.ts";
 
-/** The commands of Pulumi 3.255, with their aliases. */
+/** The commands of Pulumi 3.260, with their aliases. */
 export const pulumiVerbs = `about api cancel config console convert convert-trace deployment destroy dn do down env
   gen-completion gen-markdown help import insights install login logout logs neo new org package plugin policy pre
   preview project refresh replay-events schema stack state template up update version view-trace watch whoami`.split(

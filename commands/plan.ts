@@ -7,7 +7,7 @@ import { planFileVariable } from "../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../providers/engine/pages/document.ts";
 import { cliCommand, pulumiCli } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
-import { pulumiWithState } from "../tools/engine.ts";
+import { pulumiWithState, warnOfPluginDownload } from "../tools/engine.ts";
 import { withProgress } from "../tools/progress.ts";
 import { readPlanFile, withPlanFile } from "./approved.ts";
 import {
@@ -73,6 +73,7 @@ function planText(plan: PlanDocument, form: "html" | "markdown" | "json"): strin
 const previewPlan = (stack: readonly string[]): Promise<PlanDocument> =>
   withPlanFile(async (path) => {
     const { program, env } = await pulumiWithState(projectFolder());
+    await warnOfPluginDownload(env);
     let text = "";
     await withProgress("planning", async () => {
       const child = spawn(program, ["preview", "--non-interactive", "--suppress-outputs", ...stack], {

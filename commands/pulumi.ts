@@ -1,7 +1,7 @@
 // Implements `npm run pulumi -- <args>`, which runs the Pulumi engine on the user's own stack.
 import { join } from "node:path";
-import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
-import { pulumiProgram, pulumiWithState, queryPulumi } from "../tools/engine.ts";
+import { PulumiArgs, isUpdateVerb } from "../providers/formats/pulumi-args.ts";
+import { pulumiProgram, pulumiWithState, queryPulumi, warnOfPluginDownload } from "../tools/engine.ts";
 import { main } from "../tools/progress.ts";
 import { type CommandName, pulumiCommandHelp } from "./help-texts.ts";
 import { allOptionsFlag, helpOf, withErrorPage } from "./help.ts";
@@ -48,6 +48,7 @@ async function runInProject(typed: readonly string[], more?: Readonly<Record<str
   const choosesBackend = ["login", "logout"].includes(verb);
   const { program, env: engineEnv } = await (choosesBackend ? pulumiProgram() : pulumiWithState(projectFolder()));
   const env = { ...engineEnv, ...more };
+  if (isUpdateVerb(verb)) await warnOfPluginDownload(env);
   const argsFor = await prepareArgs(takeOption(takeOption(typed, "table").rest, "all-options").rest);
   // A CI job may have a terminal, but nobody to answer a question.
   const isTerminal = process.stdin.isTTY && process.stdout.isTTY && env["TERM"] !== "dumb" && !env["CI"];

@@ -174,7 +174,7 @@ export const leader: pulumi.Output<number> = etcd.leader;
 
   test("previews its own program with plain pulumi", async () => {
     await createStack(where, {
-      "Pulumi.yaml": "name: own\nruntime: nodejs\nbackend: { url: file://./state }\n",
+      "Pulumi.yaml": "name: own\nruntime: nodejs\nbackend: { url: 'file://./state?metadata=skip' }\n",
       "tsconfig.json": JSON.stringify({ compilerOptions: template, files: ["index.ts"] }),
       "index.ts": `import { ControlPlane } from "openshift-masters";\nexport const { etcd } = new ControlPlane("plane");\n`,
     });

@@ -1,6 +1,6 @@
-/** Downloads an official release archive, verifies it against its published hash, and extracts selected files. */
+/** Downloads an official release archive, verifies it against a pinned hash, and extracts selected files. */
 import { createHash } from "node:crypto";
-import { createWriteStream, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { Failed, runCommand, stopSignal } from "./command.ts";
@@ -10,8 +10,8 @@ import { runExclusively } from "./run-exclusively.ts";
 export interface ReleaseArchive {
   /** The URL of a `.tar.gz` file. */
   url: string;
-  /** The expected SHA-512 in hexadecimal, or the URL of the release's list of SHA-256 hashes. */
-  checksum: { sha512: string } | { list: string };
+  /** The expected hash, in hexadecimal. */
+  checksum: { sha256: string } | { sha512: string };
   /** The paths in the archive to extract. */
   files: readonly string[];
 }
@@ -56,7 +56,7 @@ async function unpackRelease(
   try {
     const archive = join(workFolder, "archive.tar.gz");
     const [bits, expected] =
-      "sha512" in checksum ? [512, checksum.sha512] : [256, await listedHash(checksum.list, url, workFolder, limits)];
+      "sha512" in checksum ? [512, checksum.sha512] : [256, checksum.sha256];
     const found = await fetchInto(archive, url, limits, `sha${bits}`);
     if (found !== expected)
       throw new Failed(
@@ -71,21 +71,6 @@ async function unpackRelease(
   }
 }
 
-/** Finds the archive's hash in a list in the format of `sha256sum`. */
-async function listedHash(
-  listUrl: string,
-  archiveUrl: string,
-  workFolder: string,
-  limits: NetworkLimits,
-): Promise<string> {
-  const [file, name] = [join(workFolder, "checksums.txt"), basename(archiveUrl)];
-  await fetchInto(file, listUrl, limits);
-  const entries = [...readFileSync(file, "utf8").matchAll(/^([0-9a-f]{64}) [ *](\S+)/gm)];
-  const hash = entries.find((entry) => entry[2] === name)?.[1];
-  if (hash === undefined) throw new Failed(`${listUrl} has no checksum for ${name}.`);
-  return hash;
-}
-
 /** fetch's own error message is only "fetch failed" or "terminated". The reason is in its `cause`. */
 const withFetchCause = (error: unknown, url: string): unknown =>
   error instanceof TypeError && error.cause instanceof Error
@@ -96,7 +81,7 @@ const innermostMessage = (error: Error): string =>
   (error.cause instanceof Error && innermostMessage(error.cause)) || error.message;
 
 /** Downloads the URL to `file` and returns its hash. Unlike Node's own fetch, it uses the proxy variables. */
-async function fetchInto(file: string, url: string, limits: NetworkLimits, algorithm = "sha256"): Promise<string> {
+async function fetchInto(file: string, url: string, limits: NetworkLimits, algorithm: string): Promise<string> {
   // Loaded here, because every command imports this file, and hardly any downloads.
   const { EnvHttpProxyAgent, fetch } = await import("undici");
   const dispatcher = new EnvHttpProxyAgent();

@@ -22,6 +22,8 @@ import { MissingRequirement, compiledModules, isVersionAtLeast } from "./require
 /** The range of versions that is accepted on PATH. Older versions have bugs in `refresh --run-program`. */
 const OLDEST = "3.231.0";
 const TOO_NEW = "4.0.0";
+/** The first version with `--skip-plugin-pre-install`. */
+const LAZY_PLUGINS = "3.238.0";
 
 export interface Engine {
   /** The folder with `pulumi` and its Node language host, or two folders joined as in PATH. */
@@ -74,6 +76,18 @@ export async function pulumiWithState(cwd = process.cwd()): ReturnType<typeof pu
   const backend = findLocalBackend(cwd, env);
   if (backend !== undefined) repairStates(backend);
   return { program, env: { ...env, ...(backend && { PULUMI_BACKEND_URL: backend.url }) } };
+}
+
+/** Explains the wait before a preview or an update, if the engine is too old to skip the download of an unused plugin. */
+export async function warnOfPluginDownload(env: NodeJS.ProcessEnv): Promise<void> {
+  const { version } = await engine();
+  if (isVersionAtLeast(version, LAZY_PLUGINS)) return;
+  const { willDownloadPlugin } = await import("../providers/remote/machine/command-plugin.ts");
+  if (willDownloadPlugin(env))
+    console.error(
+      `Warning: Pulumi ${version} first downloads its plugin "command". On a closed network, that can take minutes.\n` +
+        `To skip the download, use Pulumi ${LAZY_PLUGINS} or later, or set PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION=1.`,
+    );
 }
 
 /** Returns pulumi's stdout. Its stdin is closed, so it never waits for a passphrase. @throws Error with its stderr */
@@ -172,6 +186,9 @@ function engineEnvironment(bin: string, path: string): Record<string, string> {
     }),
     ...(!process.env["PULUMI_HOME"] && !hasOwnHome() && { PULUMI_HOME: join(homedir(), ".pulumi") }),
     PULUMI_SKIP_UPDATE_CHECK: "1",
+    // Otherwise Pulumi first downloads the plugin of every package in node_modules, whether it is used or not. Behind a
+    // firewall that drops packets, it tries that silently for over seven minutes.
+    PULUMI_OPTION_SKIP_PLUGIN_PRE_INSTALL: "true",
     NODE_COMPILE_CACHE: compiledModules(),
     NODE_OPTIONS: withQuickerSdk(process.env["NODE_OPTIONS"] ?? ""),
   };

@@ -18,7 +18,7 @@ export interface GoBuild {
   /** The output folder in the cache. Its name must include the version, as existing programs are not rebuilt. */
   into: string;
   programs: readonly GoProgram[];
-  /** Linker flags in addition to `-s -w`, such as `-X …version.Version=v3.255.0`. */
+  /** Linker flags in addition to `-s -w`, such as `-X …version.Version=v3.260.0`. */
   ldflags?: string;
   /** Dependency source files to exclude, such as `github.com/coreos/etcd/client/keys.generated.go`. */
   without?: readonly string[];

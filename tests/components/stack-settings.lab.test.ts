@@ -22,7 +22,7 @@ const environment = {
   ...unwrappedErrors,
   PULUMI_HOME: join(folder, "home"),
   PULUMI_CONFIG_PASSPHRASE: "x",
-  PULUMI_BACKEND_URL: `file://${folder}/state`,
+  PULUMI_BACKEND_URL: `file://${folder}/state?metadata=skip`,
 };
 const { program: pulumiPath, env } = await pulumiProgram();
 

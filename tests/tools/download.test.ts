@@ -160,15 +160,15 @@ test("stops when a parallel task fails", async () => {
   assert.deepEqual(readdirSync(join(cache, "src")), []);
 });
 
-test("downloads Pulumi through a proxy, and only if the release's list has its checksum", async (t) => {
+test("downloads Pulumi through a proxy, and only if it has the pinned checksum", async (t) => {
   mkdirSync(join(folder, "pulumi"));
   for (const name of ["pulumi", "pulumi-language-nodejs"])
     writeFileSync(join(folder, "pulumi", name), "", { mode: 0o755 });
   const release = spawnSync("tar", ["-czf", "-", "-C", folder, "pulumi"]).stdout;
   const name = `pulumi-v${ENGINE_VERSION}-${process.platform}-${process.arch}.tar.gz`;
-  const serveWith = (list: string): void => {
-    answer = ({ url }, response) => response.end(url === `/pulumi-${ENGINE_VERSION}-checksums.txt` ? list : release);
-  };
+  const sha256 = createHash("sha256").update(release).digest("hex");
+  // The release's own list was altered together with the archive.
+  answer = ({ url = "" }, response) => response.end(url.endsWith("checksums.txt") ? `${sha256}  ${name}\n` : release);
   const { port } = server.address() as AddressInfo;
   const tunnels: string[] = [];
   const proxy = createServer().on("connect", ({ url = "" }, client) => {
@@ -180,17 +180,14 @@ test("downloads Pulumi through a proxy, and only if the release's list has its c
   await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
   t.after(() => proxy.close());
   process.env["HTTP_PROXY"] = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
-  const download = () => downloadEngine(`http://127.0.0.1:${port}`, highLimits);
+  const download = (hashes?: Record<string, string>) => downloadEngine(`http://127.0.0.1:${port}`, highLimits, hashes);
 
-  serveWith(`${"0".repeat(64)}  other.tar.gz\n`);
-  await assert.rejects(download(), /has no checksum for pulumi-v/);
-  serveWith(`${"0".repeat(64)}  ${name}\n`);
   await assert.rejects(download(), /has the wrong checksum\. Its SHA-256 is/);
-  serveWith(`${createHash("sha256").update(release).digest("hex")}  ${name}\n`);
-  assert.deepEqual(readdirSync(await download()).sort(), [
+  await assert.rejects(download({}), { name: "Failed", message: `No checksum is known for ${name}.` });
+  assert.deepEqual(readdirSync(await download({ [name]: sha256 })).sort(), [
     "pulumi",
     "pulumi-language-nodejs",
     "pulumi-resource-pulumi-nodejs",
   ]);
-  assert.deepEqual(tunnels, Array<string>(5).fill(`127.0.0.1:${port}`));
+  assert.deepEqual(tunnels, Array<string>(2).fill(`127.0.0.1:${port}`));
 });

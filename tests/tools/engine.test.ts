@@ -3,9 +3,11 @@ import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, rmSync, writ
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { afterEach, beforeEach, suite, test } from "node:test";
+import { canDisplayProgress } from "../../commands/pulumi-args.ts";
 import { Failed } from "../../tools/command.ts";
 import { findEngine } from "../../tools/engine.ts";
 import { MissingRequirement } from "../../tools/requirements.ts";
+import { runCli, writeProject } from "../commands/cli.ts";
 
 let folder = "";
 let cacheBefore: string | undefined;
@@ -57,7 +59,7 @@ suite("pulumi on PATH", () => {
 
   test("comes after the cached engine on PATH if it is too old", async () => {
     const path = programs("bin", whole("v3.200.0"));
-    const kept = programs("cache/openshift-masters/pulumi-3.255.0", whole("v3.255.0"));
+    const kept = programs("cache/openshift-masters/pulumi-3.260.0", whole("v3.255.0"));
     const { bin, env } = await findEngine({ path, download: never, build: never });
     assert.deepEqual([bin, env["PATH"]?.split(delimiter)[0]], [kept, kept]);
   });
@@ -84,13 +86,13 @@ test("the engine's NODE_OPTIONS keep the user's options, and add the preload scr
 
 suite("without pulumi on PATH", () => {
   test("an engine built by an earlier run is used, and nothing is downloaded", async () => {
-    const bin = programs("cache/openshift-masters/pulumi-3.255.0", whole("v3.255.0"));
+    const bin = programs("cache/openshift-masters/pulumi-3.260.0", whole("v3.255.0"));
     const engine = await findEngine({ path: "/nowhere", download: never, build: never });
-    assert.deepEqual([engine.origin, engine.bin, engine.version], ["build", bin, "3.255.0"]);
+    assert.deepEqual([engine.origin, engine.bin, engine.version], ["build", bin, "3.260.0"]);
   });
 
   test("an incomplete build is not used", async () => {
-    programs("cache/openshift-masters/pulumi-3.255.0", { "pulumi-language-nodejs": "" });
+    programs("cache/openshift-masters/pulumi-3.260.0", { "pulumi-language-nodejs": "" });
     assert.equal((await findEngine({ path: "/nowhere", ...elsewhere })).bin, "/downloaded");
   });
 
@@ -124,6 +126,19 @@ suite("without pulumi on PATH", () => {
   });
 });
 
+test("[slow] a preview explains the wait if pulumi is too old to skip the download of an unused plugin", () => {
+  const cwd = writeProject({});
+  const warningsOf = (version: string, more = {}, verb = "preview"): string => {
+    const PATH = [programs(version, whole(version)), "/usr/bin", "/bin"].join(delimiter);
+    return runCli(["-C", cwd, verb], { PATH, PULUMI_HOME: cwd, ...more }).stderr;
+  };
+  const warning = /Pulumi 3\.237\.0 first downloads its plugin[^]*use Pulumi 3\.238\.0 or later/;
+  assert.match(warningsOf("3.237.0"), warning);
+  assert.match(warningsOf("3.237.0", {}, "plan"), warning);
+  assert.equal(warningsOf("3.237.0", { PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION: "1" }), "");
+  assert.equal(warningsOf("3.238.0"), "");
+});
+
 suite("environment", () => {
   test("orders PATH as the engine, this project's Node, and then the previous PATH", async () => {
     const bin = programs("bin", whole("v3.231.0"));
@@ -137,12 +152,21 @@ suite("environment", () => {
       "NODE_COMPILE_CACHE",
       "NODE_OPTIONS",
       "PATH",
+      "PULUMI_OPTION_SKIP_PLUGIN_PRE_INSTALL",
       "PULUMI_SKIP_UPDATE_CHECK",
     ]);
   });
 
+  test("keeps our progress display for `up`", async () => {
+    const { env } = await findEngine({
+      path: "/nowhere",
+      here: () => ({ bin: folder, origin: "path", version: "3.260.0" }),
+    });
+    assert.ok(canDisplayProgress(["up"], env));
+  });
+
   test("copies the dynamic provider next to a built engine, instead of adding it to PATH", async () => {
-    const bin = programs("cache/openshift-masters/pulumi-3.255.0", whole("v3.255.0"));
+    const bin = programs("cache/openshift-masters/pulumi-3.260.0", whole("v3.255.0"));
     const { env } = await findEngine({ path: "/nowhere", download: never, build: never });
     assert.equal((env["PATH"] ?? "").split(delimiter).length, 3);
     accessSync(join(bin, "pulumi-resource-pulumi-nodejs"), constants.X_OK);

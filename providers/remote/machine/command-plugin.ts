@@ -24,7 +24,7 @@ export function missingCommandPlugin(
   if (names.length === 0 || findCommandPlugin(environment) !== undefined) return undefined;
   const installCommand = cliCommand("pulumi", "plugin", "install", "resource", "command", getVersion());
   const file = `pulumi-resource-command-v${getVersion()}-linux-${process.arch === "x64" ? "amd64" : process.arch}.tar.gz`;
-  const cannotDownload = isTrue(environment["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"]);
+  const cannotDownload = !willDownloadPlugin(environment);
   return {
     cannotDownload,
     message: [
@@ -39,6 +39,9 @@ export function missingCommandPlugin(
     ].join("\n"),
   };
 }
+
+export const willDownloadPlugin = (environment: EngineEnvironment): boolean =>
+  !isTrue(environment["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"]) && findCommandPlugin(environment) === undefined;
 
 /** Finds the plugin's executable as Pulumi's `GetPluginPath` does: first on PATH, then in Pulumi's plugin folder. */
 export function findCommandPlugin(environment: EngineEnvironment): string | undefined {

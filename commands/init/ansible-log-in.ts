@@ -75,13 +75,12 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
       "the path refers to an unset variable or to another user's home folder",
       adviceToSet("privateKeyPath"),
     );
-  const become = /^(?:true|t|yes|y|on|1)$/i.test(read("become", adviceToSet("become")) ?? "") && user !== "root";
-  if (become)
-    read(
-      "becomeMethod",
-      "Only sudo is supported, so allow the SSH user to run sudo without a password.",
-      /^(?:ansible\.builtin\.)?sudo$/,
-    );
+  const isOn = (what: "become" | "su"): boolean =>
+    /^(?:true|t|yes|y|on|1)$/i.test(read(what, adviceToSet("become")) ?? "");
+  const usesBecome = isOn("become");
+  const become = (usesBecome || isOn("su")) && user !== "root";
+  const sudoAdvice = "Only sudo is supported, so allow the SSH user to run sudo without a password.";
+  if (become) read(usesBecome ? "becomeMethod" : "su", sudoAdvice, /^(?:ansible\.builtin\.)?sudo$/);
   read(
     "connection",
     "This program always connects with SSH. Make sure that you can log in with SSH.",

@@ -4,6 +4,7 @@ import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { defaultLoginSettings } from "../../providers/cluster/inventory/collect-default.ts";
 import { probeInventory } from "../../providers/cluster/inventory/collect.ts";
+import { unreadInventoryNotes } from "../../providers/cluster/inventory/facts.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/cluster/inventory/variables/files.ts";
 import { isIpLiteral } from "../../providers/formats/addresses.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
@@ -207,11 +208,14 @@ async function listHosts(
     ]);
   }
   const hosts = hostsOfInventory(all, defaults, environment);
-  if (hosts.some(({ kinds }) => kinds.includes("masters"))) return hosts;
-  throw new Refusal("usage", {
-    summary: `The Ansible inventory ${path} has no hosts in the group [masters].`,
-    fix: "Pass the cluster's inventory with --inventory.",
-  });
+  if (!hosts.some(({ kinds }) => kinds.includes("masters")))
+    throw new Refusal("usage", {
+      summary: `The Ansible inventory ${path} has no hosts in the group [masters].`,
+      details: unreadInventoryNotes(facts).map((note) => escapeAsOneLine(note)),
+      fix: `Pass the cluster's ${facts.scripts?.length ? "static " : ""}inventory with --inventory.`,
+    });
+  report(unreadInventoryNotes(facts));
+  return hosts;
 }
 
 /** Returns a warning with the first two causes, if no host could be reached. */

@@ -26,7 +26,7 @@ import {
   noHostLeaves,
   requireMasterFacts,
 } from "../engine/model/planner.ts";
-import { haproxyNames, isOutOfPool } from "../engine/model/pools.ts";
+import { haproxyNames, isOutOfPool, isApiBalancer } from "../engine/model/pools.ts";
 import { faultOnMaster } from "../engine/model/read-back.ts";
 import {
   hasUnloadedLists,
@@ -146,7 +146,7 @@ const annotateComment = `# set the annotation ${restartAnnotation} in ${apiManif
 export function restartStep(host: string, world: World, change: Change): Step<"restart-master"> {
   const hasOtherMasters = stayingMasters(change).length > 1;
   // A sole master cannot be taken out of its pools. Preflight warns that its API is down during the restart.
-  const balancerNames = hasOtherMasters ? haproxyNames(change) : [];
+  const balancerNames = haproxyNames(change).filter((name) => hasOtherMasters && isApiBalancer(name, world, change));
   const pools = withAdoptedServers(world, change);
   const heldLeases = leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host);
   return {

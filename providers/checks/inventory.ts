@@ -3,7 +3,12 @@ import { findCaHolders } from "../actions/ca-holders.ts";
 import { editedInventory, leavesAsNode, leavingHostVars } from "../actions/inventory/leaving.ts";
 import { inventoryReturnNotes } from "../actions/inventory/plan-return.ts";
 import { findMatchingLines, hostPatterns } from "../cluster/host/patterns.ts";
-import { type InventoryFacts, maxVariableFiles, inventoryPathOf } from "../cluster/inventory/facts.ts";
+import {
+  type InventoryFacts,
+  maxVariableFiles,
+  inventoryPathOf,
+  unreadInventoryNotes,
+} from "../cluster/inventory/facts.ts";
 import { ignoredFilesWithHosts, renameCommand } from "../cluster/inventory/ignored-files.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../cluster/inventory/variables/files.ts";
 import {
@@ -48,7 +53,8 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
         }),
       ],
     };
-  const { texts } = world.inventory;
+  const { inventory } = world;
+  const { texts } = inventory;
   const identities = stayingMasters(change).map((name) => identityOf(name, change));
   let listedMasters: readonly string[] = [];
   const parseRefusals = catchRefusals(() => {
@@ -74,7 +80,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
           scaleUpAdvice === undefined
             ? [
                 `Add ${name} to [masters], or correct its entry in the stack configuration.`,
-                escapeControls(unreadFileNotes[0] ?? ""),
+                escapeControls([...unreadInventoryNotes(inventory), ...unreadFileNotes.slice(0, 1)].join(" ")),
               ]
             : escapeControls(scaleUpAdvice),
       };
@@ -162,13 +168,13 @@ function checkYamlOrder(facts: InventoryFacts, world: World, change: Change): Pa
 }
 
 function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
-  const { notRead = [], named = [], unreadableFiles = [], through } = inventory;
+  const { named = [], unreadableFiles = [], through } = inventory;
   const varsPaths = noHostLeaves(change) ? [] : (undefinedIfRefused(() => leavingHostVars(inventory, change)) ?? []);
   const isLeavingHostVars = (path: string): boolean =>
     varsPaths.some((vars) => path === vars || path.startsWith(`${vars}/`));
   if (through !== undefined) yield `The inventory is ${inventoryPathOf(inventory)}, ${through}.`;
   yield* undefinedIfRefused(() => strayFileNotes(inventory)) ?? [];
-  if (notRead.length > 0) yield `Ansible ignores these files in the inventory folder: ${truncatedList(notRead, 10)}.`;
+  yield* unreadInventoryNotes({ ...inventory, scripts: [] });
   if (unreadableFiles.length > 0)
     yield `Could not check these files in the inventory folder, because they are too large or unreadable: ${truncatedList(unreadableFiles, 10)}. openshift-ansible may read them, so make sure that they list no retired host.`;
   for (const path of inventory.unsearchedFrom ?? [])

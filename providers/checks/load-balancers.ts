@@ -18,7 +18,7 @@ import {
 } from "../engine/model/check-result.ts";
 import { everyRole, forRoles } from "../engine/model/nodes.ts";
 import { hasNoOperations } from "../engine/model/planner.ts";
-import { identityAtBalancer } from "../engine/model/pools.ts";
+import { identityAtBalancer, isApiBalancer } from "../engine/model/pools.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import type { HostIdentity } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
@@ -52,16 +52,21 @@ export function refuseFailedBalancer(name: string, world: World, change: Change)
   const [facts, entry] = [world.balancers[name], change.settings.loadBalancers[name]];
   if (!isReachable(facts)) return facts && refuseUnreachableBalancer(name, facts, world, change);
   if (facts.active || entry?.kind !== "haproxy") return undefined;
+  if (facts.unitFault !== undefined) {
+    const summary = `The systemd unit ${entry.service}.service ${facts.unitFault} on the load balancer ${name}.`;
+    const fix = `If haproxy runs as another unit, such as rh-haproxy18-haproxy, set \`service\` and \`config\` in \`openshift-masters:loadBalancers.${name}\`. Otherwise, install or unmask this unit, and start it.`;
+    return new Refusal("balancer-stopped", { summary, fix }, { about: name });
+  }
   const summary = `haproxy is not running on the load balancer ${name}.`;
   const fix = `Start the service ${entry.service} on ${name}, then try again.`;
   return new Refusal("balancer-stopped", { summary, fix }, { about: name });
 }
 
 /** A change can go on without a load balancer only if its clients, which include the kubelets, have another one. */
-function refuseUnreachableBalancer(name: string, facts: Unreachable, world: World, { settings }: Change): Refusal {
-  const others = Object.entries(settings.loadBalancers).flatMap(([other, { kind }]) =>
-    kind === "command" || ifReachable(world.balancers[other])?.active === true ? other : [],
-  );
+function refuseUnreachableBalancer(name: string, facts: Unreachable, world: World, change: Change): Refusal {
+  const others = Object.entries(change.settings.loadBalancers)
+    .filter(([other, { kind }]) => kind === "command" || ifReachable(world.balancers[other])?.active === true)
+    .flatMap(([other]) => (isApiBalancer(other, world, change) ? other : []));
   const risk = forgottenBalancerRisk(name);
   const explanation = {
     summary: `The load balancer ${name} ${describeUnreachable(facts)}.`,
@@ -162,6 +167,8 @@ function checkLoadBalancer(
     };
     refusals.push(new Refusal("haproxy-invalid", explanation, { about: name }));
   }
+  if (!isApiBalancer(name, { balancers: { [name]: facts } }, change))
+    return { refusals, notes: [`The load balancer ${name} serves only nodes, so it gets no master and no API check.`] };
   const transient = downServers.map(
     (row) =>
       new Refusal(

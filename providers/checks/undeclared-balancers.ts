@@ -3,6 +3,7 @@ import { forgottenBalancerRisk } from "../engine/ledger/shared-balancers.ts";
 import { allWithRole, leavingMasters, leavingMembers } from "../engine/model/change-hosts.ts";
 import type { PreflightResult } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
+import { isApiBalancer } from "../engine/model/pools.ts";
 import type { Change, KnownIdentities, World } from "../engine/model/world.ts";
 import { hostApiPort, isAddressOf, isLoopback } from "../formats/addresses.ts";
 import { ifReachable } from "../formats/facts.ts";
@@ -40,9 +41,9 @@ function undeclaredInInventory(world: World, change: Change): string[] {
 }
 
 function findUndeclaredBalancers(world: World, change: Change): UndeclaredBalancer[] {
-  const declared = Object.values(change.settings.loadBalancers);
+  const declared = Object.entries(change.settings.loadBalancers);
   // Only its author knows which load balancers a command updates.
-  if (declared.some(({ kind }) => kind === "command")) return [];
+  if (declared.some(([, { kind }]) => kind === "command")) return [];
   const routes = apiRoutes(world, change);
   const indirect = routes.filter((route) => !leadsToMaster(route, world, change));
   // A public name need not resolve inside the cluster.
@@ -50,7 +51,7 @@ function findUndeclaredBalancers(world: World, change: Change): UndeclaredBalanc
   if (routes.length > 0 && suspects.length === 0) return [];
   const listed = undeclaredInInventory(world, change);
   // A declared haproxy is often reached through an address that is not its own.
-  if (listed.length > 0 || declared.length > 0)
+  if (listed.length > 0 || declared.some(([name]) => isApiBalancer(name, world, change)))
     return listed.map((name) => ({ name, evidence: "It is in the [lb] group of the inventory." }));
   return [...new Map(suspects.map((route) => [route.host, route])).values()].map(({ url, host, addresses }) => ({
     name: host,

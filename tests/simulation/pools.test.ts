@@ -1,13 +1,13 @@
 /** Tests pools that lose their last server, and pools whose servers a playbook has renumbered. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { editHaproxies, site } from "../../simulator/model/install.ts";
+import { editHaproxies, site, addMaster, installCluster, reloadHaproxy } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import { parseServers } from "../../simulator/model/parsed.ts";
 import { backendText, haproxyPath, serverLine } from "../../simulator/model/texts.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
-import { afterEachKill, assertNoUpdate, masterName, quickUp, refusalOfUp } from "./support.ts";
+import { Stack } from "../../simulator/stack.ts";
+import { afterEachKill, assertNoUpdate, masterName, quickUp, refusalOfUp, powerOff } from "./support.ts";
 
 const apiPool = "atomic-openshift-api";
 
@@ -101,4 +101,58 @@ describe("a master returns after a playbook has renumbered the servers", () => {
       assert.deepEqual(verified, [names.toSorted(), names.toSorted()]);
       await assertNoUpdate(stack);
     });
+});
+
+describe("a load balancer that serves only routers", () => {
+  const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
+  const [infra0, infra1] = [site.infra(0), site.infra(1)];
+  const routers = `frontend apps\n    bind *:443\n    default_backend routers\n${backendText("routers", [infra0, infra1], 443)}`;
+
+  function withRouters(more = ""): Stack {
+    const cluster = installCluster({ routers: 2 });
+    cluster.write(cluster.machine(lb1), haproxyPath, routers + more);
+    reloadHaproxy(cluster.machine(lb1));
+    return new Stack(cluster).configure({ retireNodes: true });
+  }
+  const codesOf = async (stack: Stack): Promise<string[]> => (await stack.preflight()).reasons.map(({ code }) => code);
+
+  it("is adopted, and loses a retired node, but never its last one", async () => {
+    const stack = withRouters();
+    assert.match((await quickUp(stack)).notes.join("\n"), /lb-1\S+ serves only nodes/);
+    await quickUp(stack.deleteLine(infra1.name));
+    assert.deepEqual(serversIn(stack, "routers")[1], [`infra-0 ${infra0.address}`]);
+    await assertNoUpdate(stack);
+    assert.ok((await codesOf(stack.deleteLine(infra0.name))).includes("pool-emptied"));
+  });
+
+  it("[slow] is left alone when a master leaves, returns or is added", async () => {
+    const stack = withRouters();
+    await quickUp(stack);
+    const { steps } = await quickUp(stack.deleteLine(masterName(3)));
+    assert.deepEqual(
+      steps.flatMap((step) => (step.do === "restart-master" ? step.balancers : [])),
+      [lb0, lb0, lb0],
+    );
+    await quickUp(stack.putLine(masterName(3)));
+    addMaster(stack.cluster, site.master(4));
+    await quickUp(stack.putLine(masterName(4)));
+    assert.equal(textOf(stack.cluster.machine(lb1), haproxyPath), routers);
+    assert.equal(serversIn(stack, apiPool)[0]?.length, 5);
+    await assertNoUpdate(stack);
+  });
+
+  for (const [what, more] of [
+    ["lists a master", backendText("api", [site.master(0)], 8443)],
+    ["has an unknown server at the API's port", backendText("api", [{ name: "x", address: "192.0.2.9" }], 8443)],
+    ["binds the API's port for an empty pool", "listen api\n    bind *:8443\n"],
+    ["has a server template", "backend api\n    server-template m 3 masters.example.com:8443\n"],
+  ] as const)
+    it(`is one of the API if it ${what}`, async () =>
+      assert.ok((await codesOf(withRouters(more))).includes("server-line-missing")));
+
+  it("is not offered in place of a dead load balancer of the API", async () => {
+    const stack = withRouters();
+    await quickUp(stack);
+    assert.match(await refusalOfUp(powerOff(stack, lb0).deleteLine(masterName(3))), /No other load balancer works/);
+  });
 });

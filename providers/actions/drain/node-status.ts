@@ -1,6 +1,6 @@
 /** Determines whether a leaving host is still in the load balancer pools, and whether it is schedulable. */
 import { isLeavingNode } from "../../engine/model/nodes.ts";
-import { identityAtBalancer } from "../../engine/model/pools.ts";
+import { identityAtBalancer, isApiBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
@@ -22,7 +22,7 @@ export function nodeServiceStatus(world: World, change: Change, node: string): N
   for (const [balancer, { kind }] of Object.entries(balancers)) {
     const lineCount = kind === "command" ? 0 : countServerLines(world, change, balancer, node);
     if (lineCount === undefined) unanswered.push(balancer);
-    else if (lineCount === 0) out.push(balancer);
+    else if (lineCount === 0 && isApiBalancer(balancer, world, change)) out.push(balancer);
   }
   const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
   return { out, unanswered, unschedulable: nodes.some(({ name, unschedulable }) => name === node && unschedulable) };

@@ -17,6 +17,7 @@ import {
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { applyEdit, remoteHostOf, requireChangeAllowed, savedCopyPath } from "../../engine/lifecycle/step-context.ts";
 import type { Need } from "../../engine/model/need.ts";
+import { routerPortOf } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { ExplainedError, type Explanation, explanationText, messageOf } from "../../formats/text/explained-error.ts";
@@ -102,12 +103,13 @@ export async function loadAndVerify(
   setupScript = "",
 ): Promise<void> {
   const settings = haproxySettings(context, name);
+  const routerPort = routerPortOf(name, facts, context.change);
   const script = verifyBalancerScript({
     service: settings.service,
-    api: apiThroughBalancer(settings, facts),
+    api: routerPort === undefined ? apiThroughBalancer(settings, facts) : `${settings.address}:${routerPort}`,
     address: settings.address,
     standbyFor: facts.standbyFor,
-    duringOutage: context.duringOutage,
+    onlyListens: routerPort !== undefined || context.duringOutage,
     socket: facts.stats === undefined ? "" : facts.socket,
     wanted,
     seconds: verifySeconds,

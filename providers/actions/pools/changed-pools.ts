@@ -10,7 +10,7 @@ import {
 } from "../../engine/model/change-hosts.ts";
 import { poolsList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { establishedMasters } from "../../engine/model/joining.ts";
-import { identityAtBalancer } from "../../engine/model/pools.ts";
+import { identityAtBalancer, routerPortOf } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
 import { fileWithText, isReachable } from "../../formats/facts.ts";
@@ -35,7 +35,7 @@ export function addAdoptedServers(
   const addedMasters = adoptedMasters(change).filter(
     (name) => apiLines(facts.config, identity(name)).length === 0 && !wasUnlisted(name, change, poolsList, balancer),
   );
-  if (addedMasters.length === 0) return { config: facts.config, added: addedMasters };
+  if (addedMasters.length === 0 || routerPortOf(balancer, facts, change)) return { config: facts.config, added: [] };
   const existingMasters = Object.keys(establishedMasters(change));
   const modelMasters = (existingMasters.length > 0 ? existingMasters : leavingMasters(change)).map(identity);
   const config = addedMasters.reduce<HaproxyConfig>(

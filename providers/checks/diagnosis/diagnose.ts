@@ -7,6 +7,7 @@ import { faultsOfHost, notReadyFault } from "../../engine/model/health/health.ts
 import { workingBalancers } from "../../engine/model/health/pools.ts";
 import { stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { currentEtcdMembers, stayingEtcd } from "../../engine/model/members.ts";
+import { isApiBalancer } from "../../engine/model/pools.ts";
 import type { Observation } from "../../engine/model/world.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
@@ -108,7 +109,8 @@ function alarms({ world, change }: Observation): Finding[] {
 
 /** Without any load balancer, the kubelets cannot report their Nodes. */
 function failedBalancers({ world, change }: Observation): Finding[] {
-  const part = Object.keys(workingBalancers(world)).length === 0 ? "last-balancer" : "balancer";
+  const hasApiBalancer = Object.keys(workingBalancers(world)).some((name) => isApiBalancer(name, world, change));
+  const part = hasApiBalancer ? "balancer" : "last-balancer";
   return Object.keys(world.balancers)
     .flatMap((name) => refuseFailedBalancer(name, world, change) ?? [])
     .map(({ code, host, explanation, remedies }) => ({ code, host, part, variant: "", explanation, remedies }));

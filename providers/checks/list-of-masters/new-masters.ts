@@ -12,7 +12,7 @@ import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check
 import { poolsList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { identityOf, nodeNameOf, stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
-import { identityAtBalancer } from "../../engine/model/pools.ts";
+import { identityAtBalancer, isApiBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
@@ -95,13 +95,14 @@ function* refuseIncompleteMaster(
   for (const [balancer, facts] of Object.entries(balancers)) {
     if (!isReachable(facts) || facts.config.files.length === 0 || wasUnlisted(name, change, poolsList, balancer))
       continue;
+    if (!isApiBalancer(balancer, { balancers }, change)) continue;
     if (!trueUnlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)).length > 0))
       yield new Refusal(
         "server-line-missing",
         {
           summary: `${name} is missing from the load balancer ${balancer}.`,
           details: `${name} is in \`openshift-masters:masters\`, but the haproxy configuration has no server line for ${address}.`,
-          fix: `Add a server line for ${name} to the haproxy backend on ${balancer} first.`,
+          fix: `Add a server line for ${name} to the haproxy backend on ${balancer} first. If ${balancer} serves only routers, declare their hosts in \`openshift-masters:nodes\` instead.`,
         },
         { about: `${name} ${balancer}`, remedies: [{ do: "manual" }] },
       );

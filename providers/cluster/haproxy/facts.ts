@@ -23,6 +23,7 @@ export interface BalancerFacts extends PartlyKnown {
   readonly valid: boolean;
   readonly checkOutput: string;
   readonly active: boolean;
+  readonly unitFault?: string;
   readonly canReload: boolean;
   readonly version: string;
   /** Whether haproxy runs in master-worker mode, in which a reload hands over the listening sockets. */
@@ -51,6 +52,7 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
   const [configCheck, stats] = [sections.get("valid"), sections.optional("stats", "the status of its servers")];
   const unitProperties = parseUnitSection(sections, "service");
   const active = ["active", "reloading"].includes(unitProperties.get("ActiveState") ?? "");
+  const unitFault = { "not-found": "does not exist", masked: "is masked" }[unitProperties.get("LoadState") ?? ""];
   const args = sections.lines("words");
   const [socketLevel = "", ...socketWords] = sections.trimmed("socket").split(" ");
   const { files, ...problem } = parseConfigFiles(sections, path);
@@ -66,6 +68,7 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
       escapeControls(lastLines(maskHaproxyOutput(printedBy(configCheck)), 4).join(" / ")) ||
       ("unknown" in configCheck ? configCheck.unknown : ""),
     active,
+    ...(unitFault !== undefined && { unitFault }),
     canReload: unitProperties.get("CanReload") === "yes",
     version: escapeControls(
       /version (\S+)/.exec(sections.optional("version", "the version of haproxy") ?? "")?.[1] ?? "unknown",

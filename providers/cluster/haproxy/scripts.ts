@@ -96,8 +96,8 @@ export interface BalancerVerification {
   /** The path of haproxy's stats socket, or empty if it has none. */
   readonly socket: string;
   readonly wanted: readonly ExpectedServer[];
-  /** If set, the API need not respond. */
-  readonly duringOutage?: boolean | undefined;
+  /** If set, haproxy must listen on the port of `api`, but the API need not respond. */
+  readonly onlyListens?: boolean | undefined;
   /** The timeout for the verification. */
   readonly seconds: number;
   /** A script to run before the verification. If `reloads` is set, a new haproxy process must appear afterwards. */
@@ -147,7 +147,7 @@ ${
       : `  rows=$(ask ${quote(options.socket)} 'show stat') || { echo "the haproxy stats socket does not respond"; return; }
   rows=$(printf '%s\\n' "$rows" | tr -d '\\r' | WANTED=${quote(expectedStates)} ${checkStatsShell})
   [ -z "$rows" ] || { printf '%s\\n' "$rows"; return; }\n`
-  }${options.duringOutage ? "  return\n" : standbyCheckShell(options)}  answer=$(through)
+  }${options.onlyListens ? "  return\n" : standbyCheckShell(options)}  answer=$(through)
   case $answer in *"
 ok
 200") ;; *) printf '%s\\n' "the API is not ready through the load balancer at ${options.api}: /$(printf '%s' "$answer" | head -n 1) returned HTTP $(printf '%s' "$answer" | tail -n 1)" ;; esac

@@ -42,33 +42,31 @@ const currentContext = (): AnsibleContext => ({
  * it is world-writable), the home folder and /etc/ansible. @throws Refusal unless the setting is a single path
  */
 export function defaultInventory(context: AnsibleContext = currentContext()): DefaultInventory {
-  const resolvePath = (value: string, baseFolder: string, source: string): string => {
-    const expanded = expandAnsiblePath(value, context);
+  const locate = (value: string, baseFolder: string, source: string, through: string): DefaultInventory => {
+    const expanded = expandAnsiblePath(requireOneInventory(value, source), context);
     requireExpandedInventory(expanded, source);
-    return resolve(baseFolder, expanded);
+    return { path: resolve(baseFolder, expanded), through: `which is set ${through}` };
   };
-  const envInventory = context.environment["ANSIBLE_INVENTORY"];
-  if (envInventory !== undefined && envInventory !== "") {
-    const path = resolvePath(
-      requireOneInventory(envInventory, "ANSIBLE_INVENTORY"),
-      context.folder,
-      "ANSIBLE_INVENTORY",
-    );
-    return { path, through: "which is set by the environment variable ANSIBLE_INVENTORY" };
-  }
+  const fromEnvironment = (name: string, remark = "", value = context.environment[name]) =>
+    value ? locate(value, context.folder, name, `by the environment variable ${name}${remark}`) : undefined;
+  const overriding = fromEnvironment("ANSIBLE_INVENTORY");
+  if (overriding !== undefined) return overriding;
   const { config, passedOver } = findAnsibleCfg(context);
   const skipNote =
     passedOver === undefined ? "" : `. Ansible ignores ${passedOver}, because its folder is world-writable`;
-  const systemInventory = join(context.system, "hosts");
-  if (config === undefined)
-    return {
-      path: systemInventory,
-      through: `which is Ansible's default. No usable ansible.cfg was found${skipNote}`,
-    };
-  const value = parseInventoryOption(readAnsibleCfg(config), config);
-  return value === undefined
-    ? { path: systemInventory, through: `which is Ansible's default. ${config} sets no inventory${skipNote}` }
-    : { path: resolvePath(value, dirname(config), config), through: `which is set in ${config}${skipNote}` };
+  const fromConfig = (name: string, remark = "") => {
+    const value = config && parseInventoryOption(readAnsibleCfg(config), config, name);
+    return config && value ? locate(value, dirname(config), config, `in ${config}${remark}${skipNote}`) : undefined;
+  };
+  const [older, newer] = [fromEnvironment("ANSIBLE_HOSTS", " (ignored since Ansible 2.8)"), fromConfig("inventory")];
+  if (older && newer && older.path !== newer.path)
+    throw new Refusal("ansible-cfg", {
+      summary: `Ansible before 2.8 follows ANSIBLE_HOSTS to ${older.path}, but later versions read ${newer.path}.`,
+      fix: "Unset ANSIBLE_HOSTS, or set ANSIBLE_INVENTORY to the cluster's inventory.",
+    });
+  const reason = config === undefined ? "No usable ansible.cfg was found" : `${config} sets no inventory`;
+  const fallback = { path: join(context.system, "hosts"), through: `which is Ansible's default. ${reason}${skipNote}` };
+  return newer ?? older ?? fromConfig("hostfile", " as `hostfile` (ignored since Ansible 2.8)") ?? fallback;
 }
 
 /** Lists the folders from which Ansible is likely to be run for this inventory. */

@@ -76,7 +76,7 @@ export async function probeInventory(
   pattern = "",
   previous?: InventoryTexts,
 ): Promise<InventoryFacts | Unreachable> {
-  const read = (stdout: string) => parseInventoryFacts(stdout, path, previous);
+  const read = (stdout: string) => parseInventoryFacts(stdout, path, previous, pattern);
   const facts = await queryHost(machine, inventoryProbe(path, pattern), readOptions, read);
   if (!isReachable(facts)) return facts;
   const { files, varsFiles } = facts.texts;

@@ -1,9 +1,11 @@
 /** The script that reads an inventory (a file or a folder) on its machine, and the parser of its output. */
 import { type FileFacts, type PartlyKnown, type Unreachable, fileFromBytes } from "../../formats/facts.ts";
+import { findOtherFiles } from "../../formats/inventory/files.ts";
 import { detectInventoryFormat, firstContentLine } from "../../formats/inventory/model/inventory.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
-import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
+import { escapeControls, quote, sh, truncatedList } from "../../formats/text/quote.ts";
 import { maxFileBytes, withFramedOutput } from "../host/framed-output.ts";
+import { findMatchingLines } from "../host/patterns.ts";
 import { type Section, type Sections, parseFramedOutput, printedBy } from "../host/sections.ts";
 import type { GitFacts } from "./git.ts";
 import { exceptUnreadable, parseVarsFiles, variableFilesProbe } from "./variables/files.ts";
@@ -138,11 +140,12 @@ named() { searched=0; ${exceptUnreadable} find -L "$dir/host_vars" "$dir/group_v
 for list in hostvars aside named; do part $list in_folders $list; done
 `;
 
-/** Parses an inventory, or returns why it cannot be edited. The `previous` result is reused if no file has changed. */
+/** Parses an inventory, or says why it cannot be edited. Reuses `previous`, and skips no file that `pattern` matches. */
 export function parseInventoryFacts(
   stdout: string,
   path: string,
   previous?: InventoryTexts,
+  pattern = "",
 ): InventoryFacts | Unreachable {
   const parts = parseFramedOutput(stdout);
   const isFolder = parts.text("kind") === "folder";
@@ -153,7 +156,7 @@ export function parseInventoryFacts(
     };
   const valuesOf = (name: string): string[] => parts.text(name).split("\0").filter(Boolean);
   const skippedPaths = parts.list("ignored").map(printedBy).filter(Boolean);
-  const files: InventoryFileFacts[] = [];
+  const textFiles: InventoryFileFacts[] = [];
   const scripts: string[] = [];
   for (let n = 1; n <= count; n += 1) {
     const name = isFolder ? parts.text(`path:${n}`) : path;
@@ -163,8 +166,11 @@ export function parseInventoryFacts(
     if (scripts.includes(name) || skippedPaths.includes(name)) continue;
     const problem = findFileProblem(name, part);
     if (problem !== undefined) return { unreachable: problem };
-    files.push(parseFileFacts(parts, String(n), name));
+    textFiles.push(parseFileFacts(parts, String(n), name));
   }
+  for (const other of isFolder ? findOtherFiles(textFiles) : [])
+    if (pattern === "" || findMatchingLines(other.text, pattern).length === 0) skippedPaths.push(other.path);
+  const files = textFiles.filter((file) => !skippedPaths.includes(file.path));
   const duplicateFile = files.find((file, at) => files.findIndex(({ real }) => real === file.real) < at);
   if (duplicateFile !== undefined)
     return {
@@ -246,6 +252,12 @@ const dynamicInventoryAdvice =
 
 const scriptProblem = (path: string): string =>
   `${path} is a dynamic inventory script. This program does not run or edit such scripts. ${dynamicInventoryAdvice}`;
+
+/** Lists the parts of an inventory folder that were not read, for a message about a missing host. */
+export const unreadInventoryNotes = ({ scripts = [], notRead = [] }: InventoryFacts): string[] => [
+  ...scripts.map((path) => `${scriptProblem(escapeControls(path))}.`),
+  ...(notRead[0] ? [`Ansible ignores these files in the inventory folder: ${truncatedList(notRead, 10)}.`] : []),
+];
 
 function findFileProblem(path: string, part: Section): string | undefined {
   if (part.state === "absent") return `${path} does not exist`;

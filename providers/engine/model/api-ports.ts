@@ -12,7 +12,7 @@ import {
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type KnownHosts, allWithRole, returningMasters, stayingMasters } from "./change-hosts.ts";
-import { identityAtBalancer } from "./pools.ts";
+import { identityAtBalancer, isApiReady } from "./pools.ts";
 
 /**
  * Probes the API through a haproxy. Tries the configured or default port, then the `bind` addresses, then SNI names.
@@ -51,8 +51,6 @@ const isMasterAddress = (address: string, change: KnownHosts): boolean =>
   Object.values({ ...allWithRole(change, "master"), ...returningMasters(change) }).some(
     (other) => canonicalAddress(other) === canonicalAddress(address),
   );
-
-const isApiReady = ({ listening, through }: BalancerFacts): boolean => listening && through.ready;
 
 /** Returns the first few `host:port` endpoints at which haproxy accepts requests for the masters. */
 function boundEndpoints(binds: readonly Bind[], sniNames: readonly string[], ownAddress: string): string[] {

@@ -18,8 +18,11 @@ import {
   isIpLiteral,
   mayBeSameHost,
   withoutReusedAddresses,
+  hostApiPort,
 } from "../../formats/addresses.ts";
-import { type ServerFileEntry, hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts";
+import { isReachable } from "../../formats/facts.ts";
+import { allBinds, bindsReachingHosts } from "../../formats/haproxy/binds.ts";
+import { type ServerFileEntry, hostServerEntries, serverEntries, isApiLine } from "../../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../../formats/haproxy/refusals.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type HaproxySettings, type Settings, haproxiesIn } from "../../formats/settings.ts";
@@ -33,6 +36,7 @@ import {
   leavingMasters,
   leavingNodes,
   stayingMasters,
+  returningMasters,
 } from "./change-hosts.ts";
 import { identityOf } from "./identity.ts";
 import { leavingNodeNames } from "./nodes.ts";
@@ -135,3 +139,30 @@ export const outOfPoolMessages = (world: World, change: Change): string[] =>
   });
 
 export const haproxyNames = ({ settings }: Change): string[] => Object.keys(haproxiesIn(settings));
+
+/** Returns a port of a haproxy that serves only nodes: it lists no master, and only nodes may use the API's port. */
+export function routerPortOf(name: string, facts: World["balancers"][string] | undefined, change: Change) {
+  if (!isReachable(facts) || haproxiesIn(change.settings)[name]?.api || isApiReady(facts)) return undefined;
+  const { config } = facts;
+  const identities = (hosts: object) => Object.keys(hosts).map((host) => identityAtBalancer(facts, host, change));
+  const place = ({ file, line }: { file: string; line: number }): string => `${line} ${file}`;
+  return undefinedIfRefused((): number | undefined => {
+    const masters = identities({ ...allWithRole(change, "master"), ...returningMasters(change) });
+    if (masters.some((master) => hostServerEntries(config, master).length > 0)) return undefined;
+    if (config.lines.some(({ keyword }) => keyword === "server-template" || keyword === "dispatch")) return undefined;
+    const nodes = identities({ ...change.settings.nodes, ...leavingNodes(change) });
+    const binds = bindsReachingHosts(config, nodes);
+    const ofNodes = new Set([...binds, ...nodes.flatMap((node) => hostServerEntries(config, node))].map(place));
+    const ofApi = masters.flatMap((master) => [
+      ...serverEntries(config).filter((server) => isApiLine(server, master)),
+      ...allBinds(config).filter(({ port }) => port === undefined || port === hostApiPort(master)),
+    ]);
+    return ofApi.every((line) => ofNodes.has(place(line))) ? binds.find(({ port }) => port)?.port : undefined;
+  });
+}
+
+/** A load balancer that could not be read counts as one of the API. */
+export const isApiBalancer = (name: string, { balancers }: Pick<World, "balancers">, change: Change): boolean =>
+  routerPortOf(name, balancers[name], change) === undefined;
+
+export const isApiReady = ({ listening, through }: BalancerFacts): boolean => listening && through.ready;

@@ -8,9 +8,9 @@ import { Refusal, withRefusalContext } from "../text/refusal.ts";
 
 const inventoryPathFix = "Change the value to the full path of one inventory file or folder.";
 
-/** Returns the inventory path that ansible.cfg sets, if any. @throws Refusal for an invalid file or several paths */
-export function parseInventoryOption(text: string, path: string): string | undefined {
-  const inventoryOptions = parseCfgOptions(text, path).filter(({ key }) => key === "inventory");
+/** Returns the inventory path that ansible.cfg sets, if any. @throws Refusal for an invalid file or several values */
+export function parseInventoryOption(text: string, path: string, name = "inventory"): string | undefined {
+  const inventoryOptions = parseCfgOptions(text, path).filter(({ key }) => key === name);
   const inDefaults = inventoryOptions.filter(({ section }) => section === "defaults");
   // Options in [DEFAULT] apply to every section that exists in the file.
   const inheritedOptions = /^\s*\[defaults\]/m.test(text)
@@ -19,17 +19,17 @@ export function parseInventoryOption(text: string, path: string): string | undef
   const values = (inDefaults.length > 0 ? inDefaults : inheritedOptions).map(({ value }) => value.join("\n").trim());
   if (new Set(values).size > 1)
     throw new Refusal("ansible-cfg", {
-      summary: `${path} sets \`inventory\` ${values.length} times, with different values.`,
+      summary: `${path} sets \`${name}\` ${values.length} times, with different values.`,
       details: values.map((value) => `- ${value}`),
-      fix: "Keep only one `inventory` line in that file.",
+      fix: `Keep only one \`${name}\` line in that file.`,
     });
   const [value] = values;
   if (value === "")
     throw new Refusal("ansible-cfg", {
-      summary: `${path} sets \`inventory\` to an empty value.`,
+      summary: `${path} sets \`${name}\` to an empty value.`,
       fix: inventoryPathFix,
     });
-  return value === undefined ? undefined : requireOneInventory(value, path);
+  return value;
 }
 
 /** Each Ansible login variable, with the ansible.cfg option and the environment variable that give its default. */
@@ -38,6 +38,8 @@ const loginSources = [
   ["ansible_port", "defaults remote_port", "ANSIBLE_REMOTE_PORT"],
   ["ansible_private_key_file", "defaults private_key_file", "ANSIBLE_PRIVATE_KEY_FILE"],
   ["ansible_become", "privilege_escalation become", "ANSIBLE_BECOME"],
+  ["ansible_sudo", "defaults sudo", "ANSIBLE_SUDO"],
+  ["ansible_su", "defaults su", "ANSIBLE_SU"],
   ["ansible_become_method", "privilege_escalation become_method", "ANSIBLE_BECOME_METHOD"],
   ["ansible_ssh_args", "ssh_connection ssh_args", "ANSIBLE_SSH_ARGS"],
   ["ansible_ssh_common_args", "ssh_connection ssh_common_args", "ANSIBLE_SSH_COMMON_ARGS"],

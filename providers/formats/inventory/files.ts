@@ -1,8 +1,8 @@
 /** Reads several files as one inventory, in the same order as Ansible. */
 import type { HostIdentity } from "../addresses.ts";
-import { withRefusalContext } from "../text/refusal.ts";
+import { withRefusalContext, undefinedIfRefused } from "../text/refusal.ts";
 import { type InventoryFile, readInventory } from "./file.ts";
-import { namesOfHost } from "./model/host-names.ts";
+import { namesOfHost, ansibleHostValue } from "./model/host-names.ts";
 import { type HostDeclaration, type VarsFiles, detectInventoryFormat, noVarsFiles } from "./model/inventory.ts";
 import { type ResolvedInventory, resolveInventory } from "./model/resolve.ts";
 
@@ -100,4 +100,21 @@ export function scaleUpRemedy(inventories: Inventories, host: HostIdentity): str
 export function inventoryGroups({ resolved }: Inventories): Record<string, string[]> {
   const shownGroups = [...resolved.groups].filter(([name, { hosts }]) => name !== "ungrouped" || hosts.length > 0);
   return Object.fromEntries(shownGroups.map(([name, { hosts }]) => [name, hosts.toSorted()]));
+}
+
+/** Encrypted text, a host range, an address variable, or one of the cluster's groups as a header or a key. */
+const inventorySigns =
+  /\$ANSIBLE_VAULT|[\w.-]\[\w+:\w+[\]:]|ansible_(?:ssh_)?host|^[ \t]*\[?["']?(?:all|OSEv3|lb|(?:new_)?(?:masters|nodes|etcd))["']?(?:[\]:]|$)/m;
+
+/** Finds the files that cannot be parsed and name no host or group of the others, such as samples. Ansible skips them. */
+export function findOtherFiles(files: readonly FileText[]): FileText[] {
+  const isUnparsed = (file: FileText): boolean => !undefinedIfRefused(() => readInventoryPart(file, false));
+  const suspects = files.filter((file) => !inventorySigns.test(file.text) && isUnparsed(file));
+  const others = files.filter((file) => !suspects.includes(file));
+  const rest = suspects.length > 0 && others.length > 0 && undefinedIfRefused(() => readInventories(others));
+  if (!rest) return [];
+  const hosts = rest.inventory.hosts.flatMap(({ name, variables }) => [name, ansibleHostValue(variables)]);
+  const names = new Set([...hosts, ...[...rest.resolved.groups.keys()].map((group) => `[${group}`)]);
+  const wordsOf = (text: string) => [/[\w.-]+/g, /[\w.:-]+/g, /\[[\w.-]+/g].flatMap((word) => text.match(word) ?? []);
+  return suspects.filter(({ text }) => !wordsOf(text).some((word) => names.has(word) || names.has(word.toLowerCase())));
 }

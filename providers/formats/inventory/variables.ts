@@ -10,6 +10,7 @@ export const connectionVariables = {
   port: ["ansible_ssh_port", "ansible_port"],
   key: ["ansible_ssh_private_key_file", "ansible_private_key_file"],
   become: ["ansible_become", "ansible_sudo"],
+  su: ["ansible_su"],
   becomeMethod: ["ansible_become_method"],
   connection: ["ansible_connection"],
   sshArgs: ["ansible_ssh_args"],
@@ -19,7 +20,8 @@ export const connectionVariables = {
 
 export const passwordVariables: readonly string[] = [
   ...["ansible_password", "ansible_ssh_pass", "ansible_ssh_password"],
-  ...["ansible_become_password", "ansible_become_pass", "ansible_sudo_pass"],
+  ...["ansible_become_password", "ansible_become_pass", "ansible_sudo_password", "ansible_sudo_pass"],
+  ...["ansible_su_password", "ansible_su_pass"],
 ];
 
 export const usedVariableNames: ReadonlySet<string> = new Set([

@@ -191,8 +191,8 @@ export class ConnectionPool {
   }
 
   /** Opens a stream through the bastion or ProxyCommand, if any. Bastions may forbid commands, so we only tunnel. */
-  async #socketFor({ through, proxyCommand, address, port }: SshRoute): Promise<Duplex | undefined> {
-    if (through === undefined) return proxyCommand === undefined ? undefined : startProxyCommand(proxyCommand);
+  async #socketFor({ through, proxyCommand, cwd, address, port }: SshRoute): Promise<Duplex | undefined> {
+    if (through === undefined) return proxyCommand === undefined ? undefined : startProxyCommand(proxyCommand, cwd);
     const bastion = await this.#connection(bastionKey(through), () => this.#logIn(through)).catch((error: unknown) => {
       if (!(error instanceof NoConnection)) throw error;
       throw new NoConnection(`could not log in to the bastion: ${error.message}`, error.remedy, error);

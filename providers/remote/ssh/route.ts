@@ -11,6 +11,7 @@ import { parseProxyBastion, parseJumpHost } from "./arguments.ts";
 import { OpenSshConfig, type SshConfigOptions, ignoredOptions, hasSupportedOption } from "./client-config.ts";
 import type { HostKeyLookup } from "./host-key.ts";
 import type { SshKeySettings } from "./private-key.ts";
+import { proxyFolder } from "./proxy-command.ts";
 import { type Bastion, type SshSettings, type SshTarget, sshSettingsFor } from "./settings.ts";
 
 export interface SshRoute {
@@ -21,8 +22,9 @@ export interface SshRoute {
   readonly hostKey: HostKeyLookup;
   /** The last bastion before this host. */
   readonly through?: BastionRoute;
-  /** A shell command whose stdin and stdout carry the connection. */
+  /** A shell command whose stdin and stdout carry the connection, and the folder in which it runs. */
   readonly proxyCommand?: string;
+  readonly cwd?: string;
   /** True if the OpenSSH configuration sets a supported option for this host. */
   readonly usesSshConfig: boolean;
   /** True if the OpenSSH configuration sets the user for this host. */
@@ -115,7 +117,9 @@ export class SshRoutes {
     const address = option("hostname") ?? input.address;
     const port = settings.port ?? Number(option("port") ?? 22);
     const tokens = { h: address, p: String(port), r: user, n: host, u: localUser, d: homedir(), l: hostname() };
-    const bastions = input.bastions ?? bastionsInOptions(options, tokens);
+    const { config } = this.#settings;
+    const cwd = typeof config === "string" ? proxyFolder(option("proxycommand") ?? "", expandHome(config)) : ".";
+    const bastions = input.bastions ?? bastionsInOptions(options, tokens, cwd);
     const command = bastions === undefined ? option("proxycommand") : undefined;
     const through = await this.#bastionRoute(bastions ?? [], settings, depth + 1);
     const [alias, revokedKeys] = [option("hostkeyalias"), option("revokedhostkeys")];
@@ -139,7 +143,7 @@ export class SshRoutes {
         ...(alias === undefined ? { names: [...new Set([name, address])], port } : { names: [alias], port: 22 }),
       },
       ...(through && { through }),
-      ...(command !== undefined && { proxyCommand: expandTokens(command, tokens, quote) }),
+      ...(command !== undefined && { proxyCommand: expandTokens(command, tokens, quote), cwd }),
       hasOwnUser: options.has("user"),
       usesSshConfig: hasSupportedOption(options),
       ignoredOptions: ignoredOptions(options),
@@ -180,11 +184,12 @@ const expandPathTokens = (text: string, tokens: PercentTokens): string =>
   expandTokens(text, tokens).replace(/\$\{(\w+)\}/g, (match, name: string) => process.env[name] ?? match);
 
 /** Returns the bastions in ProxyJump or in a plain `ssh -W` ProxyCommand, or undefined if there are none. */
-function bastionsInOptions(options: SshConfigOptions, tokens: PercentTokens): Bastion[] | undefined {
+function bastionsInOptions(options: SshConfigOptions, tokens: PercentTokens, cwd: string): Bastion[] | undefined {
   const [jumps] = options.get("proxyjump") ?? [];
   if (jumps === undefined) {
     const bastion = parseProxyBastion(options.get("proxycommand")?.[0] ?? "");
-    return bastion && [bastion];
+    const key = bastion?.privateKeyPath;
+    return bastion && [{ ...bastion, ...(key && cwd !== "." && { privateKeyPath: resolve(cwd, expandHome(key)) }) }];
   }
   return expandTokens(jumps, tokens)
     .split(",")

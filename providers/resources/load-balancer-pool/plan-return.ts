@@ -5,7 +5,7 @@ import { returningMasters } from "../../engine/model/change-hosts.ts";
 import { poolsList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { isNodeRestored, savedCopiesOf } from "../../engine/model/joining.ts";
 import { requireBalancerFacts } from "../../engine/model/planner.ts";
-import { identityAtBalancer, isOutOfPool } from "../../engine/model/pools.ts";
+import { identityAtBalancer, isOutOfPool, isApiBalancer } from "../../engine/model/pools.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
@@ -27,6 +27,7 @@ export const planPoolsReturn: Planner = (world, change) => {
     (facts) => (isReachable(facts) ? { ...facts, readiness: { ...facts.readiness, ready: true } } : facts),
   );
   return Object.keys(haproxiesIn(change.settings)).flatMap((balancer): Step[] => {
+    if (!isApiBalancer(balancer, world, change)) return [];
     const listedNames = names.filter((name) => !wasUnlisted(name, change, poolsList, balancer));
     const haproxyLines = formerServerLines(balancer, listedNames, world, change);
     const { step, missingHosts } = planBalancerReturn(

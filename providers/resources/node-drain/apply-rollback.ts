@@ -10,6 +10,7 @@ import { withLeaving, withStaying } from "../../engine/model/change-edits.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { deviationsOf, poolsList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
+import { isApiBalancer } from "../../engine/model/pools.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { asMasters } from "../../formats/roles.ts";
 import { explanationText, explanationsOf } from "../../formats/text/explained-error.ts";
@@ -88,6 +89,7 @@ async function returnToBalancer(
   try {
     session.forget();
     const { world } = await session.collectFacts(revertedChange);
+    if (!isApiBalancer(balancer, world, change)) return [];
     const { step, missingHosts: failureByHost } = planBalancerReturn(
       world,
       revertedChange,

@@ -10,7 +10,7 @@ import { deviationsOf, poolsList, wasUnlisted } from "../../engine/model/deviati
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { requireBalancerFacts, requireClusterFacts, noHostLeaves } from "../../engine/model/planner.ts";
-import { identityAtBalancer } from "../../engine/model/pools.ts";
+import { identityAtBalancer, isApiBalancer } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { type Change, type Planner, type World, isAcknowledgedGone } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
@@ -123,6 +123,7 @@ function describeRollback(world: World, change: Change, node: string, back: Drai
     ...Object.entries(change.settings.loadBalancers).flatMap(([balancer, entry]) => {
       if (entry.kind === "command")
         return [`#   ${balancer}: not rolled back; use your own command to add ${names.join(", ")} back to the pool`];
+      if (!isApiBalancer(balancer, world, change)) return [];
       return names.flatMap((name) => {
         if (wasUnlisted(name, change, poolsList, balancer))
           return `#   ${balancer}: ${name} stays out of the pools, as before`;

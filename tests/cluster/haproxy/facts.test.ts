@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type BalancerFacts, parseBalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
+import { allWithRole } from "../../../providers/engine/model/change-hosts.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
   type FakePart,
@@ -187,4 +188,24 @@ describe("detecting an edit that haproxy has not loaded", () => {
     assert.equal(factsWith(second).needsReload, true);
     assert.equal(factsWith({ ...second, "written:2": `${startedAt - 9}\n` }).needsReload, false);
   });
+});
+
+describe("a unit that systemd cannot start", () => {
+  const refusalsWith = (load: string, active = "inactive"): string => {
+    const { world, change } = removalPlanOf(4, [3]);
+    const facts = factsWith({ service: `LoadState=${load}\nActiveState=${active}\nCanReload=yes\nMainPID=0\n` });
+    const balancers = { ...world.balancers, "lb-0.example.com": facts };
+    return judge({ ...world, balancers }, change, allWithRole(change, "master")).refusals.join("\n");
+  };
+
+  it("is not reported as stopped", () => {
+    assert.match(
+      refusalsWith("not-found"),
+      /^The systemd unit haproxy\.service does not exist .* `service` and `config`/s,
+    );
+    assert.match(refusalsWith("masked"), /^The systemd unit haproxy\.service is masked .* unmask/s);
+    assert.match(refusalsWith("loaded"), /^haproxy is not running/);
+  });
+
+  it("is accepted while it runs", () => assert.equal(refusalsWith("masked", "active"), ""));
 });

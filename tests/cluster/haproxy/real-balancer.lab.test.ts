@@ -101,7 +101,7 @@ async function startBalancer(t: TestContext, binds = everywhere, client = "socat
       "192.0.2.11 m1.example.com\n192.0.2.12 m2.example.com\nfd00::12 m2.example.com\n192.0.2.7 vip.example.com\nfd00::7 vip6.example.com\n",
     ),
   ]);
-  assert.deepEqual(await verify(host, { first: reload, duringOutage: true }), passed);
+  assert.deepEqual(await verify(host, { first: reload, onlyListens: true }), passed);
   return host;
 }
 

@@ -248,3 +248,17 @@ it("each command is logged with its host and time, without its input, output or 
     "m0 #1 asking\n    cat\n    : [secret]; exit 3\nm0 #1 exit code 3\nm0 #2 asking (the script of #1)\nm0 #2 exit code 3\n",
   );
 });
+
+for (const file of ["ssh.cfg", "ssh/hosts.cfg"])
+  it(`relative paths in a ProxyCommand of ${file} start at Ansible's folder`, async () => {
+    const gate = `Host jump\n Port ${bastion.port}\n UserKnownHostsFile ${resolve(".ssh/known_hosts")}\n IdentityFile ${sshd.clientKey}`;
+    const commands = [`ssh -F ${file} -W %h:%p jump`, "sh ./gate.sh %h:%p", "ssh -i gate.key -W %h:%p jump2"];
+    configure(`${commands.map((command, n) => `Host m${n}\n ProxyCommand ${command}`).join("\n")}\n${gate}`);
+    putInHome({
+      [`site/${file}`]: readFileSync(".ssh/config"),
+      "site/ansible.cfg": "",
+      "site/gate.sh": `exec ssh -F ${file} -W "$1" jump\n`,
+      "site/gate.key": readFileSync(sshd.clientKey),
+    });
+    assert.ok((await logIn(["m0", "m1", "m2"], { config: `site/${file}` })) >= 3);
+  });

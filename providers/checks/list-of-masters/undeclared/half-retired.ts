@@ -5,7 +5,7 @@ import type { FileCopy } from "../../../cluster/host/kept-copies.ts";
 import { type MasterFacts, isManifestDisabled } from "../../../cluster/master/facts.ts";
 import { apiPod, etcdPod } from "../../../cluster/paths.ts";
 import { stayingMasters } from "../../../engine/model/change-hosts.ts";
-import { identityAtBalancer } from "../../../engine/model/pools.ts";
+import { identityAtBalancer, haproxyNames, isApiBalancer } from "../../../engine/model/pools.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
 import { canonicalAddress, mayBeSameHost } from "../../../formats/addresses.ts";
 import { ifKnown, isReachable } from "../../../formats/facts.ts";
@@ -72,7 +72,7 @@ export function isRetirementBegun(
 ): boolean {
   if (Object.keys(findRemovalEvidence(undeclared, world, change)).length > 0) return true;
   const hasNode = undeclared.sightings.some(({ place }) => place === "node");
-  const hasPools = Object.values(change.settings.loadBalancers).some(({ kind }) => kind === "haproxy");
+  const hasPools = haproxyNames(change).some((name) => isApiBalancer(name, world, change));
   const hasSecondSign =
     hasLostMember(undeclared, host) ||
     !hasNode ||

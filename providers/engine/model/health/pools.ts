@@ -14,7 +14,7 @@ import { pulumiCli } from "../../../formats/text/own-command.ts";
 import { escapeAsOneLine } from "../../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
 import { stayingMasters } from "../change-hosts.ts";
-import { identityAtBalancer } from "../pools.ts";
+import { identityAtBalancer, isApiBalancer } from "../pools.ts";
 import type { Change, World } from "../world.ts";
 import type { Finding } from "./findings.ts";
 
@@ -30,6 +30,7 @@ export const workingBalancers = ({ balancers }: World): World["balancers"] =>
 /** Finds a master's faults in the haproxy pools. A fault that several load balancers have is reported once. */
 export function findPoolFaults(master: string, world: World, change: Change): Finding[] {
   const faults = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
+    if (!isApiBalancer(balancer, world, change)) return [];
     const poolFaults = isReachable(facts)
       ? faultsOnBalancer(master, facts, change)
       : [
@@ -50,6 +51,8 @@ export function findPoolFaults(master: string, world: World, change: Change): Fi
 }
 
 function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change): PoolFault[] {
+  if (!facts.active && facts.unitFault)
+    return [{ state: "has an unknown haproxy status", fix: `The unit that \`service\` names ${facts.unitFault}.` }];
   if (!facts.active)
     return [{ state: "gets no traffic, because haproxy is not running", fix: "Start haproxy on the load balancer." }];
   const serverLinesOf = (name: string): ServerFileEntry[] | undefined =>

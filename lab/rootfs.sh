@@ -3,7 +3,7 @@
 # usage: rootfs.sh FOLDER   (FOLDER must not exist; it appears whole or not at all)
 set -euo pipefail
 target=$1 part=$1.part
-packages=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,haproxy,etcd-server,etcd-client,procps,ca-certificates,curl,openssl,iptables,kmod,python3-minimal,less,libpam-systemd,socat
+packages=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,haproxy,etcd-server,etcd-client,procps,ca-certificates,curl,openssl,iptables,kmod,python3,less,libpam-systemd,socat
 rm -rf --one-file-system "$part"
 mkdir -p "$(dirname "$target")"
 nice debootstrap --variant=minbase --include=$packages bookworm "$part"

@@ -6,7 +6,7 @@ import { moveManifestScript } from "../providers/actions/static-pods/apply.ts";
 import { folderLinksScript } from "../providers/backup/collect-credentials.ts";
 import { signingSeedScript } from "../providers/backup/off-site/signatures.ts";
 import { cleanUpScript, linksScript, restoreScript, statFilesScript } from "../providers/backup/restore/script.ts";
-import { capacityProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
+import { capacityProbe } from "../providers/cluster/api/capacity-probe.ts";
 import {
   deleteLeaseScript,
   deletePodsScript,
@@ -357,8 +357,12 @@ export const hostScripts = (): Record<string, string> => ({
     folders: defaultEtcdFolders,
   }),
   verifyBackupScript: verifyBackupScript(backupLocation("master", sampleHost, sampleRun)),
-  capacityProbe: capacityProbe(),
-  workloadProbe: workloadProbe(["default", "demo"]),
+  capacityProbe: capacityProbe(
+    (["nodes", "volumes", "pods", "services", "controllers"] as const).map((kind) => ({
+      kind,
+      url: `/api/v1/${kind}`,
+    })),
+  ),
   volumeProbe: volumeProbe(),
   storageServersProbe:
     storageServersProbe([

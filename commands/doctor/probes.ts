@@ -40,7 +40,8 @@ export function cachedFactProbes(session: Session, masters: readonly string[]): 
     },
     budgets: (host, nodes, known) =>
       fromCluster("budgets", host.name, () => probes.budgets(host, withMasters(nodes), known, true)),
-    capacity: (host) => fromCluster("capacity", host.name, () => probes.capacity(host)),
+    capacity: (host, nodes, known) =>
+      fromCluster("capacity", host.name, () => probes.capacity(host, withMasters(nodes), known)),
     storage: (host, capacity) => fromCluster("storage", host.name, () => probes.storage(host, capacity)),
     egress: (host) => fromCluster("egress", host.name, () => probes.egress(host)),
     sdn: (host) => fromCluster("sdn", host.name, () => probes.sdn(host)),

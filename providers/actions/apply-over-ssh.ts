@@ -14,7 +14,8 @@ import {
   intactOrNewerSnapshot,
   verifiedArchiveKinds,
 } from "../backup/store/own-backups.ts";
-import { probeApiRead, probeCapacity, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
+import { probeCapacity } from "../cluster/api/collect-capacity.ts";
+import { probeApiRead, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
 import { parseClusterFacts } from "../cluster/api/facts.ts";
 import { clusterProbe, clusterProbePurpose } from "../cluster/api/probe.ts";
 import { probeAuditLogs } from "../cluster/archive/collect-audit-logs.ts";
@@ -56,7 +57,12 @@ import { surveyFromHost } from "./etcd/collect.ts";
 const runProbe = <T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> =>
   queryHost(host, script, factQueryOptions, parse);
 
-const clusterQueryOptions = { ...factQueryOptions, what: clusterProbePurpose };
+/** The pods of each host are a query of their own. */
+const clusterQueryOptions = (hosts: readonly string[]) => ({
+  ...factQueryOptions,
+  what: clusterProbePurpose,
+  deadline: factQueryOptions.deadline + hosts.length,
+});
 
 async function probeThisMachine(probeContext: ProbeContext): Promise<LocalFacts> {
   const keyProblem = await probeContext.encryption().then(() => undefined, messageOf);
@@ -95,7 +101,7 @@ const probes: Probes = {
   hostCertificates: probeHostCertificates,
 
   cluster: (host, nodes, knownHosts) =>
-    queryHost(host, clusterProbe(nodes, nodeNamesByHost(nodes, knownHosts)), clusterQueryOptions, (stdout) =>
+    queryHost(host, clusterProbe(nodes, nodeNamesByHost(nodes, knownHosts)), clusterQueryOptions(nodes), (stdout) =>
       parseClusterFacts(stdout, ["nodes", "endpoints", ...nodes.map((name) => `pods:${name}`)]),
     ),
   apiRead: probeApiRead,
@@ -105,7 +111,7 @@ const probes: Probes = {
   sdn: probeSdnPods,
   secretCertificates: probeSecretCertificates,
   pendingRequests: probePendingRequests,
-  capacity: probeCapacity,
+  capacity: (host, nodes, known) => probeCapacity(host, Object.values(nodeNamesByHost(nodes, known))),
   members: (host, members) => surveyFromHost(host, members).catch((error: unknown) => ({ unknown: messageOf(error) })),
   clusterLeftovers: probeClusterLeftovers,
 

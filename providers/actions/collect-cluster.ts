@@ -1,4 +1,5 @@
 /** Collects optional facts through a remaining master: PDBs, SDN pods, capacity, egress IPs and Node heartbeats. */
+import type { CapacityFacts } from "../cluster/api/capacity-facts.ts";
 import { type PdbFacts, maxPdbOutputBytes, parsePdbFacts, pdbProbe } from "../cluster/api/disruption-budgets.ts";
 import type { ClusterNode } from "../cluster/api/facts.ts";
 import { usesOpenShiftSdn } from "../cluster/api/sdn.ts";
@@ -29,7 +30,7 @@ export async function probePdbs(
   needsJobs = false,
 ): Promise<PdbFacts | Unknown> {
   // The output limit is doubled, because base64 encoding makes the output larger.
-  const options = { what: "listing PodDisruptionBudgets", deadline: 90, limit: 2 * maxPdbOutputBytes };
+  const options = { what: "listing PodDisruptionBudgets", deadline: 90 + nodes.length, limit: 2 * maxPdbOutputBytes };
   const script = pdbProbe(nodes, needsJobs, nodeNamesByHost(nodes, change));
   return queryOrUnknown(host, script, options, (stdout) => parsePdbFacts(stdout, nodes, needsJobs));
 }
@@ -64,9 +65,13 @@ export async function collectCapacity(session: FactSource, world: World, change:
   const cluster = ifReachable(world.cluster);
   const needsCapacity = ({ name }: ClusterNode): boolean =>
     isLeavingNode(name, change) || (cluster?.pods[name] ?? []).some(isEvictable);
-  if (cluster?.nodes.some(needsCapacity) !== true) return {};
-  return { room: await queryApi(session, world, change, (host) => session.driver.probes.capacity(host)) };
+  return cluster?.nodes.some(needsCapacity) === true ? { room: await queryCapacity(session, world, change) } : {};
 }
+
+export const queryCapacity = (session: FactSource, world: World, change: Change): Promise<CapacityFacts | Unknown> =>
+  queryApi(session, world, change, (host) =>
+    session.driver.probes.capacity(host, Object.keys(leavingAs(change, "node")), change),
+  );
 
 /** Collects the egress IPs (`world.egress`) if a Node leaves, or if a returning master had egress settings. */
 export async function collectEgress(session: FactSource, world: World, change: Change): Promise<Partial<World>> {

@@ -16,15 +16,17 @@ import { hostsLeavingCluster } from "./dependents/dependents.ts";
 export const checkCapacity: PreflightCheck = (world, change) => {
   const { room: facts } = world;
   if (facts === undefined) return {};
+  const summary = "Could not check whether the evicted pods fit on the remaining nodes.";
   if ("unknown" in facts) {
-    const summary = "Could not check whether the evicted pods fit on the remaining nodes.";
     const details = capitalizeReason(facts.unknown);
-    if (leavingNodeNames(change).length === 0) return { notes: [`${summary} Cause: ${details}`] };
-    const fix = "Make sure that `oc get pods --all-namespaces` works on the masters, then try again.";
+    if (leavingNodeNames(change).every((name) => cannotBeDrained(name, world, change)))
+      return { notes: [`${summary} Cause: ${details}`] };
+    const fix = "Repair the API, then try again.";
     return { transient: [new Refusal("capacity-query-failed", { summary, details, fix })] };
   }
   const prediction = predictRescheduling(facts, change);
-  if (prediction.movingPods.length === 0) return {};
+  const scopeNotes = facts.isPartial === true ? [partialListNote] : [];
+  if (prediction.movingPods.length === 0) return { notes: scopeNotes, routine: scopeNotes };
   const pendingNotes = prediction.pendingPods.map(
     ({ pod, why }) =>
       `The pod ${namespacedName(pod)} would stay Pending after its eviction, because ${escapeControls(why)}.`,
@@ -34,12 +36,19 @@ export const checkCapacity: PreflightCheck = (world, change) => {
       `This change evicts the pod ${namespacedName(evicted)}, but another pod of the same application is not ready. To avoid a possible outage, repair ${namespacedName(down)} first.`,
   );
   const isDrained = hostsLeavingCluster(change).some((name) => !cannotBeDrained(name, world, change));
+  const forecast =
+    facts.noForecast === undefined
+      ? describeCapacity(prediction)
+      : `${summary} Cause: ${capitalizeReason(facts.noForecast)}`;
   return {
-    room: [...(isDrained ? [describeCapacity(prediction)] : []), ...describePending(prediction.pendingPods)],
-    notes: [...degradedNotes, ...pendingNotes],
-    routine: pendingNotes,
+    room: [...(isDrained ? [forecast] : []), ...describePending(prediction.pendingPods)],
+    notes: [...degradedNotes, ...pendingNotes, ...scopeNotes],
+    routine: [...pendingNotes, ...scopeNotes],
   };
 };
+
+const partialListNote =
+  "Not all pods of this cluster were listed. A pod that mounts storage from a leaving host without a PersistentVolume may have been missed.";
 
 /** Capacity is tight if evicted pods need over 50% of the free CPU or memory, or if 80% of all memory is requested. */
 const warningLimits = { shareOfFree: 0.5, shareOfMemory: 0.8 };

@@ -8,10 +8,9 @@ import {
   isFinished,
   listFirstFive,
   namespacedName,
-  staysOnNode,
 } from "../actions/drain/dry-run.ts";
 import { describeNodeStatus, isCordonedOrOutOfPool, nodeServiceStatus } from "../actions/drain/node-status.ts";
-import type { PodFacts } from "../cluster/api/facts.ts";
+import { type PodFacts, staysOnNode } from "../cluster/api/facts.ts";
 import { leavingAs } from "../engine/model/change-hosts.ts";
 import {
   type PreflightCheck,

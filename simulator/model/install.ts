@@ -18,7 +18,7 @@ const numbered =
   (role: string, lastOctet: (n: number) => number) =>
   (n: number): texts.NamedHost => ({
     name: `${role}-${n}${texts.siteDomain}`,
-    address: `${defaultNetwork}.${lastOctet(n)}`,
+    address: lastOctet(n) < 255 ? `${defaultNetwork}.${lastOctet(n)}` : `10.55.${n >> 7}.${1 + (n % 128)}`,
   });
 
 export const site = {

@@ -1,5 +1,5 @@
 /** Pods, PodDisruptionBudgets and a small scheduler. */
-import { staysOnNode } from "../../providers/actions/drain/dry-run.ts";
+import { staysOnNode } from "../../providers/cluster/api/facts.ts";
 import type { CapacityPod } from "../../providers/cluster/api/capacity-facts.ts";
 import { type Pdb, type Labels, selectsPod } from "../../providers/cluster/api/disruption-budgets.ts";
 import type { HostEgress } from "../../providers/cluster/api/egress.ts";

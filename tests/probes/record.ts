@@ -52,6 +52,12 @@ async function record(
   // The volumes are listed separately only if the pods cannot be listed.
   const capacity = () => Promise.resolve({ unknown: "skipped" });
   if (command === "report") await playScene(scene, { ...sshDriver, probes: { ...sshDriver.probes, capacity } }, keep);
+  // The pods are listed by namespace only if the list of all pods fails.
+  const withoutAllPods: Answerer = (query, options, ask) =>
+    query.what.includes("remaining Nodes")
+      ? ask().then((result) => ({ ...result, stdout: "" }))
+      : keep(query, options, ask);
+  await playScene(scene, sshDriver, withoutAllPods);
   const { refusal } = await playScene(scene, sshDriver, keep);
   assert.equal(refusal, "");
   scenes.push({ ...scene, answers: [...answers.values()] });

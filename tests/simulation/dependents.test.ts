@@ -488,6 +488,7 @@ describe("doctor", () => {
     const without = (part: keyof World): World => ({ ...world, [part]: { unknown: "denied" } });
     for (const [part, code, text] of [
       ["storage", "volume-query-failed", /Could not check whether master-3\S+ stores .* volume\. Cause: denied/],
+      ["room", "volume-query-failed", /Could not check whether master-3\S+ has hostPath data .* Cause: denied/],
       ["egress", "egress-query-failed", /Could not check whether master-3\S+ hosts egress IPs.*: denied/],
     ] as const) {
       const { transient } = runPreflightChecks(without(part), change, undefined, resourceChain);
@@ -499,11 +500,43 @@ describe("doctor", () => {
       assert.equal(answer, "no");
       assert.match(String(dependents), text);
     }
-    const { answer, dependents } = checkRetirement(master3, { world: without("room"), change }, () => 1);
-    assert.equal(answer, "yes");
+  });
+});
+
+describe("a cluster whose pods cannot be listed", () => {
+  const probes = () => ({ capacity: () => Promise.resolve({ unknown: "denied" }) });
+
+  it("lets a master retire only with `lost-replicas`", async () => {
+    const stack = (await adoptedStack()).deleteLine(master3);
     assert.match(
-      String(dependents),
-      /Could not check whether master-3\S+ has hostPath data or runs .* pod\. .* Cause: denied/,
+      oneLineOf((await stack.up({ probes })).refusal),
+      /hostPath data.*denied.*acknowledge `lost-replicas:master-3/,
     );
+    await stack.acknowledge(`lost-replicas:${master3}`).mustUp({ probes });
+    assert.equal(stack.cluster.findNode(master3), undefined);
+  });
+
+  for (const name of [master3, nodeName(0)])
+    it(`only reports that for the dead ${name}`, async () => {
+      const stack = await adoptedStack({ nodes: 2 }, { retireNodes: true });
+      powerOff(stack, name);
+      const { plan } = await stack.deleteLine(name).acknowledge(`host-gone:${name}`).mustUp({ probes });
+      assert.match(oneLineOf(plan), /Could not check whether \S+ has hostPath data/);
+      assert.equal(stack.cluster.findNode(name), undefined);
+    });
+
+  it("retires a node without a forecast, if only the other Nodes' pods are missing", async () => {
+    const stack = await adoptedStack({ nodes: 2 }, { retireNodes: true });
+    const { plan } = await stack.deleteLine(nodeName(0)).mustUp({
+      probes: (real) => ({
+        capacity: async (...args) => ({
+          ...(await real.capacity(...args)),
+          isPartial: true,
+          noForecast: "too many pods",
+        }),
+      }),
+    });
+    assert.match(oneLineOf(plan), /Could not check whether the evicted pods fit .* Cause: too many pods/);
+    assert.doesNotMatch(oneLineOf(plan), /evicted pod fits/);
   });
 });

@@ -15,6 +15,10 @@ export const rowsPart = (...rows: readonly string[]): CheckedPart => [`${rows.jo
 
 export const jsonPart = (value: object): CheckedPart => [`${JSON.stringify(value, undefined, 4)}\n`, 0];
 
+/** A list whose rows have whole objects. */
+export const jsonRowsPart = (items: readonly object[]): CheckedPart =>
+  rowsPart(...items.map((item) => rowOf({ json: JSON.stringify(item) })));
+
 /** A row of `nodeListProbe`, for a Node that is Ready. */
 export const readyNodeRow = (name: string, cordoned = false): string =>
   rowOf({ name, cordoned: cordoned ? "true" : "", is: "Ready True KubeletReady" });

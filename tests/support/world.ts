@@ -39,7 +39,7 @@ import { serverEntries } from "../../providers/formats/haproxy/edit.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { asMasters } from "../../providers/formats/roles.ts";
 import { type Settings, declaredHosts } from "../../providers/formats/settings.ts";
-import { jsonPart, leaderRowOf, podRowOf, rowOf, rowsPart } from "./oc-output.ts";
+import { jsonPart, jsonRowsPart, leaderRowOf, podRowOf, rowOf, rowsPart } from "./oc-output.ts";
 
 /**
  * One part of a probe's output: the text of a `part` or `file`, the output and exit code of a `checked` part, or a
@@ -487,16 +487,13 @@ export function healthyWorld(count: number, leaving: readonly string[] = [], lea
 
 /** Every part of `pdbProbe`. The only pod that must be evicted has a PDB that allows the eviction. */
 export const pdbParts = (leaving: readonly string[]): Record<string, FakePart> => ({
-  budgets: jsonPart({
-    items: [
-      {
-        apiVersion: "policy/v1beta1",
-        metadata: { namespace: "default", name: "router" },
-        spec: { minAvailable: 1, selector: { matchLabels: { deploymentconfig: "router" } } },
-        status: { disruptionsAllowed: 1, currentHealthy: 2, desiredHealthy: 1, expectedPods: 2 },
-      },
-    ],
-  }),
+  budgets: jsonRowsPart([
+    {
+      metadata: { namespace: "default", name: "router" },
+      spec: { minAvailable: 1, selector: { matchLabels: { deploymentconfig: "router" } } },
+      status: { disruptionsAllowed: 1, currentHealthy: 2, desiredHealthy: 1, expectedPods: 2 },
+    },
+  ]),
   ...Object.fromEntries(
     leaving.map((name): [string, FakePart] => [
       `pods:${name}`,

@@ -1,14 +1,14 @@
 /** Groups pods into applications, and plans the drains so that no application loses pods on two hosts at once. */
 import type { CapacityFacts, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { type Pdb, selectsPod } from "../../cluster/api/disruption-budgets.ts";
-import { type PodFacts, controllerKey } from "../../cluster/api/facts.ts";
+import { type PodFacts, controllerKey, staysOnNode } from "../../cluster/api/facts.ts";
 import { leavesAs } from "../../engine/model/change-hosts.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { type Change, type World, cannotBeDrained } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
 import { predictRescheduling } from "./capacity.ts";
-import { isEvictable, mustMove, namespacedName, dryRunDrain, staysOnNode } from "./dry-run.ts";
+import { isEvictable, mustMove, namespacedName, dryRunDrain } from "./dry-run.ts";
 
 type ControlledPod = Pick<PodFacts, "namespace" | "owner" | "controller">;
 
@@ -106,7 +106,7 @@ export function planAwaitedPods(
   change: Change,
 ): Map<string, AwaitedController[]> {
   const facts = ifKnown(world.room);
-  if (facts === undefined) return new Map();
+  if (facts === undefined || hosts.length === 0) return new Map();
   const applicationOf = findApplications(world);
   const unplacedPods = new Set(predictRescheduling(facts, change).unplacedPods.map(({ pod }) => pod));
   const pods = facts.pods.filter((pod) => isReplica(pod) && !pod.ending && !unplacedPods.has(pod));

@@ -1,10 +1,10 @@
 /** Predicts whether the evicted pods fit on the remaining hosts, and which routers and registries must scale down. */
-import type { CapacityFacts, CapacityPod } from "../../cluster/api/capacity-facts.ts";
+import { type CapacityFacts, type CapacityPod, matchesNodeLabels } from "../../cluster/api/capacity-facts.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
-import { type Placement, type UnplacedPod, placePods, matchesNodeLabels } from "./placement.ts";
+import { type Placement, type UnplacedPod, placePods } from "./placement.ts";
 
 /** The object to pass to `oc scale` for a router or the registry. */
 export interface Workload {

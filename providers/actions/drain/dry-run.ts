@@ -1,12 +1,9 @@
 /** Predicts the pods that a drain evicts and the PodDisruptionBudgets (PDBs) that block or slow it. */
 import { type Pdb, type PdbFacts, selectsPod } from "../../cluster/api/disruption-budgets.ts";
-import { type PodFacts, controllerKey } from "../../cluster/api/facts.ts";
+import { type PodFacts, controllerKey, staysOnNode } from "../../cluster/api/facts.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
-/** A drain does not evict static pods or the pods of DaemonSets. */
-export const staysOnNode = ({ mirror, owner }: Pick<PodFacts, "mirror" | "owner">): boolean =>
-  mirror || owner === "DaemonSet" || owner === "Node";
 export const hasPodTerminated = ({ phase }: PodFacts): boolean => phase === "Succeeded" || phase === "Failed";
 
 export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !hasPodTerminated(pod);

@@ -1,10 +1,16 @@
 /** Predicts where the pods of leaving hosts would be rescheduled, using the scheduler's hard constraints. */
-import type { ResourceAmounts, CapacityFacts, CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
-import type { Labels } from "../../cluster/api/disruption-budgets.ts";
+import {
+  type CapacityFacts,
+  type CapacityNode,
+  type CapacityPod,
+  type ResourceAmounts,
+  hasLabels,
+  matchesNodeLabels,
+} from "../../cluster/api/capacity-facts.ts";
+import { staysOnNode } from "../../cluster/api/facts.ts";
 import { type NodeAffinity, matchesNodeAffinity } from "../../cluster/api/volumes.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import { PlacedPods } from "./anti-affinity.ts";
-import { staysOnNode } from "./dry-run.ts";
 
 export interface UnplacedPod {
   readonly pod: CapacityPod;
@@ -143,13 +149,6 @@ function chooseHost(
   }
   return candidates.reduce((bestHost, host) => (host.memory > bestHost.memory ? host : bestHost));
 }
-
-const hasLabels = ({ labels }: CapacityNode, wantedLabels: Labels): boolean =>
-  [...wantedLabels].every(([key, value]) => labels.get(key) === value);
-
-/** Checks whether the pod's node selector and node affinity allow this Node. */
-export const matchesNodeLabels = ({ selector, nodeAffinity }: CapacityPod, node: CapacityNode): boolean =>
-  hasLabels(node, selector) && matchesNodeAffinity(nodeAffinity, node);
 
 const toleratesTaints = ({ tolerations }: CapacityPod, { taints }: CapacityNode): boolean =>
   taints.every(

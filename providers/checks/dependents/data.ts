@@ -23,13 +23,14 @@ export function findStoredData(name: string, world: World, change: Change): Depe
   const podDependents = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
   const nonVolumeResults = [...podDependents, findStorageGroups(name, world, change)].map((found) => ({ found }));
   const podListErrors = (room !== undefined && "unknown" in room ? [room.unknown] : []).map((reason) => ({
-    text: `Could not check whether ${name} has hostPath data or runs the last router or registry pod. Try again, or check its pods manually. Cause: ${reason}`,
+    text: `Could not check whether ${name} has hostPath data or runs the last router or registry pod. Cause: ${reason}`,
+    ...(leavesAs(name, change, "node") && { loss: failedQueryLoss(name, "Repair the API, then try again.") }),
   }));
   if ("unknown" in storage) {
-    const loss = {
-      ...dataLoss(name, "Make sure that `oc get persistentvolumes` works on the masters, then try again."),
-      code: "volume-query-failed",
-    } as const;
+    const loss = failedQueryLoss(
+      name,
+      "Make sure that `oc get persistentvolumes` works on the masters, then try again.",
+    );
     const text = `Could not check whether ${name} stores the data of a persistent volume. Cause: ${storage.unknown}`;
     return joinDependents([...nonVolumeResults, { unchecked: [{ text, loss }, ...podListErrors] }]);
   }
@@ -41,6 +42,11 @@ const dataLoss = (name: string, remedy = "Move the data to another host."): Loss
   code: "host-stores-data",
   risk: `lost-replicas:${name}`,
   remedy,
+});
+
+const failedQueryLoss = (name: string, remedy: string): Loss => ({
+  ...dataLoss(name, remedy),
+  code: "volume-query-failed",
 });
 
 const volumeName = ({ name, claim }: PersistentVolume): string => (claim === "" ? name : `${name} (${claim})`);

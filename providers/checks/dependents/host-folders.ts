@@ -1,6 +1,6 @@
 /** Finds data in a host's own directories: `local` and `hostPath` volumes, and the `hostPath` mounts of workloads. */
-import { staysOnNode } from "../../actions/drain/dry-run.ts";
 import type { CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
+import { staysOnNode } from "../../cluster/api/facts.ts";
 import { type HostPath, type PersistentVolume, matchesNodeAffinity } from "../../cluster/api/volumes.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";

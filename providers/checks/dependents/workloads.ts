@@ -5,8 +5,9 @@ import {
   predictRescheduling,
   workloadNameOf,
 } from "../../actions/drain/capacity.ts";
-import { namespacedName, staysOnNode } from "../../actions/drain/dry-run.ts";
+import { namespacedName } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
+import { staysOnNode } from "../../cluster/api/facts.ts";
 import type { Dependent, Dependents } from "../../engine/model/dependent.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";

@@ -1,7 +1,8 @@
-/** Parses the output of `capacityProbe` and `workloadProbe`. */
+/** Parses the output of `capacityProbe`. */
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import type { Unknown } from "../../formats/facts.ts";
-import { controllerKinds } from "./capacity-probe.ts";
+import { parseFramedOutput } from "../host/sections.ts";
+import type { CapacityList } from "./capacity-probe.ts";
 import type { Labels, Requirement } from "./disruption-budgets.ts";
 import { type PodFacts, controllerKey } from "./facts.ts";
 import { fieldValues, hasCondition, parseLabelFields, parsePodIdentity, readRows } from "./rows.ts";
@@ -9,6 +10,7 @@ import {
   type NodeAffinity,
   type PersistentVolume,
   type PodVolumes,
+  matchesNodeAffinity,
   parseNodeAffinity,
   parsePodVolumes,
   parseRequirement,
@@ -48,6 +50,7 @@ export interface CapacityPod extends Pick<PodFacts, "namespace" | "name" | "owne
   readonly labels: Labels;
   /** The name of the pod's DeploymentConfig, or empty if it has none. */
   readonly config: string;
+  /** The containers' images, without digests. */
   readonly images: readonly string[];
   /** When the pod was created, in seconds since the epoch, or 0 if unknown. */
   readonly created: number;
@@ -75,37 +78,59 @@ export interface ServiceSelector {
   readonly selector: Labels;
 }
 
-/** The data for checking that evicted pods fit on the remaining Nodes. `workloadProbe` fills only `pods`. */
+/** The data for checking that evicted pods fit on the remaining Nodes. `probeWorkloads` fills only `pods`. */
 export interface CapacityFacts {
   readonly nodes: readonly CapacityNode[];
   readonly pods: readonly CapacityPod[];
   readonly volumes: readonly PersistentVolume[];
   readonly services: readonly ServiceSelector[];
+  /** Whether `pods` has only those of the leaving Nodes, of their namespaces, and of the Nodes that they can move to. */
+  readonly isPartial?: boolean;
+  /** Why the pods of the remaining Nodes were not listed. Scheduling rules can still be checked, but not free room. */
+  readonly noForecast?: string;
 }
 
-export function parseCapacityFacts(stdout: string, sections = ["objects", "pods"]): CapacityFacts | Unknown {
-  const rows = readRows(stdout, ...sections);
+/** The answer to one script. No pod is `pinned` yet, because its controller may be in another answer. */
+export interface CapacityRows extends CapacityFacts {
+  /** The controllers whose pod template sets `nodeName`. */
+  readonly pins: readonly (readonly [controller: string, nodeName: string])[];
+  /** The number of pods in the cluster, or 0 if the API server does not tell. */
+  readonly podCount: number;
+}
+
+export function parseCapacityRows(stdout: string, lists: readonly CapacityList[]): CapacityRows | Unknown {
+  const sections = parseFramedOutput(stdout);
+  const rows = readRows(sections, ...lists.map(({ url }) => url));
   if ("unknown" in rows) return rows;
-  const nodeByController = new Map(rows("objects", parseControllerRow, controllerKinds));
+  const all = <T>(wanted: CapacityList["kind"], parse: (row: URLSearchParams, owner: string) => T): T[] =>
+    lists.flatMap(({ kind, url, owner = "" }) => (kind === wanted ? rows(url, (row) => parse(row, owner)) : []));
+  const rulesByText = new Map<string, SchedulingRules>();
   return {
-    nodes: rows("objects", parseNodeRow, ["Node"]),
-    pods: rows("pods", (row) => parsePodRow(row, nodeByController)),
-    volumes: rows("objects", parseVolumeRow, ["PersistentVolume"]),
-    services: rows("objects", parseServiceRow, ["Service"]),
+    nodes: all("nodes", parseNodeRow),
+    pods: all("pods", (row) => parsePodRow(row, rulesByText)),
+    volumes: all("volumes", parseVolumeRow),
+    services: all("services", parseServiceRow),
+    pins: all("controllers", parseControllerRow),
+    podCount: sections.number("podCount"),
   };
 }
+
+export function hasLabels({ labels }: CapacityNode, wantedLabels: Labels): boolean {
+  for (const [key, value] of wantedLabels) if (labels.get(key) !== value) return false;
+  return true;
+}
+
+/** Checks whether the pod's node selector and node affinity allow this Node. */
+export const matchesNodeLabels = ({ selector, nodeAffinity }: CapacityPod, node: CapacityNode): boolean =>
+  hasLabels(node, selector) && matchesNodeAffinity(nodeAffinity, node);
 
 const parseServiceRow = (row: URLSearchParams): ServiceSelector => ({
   namespace: row.get("namespace") ?? "",
   selector: parseLabelFields(row, "select"),
 });
 
-const parseControllerRow = (row: URLSearchParams): [controller: string, nodeName: string] => [
-  controllerKey({
-    namespace: row.get("namespace") ?? "",
-    owner: row.get("kind") ?? "",
-    controller: row.get("name") ?? "",
-  }),
+const parseControllerRow = (row: URLSearchParams, owner: string): [controller: string, nodeName: string] => [
+  controllerKey({ namespace: row.get("namespace") ?? "", owner, controller: row.get("name") ?? "" }),
   row.get("node") ?? "",
 ];
 
@@ -120,18 +145,19 @@ function parseNodeRow(row: URLSearchParams): CapacityNode {
   };
 }
 
-function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string, string>): CapacityPod {
-  const [podIdentity, node] = [parsePodIdentity(row), row.get("node") ?? ""];
-  // A pod's request is the larger of its containers' total and its largest init container (these run one at a time).
-  const totalRequest = (index: number): number =>
-    Math.max(
-      sumOf(fieldValues(row, "ask"), (words) => parseQuantity(words[index])),
-      ...fieldValues(row, "first").map((words) => parseQuantity(words[index])),
-    );
+type SchedulingRules = Pick<CapacityPod, "asks" | "hostPorts" | "selector" | "nodeAffinity" | "apart" | "tolerations">;
+
+/** @param rulesByText lets pods with the same rules share them, which saves memory */
+function parsePodRow(row: URLSearchParams, rulesByText: Map<string, SchedulingRules>): CapacityPod {
+  const text = JSON.stringify(
+    ["ask", "first", "port", "select", "near", "apart", "tolerate"].map((name) => row.getAll(name)),
+  );
+  const rules = rulesByText.get(text) ?? parseSchedulingRules(row);
+  rulesByText.set(text, rules);
   return {
-    ...podIdentity,
+    ...parsePodIdentity(row),
     mirror: Boolean(row.get("mirror")),
-    node,
+    node: row.get("node") ?? "",
     labels: parseLabelFields(row),
     config: row.get("config") ?? "",
     images: row.getAll("image"),
@@ -139,6 +165,20 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
     ending: Boolean(row.get("ending")),
     ready: hasCondition(row, "Ready True "),
     isUnschedulable: hasCondition(row, "PodScheduled False Unschedulable"),
+    ...rules,
+    volumes: parsePodVolumes(row),
+    pinned: false,
+  };
+}
+
+function parseSchedulingRules(row: URLSearchParams): SchedulingRules {
+  // A pod's request is the larger of its containers' total and its largest init container (these run one at a time).
+  const totalRequest = (index: number): number =>
+    Math.max(
+      sumOf(fieldValues(row, "ask"), (words) => parseQuantity(words[index])),
+      ...fieldValues(row, "first").map((words) => parseQuantity(words[index])),
+    );
+  return {
     asks: { cpu: totalRequest(0), memory: totalRequest(1) },
     hostPorts: fieldValues(row, "port").map(([port = "", protocol = ""]) => `${port}/${protocol || "TCP"}`),
     selector: parseLabelFields(row, "select"),
@@ -153,8 +193,6 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
       effect,
       matchesAnyValue: operator === "Exists",
     })),
-    volumes: parsePodVolumes(row),
-    pinned: node !== "" && nodeByController.get(controllerKey(podIdentity)) === node,
   };
 }
 

@@ -1,111 +1,53 @@
 /** Queries the resource requests of pods, the capacity of Nodes, and the rules that limit where a pod can run. */
-import { quote } from "../../formats/text/quote.ts";
+import { sh } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
-import { ocSetupShell } from "./oc-environment.ts";
+import { commonFields, listFunction, listSetupShell, podCountShell } from "./list-script.ts";
 import { nodeBaseRow } from "./probe.ts";
-import { rowTemplate, rowsByKindFormat, rowsFormat } from "./rows.ts";
-import { nodeAffinityTemplate, podVolumesTemplate, volumeRow } from "./volumes.ts";
+import { nodeAffinityFields, podVolumesFields, volumeRow } from "./volumes.ts";
 
-/** The timeout for listing all pods, in seconds. A large cluster has tens of thousands of pods. */
-export const podListTimeout = 120;
+const { name, labels, owner, mirror } = commonFields;
 
-const { word, field, within, each, pairs, labels, annotation, requirement, objectName, owner, conditions } =
-  rowTemplate;
+const podRow = `
+if status.phase in ("Succeeded", "Failed"): return${name}${labels}${owner}${mirror}
+put("created", meta.creationTimestamp); put("ending", meta.deletionTimestamp); put("node", spec.nodeName)
+put("config", meta.annotations.get("openshift.io/deployment-config.name"))
+for key, value in sorted(spec.nodeSelector.items()): put("select", key, value)
+for each in spec.tolerations: put("tolerate", each.key, each.operator, each.value, each.effect)
+for container in spec.containers:
+  put("image", (container.image or "").split("@")[0])
+  put("ask", container.resources.requests.cpu, container.resources.requests.memory)
+  for port in container.ports:
+    if port.hostPort: put("port", port.hostPort, port.protocol)
+for container in spec.initContainers: put("first", container.resources.requests.cpu, container.resources.requests.memory)
+for n, term in enumerate(spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution):
+  for key, value in sorted(term.labelSelector.matchLabels.items()): put("apart", n, term.topologyKey, key, "In", value)
+  for rule in term.labelSelector.matchExpressions: put("apart", n, term.topologyKey, rule.key, rule.operator, *rule.get("values") or [])
+for each in status.conditions:
+  if each.type in ("Ready", "PodScheduled"): put("is", each.type, each.status, each.reason)${nodeAffinityFields("spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution")}${podVolumesFields}`;
 
-const requestsField = (name: string): string =>
-  within(".resources .requests", field(name, word(".cpu"), word(".memory")));
+const rowByKind = {
+  nodes: `${nodeBaseRow}\nput("offer", status.allocatable.cpu, status.allocatable.memory, status.allocatable.pods)`,
+  pods: podRow,
+  volumes: volumeRow,
+  services: `put("namespace", meta.namespace)\nfor key, value in sorted(spec.selector.items()): put("select", key, value)`,
+  /** Only the controllers that pin their pods to a Node have a row. */
+  controllers: `if not spec.template.spec.nodeName: return${name}\nput("node", spec.template.spec.nodeName)`,
+};
 
-const hostPortFields = each(".ports", `{{if .hostPort}}${field("port", word(".hostPort"), word(".protocol"))}{{end}}`);
+export interface CapacityList {
+  readonly kind: keyof typeof rowByKind;
+  readonly url: string;
+  /** The kind of the controllers in the list. */
+  readonly owner?: string;
+}
 
-const requiredAffinityKey = ".requiredDuringSchedulingIgnoredDuringExecution";
-
-const nodeAffinityFields = within(`.affinity .nodeAffinity ${requiredAffinityKey}`, nodeAffinityTemplate);
-
-const antiAffinityField = (...words: readonly string[]): string =>
-  field("apart", "{{$n}}", word("$term.topologyKey"), ...words);
-
-const antiAffinityFields = within(
-  ".affinity .podAntiAffinity",
-  each(
-    `$n, $term := ${requiredAffinityKey}`,
-    within(
-      "$term.labelSelector",
-      pairs(".matchLabels", (key, value) => antiAffinityField(key, "In", value)) +
-        each(".matchExpressions", antiAffinityField(requirement)),
-    ),
-  ),
-);
-
-const podTemplate = [
-  within(
-    ".metadata",
-    [
-      objectName,
-      field("created", word(".creationTimestamp")),
-      field("ending", word(".deletionTimestamp")),
-      labels("label", ".labels"),
-      owner,
-      annotation("mirror", "kubernetes.io/config.mirror"),
-      annotation("config", "openshift.io/deployment-config.name"),
-    ].join(""),
-  ),
-  within(
-    ".spec",
-    [
-      field("node", word(".nodeName")),
-      labels("select", ".nodeSelector"),
-      each(".tolerations", field("tolerate", word(".key"), word(".operator"), word(".value"), word(".effect"))),
-      each(".containers", field("image", word(".image")) + requestsField("ask") + hostPortFields),
-      each(".initContainers", requestsField("first")),
-      nodeAffinityFields,
-      antiAffinityFields,
-      podVolumesTemplate,
-    ].join(""),
-  ),
-  conditions,
-].join("");
-
-const nodeTemplate =
-  nodeBaseRow + within(".status .allocatable", field("offer", word(".cpu"), word(".memory"), word(".pods")));
-
-const serviceTemplate = within(".metadata", objectName) + within(".spec", labels("select", ".selector"));
-
-const controllerRow =
-  within(".metadata", objectName) + within(".spec .template .spec", field("node", word(".nodeName")));
-
-const listPodsShell = `pods() { oc_list ${podListTimeout} get pods "$@" --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o ${rowsFormat(podTemplate)}; }`;
-
-const objectKinds = [
-  { kind: "Node", resource: "nodes", row: nodeTemplate },
-  { kind: "PersistentVolume", resource: "persistentvolumes", row: volumeRow },
-  { kind: "Service", resource: "services", row: serviceTemplate },
-  { kind: "ReplicationController", resource: "replicationcontrollers", row: controllerRow },
-  { kind: "ReplicaSet", resource: "replicasets.apps", row: controllerRow },
-  { kind: "StatefulSet", resource: "statefulsets.apps", row: controllerRow },
-  { kind: "Job", resource: "jobs.batch", row: controllerRow },
-];
-
-export const controllerKinds = objectKinds.filter(({ row }) => row === controllerRow).map(({ kind }) => kind);
-
-const resourceList = objectKinds.map(({ resource }) => resource).join(",");
-
-/** Twice the timeout for pods, since a cluster may have as many Services and as many controllers as it has pods. */
-const objectListTimeout = 2 * podListTimeout + 30;
-
-export const capacityProbeTimeout = objectListTimeout + podListTimeout + 30;
-
-/** Lists all Nodes, volumes, Services and controllers, and all pods that have not finished. */
-export const capacityProbe = (): string =>
-  withFramedOutput(`${ocSetupShell}
-${listPodsShell}
-checked objects oc_list ${objectListTimeout} get ${resourceList} --all-namespaces -o ${rowsByKindFormat(objectKinds)}
-checked pods pods --all-namespaces`);
-
-/** The most namespaces to query one by one. Above this number, one query lists the pods of all namespaces. */
-const maxNamespaceQueries = 4;
-
-/** Lists the unfinished pods of these namespaces. The output may include pods of other namespaces. */
-export const workloadProbe = (namespaces: readonly string[]): string =>
-  withFramedOutput(`${ocSetupShell}
-${listPodsShell}
-${namespaces.length > maxNamespaceQueries ? "checked pods pods --all-namespaces" : namespaces.map((name) => `checked pods pods -n ${quote(name)}`).join("\n")}`);
+/** Prints each list in a section named after its URL, and the number of pods in the cluster. */
+export function capacityProbe(lists: readonly CapacityList[]): string {
+  const functions = [...new Set(lists.map(({ kind }) => kind))].map((kind) => listFunction(kind, rowByKind[kind]));
+  return withFramedOutput(`${listSetupShell}
+${functions.join("\n")}
+${podCountShell}
+value podCount "$pod_count"
+list() { checked "$2" "$1" "$2"; }
+${lists.map(({ kind, url }) => sh`list ${kind} ${url}`).join("\n")}`);
+}

@@ -2,8 +2,7 @@
 import type { Unknown } from "../../formats/facts.ts";
 import { type RemoteHost, queryOrUnknown } from "../../remote/host/host.ts";
 import { parseFramedOutput } from "../host/sections.ts";
-import { type CapacityFacts, parseCapacityFacts } from "./capacity-facts.ts";
-import { podListTimeout, capacityProbe, capacityProbeTimeout, workloadProbe } from "./capacity-probe.ts";
+import type { CapacityFacts } from "./capacity-facts.ts";
 import { type EgressFacts, egressProbe, parseEgress } from "./egress.ts";
 import { apiReadProbe } from "./probe.ts";
 import { type SdnFacts, parseSdnPods, sdnProbe } from "./sdn.ts";
@@ -37,20 +36,3 @@ export async function probeStorage(
 
 export const probeEgress = (host: RemoteHost): Promise<EgressFacts | Unknown> =>
   queryOrUnknown(host, egressProbe(), queryOptions("listing the egress IPs"), parseEgress);
-
-/** The size limit of the capacity probe's base64 output. It is enough for 100,000 pods. */
-const maxCapacityBytes = 2 ** 27;
-
-const capacityOptions = (deadline: number) => ({
-  what: "listing the pods and their resource requests",
-  deadline,
-  limit: maxCapacityBytes,
-});
-
-export const probeCapacity = (host: RemoteHost): Promise<CapacityFacts | Unknown> =>
-  queryOrUnknown(host, capacityProbe(), capacityOptions(capacityProbeTimeout), parseCapacityFacts);
-
-export const probeWorkloads = (host: RemoteHost, namespaces: readonly string[]): Promise<CapacityFacts | Unknown> =>
-  queryOrUnknown(host, workloadProbe(namespaces), capacityOptions(podListTimeout + 30), (stdout) =>
-    parseCapacityFacts(stdout, ["pods"]),
-  );

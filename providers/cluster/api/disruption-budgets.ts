@@ -3,10 +3,10 @@ import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { parseFramedOutput } from "../host/sections.ts";
-import { listOrEmpty, parseJsonPart } from "./json.ts";
-import { ocSetupShell } from "./oc-environment.ts";
+import { listOrEmpty } from "./json.ts";
+import { commonFields, listFunction, listSetupShell, listUrl } from "./list-script.ts";
 import { podsOfNodesShell } from "./probe.ts";
-import { hasCondition, parseLabelFields, parseRowsPart, rowTemplate, rowsFormat } from "./rows.ts";
+import { hasCondition, parseLabelFields, parseJsonRows, parseRowsPart } from "./rows.ts";
 
 export type Labels = ReadonlyMap<string, string>;
 
@@ -28,7 +28,7 @@ export interface Pdb {
   readonly expected: number;
   /** The PDB's rule, such as `minAvailable 2` or `maxUnavailable 50%`. Empty if it cannot be parsed. */
   readonly rule: string;
-  /** Whether the selector is empty. That selects no pod in policy/v1beta1 (3.11), and every pod in policy/v1. */
+  /** Whether the selector is empty. In 3.11, that selects no pod. */
   readonly empty: boolean;
   /** The PDB's label selector. Undefined if the PDB selects no pod. */
   readonly selector: { readonly labels: Labels; readonly requirements: readonly Requirement[] } | undefined;
@@ -53,13 +53,8 @@ export interface PdbFacts {
 /** The size limit of `pdbProbe`'s output. One PDB takes about 2 KiB as JSON. */
 export const maxPdbOutputBytes = 32 * 1024 * 1024;
 
-const { word, field, within, objectName, conditions } = rowTemplate;
-
-const podTemplate = within(
-  ".metadata",
-  objectName + field("ending", word(".deletionTimestamp")) + rowTemplate.labels("label", ".labels"),
-);
-const jobTemplate = within(".metadata", objectName) + conditions;
+const podTemplate = `${commonFields.name}${commonFields.labels}\nput("ending", meta.deletionTimestamp)`;
+const jobTemplate = commonFields.name + commonFields.conditions;
 
 /** Lists all PDBs, and the labels of the pods on these nodes. If `jobs` is true, it also lists all Jobs. */
 export const pdbProbe = (
@@ -67,10 +62,11 @@ export const pdbProbe = (
   jobs = false,
   nodeNameByHost: Readonly<Record<string, string>> = {},
 ): string =>
-  withFramedOutput(`${ocSetupShell}
-checked budgets o get poddisruptionbudget --all-namespaces -o json
+  withFramedOutput(`${listSetupShell}
+${listFunction("budgets", commonFields.json)}
+checked budgets budgets ${listUrl("poddisruptionbudgets.policy", undefined, "v1beta1")}
 ${podsOfNodesShell(nodes, nodeNameByHost, podTemplate)}
-${jobs ? `checked jobs o get jobs --all-namespaces -o ${rowsFormat(jobTemplate)}` : ""}`);
+${jobs ? `${listFunction("job_list", jobTemplate)}\nchecked jobs job_list ${listUrl("jobs.batch")}` : ""}`);
 
 export const requirementSchema = z.object({ key: z.string(), operator: z.string(), values: listOrEmpty(z.string()) });
 
@@ -83,7 +79,6 @@ const countOrPercentSchema = z.union([z.number(), z.string()]).nullish();
 const podCountSchema = z.int().nonnegative().default(0);
 
 const pdbSchema = z.object({
-  apiVersion: z.string().optional(),
   metadata: z.object({ namespace: z.string(), name: z.string() }),
   spec: z.object({
     minAvailable: countOrPercentSchema,
@@ -103,7 +98,7 @@ const pdbSchema = z.object({
 /** Parses the output of `pdbProbe`. Partial results are never returned, since a missed PDB could block the drain. */
 export function parsePdbFacts(stdout: string, nodes: readonly string[], withJobs = false): PdbFacts | Unknown {
   const sections = parseFramedOutput(stdout);
-  const pdbList = parseJsonPart(sections.get("budgets"), z.object({ items: z.array(pdbSchema) }));
+  const pdbList = parseJsonRows(sections.get("budgets"), pdbSchema);
   if ("unknown" in pdbList) return pdbList;
   const pods = new Map<string, ReadonlyMap<string, PodLabels>>();
   for (const node of nodes) {
@@ -111,13 +106,13 @@ export function parsePdbFacts(stdout: string, nodes: readonly string[], withJobs
     if ("unknown" in rows) return { unknown: `\`oc get pods\` for ${node}: ${rows.unknown}` };
     pods.set(node, new Map(rows));
   }
-  const facts = { budgets: pdbList.items.map(toPdb), pods };
+  const facts = { budgets: pdbList.map(toPdb), pods };
   if (!withJobs) return facts;
   const jobs = parseRowsPart(sections.get("jobs"), (row) => (isFinishedJob(row) ? [] : [objectKey(row)]));
   return "unknown" in jobs ? { unknown: `\`oc get jobs\`: ${jobs.unknown}` } : { ...facts, jobs: new Set(jobs.flat()) };
 }
 
-function toPdb({ apiVersion, metadata, spec, status }: z.infer<typeof pdbSchema>): Pdb {
+function toPdb({ metadata, spec, status }: z.infer<typeof pdbSchema>): Pdb {
   const selector = spec.selector && {
     labels: new Map(Object.entries(spec.selector.matchLabels ?? {})),
     requirements: spec.selector.matchExpressions,
@@ -132,7 +127,7 @@ function toPdb({ apiVersion, metadata, spec, status }: z.infer<typeof pdbSchema>
     expected: status.expectedPods,
     rule: ruleKey === undefined ? "" : `${ruleKey} ${String(spec[ruleKey])}`,
     empty: isEmptySelector,
-    selector: isEmptySelector && apiVersion === "policy/v1beta1" ? undefined : (selector ?? undefined),
+    selector: isEmptySelector ? undefined : (selector ?? undefined),
   };
 }
 

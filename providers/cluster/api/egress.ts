@@ -3,8 +3,9 @@ import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { parseFramedOutput } from "../host/sections.ts";
-import { emptyListCommand, listOrEmpty, parseJsonPart, stringOrEmpty } from "./json.ts";
-import { ocSetupShell } from "./oc-environment.ts";
+import { listOrEmpty, stringOrEmpty } from "./json.ts";
+import { commonFields, listFunction, listSetupShell, listUrl } from "./list-script.ts";
+import { parseJsonRows } from "./rows.ts";
 
 export interface HostSubnet extends HostEgress {
   /** The name of the HostSubnet, which is also the name of its Node. */
@@ -24,24 +25,19 @@ export interface EgressFacts {
   readonly projects: readonly EgressProject[];
 }
 
-/**
- * Lists HostSubnets and NetNamespaces. Prints an empty list if the cluster does not have the OpenShift SDN API. That is
- * checked first, because `oc` repeats its whole discovery for an unknown type, which may time out on a busy master.
- */
+/** Lists the HostSubnets, and the NetNamespaces that have egress IPs. A cluster without OpenShift SDN has neither API. */
 export const egressProbe = (): string =>
-  withFramedOutput(`${ocSetupShell}
-sdn() {
-  groups=$(o get --raw /apis) || return
-  case $groups in *'"network.openshift.io"'*) ;; *'"groups"'*) ${emptyListCommand}; return ;; esac
-  o get "$@" 2>&1; }
-checked egress sdn hostsubnets,netnamespaces -o json`);
+  withFramedOutput(`${listSetupShell}
+${listFunction("subnets", commonFields.json)}
+${listFunction("projects", `if not item.egressIPs: return${commonFields.json}`)}
+checked subnets subnets ${listUrl("hostsubnets.network.openshift.io")} ''
+checked projects projects ${listUrl("netnamespaces.network.openshift.io")} ''`);
 
 const lenientAddressesSchema = listOrEmpty(z.string()).transform((addresses) =>
   addresses.filter((address) => egressAddressPattern.test(address)),
 );
 
 const egressObjectSchema = z.object({
-  kind: z.enum(["HostSubnet", "NetNamespace"]),
   metadata: z.object({ name: z.string() }),
   hostIP: stringOrEmpty,
   egressIPs: lenientAddressesSchema,
@@ -49,16 +45,14 @@ const egressObjectSchema = z.object({
 });
 
 export function parseEgress(stdout: string): EgressFacts | Unknown {
-  const section = parseFramedOutput(stdout).get("egress");
-  const list = parseJsonPart(section, z.object({ items: z.array(egressObjectSchema) }));
-  if ("unknown" in list) return { unknown: `\`oc get hostsubnets,netnamespaces\`: ${list.unknown}` };
+  const sections = parseFramedOutput(stdout);
+  const subnets = parseJsonRows(sections.get("subnets"), egressObjectSchema);
+  if ("unknown" in subnets) return { unknown: `\`oc get hostsubnets\`: ${subnets.unknown}` };
+  const projects = parseJsonRows(sections.get("projects"), egressObjectSchema);
+  if ("unknown" in projects) return { unknown: `\`oc get netnamespaces\`: ${projects.unknown}` };
   return {
-    subnets: list.items.flatMap(({ kind, metadata, ...rest }) =>
-      kind === "HostSubnet" ? { ...metadata, ...rest } : [],
-    ),
-    projects: list.items
-      .filter(({ kind, egressIPs }) => kind === "NetNamespace" && egressIPs.length > 0)
-      .map(({ metadata, egressIPs }) => ({ ...metadata, egressIPs })),
+    subnets: subnets.map(({ metadata, ...rest }) => ({ ...metadata, ...rest })),
+    projects: projects.flatMap(({ metadata, egressIPs }) => (egressIPs.length > 0 ? { ...metadata, egressIPs } : [])),
   };
 }
 

@@ -133,6 +133,10 @@ const parsePodFacts = (row: URLSearchParams): PodFacts => ({
   phase: row.get("phase") ?? "",
 });
 
+/** A drain does not evict static pods or the pods of DaemonSets. */
+export const staysOnNode = ({ mirror, owner }: Pick<PodFacts, "mirror" | "owner">): boolean =>
+  mirror || owner === "DaemonSet" || owner === "Node";
+
 export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>
   `${pod.namespace}/${pod.owner}/${pod.controller}`;
 

@@ -1,4 +1,4 @@
-/** Reads the output of `oc get -o json`. Lists that may be large or hold secrets use rows.ts instead. */
+/** Reads the output of `oc get -o json`. Lists that may be large or hold secrets use list-script.ts instead. */
 import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
 import { type Section, describeExitCode, printedBy, summarizeOutput } from "../host/sections.ts";

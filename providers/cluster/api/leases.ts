@@ -12,7 +12,7 @@ import { parseRowsPart } from "./rows.ts";
 /** Maps the name of each leader election lease to the name of the host that holds it. */
 export type Leases = Readonly<Record<string, string>>;
 
-const leaseNames = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
+export const leaseNames = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
 
 /** A lease that is this much older than the newest one was left behind by an upgrade. Active leases last 15 s. */
 const obsoleteLeaseSeconds = 300;

@@ -23,10 +23,9 @@ const whatHangsShell = String.raw`what_hangs() {
 const shortestOcTimeout = 10;
 
 /**
- * Defines `o ARG…` for small queries, and `oc_list SECONDS ARG…` for long lists. A list comes in pages of 500 objects,
- * so a stalled API shows long before the list's own timeout. After one timeout, the script's other queries fail at once
- * with the same message, which is kept in a file because they run in subshells. Creates a temporary discovery cache if
- * the run has none.
+ * Defines `o ARG…` for queries of a few objects; `list-script.ts` is for lists. After one timeout, the script's other
+ * queries fail at once with the same message, which is kept in a file because they run in subshells. Creates a temporary
+ * discovery cache if the run has none.
  */
 export const ocSetupShell = String.raw`${ocExports}
 home=; [ "$HOME" != /proc/self ] || { home=$(mktemp -d /dev/shm/openshift-masters.XXXXXXXX 2>/dev/null) && HOME=$home; }
@@ -35,12 +34,11 @@ ${cleanupOnExit('[ -z "$home" ] || rm -rf "$home"; [ ! -e "$oc_timeout" ] || rm 
 ${whatHangsShell}
 oc_within() { [ ! -s "$oc_timeout" ] || { cat "$oc_timeout" >&2; return 124; }
   _seconds=$1; shift; IFS=. read -r _start _ </proc/uptime
-  timeout "$_seconds" oc "$@" && return
+  timeout "$_seconds" "$@" && return
   _exit=$?; IFS=. read -r _end _ </proc/uptime
   if [ $_exit = 124 ]; then _why="oc timed out after $_seconds s"
   elif [ $((_end - _start)) -ge ${shortestOcTimeout} ]; then _why="oc gave up after $((_end - _start)) s"
   else return $_exit; fi
   _why=$_why$(what_hangs 2>/dev/null)
   printf '%s\n' "$_why" 2>/dev/null >"$oc_timeout"; printf '\n%s\n' "$_why" >&2; return $_exit; }
-o() { oc_within 20 --request-timeout=15s "$@"; }
-oc_list() { oc_within "$@" --request-timeout=30s; }`;
+o() { oc_within 20 oc --request-timeout=15s "$@"; }`;

@@ -1,8 +1,9 @@
 /** OpenShift SDN: whether a cluster uses it, and the state of its `sdn` pods. */
 import type { Unknown } from "../../formats/facts.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
-import { ocSetupShell } from "./oc-environment.ts";
-import { readRows, rowTemplate, rowsFormat } from "./rows.ts";
+import { parseFramedOutput } from "../host/sections.ts";
+import { listFunction, listSetupShell, listUrl } from "./list-script.ts";
+import { readRows } from "./rows.ts";
 
 export const sdnNamespace = "openshift-sdn";
 
@@ -21,19 +22,17 @@ export interface SdnFacts {
 export const usesOpenShiftSdn = (masterConfigText: string): boolean =>
   /^[^#\n]*\bnetworkPluginName["']?:[ \t]*["']?redhat\/openshift-ovs-/im.test(masterConfigText);
 
-const { word, field, within, each } = rowTemplate;
-
-const podTemplate =
-  within(".metadata", field("name", word(".name")) + field("deleted", word(".deletionTimestamp"))) +
-  within(".spec", field("node", word(".nodeName"))) +
-  within(".status", each(".conditions", field("condition", word(".type"), word(".status"))));
+const podTemplate = `
+put("name", meta.name); put("deleted", meta.deletionTimestamp); put("node", spec.nodeName)
+for each in status.conditions: put("condition", each.type, each.status)`;
 
 export const sdnProbe = (): string =>
-  withFramedOutput(`${ocSetupShell}
-checked sdn o get pods -n ${sdnNamespace} -l app=sdn -o ${rowsFormat(podTemplate)}`);
+  withFramedOutput(`${listSetupShell}
+${listFunction("pods", podTemplate)}
+checked sdn pods '${listUrl("pods", sdnNamespace)}?labelSelector=app=sdn'`);
 
 export function parseSdnPods(stdout: string): SdnFacts | Unknown {
-  const rows = readRows(stdout, "sdn");
+  const rows = readRows(parseFramedOutput(stdout), "sdn");
   if ("unknown" in rows) return rows;
   const parsePod = (row: URLSearchParams): SdnPod => ({
     name: row.get("name") ?? "",

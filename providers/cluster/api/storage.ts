@@ -3,8 +3,9 @@ import { isIpLiteral } from "../../formats/addresses.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
-import { ocSetupShell } from "./oc-environment.ts";
-import { emptyRows, readRows, rowTemplate, rowsFormat } from "./rows.ts";
+import { parseFramedOutput } from "../host/sections.ts";
+import { listFunction, listSetupShell, listUrl } from "./list-script.ts";
+import { emptyRows, readRows } from "./rows.ts";
 import { type PersistentVolume, type StorageServers, parseVolumeRow, volumeRow } from "./volumes.ts";
 
 export interface ServerAddresses {
@@ -19,19 +20,19 @@ export interface StorageFacts extends ServerAddresses {
 }
 
 export const volumeProbe = (): string =>
-  withFramedOutput(`${ocSetupShell}
-checked volumes o get persistentvolumes -o ${rowsFormat(volumeRow)}`);
+  withFramedOutput(`${listSetupShell}
+${listFunction("volumes", volumeRow)}
+checked volumes volumes ${listUrl("persistentvolumes")}`);
 
 export function parseVolumes(stdout: string): readonly PersistentVolume[] | Unknown {
-  const rows = readRows(stdout, "volumes");
+  const rows = readRows(parseFramedOutput(stdout), "volumes");
   return "unknown" in rows ? rows : rows("volumes", parseVolumeRow);
 }
 
-const { word, field, within, each } = rowTemplate;
-
-const endpointsRow =
-  within(".metadata", field("name", `${word(".namespace")}/${word(".name")}`)) +
-  each(".subsets", [".addresses", ".notReadyAddresses"].map((list) => each(list, field("ip", word(".ip")))).join(""));
+const endpointsRow = `
+put("name", meta.namespace + "/" + meta.name)
+for subset in item.subsets:
+  for address in list(subset.addresses) + list(subset.notReadyAddresses): put("ip", address.ip)`;
 
 /** The number of DNS lookups is limited, because each may take two seconds if a name server is down. */
 const maxLookups = 25;
@@ -42,16 +43,16 @@ export function storageServersProbe(volumes: readonly StorageServers[]): string 
   const names = [...hosts].filter((host) => /^\w[\w.-]{0,253}$/.test(host) && !isIpLiteral(host)).slice(0, maxLookups);
   const hasGluster = volumes.some(({ glusterEndpoints }) => glusterEndpoints.length > 0);
   if (names.length === 0 && !hasGluster) return undefined;
-  return withFramedOutput(`${ocSetupShell}
+  return withFramedOutput(`${listSetupShell}
 resolve() { for name; do
     timeout 2 getent ahosts "$name" 2>/dev/null | while read -r ip _; do echo "row&name=$name&ip=$ip"; done
   done; echo end; }
 ${sh`checked names resolve ${names}`}
-${hasGluster ? `checked endpoints oc_list 120 get endpoints --all-namespaces -o ${rowsFormat(endpointsRow)}` : `value endpoints ${emptyRows}`}`);
+${hasGluster ? `${listFunction("endpoints", endpointsRow)}\nchecked endpoints endpoints ${listUrl("endpoints")}` : `value endpoints ${emptyRows}`}`);
 }
 
 export function parseServerAddresses(stdout: string): ServerAddresses | Unknown {
-  const rows = readRows(stdout, "names", "endpoints");
+  const rows = readRows(parseFramedOutput(stdout), "names", "endpoints");
   if ("unknown" in rows) return rows;
   const addressesByName = (part: string): Map<string, string[]> => {
     const addresses = new Map<string, string[]>();

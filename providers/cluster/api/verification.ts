@@ -5,9 +5,9 @@ import { parseFramedOutput } from "../host/sections.ts";
 import type { PodFacts } from "./facts.ts";
 import { parseJsonPart } from "./json.ts";
 import { type LeaseRenewals, leaseListSchema, parseRenewals } from "./leases.ts";
-import { ocSetupShell } from "./oc-environment.ts";
-import { getLeasesShell, leaseQueriesShell } from "./probe.ts";
-import { parsePodIdentity, parseRowsPart, rowTemplate, rowsFormat } from "./rows.ts";
+import { commonFields, listFunction, listSetupShell, listUrl, podCountShell, podsWhere } from "./list-script.ts";
+import { leaseQueriesShell } from "./probe.ts";
+import { parsePodIdentity, parseRowsPart } from "./rows.ts";
 
 export interface NodeHeartbeat {
   /** The Node's name in the cluster, which may differ from the name in the configuration. */
@@ -33,28 +33,24 @@ export interface VerificationFacts {
   readonly unknown: readonly string[];
 }
 
-const { word, field, within, each, objectName, owner } = rowTemplate;
+const conditionFields = (type: string): string => `
+for each in status.conditions:
+  if each.type == "${type}": put("status", each.status); put("message", each.message); put("lastHeartbeatTime", each.lastHeartbeatTime)`;
 
-const conditionFields = (type: string, ...names: readonly string[]): string =>
-  each(".conditions", `{{if eq .type "${type}"}}${names.map((name) => field(name, word(`.${name}`))).join("")}{{end}}`);
-
-const nodeTemplate =
-  within(".metadata", objectName) +
-  within(".status", conditionFields("Ready", "status", "lastHeartbeatTime", "message"));
-
-const pendingPodTemplate =
-  within(".metadata", objectName + owner) +
-  within(".status", conditionFields("PodScheduled", "status", "message")) +
-  within(".status", each(".containerStatuses", within(".state .waiting .reason", field("waiting", word(".")))));
+const pendingPodTemplate = `${commonFields.name}${commonFields.owner}${conditionFields("PodScheduled")}
+for each in status.containerStatuses:
+  if each.state.waiting.reason: put("waiting", each.state.waiting.reason)`;
 
 /** Lists Nodes, Pending pods and leases. Releases after 3.11 store Node heartbeats in Leases, so these are read too. */
 export const verificationProbe = (): string =>
-  withFramedOutput(`${ocSetupShell}
-checked nodes o get nodes -o ${rowsFormat(nodeTemplate)}
-${getLeasesShell}
-checked beats get_leases -n kube-node-lease -o json
-checked pending o get pods --all-namespaces --field-selector status.phase=Pending -o ${rowsFormat(pendingPodTemplate)}
-${leaseQueriesShell}`);
+  withFramedOutput(`${listSetupShell}
+${listFunction("nodes", commonFields.name + conditionFields("Ready"))}
+checked nodes nodes ${listUrl("nodes")}
+${podCountShell}
+${listFunction("pods", pendingPodTemplate)}
+checked pending pods '${podsWhere("status.phase", "Pending")}'
+${leaseQueriesShell}
+checked beats get_leases -n kube-node-lease -o json`);
 
 export function parseVerificationFacts(stdout: string): VerificationFacts {
   const sections = parseFramedOutput(stdout);

@@ -4,7 +4,7 @@ import { stripSchemeAndPort } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Labels, type Requirement, meetsRequirement, requirementSchema } from "./disruption-budgets.ts";
 import { parseJsonAs } from "./json.ts";
-import { fieldValues, rowTemplate } from "./rows.ts";
+import { fieldValues } from "./rows.ts";
 
 /** The `nodeSelectorTerms` of a node affinity. A Node must match at least one term, unless the list is empty. */
 export type NodeAffinity = readonly (readonly Requirement[])[];
@@ -41,65 +41,38 @@ export interface PodVolumes extends StorageServers {
 
 export const noVolumes: PodVolumes = { writablePaths: [], claims: [], servers: [], glusterEndpoints: [] };
 
-const { word, field, within, each, annotation, requirement } = rowTemplate;
+/** The fields for the servers of the volumes in a Python list. */
+const storageServerFields = (volumes: string): string => `
+for volume in ${volumes}:
+  if volume.nfs: put("server", "NFS", volume.nfs.server)
+  if volume.iscsi:
+    for portal in [volume.iscsi.targetPortal] + list(volume.iscsi.portals): put("server", "iSCSI", portal)
+  for monitor in volume.cephfs.monitors or volume.rbd.monitors: put("server", "Ceph", monitor)
+  if volume.glusterfs: put("gluster", volume.glusterfs.endpointsNamespace, volume.glusterfs.endpoints)`;
 
-const serverField = (protocol: string, path: string): string => field("server", protocol, word(path));
+/** The fields for a NodeSelector's terms. Kubernetes allows only `metadata.name` in `matchFields`. */
+export const nodeAffinityFields = (selector: string): string => `
+for n, term in enumerate(${selector}.nodeSelectorTerms):
+  for rule in list(term.matchExpressions) + list(term.matchFields): put("near", n, rule.key, rule.operator, *rule.get("values") or [])`;
 
-const storageServerFields = [
-  within(".nfs", serverField("NFS", ".server")),
-  within(".iscsi", serverField("iSCSI", ".targetPortal") + each(".portals", serverField("iSCSI", "."))),
-  within(".cephfs", each(".monitors", serverField("Ceph", "."))),
-  within(".rbd", each(".monitors", serverField("Ceph", "."))),
-  within(".glusterfs", field("gluster", word(".endpointsNamespace"), word(".endpoints"))),
-].join("");
+/** The fields for a pod's volumes and writable mounts. */
+export const podVolumesFields = `
+for container in list(spec.containers) + list(spec.initContainers):
+  for mount in container.volumeMounts:
+    if not mount.readOnly: put("mount", mount.name, mount.subPath)
+for volume in spec.volumes:
+  if volume.hostPath: put("path", volume.name, volume.hostPath.type, volume.hostPath.path)
+  claim = volume.persistentVolumeClaim
+  if claim: put("claim", volume.name, claim.readOnly, claim.claimName)${storageServerFields("spec.volumes")}`;
 
-/** The go-template for a NodeSelector's terms. Kubernetes allows only `metadata.name` in `matchFields`. */
-export const nodeAffinityTemplate = each(
-  "$n, $term := .nodeSelectorTerms",
-  ["$term.matchExpressions", "$term.matchFields"]
-    .map((path) => each(path, field("near", "{{$n}}", requirement)))
-    .join(""),
-);
-
-const writableMountFields = each(
-  ".volumeMounts",
-  `{{if .readOnly}}{{else}}${field("mount", word(".name"), word(".subPath"))}{{end}}`,
-);
-
-/** The go-template for a pod's volumes and writable mounts. It must be used inside the pod's `.spec`. */
-export const podVolumesTemplate = [
-  each(".containers", writableMountFields),
-  each(".initContainers", writableMountFields),
-  each(
-    "$volume := .volumes",
-    within(".hostPath", field("path", word("$volume.name"), word(".type"), word(".path"))) +
-      within(".persistentVolumeClaim", field("claim", word("$volume.name"), word(".readOnly"), word(".claimName"))) +
-      storageServerFields,
-  ),
-].join("");
-
-/** Prints the label or annotation values that could be a Node's name, which has at most 253 characters. */
-const nodeHintFields = (path: string): string => each(path, `{{if lt (len .) 254}}${field("hint", word("."))}{{end}}`);
-
-export const volumeRow = [
-  within(
-    ".metadata",
-    field("name", word(".name")) +
-      annotation("alpha", "volume.alpha.kubernetes.io/node-affinity") +
-      nodeHintFields(".labels") +
-      nodeHintFields(".annotations"),
-  ),
-  within(
-    ".spec",
-    [
-      within(".claimRef", field("claim", word(".namespace"), word(".name"))),
-      within(".local", field("path", "local", "", word(".path"))),
-      within(".hostPath", field("path", "hostPath", word(".type"), word(".path"))),
-      within(".nodeAffinity .required", nodeAffinityTemplate),
-      storageServerFields,
-    ].join(""),
-  ),
-].join("");
+/** The hints are the values of labels and annotations that could be a Node's name, which has at most 253 characters. */
+export const volumeRow = `
+put("name", meta.name); put("alpha", meta.annotations.get("volume.alpha.kubernetes.io/node-affinity"))
+for hint in sorted(meta.labels.values()) + sorted(meta.annotations.values()):
+  if len(hint) < 254: put("hint", hint)
+if spec.claimRef: put("claim", spec.claimRef.namespace, spec.claimRef.name)
+if spec.local: put("path", "local", "", spec.local.path)
+if spec.hostPath: put("path", "hostPath", spec.hostPath.type, spec.hostPath.path)${nodeAffinityFields("spec.nodeAffinity.required")}${storageServerFields("[spec]")}`;
 
 export const parseRequirement = ([key = "", operator = "", ...values]: readonly string[]): Requirement => ({
   key,

@@ -1,12 +1,12 @@
 /** Counts the API objects of each kind, to compare a restored backup with the live cluster. */
 import type { Unreachable } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { ocSetupShell } from "../api/oc-environment.ts";
+import { listFunction, listSetupShell, listUrl } from "../api/list-script.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { parseFramedOutput, printedBy } from "../host/sections.ts";
 import { lastErrorIn } from "../master/crash-log.ts";
 
-/** The object kinds to count. Each key is a display name, and each value is the resource name for `oc get`. */
+/** The object kinds to count. Each key is a display name, and each value is the resource with its API group. */
 const resourceByKind = {
   Nodes: "nodes",
   projects: "namespaces",
@@ -30,14 +30,23 @@ const resourceByKind = {
 
 export const countTimeoutSeconds = 900;
 
-/** Prints only the number of objects of each kind. @param server overrides the server in admin.kubeconfig */
+/** Defines `count RESOURCE URL`. A drill's sandbox may lack Python, and only a master's memory must be spared. */
+const countShell = (isInSandbox: boolean): string =>
+  isInSandbox
+    ? 'count() { { get "$1" --all-namespaces --no-headers && echo end >&2; } | wc -l; }'
+    : `${listFunction("objects", 'put("n")')}
+count() { rm -f "$oc_timeout"; objects "$2" 2>&1 | awk '/^row&/ { n++; next } { print } END { print n + 0 }'; }`;
+
+/** Prints only the number of objects of each kind. @param server the API server in a drill's sandbox */
 export const objectCountsProbe = (server?: string): string =>
-  withFramedOutput(`${ocSetupShell}
+  withFramedOutput(`${listSetupShell}
 get() { ${sh`timeout 300 oc ${server === undefined ? [] : [`--server=${server}`]}`} --request-timeout=60s get "$@"; }
-rows() { { get "$1" --all-namespaces --no-headers; echo "exit $?" >&2; } | wc -l; }
+${countShell(server !== undefined)}
 uid=$(get namespace kube-system -o 'jsonpath={.metadata.uid}' 2>/dev/null) || { checked silent get namespace kube-system; exit; }
 value cluster "$uid"
-for kind in ${Object.values(resourceByKind).join(" ")}; do checked "$kind" rows "$kind"; done`);
+${Object.values(resourceByKind)
+  .map((resource) => `checked ${resource} count ${resource} ${listUrl(resource)}`)
+  .join("\n")}`);
 
 export interface CountedObjects {
   /** The UID of the kube-system namespace, which identifies the cluster because it never changes. */
@@ -56,10 +65,11 @@ export function parseObjectCounts(stdout: string): CountedObjects | Unreachable 
   const [counts, unread]: [Record<string, number>, Record<string, string>] = [{}, {}];
   for (const [kind, resource] of Object.entries(resourceByKind)) {
     const lines = printedBy(sections.get(resource)).split("\n").filter(Boolean);
-    const [countText = "", exitLine] = lines.slice(-2).reverse();
-    const errors = lines.slice(0, -2).join("\n");
-    if (exitLine === "exit 0" && /^\d{1,9}$/.test(countText)) counts[kind] = Number(countText);
-    else if (!errors.includes("doesn't have a resource type")) unread[kind] = lastErrorIn(errors) || "no response";
+    const [countText = "", lastLine] = lines.slice(-2).reverse();
+    const errors = lines.slice(0, -1).join("\n");
+    if (lastLine === "end" && /^\d{1,9}$/.test(countText)) counts[kind] = Number(countText);
+    else if (!/\(NotFound\)|doesn't have a resource type/.test(errors))
+      unread[kind] = lastErrorIn(errors) || "no response";
   }
   return { cluster, counts, unread };
 }

@@ -1,8 +1,9 @@
 /** Queries the certificates on a host and in Secrets, and the pending certificate signing requests. */
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
+import { listFunction, listSetupShell, listUrl } from "../api/list-script.ts";
 import { ocSetupShell } from "../api/oc-environment.ts";
-import { readRows, rowTemplate, rowsFormat } from "../api/rows.ts";
+import { readRows } from "../api/rows.ts";
 import {
   type CertificateSummary,
   kubeletCertificatePaths,
@@ -84,24 +85,25 @@ export function parseCertificateList(stdout: string): CertificateList {
   };
 }
 
-const { word, field, within, each } = rowTemplate;
+const csrTemplate = `
+if status.conditions: return
+put("name", meta.name); put("created", meta.creationTimestamp); put("requestor", spec.username)`;
 
-const csrTemplate =
-  within(".metadata", field("name", word(".name")) + field("created", word(".creationTimestamp"))) +
-  within(".spec", field("requestor", word(".username"))) +
-  within(".status", each(".conditions", field("condition", word(".type"))));
+const csrUrl = (version: string): string =>
+  listUrl("certificatesigningrequests.certificates.k8s.io", undefined, version);
 
+/** Lists the certificate signing requests that have no condition, which means neither approved nor denied. */
 export const pendingRequestsProbe = (): string =>
-  withFramedOutput(`${ocSetupShell}
-checked requests o get certificatesigningrequests -o ${rowsFormat(csrTemplate)}`);
+  withFramedOutput(`${listSetupShell}
+${listFunction("requests", csrTemplate)}
+checked requests requests ${csrUrl("v1beta1")} ${csrUrl("v1")}`);
 
-/** Returns the certificate signing requests that have no condition, which means neither approved nor denied. */
 export function parsePendingRequests(stdout: string): PendingRequests | Unknown {
-  const rows = readRows(stdout, "requests");
+  const rows = readRows(parseFramedOutput(stdout), "requests");
   if ("unknown" in rows) return rows;
   const parseRequest = (row: URLSearchParams): PendingRequest => {
     const text = (name: string): string => escapeControls((row.get(name) ?? "").slice(0, 300));
     return { name: text("name"), requestor: text("requestor"), created: text("created") };
   };
-  return { requests: rows("requests", (row) => (row.has("condition") ? [] : [parseRequest(row)])).flat() };
+  return { requests: rows("requests", parseRequest) };
 }

@@ -3,6 +3,7 @@
  * values, which is why this search has its own template. A missing namespace or kind is not an error.
  */
 import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
+import { leaseNames } from "../api/leases.ts";
 import { ocSetupShell } from "../api/oc-environment.ts";
 import { getLeasesShell } from "../api/probe.ts";
 import { inParallelShell, withFramedOutput } from "../host/framed-output.ts";
@@ -55,11 +56,15 @@ const listQuery = (kinds: string, namespace: string, template: string): ObjectQu
 
 const controlPlaneQueries: readonly ObjectQuery[] = [
   listQuery("endpoints", "default", `{{range .subsets}}${addressTemplate}{{end}}`),
-  listQuery(
-    "endpoints,configmaps",
-    "kube-system",
-    `${leaderTemplate}{{range .subsets}}${addressTemplate}{{end}}{{if eq $i.metadata.name "calico-config"}}${dataTemplate}{{end}}`,
-  ),
+  listQuery("endpoints", "kube-system", `${leaderTemplate}{{range .subsets}}${addressTemplate}{{end}}`),
+  // kube-system may have thousands of large ConfigMaps, such as Helm's releases.
+  {
+    what: "configmaps -n kube-system",
+    args: [
+      ...["configmaps", ...leaseNames, "calico-config", "-n", "kube-system", "--ignore-not-found"],
+      ...["-o", forEachItem(leaderTemplate + dataTemplate)],
+    ],
+  },
   listQuery("leases", "kube-system", lineTemplate("holderIdentity", "{{.spec.holderIdentity}}")),
   listQuery(
     "daemonsets,deployments",

@@ -1,8 +1,8 @@
 /** Queries a remaining master for the images that a new master needs, and builds the commands that pull them. */
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { ocSetupShell } from "../api/oc-environment.ts";
-import { readRows, rowTemplate, rowsFormat } from "../api/rows.ts";
+import { listFunction, listSetupShell, listUrl } from "../api/list-script.ts";
+import { readRows } from "../api/rows.ts";
 import { sdnNamespace } from "../api/sdn.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { parseFramedOutput } from "../host/sections.ts";
@@ -34,26 +34,23 @@ export interface NodeImages {
 const daemonSetNamespaces = [sdnNamespace, "openshift-node"];
 const nodeDaemonSets = ["sdn", "ovs", "sync"];
 
-const { word, field, within, each } = rowTemplate;
-
-const daemonSetTemplate =
-  within(".metadata", field("name", word(".name"))) +
-  within(".spec .template .spec", each(".containers", field("image", word(".image"))));
+const daemonSetTemplate = `
+put("name", meta.name)
+for container in spec.template.spec.containers: put("image", container.image)`;
 
 /** Lists the images that a node needs. The pod sandbox image is read from the running kubelet's arguments. */
 export const nodeImagesProbe = (): string =>
-  withFramedOutput(`${ocSetupShell}
+  withFramedOutput(`${listSetupShell}
 sandbox() { for unit in ${nodeServiceUnits.join(" ")}; do
   pid=$(systemctl show -p MainPID "$unit.service" | cut -d = -f 2)
   [ ! -r "/proc/$pid/cmdline" ] || tr '\\0' '\\n' <"/proc/$pid/cmdline" | sed -n 's/^--pod-infra-container-image=/row\\&image=/p'
 done; echo end; }
 part sandbox sandbox
-for namespace in ${daemonSetNamespaces.join(" ")}; do
-  checked "$namespace" o get daemonsets.apps -n "$namespace" -o ${rowsFormat(daemonSetTemplate)}
-done`);
+${listFunction("sets", daemonSetTemplate)}
+${daemonSetNamespaces.map((name) => `checked ${name} sets ${listUrl("daemonsets.apps", name)}`).join("\n")}`);
 
 export function parseNodeImages(stdout: string): NodeImages | Unknown {
-  const rows = readRows(stdout, "sandbox", ...daemonSetNamespaces);
+  const rows = readRows(parseFramedOutput(stdout), "sandbox", ...daemonSetNamespaces);
   if ("unknown" in rows) return rows;
   const imagesIn = (row: URLSearchParams): string[] => row.getAll("image").filter(isImageName);
   const sandboxImage = rows("sandbox", imagesIn).flat().at(-1);

@@ -118,7 +118,8 @@ export interface ClusterProbes {
   sdn(host: RemoteHost): Promise<SdnFacts | Unknown>;
   secretCertificates(host: RemoteHost): Promise<CertificateList | Unknown>;
   pendingRequests(host: RemoteHost): Promise<PendingRequests | Unknown>;
-  capacity(host: RemoteHost): Promise<CapacityFacts | Unknown>;
+  /** @param nodes the hosts whose Nodes leave */
+  capacity(host: RemoteHost, nodes: readonly string[], known: KnownHosts): Promise<CapacityFacts | Unknown>;
   members(host: RemoteHost, members: Readonly<Record<string, MemberAddress>>): Promise<MemberSurvey | Unknown>;
   /** Finds the cluster objects that still refer to the hosts being retired. */
   clusterLeftovers(host: RemoteHost, targets: readonly SearchTarget[]): Promise<ClusterLeftovers | Unreachable>;

@@ -2,7 +2,7 @@
 import { describeController } from "../../actions/drain/applications.ts";
 import { listFirstFive } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
-import { probeWorkloads } from "../../cluster/api/collect.ts";
+import { probeWorkloads } from "../../cluster/api/collect-capacity.ts";
 import { controllerKey } from "../../cluster/api/facts.ts";
 import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";

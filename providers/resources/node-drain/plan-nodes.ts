@@ -47,7 +47,8 @@ function assignWaves(nodes: readonly NodeToDrain[], maxParallel: number): NodeTo
 export function planNodeDrains(world: World, change: Change): Step[] {
   if (leavingNodeNames(change).length === 0) return [];
   const { room: facts } = world;
-  if (facts !== undefined && "unknown" in facts)
+  const nodes = nodesToDrain(world, change);
+  if (facts !== undefined && "unknown" in facts && nodes.length > 0)
     throw new FactsUnavailable({
       summary: "Could not query the resource requests and scheduling rules of the pods.",
       details: [
@@ -56,11 +57,11 @@ export function planNodeDrains(world: World, change: Change): Step[] {
       ],
       fix: "Check that the API server is healthy, then run the same command again.",
     });
-  const capacity = facts && predictRescheduling(facts, change);
+  const capacity = facts && "pods" in facts ? predictRescheduling(facts, change) : undefined;
   const { pods } = requireClusterFacts(world);
   const masters = stayingMasters(change);
   const maxParallel = Math.min(change.settings.drain.atOnce, maxDrainsPerMaster * masters.length);
-  const waves = assignWaves(nodesToDrain(world, change), maxParallel);
+  const waves = assignWaves(nodes, maxParallel);
   const waitsByNode = planAwaitedPods(
     [...leavingMasters(change), ...waves.flat().map(({ name }) => name)],
     world,

@@ -7,7 +7,7 @@ import { checkCapacity } from "../../../providers/checks/capacity.ts";
 import {
   type CapacityNode,
   type CapacityPod,
-  parseCapacityFacts,
+  parseCapacityRows,
   parseQuantity,
 } from "../../../providers/cluster/api/capacity-facts.ts";
 import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
@@ -37,6 +37,12 @@ function pendingReasons(pods: readonly CapacityPod[], staying: readonly Capacity
 }
 
 describe("the output of the capacity probe", () => {
+  const parseRows = (stdout: string) =>
+    parseCapacityRows(stdout, [
+      { kind: "nodes", url: "objects" },
+      { kind: "pods", url: "pods" },
+    ]);
+
   it("is parsed with Kubernetes' notation for quantities", () => {
     const amounts = {
       "250m": 0.25,
@@ -56,7 +62,9 @@ describe("the output of the capacity probe", () => {
   it("gives a pod's requests as the sum of its containers, or its largest init container", () => {
     const row =
       "row&namespace=demo&name=a&ending=&label=x%2Fy+&owner=Job+j&node=n&tolerate=+Exists++&ask=1+1Mi&ask=+1Mi&first=2+1Ki&port=80+&near=0+a+In+b+c&near=1+d+Exists&apart=0+host+app+In+a&is=Ready+True+";
-    const facts = parseCapacityFacts(probeOutput({ objects: rowsPart(), pods: [`Warning: old\n${row}\nend\n`, 0] }));
+    const facts = parseRows(
+      probeOutput({ podCount: "", objects: rowsPart(), pods: [`Warning: old\n${row}\nend\n`, 0] }),
+    );
     const [pod] = "pods" in facts ? facts.pods : [];
     assert.deepEqual(pod, {
       ...capacityPodOf("j", "n", { name: "a", owner: "Job", selector: new Map(), labels: new Map([["x/y", ""]]) }),
@@ -78,24 +86,24 @@ describe("the output of the capacity probe", () => {
       `&image=registry%2Fapp%40sha256%3A${"ab".repeat(32)}&ask=100m+128Mi&apart=0+hostname+app+In+app-${n}` +
       "&is=Initialized+True+&is=Ready+True+&is=ContainersReady+True+&is=PodScheduled+True+\n";
     const input = probeOutput({
-      objects: rowsPart(),
+      podCount: "",
       pods: [`${Array.from({ length: 25_000 }, (_, n) => row(n)).join("")}end\n`, 0],
     });
     const script = `import { text } from "node:stream/consumers";
-      import { parseCapacityFacts } from "${import.meta.resolve("../../../providers/cluster/api/capacity-facts.ts")}";
-      console.log(parseCapacityFacts(await text(process.stdin)).pods.length);`;
+      import { parseCapacityRows } from "${import.meta.resolve("../../../providers/cluster/api/capacity-facts.ts")}";
+      console.log(parseCapacityRows(await text(process.stdin), [{ kind: "pods", url: "pods" }]).pods.length);`;
     const args = ["--max-old-space-size=128", "--input-type=module", "-e", script];
     assert.equal(spawnSync(process.execPath, args, { input, encoding: "utf8" }).stdout, "25000\n");
   });
 
   it("is unknown if the probe failed or its output was truncated", () => {
-    assert.deepEqual(parseCapacityFacts(probeOutput({ objects: rowsPart(), pods: ["row&name=a\n", 0] })), {
+    assert.deepEqual(parseRows(probeOutput({ objects: rowsPart(), pods: ["row&name=a\n", 0] })), {
       unknown: "listing pods failed: the output of oc was cut off",
     });
-    assert.deepEqual(parseCapacityFacts(probeOutput({ objects: ["Forbidden", 1], pods: ["end\n", 0] })), {
+    assert.deepEqual(parseRows(probeOutput({ objects: ["Forbidden", 1], pods: ["end\n", 0] })), {
       unknown: "listing objects failed: Forbidden",
     });
-    assert.deepEqual(parseCapacityFacts(probeOutput({ pods: rowsPart() })), {
+    assert.deepEqual(parseRows(probeOutput({ pods: rowsPart() })), {
       unknown: "listing objects failed: no response",
     });
   });

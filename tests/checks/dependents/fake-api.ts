@@ -4,7 +4,6 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { kubernetesFolder } from "../../../lab/kubernetes.ts";
-import { groupBy } from "../../../providers/formats/collections.ts";
 
 export interface ApiObject {
   readonly kind: string;
@@ -55,29 +54,33 @@ function buildResponses(objects: readonly ApiObject[], hasSdn: boolean): Map<str
     for (const kind of kinds) {
       const items = objects.filter((object) => object.kind === kind).map((object) => ({ apiVersion, ...object }));
       responses.set(`${path}/${pluralOf(kind)}`, { kind: `${kind}List`, apiVersion, metadata: {}, items });
-      for (const [namespace, inNamespace] of groupBy(items, ({ metadata }) => metadata.namespace)) {
-        const list = `${path}/namespaces/${namespace}/${pluralOf(kind)}`;
-        responses.set(list, { kind: `${kind}List`, apiVersion, metadata: {}, items: inNamespace });
-        for (const item of inNamespace) responses.set(`${list}/${item.metadata.name}`, item);
-      }
+      for (const item of items)
+        responses.set(`${path}/namespaces/${item.metadata.namespace}/${pluralOf(kind)}/${item.metadata.name}`, item);
     }
   }
   return responses;
 }
 
-/** Applies a field selector of the form `spec.nodeName=x` or `status.phase=x` to a list. */
-function selected(answer: object | undefined, query: string): object | undefined {
+/** Applies the path's namespace, and a field selector of the form `spec.nodeName=x` or `status.phase=x`, to a list. */
+function answerTo(responses: ReadonlyMap<string, object>, path: string, query: string): object | undefined {
+  const [, base, namespace, resource] = /^(.*)\/namespaces\/([^/]+)(\/\w+)$/.exec(path) ?? [];
+  const answer = responses.get(namespace === undefined ? path : `${base}${resource}`);
+  if (answer === undefined || !("items" in answer)) return answer;
   const [, key, value] = /^\w+\.(\w+)=([^,]*)$/.exec(new URLSearchParams(query).get("fieldSelector") ?? "") ?? [];
-  if (key === undefined || answer === undefined || !("items" in answer)) return answer;
-  const matches = ({ spec, status }: ApiObject): boolean =>
-    new Map(Object.entries({ ...spec, ...status })).get(key) === value;
+  const matches = ({ metadata, spec, status }: ApiObject): boolean =>
+    [undefined, metadata.namespace].includes(namespace) &&
+    (key === undefined || new Map(Object.entries({ ...spec, ...status })).get(key) === value);
   return { ...answer, items: (answer.items as ApiObject[]).filter(matches) };
 }
 
 export interface FakeApiOptions {
   /** Whether the server has the API group of OpenShift SDN. Default: true. */
   readonly hasSdn?: boolean;
-  /** A URL path for which the server returns an error. */
+  /** The number of pods that the metrics report. */
+  readonly podCount?: number;
+  /** Receives the URL of each request. */
+  readonly requests?: string[];
+  /** The server returns an error for a URL that starts with this text. */
   readonly failing?: string;
   /** The server never answers a request whose path starts with this text. */
   readonly hanging?: string;
@@ -85,15 +88,19 @@ export interface FakeApiOptions {
 
 export async function withFakeApi<T>(
   objects: readonly ApiObject[],
-  { hasSdn = true, failing, hanging }: FakeApiOptions,
+  { hasSdn = true, failing, hanging, podCount, requests }: FakeApiOptions,
   work: (url: string) => Promise<T>,
 ): Promise<T> {
   const responses = buildResponses(objects, hasSdn);
   const server = createServer((request, response) => {
     const [path = "", query = ""] = (request.url ?? "").split("?");
     if (hanging !== undefined && path.startsWith(hanging)) return;
-    const answer = path === failing ? undefined : selected(responses.get(path), query);
-    const failure = path === failing ? { code: 403, message: "denied" } : { code: 404, reason: "NotFound" };
+    requests?.push(request.url ?? "");
+    if (path === "/metrics" && podCount !== undefined)
+      return void response.end(`etcd_object_counts{resource="pods"} ${podCount.toExponential()}\n`);
+    const fails = failing !== undefined && request.url?.startsWith(failing) === true;
+    const answer = fails ? undefined : answerTo(responses, path, query);
+    const failure = fails ? { code: 403, message: "denied" } : { code: 404, reason: "NotFound" };
     response.writeHead(answer ? 200 : failure.code, { "content-type": "application/json" });
     response.end(JSON.stringify(answer ?? { kind: "Status", apiVersion: "v1", status: "Failure", ...failure }));
   });
@@ -109,3 +116,8 @@ export async function withFakeApi<T>(
 /** Returns an `oc` script for a fake host. It runs the lab's kubectl against the API at `url`. */
 export const kubectlScript = (url: string): string =>
   `KUBECONFIG=/dev/null exec ${join(kubernetesFolder(), "kubectl")} --server=${url} "$@"`;
+
+/** Returns an `oc` script that supports only `oc get --raw`, and needs curl. */
+export const curlAsOc = (url: string): string => `while [ "$1" != --raw ]; do shift || exit; done
+exec 3>&1; said=$(curl -fsS --noproxy '*' "${url}$2" 2>&1 >&3) && exit
+case $said in *404*) said="Error from server (NotFound): no such resource" ;; esac; echo "$said" >&2; exit 1`;

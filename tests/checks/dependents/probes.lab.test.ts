@@ -17,14 +17,14 @@ import { type ApiObject, type FakeApiOptions, kubectlScript, withFakeApi } from 
 
 /** Runs the probes on a master where `files.example.com` resolves to node-1. */
 async function collectFacts(objects: readonly ApiObject[], options: FakeApiOptions = {}) {
-  const fakeHost = new FakeShellHost(["mktemp"]);
+  const fakeHost = new FakeShellHost(["mktemp", "python3"]);
   const host = { ask: (script: string) => fakeHost.run(script) } as unknown as RemoteHost;
   const { probes } = sshDriver;
   try {
     return await withFakeApi(objects, options, async (url) => {
       fakeHost.fake("oc", kubectlScript(url));
       fakeHost.fake("getent", `[ "$2" = files.example.com ] && echo "${site.node(1).address} STREAM $2"`);
-      const capacity = await probes.capacity(host);
+      const capacity = await probes.capacity(host, [nodeName(1)], { hosts: {} });
       return {
         room: capacity,
         storage: await probes.storage(host, ifKnown(capacity)),
@@ -170,8 +170,8 @@ describe("the egress IPs", () => {
     assert.deepEqual((await collectFacts([], { hasSdn: false })).egress, { subnets: [], projects: [] });
   });
 
-  it("are unknown if any query fails, including the query for API groups", async () => {
-    for (const failing of ["/apis", "/apis/network.openshift.io/v1/netnamespaces"])
+  it("are unknown if any query fails, except for lack of the API", async () => {
+    for (const failing of ["hostsubnets", "netnamespaces"].map((name) => `/apis/network.openshift.io/v1/${name}`))
       assert.match(JSON.stringify((await collectFacts([], { failing })).egress), /^\{"unknown":.*denied/);
   });
 });

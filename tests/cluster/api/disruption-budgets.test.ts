@@ -9,17 +9,16 @@ import {
   selectsPod,
 } from "../../../providers/cluster/api/disruption-budgets.ts";
 import { fc } from "../../support/fast-check.ts";
-import { jsonPart, rowOf, rowsPart } from "../../support/oc-output.ts";
+import { jsonRowsPart, rowOf, rowsPart } from "../../support/oc-output.ts";
 import { probeOutput } from "../../support/world.ts";
 
 const [node, other] = ["master-3.example.com", "master-2.example.com"];
 const pdb = (name: string, spec: object, more: object = {}) => ({
-  apiVersion: "policy/v1",
   metadata: { namespace: "demo", name },
   spec,
   ...more,
 });
-const listOf = (...items: object[]): string => jsonPart({ items })[0];
+const listOf = (...items: object[]): string => jsonRowsPart(items)[0];
 const matchExpressions = [
   { key: "app", operator: "In", values: ["web", "a|b\nc;,:="] },
   { key: "x", operator: "Exists" },
@@ -70,18 +69,9 @@ describe("parsing the output of the PDB probe", () => {
       [0, "maxUnavailable 0", false, undefined],
     );
   });
-  it("an empty selector selects everything from policy/v1 on, nothing in policy/v1beta1", () => {
-    const pdbWith = (apiVersion: string | undefined) => parsed(pdb("all", { selector: {} }, { apiVersion }));
-    const pod = { namespace: "demo" };
-    for (const [version, all] of [
-      ["policy/v1", true],
-      ["policy/v1beta1", false],
-      [undefined, true],
-    ] as const) {
-      assert.equal(pdbWith(version).empty, true);
-      assert.equal(selectsPod(pdbWith(version), pod, new Map([["a", "b"]])), all, version);
-    }
-    assert.equal(selectsPod(pdbWith("policy/v1"), { namespace: "other" }, new Map()), false);
+  it("an empty selector selects nothing, as in 3.11", () => {
+    const budget = parsed(pdb("all", { selector: {} }));
+    assert.deepEqual([budget.empty, selectsPod(budget, { namespace: "demo" }, new Map([["a", "b"]]))], [true, false]);
   });
   it("reads the labels of pods, and whether they are terminating", () => {
     assert.deepEqual(
@@ -132,8 +122,7 @@ describe("invalid output makes the facts unknown", () => {
     ["an error of oc", answer("error: You must be logged in\x07", "", 1), /^error: You must be logged in\\x07$/],
     ["an answer that was cut off", answer(budgetsText.slice(0, -5)), /^the output of oc was cut off$/],
     ["a PDB without a name", answer(listOf({ spec: {} })), /^the output of oc could not be parsed$/],
-    ["JSON that is not a list", answer(jsonPart({ kind: "Status" })[0]), /could not be parsed/],
-    ["a warning inside the JSON", answer(budgetsText.replace("\n", "\nWarning: x\n")), /could not be parsed/],
+    ["a row that is not JSON", answer(rowsPart(rowOf({ json: "{" }))[0]), /could not be parsed/],
     ["a negative count", answer(listOf(pdb("b", {}, { status: { disruptionsAllowed: -1 } }))), /could not be parsed/],
     [
       "a count that is too large",
@@ -211,12 +200,10 @@ describe("the pods that a PDB selects", () => {
     });
 });
 
-it("the probe queries every node, quotes its name, and only reads", () => {
+it("the probe queries every node, and quotes its name", () => {
   const script = pdbProbe([node, "m'; reboot"]);
-  assert.match(script, /--field-selector 'spec\.nodeName=master-3\.example\.com' /);
-  assert.match(script, /--field-selector 'spec\.nodeName=m'\\''; reboot' /);
-  assert.doesNotMatch(script, /get jobs/);
-  assert.match(pdbProbe([node], true), /^checked jobs o get jobs --all-namespaces /m);
-  const verbs = [...script.matchAll(/^checked .* o (\w+) (?:pods|poddisruptionbudget) /gm)].map(([, verb]) => verb);
-  assert.deepEqual(verbs, ["get", "get", "get"]);
+  assert.match(script, / pods '\/api\/v1\/pods\?fieldSelector=spec\.nodeName=master-3\.example\.com'$/m);
+  assert.match(script, /spec\.nodeName=m'\\''%3B%20reboot'$/m);
+  assert.doesNotMatch(script, /jobs/);
+  assert.match(pdbProbe([node], true), /^checked jobs /m);
 });

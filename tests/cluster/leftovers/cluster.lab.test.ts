@@ -31,6 +31,15 @@ for (const count of [0, 1, 3])
     assert.deepEqual(unknown, []);
   });
 
+it("finds the master in Calico's settings, without listing the ConfigMaps of kube-system", async () => {
+  const calico = {
+    ...configMaps[0],
+    metadata: { namespace: "kube-system", name: "calico-config" },
+  } as (typeof configMaps)[0];
+  const { named, unknown } = await search([calico], { failing: "/api/v1/namespaces/kube-system/configmaps?" });
+  assert.deepEqual([named.map(({ name }) => name), unknown], [["calico-config"], []]);
+});
+
 it("reports a ConfigMap that cannot be read", async () => {
   const failing = "/api/v1/namespaces/openshift-console/configmaps/console-config";
   assert.match((await search(configMaps, { failing })).unknown.join("\n"), /^configmaps .*denied/);

@@ -6,8 +6,13 @@ import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { restoreNode } from "../../../providers/resources/master-return/apply.ts";
 import { withFakeClock } from "../../support/fake-clock.ts";
-import { jsonPart } from "../../support/oc-output.ts";
+import { jsonRowsPart } from "../../support/oc-output.ts";
 import { changeWithout, clusterParts, master, probeOutput } from "../../support/world.ts";
+
+const egressParts = (items: readonly object[]) => ({
+  subnets: jsonRowsPart(items.filter((item) => "kind" in item && item.kind === "HostSubnet")),
+  projects: jsonRowsPart(items.filter((item) => "kind" in item && item.kind === "NetNamespace")),
+});
 
 it("waits for the HostSubnet, and puts back only the egress IPs that are still free, before the last patch", async (t) => {
   mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
@@ -16,9 +21,7 @@ it("waits for the HostSubnet, and puts back only the egress IPs that are still f
   const answers = [[other], [other, { kind: "HostSubnet", metadata: { name: master(3) }, hostIP: "10.0.0.21" }]];
   const [sent, said]: [string[], string[]] = [[], []];
   const ask = (_script: string, { what }: CommandOptions) => {
-    const parts = what.includes("egress")
-      ? { egress: jsonPart({ items: answers.shift() ?? [] }) }
-      : clusterParts(4, []);
+    const parts = what.includes("egress") ? egressParts(answers.shift() ?? []) : clusterParts(4, []);
     return Promise.resolve({ code: 0, stdout: probeOutput(parts) });
   };
   const run = (script: string) => Promise.resolve(sent.push(script.replace(/.* oc /, "")));

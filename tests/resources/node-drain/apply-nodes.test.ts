@@ -25,18 +25,19 @@ class FakeNodes {
   readonly drained = new Set<string>();
   readonly cordoned = new Set<string>();
   blocked: readonly string[] = [];
-  /** The rows that `workloadProbe` prints, without the prefix `row&namespace=`. */
+  /** The rows that `probeWorkloads` reads, without the prefix `row&namespace=`. */
   rows: () => string[] = () =>
     ["node-3", "node-4"].map((node) => `demo&owner=ReplicationController+web&node=${node}&is=Ready+True+`);
 
   async answer(script: string, { what }: CommandOptions): Promise<{ code: number; stdout: string }> {
     const ok = (stdout = ""): { code: number; stdout: string } => ({ code: 0, stdout });
-    if (what === "listing the pods and their resource requests")
+    if (what === "listing the pods of some namespaces")
       return ok(
         probeOutput({
-          pods: [
+          podCount: "",
+          [/^list pods (.*)$/m.exec(script)?.[1] ?? ""]: [
             `${this.rows()
-              .map((row) => `row&namespace=${row}\n`)
+              .map((row, n) => `row&name=pod-${n}&namespace=${row}\n`)
               .join("")}end\n`,
             0,
           ],

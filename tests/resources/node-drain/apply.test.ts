@@ -22,7 +22,7 @@ import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import { deleteNode } from "../../../providers/resources/node-removal/apply.ts";
 import { planNodeRemoval } from "../../../providers/resources/node-removal/plan.ts";
 import { failureWithFakeClock, withFakeClock } from "../../support/fake-clock.ts";
-import { jsonPart, podRowOf, readyNodeRow, rowOf, rowsPart } from "../../support/oc-output.ts";
+import { jsonRowsPart, podRowOf, readyNodeRow, rowOf, rowsPart } from "../../support/oc-output.ts";
 import {
   balancerParts,
   clusterParts,
@@ -112,7 +112,7 @@ class FakeDrainCluster {
       status: { disruptionsAllowed: this.allowed, currentHealthy: 2, desiredHealthy: 2, expectedPods: 2 },
     }));
     const labels = this.left.includes("web-1") ? rowOf({ namespace: "demo", name: "web-1", label: "app web" }) : "";
-    return probeOutput({ budgets: jsonPart({ items }), [`pods:${node}`]: rowsPart(labels) });
+    return probeOutput({ budgets: jsonRowsPart(items), [`pods:${node}`]: rowsPart(labels) });
   }
 
   async run(

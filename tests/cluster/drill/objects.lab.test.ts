@@ -12,21 +12,25 @@ const folder = mkdtempSync(join(tmpdir(), "objects-"));
 after(() => rmSync(folder, { recursive: true }));
 const uid = "0f0e0d0c-0b0a-0908-0706-050403020100";
 
-function countedWith(cases: string): ReturnType<typeof parseObjectCounts> {
+function countedWith(cases: string, server?: string): ReturnType<typeof parseObjectCounts> {
   writeFileSync(
     join(folder, "oc"),
-    `#!/bin/sh\ncase $3 in\n${cases}\nnamespace) printf ${uid} ;;\n*) echo No resources found. >&2 ;; esac\n`,
+    `#!/bin/sh\ncase $1 in --server=*) shift ;; esac\ncase $3 in\n${cases}\nnamespace) printf ${uid} ;;\n*) echo '{"items":[]}' ;; esac\n`,
     { mode: 0o755 },
   );
   return parseObjectCounts(
-    execFileSync("sh", ["-c", objectCountsProbe()], { env: { PATH: `${folder}:/usr/bin:/bin` }, encoding: "utf8" }),
+    execFileSync("sh", ["-c", objectCountsProbe(server)], {
+      env: { PATH: `${folder}:/usr/bin:/bin` },
+      encoding: "utf8",
+    }),
   );
 }
 
 test("counts rows despite warnings, and reports truncated lists and kinds that only the live cluster has", () => {
-  const booted = countedWith(`nodes) echo 'unable to retrieve the complete list of server APIs: metrics' >&2; seq 3 ;;
-secrets) seq 500; echo 'Error from server: no matching prefix found' >&2; exit 1 ;;
-routes.*) echo "error: the server doesn't have a resource type" >&2; exit 1 ;;`);
+  const booted = countedWith(`*/nodes?*) echo 'Warning: old' >&2; echo '{"items":[{},{},{}]}' ;;
+*/secrets?*continue=*) echo 'Error from server: no matching prefix found' >&2; exit 1 ;;
+*/secrets?*) echo '{"metadata":{"continue":"t"},"items":[{}]}' ;;
+*/routes?*) echo "Error from server (NotFound): the server could not find the requested resource" >&2; exit 1 ;;`);
   assert.ok("counts" in booted);
   assert.deepEqual(
     ["Nodes", "pods", "secrets", "routes"].map((kind) => booted.counts[kind]),
@@ -38,6 +42,15 @@ routes.*) echo "error: the server doesn't have a resource type" >&2; exit 1 ;;`)
     "routes (the restored API server does not have this resource type)",
     secrets,
   ]);
+});
+
+test("counts the lines of `oc get` in a sandbox", () => {
+  const cases = `nodes) echo 'Warning: old' >&2; seq 3 ;;
+secrets) seq 500; echo 'no matching prefix found' >&2; exit 1 ;;
+routes.*) echo "error: the server doesn't have a resource type" >&2; exit 1 ;;`;
+  const booted = countedWith(cases, "https://localhost");
+  assert.ok("counts" in booted);
+  assert.deepEqual([booted.counts["Nodes"], booted.unread], [3, { secrets: "no matching prefix found" }]);
 });
 
 test("reports oc's error if the API does not respond", () => {

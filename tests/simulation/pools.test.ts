@@ -150,6 +150,13 @@ describe("a load balancer that serves only routers", () => {
     it(`is one of the API if it ${what}`, async () =>
       assert.ok((await codesOf(withRouters(more))).includes("server-line-missing")));
 
+  it("does not stand for an API load balancer that is not declared", async () => {
+    const stack = withRouters();
+    stack.deleteLine(lb0);
+    await quickUp(stack);
+    assert.match(await refusalOfUp(stack.deleteLine(masterName(3))), /balancer-forgotten:/);
+  });
+
   it("is not offered in place of a dead load balancer of the API", async () => {
     const stack = withRouters();
     await quickUp(stack);

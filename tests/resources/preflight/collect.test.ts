@@ -127,7 +127,7 @@ class FakeCluster {
       volumes: ["", 0],
       // The fake hosts use this machine's clock.
       time: `${Math.floor(Date.now() / 1000)}\n`,
-      ...(script.includes("poddisruptionbudget ") ? pdbParts([m3]) : {}),
+      ...(script.includes("poddisruptionbudgets") ? pdbParts([m3]) : {}),
     };
     if (!this.begun) return parts;
     const off = { pods: "", disabled: "apiserver.yaml\ncontroller.yaml\netcd.yaml\n", started: "" };

@@ -18,7 +18,10 @@ export const getLeasesShell = `get_leases() {
   groups=$(cat "$HOME"/.kube/cache/discovery/*/servergroups.json 2>/dev/null) || groups=$(o get --raw /apis) || return
   case $groups in *'"coordination.k8s.io"'*) o get leases "$@" ;; *) ${emptyListCommand} ;; esac; }`;
 
-/** Queries the controllers' leases, both as annotations and as Lease objects. `parseRenewals` parses the output. */
+/**
+ * Queries the controllers' leases, both as annotations and as Lease objects. `parseRenewals` parses the output. The `oc`
+ * of 3.11 goes on after a missing name only because it is given two kinds.
+ */
 export const leaseQueriesShell = `${getLeasesShell}
 leaders() { o get configmaps,endpoints ${leaseNames.join(" ")} -n kube-system --ignore-not-found -o ${quote(leadersTemplate)} && echo end; }
 checked leaders leaders

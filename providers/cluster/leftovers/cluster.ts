@@ -44,8 +44,6 @@ interface ObjectQuery {
   readonly what: string;
   /** The arguments of `oc get`. */
   readonly args: readonly string[];
-  /** The standard input for `oc get -f -`. */
-  readonly input?: string;
 }
 
 /** Builds a query for several kinds in one `oc` call, because each call takes a second on a busy master. */
@@ -54,17 +52,24 @@ const listQuery = (kinds: string, namespace: string, template: string): ObjectQu
   args: [kinds, "-n", namespace, "-o", forEachItem(template)],
 });
 
+/** Each has a query of its own, because the `oc` of 3.11 silently stops at the first of several that is missing. */
+const configMapQuery = (namespace: string, name: string): ObjectQuery => ({
+  what: `configmap ${name} -n ${namespace}`,
+  args: [
+    "configmaps",
+    "-n",
+    namespace,
+    `--field-selector=metadata.name=${name}`,
+    "-o",
+    forEachItem(leaderTemplate + dataTemplate),
+  ],
+});
+
 const controlPlaneQueries: readonly ObjectQuery[] = [
   listQuery("endpoints", "default", `{{range .subsets}}${addressTemplate}{{end}}`),
   listQuery("endpoints", "kube-system", `${leaderTemplate}{{range .subsets}}${addressTemplate}{{end}}`),
   // kube-system may have thousands of large ConfigMaps, such as Helm's releases.
-  {
-    what: "configmaps -n kube-system",
-    args: [
-      ...["configmaps", ...leaseNames, "calico-config", "-n", "kube-system", "--ignore-not-found"],
-      ...["-o", forEachItem(leaderTemplate + dataTemplate)],
-    ],
-  },
+  ...[...leaseNames, "calico-config"].map((name) => configMapQuery("kube-system", name)),
   listQuery("leases", "kube-system", lineTemplate("holderIdentity", "{{.spec.holderIdentity}}")),
   listQuery(
     "daemonsets,deployments",
@@ -73,24 +78,11 @@ const controlPlaneQueries: readonly ObjectQuery[] = [
   ),
 ];
 
-const consoleConfigMaps = [
-  { namespace: "openshift-web-console", name: "webconsole-config" },
-  { namespace: "openshift-console", name: "console-config" },
-  { namespace: "openshift-monitoring", name: "cluster-monitoring-config" },
-];
-
 /** Queries the console and monitoring settings, which refer to a master if it serves as the cluster's public name. */
 const consoleQueries: readonly ObjectQuery[] = [
-  {
-    what: `configmaps ${consoleConfigMaps.map(({ name }) => name).join(", ")}`,
-    // One call of `oc` can only get objects from several namespaces if they are listed in a file.
-    args: ["-f", "-", "--ignore-not-found", "-o", forEachItem(dataTemplate)],
-    input: JSON.stringify({
-      apiVersion: "v1",
-      kind: "List",
-      items: consoleConfigMaps.map((metadata) => ({ apiVersion: "v1", kind: "ConfigMap", metadata })),
-    }),
-  },
+  configMapQuery("openshift-web-console", "webconsole-config"),
+  configMapQuery("openshift-console", "console-config"),
+  configMapQuery("openshift-monitoring", "cluster-monitoring-config"),
   {
     ...listQuery(
       "deploymentconfigs,oauthclients",
@@ -105,9 +97,7 @@ const consoleQueries: readonly ObjectQuery[] = [
 const holderToHostSed = String.raw`s/|leader|.*"holderIdentity":"\([^"]*\)".*/|leader|\1/; s/[_-][0-9a-f]\{8\}-[0-9a-f-]*$//`;
 
 const queriesShell = (items: readonly ObjectQuery[]): string =>
-  items
-    .map(({ what, args, input }) => (input === undefined ? "" : sh`printf %s ${input} | `) + sh`ask ${what} ${args}`)
-    .join("\n  ");
+  items.map(({ what, args }) => sh`ask ${what} ${args}`).join("\n  ");
 
 const [maxMatchesPerQuery, maxMatches] = [50, 200];
 const tooManyMatches = (limit: number): string =>

@@ -69,7 +69,7 @@ function answerTo(responses: ReadonlyMap<string, object>, path: string, query: s
   const [, key, value] = /^\w+\.(\w+)=([^,]*)$/.exec(new URLSearchParams(query).get("fieldSelector") ?? "") ?? [];
   const matches = ({ metadata, spec, status }: ApiObject): boolean =>
     [undefined, metadata.namespace].includes(namespace) &&
-    (key === undefined || new Map(Object.entries({ ...spec, ...status })).get(key) === value);
+    (key === undefined || new Map(Object.entries({ ...metadata, ...spec, ...status })).get(key) === value);
   return { ...answer, items: (answer.items as ApiObject[]).filter(matches) };
 }
 

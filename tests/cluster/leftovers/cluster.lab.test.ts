@@ -25,7 +25,7 @@ const search = (objects: typeof configMaps, options: FakeApiOptions = {}) =>
 
 for (const count of [0, 1, 3])
   it(`finds the master in ${count} of the three ConfigMaps, when the others do not exist`, async () => {
-    const present = configMaps.slice(0, count);
+    const present = configMaps.slice(3 - count);
     const { named, unknown } = await search(present);
     assert.deepEqual(named.map(({ name }) => name).toSorted(), present.map(({ metadata }) => metadata.name).toSorted());
     assert.deepEqual(unknown, []);
@@ -36,11 +36,11 @@ it("finds the master in Calico's settings, without listing the ConfigMaps of kub
     ...configMaps[0],
     metadata: { namespace: "kube-system", name: "calico-config" },
   } as (typeof configMaps)[0];
-  const { named, unknown } = await search([calico], { failing: "/api/v1/namespaces/kube-system/configmaps?" });
+  const { named, unknown } = await search([calico], { failing: "/api/v1/namespaces/kube-system/configmaps?limit" });
   assert.deepEqual([named.map(({ name }) => name), unknown], [["calico-config"], []]);
 });
 
 it("reports a ConfigMap that cannot be read", async () => {
-  const failing = "/api/v1/namespaces/openshift-console/configmaps/console-config";
-  assert.match((await search(configMaps, { failing })).unknown.join("\n"), /^configmaps .*denied/);
+  const failing = "/api/v1/namespaces/openshift-console/configmaps";
+  assert.match((await search(configMaps, { failing })).unknown.join("\n"), /^configmap console-config .*denied/);
 });

@@ -50,7 +50,7 @@ const answers = Object.entries(printed).map(([name, lines]) => {
   const match = {
     groups: "*'--raw /apis'",
     default: "*'endpoints -n default'*",
-    webconsole: "*'-f -'*",
+    webconsole: "*=webconsole-config*",
     oauthclients: "*oauthclients*",
     "kube-system": "*'endpoints -n kube-system'*",
     leases: "*leases*",
@@ -114,7 +114,7 @@ describe("the search of the cluster's objects", () => {
   it("reports the last line of the error if the API does not respond", async () => {
     fakeOc('printf "x\\nUnable to connect to the server: \\033[31mEOF\\n" >&2; exit 1');
     const { unknown } = parseClusterLeftovers((await host.run(clusterLeftoversScript(patterns))).stdout, [m3, m1]);
-    assert.equal(unknown.length, 7);
+    assert.equal(unknown.length, 12);
     assert.equal(unknown.at(-3), "endpoints -n default: Unable to connect to the server: \\x1b[31mEOF");
   });
 });

@@ -54,7 +54,9 @@ export function withDefaultOptions(args: readonly string[], message?: string): s
   return args.toSpliced(parsed.verbIndex + 1, 0, ...displayOptions, ...runProgram);
 }
 
-const displayableOptions = "stack config-file message yes skip-preview refresh color skip-plugin-pre-install".split(" ");
+const displayableOptions = "stack config-file message yes skip-preview refresh color skip-plugin-pre-install".split(
+  " ",
+);
 
 /** Checks whether our progress display can replace pulumi's table. Any other option may ask for pulumi's own output. */
 export function canDisplayProgress(args: readonly string[], environment: NodeJS.ProcessEnv): boolean {

@@ -55,8 +55,7 @@ async function unpackRelease(
   mkdirSync(workFolder, { recursive: true });
   try {
     const archive = join(workFolder, "archive.tar.gz");
-    const [bits, expected] =
-      "sha512" in checksum ? [512, checksum.sha512] : [256, checksum.sha256];
+    const [bits, expected] = "sha512" in checksum ? [512, checksum.sha512] : [256, checksum.sha256];
     const found = await fetchInto(archive, url, limits, `sha${bits}`);
     if (found !== expected)
       throw new Failed(

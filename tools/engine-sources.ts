@@ -42,7 +42,11 @@ const releaseUrl = `https://github.com/pulumi/pulumi/releases/download/v${ENGINE
 const archiveName = `pulumi-v${ENGINE_VERSION}-${process.platform}-${process.arch}.tar.gz`;
 
 /** Downloads the official release, and verifies it against its pinned hash. */
-export async function downloadEngine(from = releaseUrl, limits?: NetworkLimits, hashes = releaseHashes): Promise<string> {
+export async function downloadEngine(
+  from = releaseUrl,
+  limits?: NetworkLimits,
+  hashes = releaseHashes,
+): Promise<string> {
   const bin = join(officialFolder(), "bin");
   const sha256 = hashes[archiveName];
   if (sha256 === undefined) throw new Failed(`No checksum is known for ${archiveName}.`);

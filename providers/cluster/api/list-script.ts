@@ -28,7 +28,7 @@ exec(sys.argv[1])
 def read_page(stream, rows):
   text, start = u"", None
   while not start:
-    more = stream.read(1 << 18)
+    more = stream.read(262144)
     if not more: return json.loads(text)
     text += more
     start = re.search(r'"items":\s*\[', text)
@@ -38,7 +38,7 @@ def read_page(stream, rows):
     if text.startswith("]", at): return json.loads(head + text[at:] + stream.read())
     try: item, at = decode(text, at)
     except ValueError:
-      more = stream.read(1 << 18)
+      more = stream.read(262144)
       if not more: raise
       text, at = text[at:] + more, 0
       continue

@@ -17,7 +17,7 @@ import { type ApiObject, type FakeApiOptions, kubectlScript, withFakeApi } from 
 
 /** Runs the probes on a master where `files.example.com` resolves to node-1. */
 async function collectFacts(objects: readonly ApiObject[], options: FakeApiOptions = {}) {
-  const fakeHost = new FakeShellHost(["mktemp", "python3"]);
+  const fakeHost = new FakeShellHost(["mktemp", "python", "python3"]);
   const host = { ask: (script: string) => fakeHost.run(script) } as unknown as RemoteHost;
   const { probes } = sshDriver;
   try {

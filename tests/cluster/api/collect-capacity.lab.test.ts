@@ -6,7 +6,7 @@ import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
 import { type ApiObject, type FakeApiOptions, curlAsOc, withFakeApi } from "../../checks/dependents/fake-api.ts";
 import { FakeShellHost } from "../../support/fake-host.ts";
 
-const host = new FakeShellHost(["mktemp", "python3", "curl"]);
+const host = new FakeShellHost(["mktemp", "python", "python3", "curl"]);
 after(() => host.remove());
 
 const node = (name: string, role: string): ApiObject => ({ kind: "Node", metadata: { name, labels: { role } } });

@@ -17,7 +17,7 @@ import { FakeShellHost } from "../../support/fake-host.ts";
 
 const node = "master-3.example.com";
 let host: FakeShellHost;
-beforeEach(() => (host = new FakeShellHost(["touch"])));
+beforeEach(() => (host = new FakeShellHost(["touch", "python", "python3"])));
 afterEach(() => host.remove());
 
 const kubectl = join(kubernetes()?.folder ?? "", "kubectl");

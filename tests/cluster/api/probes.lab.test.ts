@@ -11,7 +11,7 @@ import { FakeShellHost } from "../../support/fake-host.ts";
 import { decodeProbeOutput } from "../../support/world.ts";
 import { canarySecret, clusterObjects, heartbeatTime, leaseObjects, renewTime } from "./cluster-objects.ts";
 
-const host = new FakeShellHost(["mktemp", "python3"]);
+const host = new FakeShellHost(["mktemp", "python", "python3"]);
 after(() => host.remove());
 
 /** Every call of `oc` also prints a warning before and after its output. */

@@ -11,7 +11,7 @@ import { FakeShellHost } from "../../support/fake-host.ts";
 import { selfSignedPem } from "../master/self-signed.ts";
 
 const { probes } = sshDriver;
-const fakeHost = new FakeShellHost(["mktemp", "python3"]);
+const fakeHost = new FakeShellHost(["mktemp", "python", "python3"]);
 after(() => fakeHost.remove());
 
 /** A host whose /etc is redirected into the fake host's folder. */

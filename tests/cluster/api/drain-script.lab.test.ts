@@ -130,7 +130,7 @@ describe("the lab's kubectl", () => {
         spec: { unschedulable: true },
       },
       "/api/v1/pods": list("v1", "Pod", remainingPods.map(podOf)),
-      "/apis/policy/v1/poddisruptionbudgets": list("policy/v1", "PodDisruptionBudget", budgets()),
+      "/apis/policy/v1beta1/poddisruptionbudgets": list("policy/v1", "PodDisruptionBudget", budgets()),
     };
     return path in answers && (method === "GET" || method === "PATCH")
       ? [200, answers[path] ?? {}]
@@ -181,7 +181,7 @@ describe("the lab's kubectl", () => {
       [
         ["web", 0, "minAvailable 2", true],
         ["odd", 0, "minAvailable 2", false],
-        ["all", 1, "minAvailable 2", true],
+        ["all", 1, "minAvailable 2", false],
         ["none", 0, "minAvailable 2", false],
       ],
     );

@@ -145,7 +145,8 @@ test("a recovery that was killed under the old release, with one member's data r
   };
   await createMarker("master-1", "unsaved");
   await cutPower("master-0", "master-3");
-  await awaitLostQuorum("master-1");
+  // The old release takes a member that still names a leader for a quorum.
+  for (const host of ["master-1", "master-2"]) await awaitLostQuorum(host);
   renameSync(packages, newPackages);
   renameSync(oldPackages, packages);
   assert.equal(installedVersion(), "0.15.0");

@@ -94,7 +94,7 @@ export interface CapacityFacts {
 export interface CapacityRows extends CapacityFacts {
   /** The controllers whose pod template sets `nodeName`. */
   readonly pins: readonly (readonly [controller: string, nodeName: string])[];
-  /** The number of pods in the cluster, or 0 if the API server does not tell. */
+  /** The number of pods in the cluster, or 0 if unknown. Then whole lists are tried, as in a small cluster. */
   readonly podCount: number;
 }
 

@@ -41,12 +41,14 @@ export interface CapacityList {
   readonly owner?: string;
 }
 
-/** Prints each list in a section named after its URL, and the number of pods in the cluster. */
+/** Prints each list in a section named after its URL, and the cluster's number of pods if these lists need it. */
 export function capacityProbe(lists: readonly CapacityList[]): string {
   const functions = [...new Set(lists.map(({ kind }) => kind))].map((kind) => listFunction(kind, rowByKind[kind]));
+  // The metrics are megabytes. They decide which lists follow that of the Nodes, and where a Node's pods come from.
+  const needsCount = lists.some(({ kind, url }) => kind === "nodes" || url.includes("fieldSelector"));
   return withFramedOutput(`${listSetupShell}
 ${functions.join("\n")}
-${podCountShell}
+${needsCount ? podCountShell : "pod_count="}
 value podCount "$pod_count"
 list() { checked "$2" "$1" "$2"; }
 ${lists.map(({ kind, url }) => sh`list ${kind} ${url}`).join("\n")}`);

@@ -40,11 +40,12 @@ async function probe(leaving: string, options: FakeApiOptions) {
   const podLists = requests
     .filter((url) => url.includes("/pods"))
     .map((url) => url.replaceAll(/^\/api\/v1\/|.limit.*/g, ""));
-  return { ...facts, pods, podLists };
+  return { ...facts, pods, podLists, counts: requests.filter((url) => url === "/metrics").length };
 }
 
 it("a small cluster's pods are all listed, from etcd", async () => {
-  const { pods, podLists, isPartial } = await probe("n0", { podCount: 5000 });
+  const { pods, podLists, isPartial, counts } = await probe("n0", { podCount: 5000 });
+  assert.equal(counts, 1, "the metrics are read once");
   assert.deepEqual(podLists, ["pods?fieldSelector=spec.nodeName=n0", "pods"]);
   assert.deepEqual([pods, isPartial], [["leaves", "shop-a (pinned)", "shop-b", "takes-room", "unrelated"], false]);
 });

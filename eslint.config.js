@@ -77,6 +77,10 @@ const engine = {
   group: ["@pulumi/pulumi"],
   message: "only dynamic.ts, engine-providers.ts, providers/engine/lifecycle/ and the components speak to the engine",
 };
+const aboveTheModel = {
+  regex: "^(\\.\\./)+(commands|tests)/",
+  message: "commands/ imports the simulator, and the package ships it: what only tests need belongs in tests/harness/",
+};
 const nodeTests = { from: "package", package: "node:test", name: ["test", "it", "describe", "suite"] };
 
 export default defineConfig(
@@ -98,6 +102,10 @@ export default defineConfig(
   {
     files: ["providers/**", "components/**", "index.ts", "lab/**", "commands/**", "scripts/**", "tools/**"],
     rules: { "no-restricted-imports": ["error", { patterns: [ssh] }] },
+  },
+  {
+    files: ["simulator/**"],
+    rules: { "no-restricted-imports": ["error", { patterns: [ssh, aboveTheModel] }] },
   },
   {
     files: ["providers/*/**"],

@@ -4,7 +4,7 @@
  * `--outages` selects the stories of `recover`.
  */
 import { parseArgs } from "node:util";
-import { describeFinding, playSeed, searchStories } from "../simulator/search/search.ts";
+import { describeFinding, playSeed, searchStories } from "../tests/harness/search/search.ts";
 import { Failed } from "../tools/command.ts";
 import { main } from "../tools/progress.ts";
 

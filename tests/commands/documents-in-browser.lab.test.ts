@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { diagnosisHtml } from "../../commands/doctor/page.ts";
 import { planHtml } from "../../commands/documents/plan-html.ts";
 import { planDocument } from "../../providers/engine/pages/document.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
 import { planOf } from "../engine/pages/plan.ts";
 import { masterName, powerOff } from "../simulation/support.ts";
 import { onlyWithAll } from "../support/samples.ts";

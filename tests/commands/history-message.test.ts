@@ -7,12 +7,12 @@ import { it } from "node:test";
 import { historyMessage } from "../../commands/history-message.ts";
 import { keepSets } from "../../providers/backup/store/kept-sets.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
-import { failAt, killAt } from "../../simulator/interruption.ts";
+import { failAt, killAt } from "../harness/interruption.ts";
 import { addMaster, reinstall, site } from "../../simulator/model/install.ts";
 import { shortName } from "../../simulator/model/texts.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { asFormat2 } from "../../simulator/released-state.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import { asFormat2 } from "../harness/released-state.ts";
+import type { Stack } from "../harness/stack.ts";
 import { etcdName, masterName, nodeName, quickUp } from "../simulation/support.ts";
 
 const [m2, m3, node0, node1] = [masterName(2), masterName(3), nodeName(0), nodeName(1)];

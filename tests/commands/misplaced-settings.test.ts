@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { projectText } from "../../commands/init/files.ts";
 import { findMisplacedSettings } from "../../providers/formats/misplaced-settings.ts";
 import { simulatedProjectName } from "../../providers/remote/machine/simulation.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
 import { SimulatedProject } from "../../simulator/pulumi-project.ts";
 import { runCli, stackText, writeProject } from "./cli.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { projectText } from "../../commands/init/files.ts";
 import { simulatedProjectName } from "../../providers/remote/machine/simulation.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
 import { SimulatedProject } from "../../simulator/pulumi-project.ts";
 import { masterName, oneLineOf } from "../simulation/support.ts";
 import { runCli, writeProject } from "./cli.ts";

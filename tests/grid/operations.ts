@@ -4,7 +4,7 @@ import type { FaultKind } from "../../providers/remote/fault-injection/faults.ts
 import { newMachineRisk } from "../../simulator/config.ts";
 import type { JournalEntry } from "../../simulator/model/cluster.ts";
 import { reinstall, site } from "../../simulator/model/install.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { Stack } from "../harness/stack.ts";
 import { masterName, quickUp } from "../simulation/support.ts";
 import type { ExpectedEffects } from "./effects.ts";
 

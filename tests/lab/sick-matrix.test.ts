@@ -12,7 +12,7 @@ import { resetLab } from "../../lab/lab.ts";
 import { type Sickness, sicknesses } from "../../simulator/model/sicknesses.ts";
 import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
-import { type StackState, runPass } from "../../simulator/engine.ts";
+import { type StackState, runPass } from "../harness/engine.ts";
 import { assertDiagnosed } from "../simulation/expected-diagnoses.ts";
 import { simulatedRefusals } from "../simulation/sick-matrix.ts";
 import { type CheckpointResource, resourcesIn } from "../simulation/stored-state.ts";

@@ -11,7 +11,7 @@ import { RemoteError } from "../../providers/remote/host/errors.ts";
 import { isAcceptedExit } from "../../providers/remote/host/host.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";
 import { localProbes } from "../../simulator/driver/probes.ts";
-import { Interrupter } from "../../simulator/interruption.ts";
+import { Interrupter } from "../harness/interruption.ts";
 import { installCluster } from "../../simulator/model/install.ts";
 import { oneLineOf } from "../simulation/support.ts";
 import { isFullGrid, sampleOf } from "../support/samples.ts";

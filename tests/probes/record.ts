@@ -20,7 +20,7 @@ import type { Driver } from "../../providers/engine/lifecycle/session.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
-import { emptyState, runPass } from "../../simulator/engine.ts";
+import { emptyState, runPass } from "../harness/engine.ts";
 import { readyMachineFor } from "../lab/replacements.ts";
 import { makeLeader } from "../lab/stack.ts";
 import {

@@ -17,9 +17,9 @@ import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import type { CommandOptions, CommandResult, ScriptRunner } from "../../providers/remote/host/host.ts";
 import { localRunner } from "../../providers/remote/machine/local-host.ts";
 import { retirementChain } from "../../providers/resources/chain.ts";
-import { describeStep } from "../../simulator/describe.ts";
-import { type StackState, runPass } from "../../simulator/engine.ts";
-import { storedRetirementsOf } from "../../simulator/stack.ts";
+import { describeStep } from "../harness/describe.ts";
+import { type StackState, runPass } from "../harness/engine.ts";
+import { storedRetirementsOf } from "../harness/stack.ts";
 
 export const probeRecordingPath = join(import.meta.dirname, "../fixtures/probes.json.br");
 

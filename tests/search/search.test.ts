@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { nodeDrain } from "../../providers/resources/node-drain/resource.ts";
-import { describeFinding, playSeed, searchStories } from "../../simulator/search/search.ts";
+import { describeFinding, playSeed, searchStories } from "../harness/search/search.ts";
 import { isFullRun, isThorough, sampleOf } from "../support/samples.ts";
 
 /** The number of stories is limited, so that a faster machine cannot find violations that a slower one misses. */

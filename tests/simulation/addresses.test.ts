@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import { Cluster } from "../../simulator/model/cluster.ts";
 import { addNode, changeAddress, editHaproxies, setPower, site } from "../../simulator/model/install.ts";
 import { type Machine, textOf } from "../../simulator/model/machine.ts";
 import { backendText, haproxyPath } from "../../simulator/model/texts.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import { Stack } from "../harness/stack.ts";
 import { assertNoAction, assertNoUpdate, filesOfSite, masterName, oneLineOf, quickUp, refusalOfUp } from "./support.ts";
 
 const { name, address: oldAddress } = site.master(3);

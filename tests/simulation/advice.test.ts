@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Refusal, type RefusalOptions } from "../../providers/formats/text/refusal.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
-import { followAdvice } from "../../simulator/invariants/advice.ts";
+import { followAdvice } from "../harness/invariants/advice.ts";
 import { setPower, terminate } from "../../simulator/model/install.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack } from "../harness/stack.ts";
 import { masterName } from "./support.ts";
 
 const [host, other] = [masterName(2), masterName(3)];

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
-import { changesCluster } from "../../simulator/describe.ts";
-import { failAt, killAt } from "../../simulator/interruption.ts";
+import { changesCluster } from "../harness/describe.ts";
+import { failAt, killAt } from "../harness/interruption.ts";
 import type { Archive } from "../../simulator/model/cluster.ts";
 import { reinstall, serialPaths, setPower, site } from "../../simulator/model/install.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Run, Stack, UpOptions } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Run, Stack, UpOptions } from "../harness/stack.ts";
 import { assertNoUpdate, etcdName, kindsInOrder, masterName, oneLineOf, quickUp } from "./support.ts";
 
 const [m0, m1, m3] = [masterName(0), masterName(1), masterName(3)];

@@ -9,12 +9,12 @@ import {
   whyNotSameMachine,
 } from "../../providers/formats/machines.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import { installCluster, reinstall, site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { asFormat3 } from "../../simulator/released-state.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import { asFormat3 } from "../harness/released-state.ts";
+import { Stack } from "../harness/stack.ts";
 import { assertNoAction, assertNoUpdate, quickUp, refusalOfUp } from "./support.ts";
 
 const { name, address } = site.master(3);

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import { site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
 
 it("the next run and the report still know the paths after master-config.yaml was destroyed", async () => {
   const stack = await adoptedStack({}, { credentials: "destroy" });

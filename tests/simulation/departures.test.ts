@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
-import { describeStep } from "../../simulator/describe.ts";
-import { type Stop, killAt } from "../../simulator/interruption.ts";
+import { describeStep } from "../harness/describe.ts";
+import { type Stop, killAt } from "../harness/interruption.ts";
 import { addMaster, addNode, authorityOf, installHaproxy, setPower, site } from "../../simulator/model/install.ts";
 import type { Machine } from "../../simulator/model/machine.ts";
 import { haproxyCfg } from "../../simulator/model/texts.ts";
-import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
-import { asFirstRelease } from "../../simulator/released-state.ts";
-import type { Run, Stack } from "../../simulator/stack.ts";
+import { adoptedStack, preparedOnce } from "../harness/prepared-stacks.ts";
+import { asFirstRelease } from "../harness/released-state.ts";
+import type { Run, Stack } from "../harness/stack.ts";
 import { sampleOf } from "../support/samples.ts";
 import {
   assertNoAction,

@@ -15,12 +15,12 @@ import { resourceChain, retirementChain } from "../../providers/resources/chain.
 import { preflight } from "../../providers/resources/preflight/resource.ts";
 import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";
-import { Interrupter, failAt, killAt } from "../../simulator/interruption.ts";
+import { Interrupter, failAt, killAt } from "../harness/interruption.ts";
 import { type Cluster, masterRoleLabel } from "../../simulator/model/cluster.ts";
 import { type ClusterShape, site } from "../../simulator/model/install.ts";
 import { appPdb, appPod, nfsVolume, routerReplica } from "../../simulator/model/workloads.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Run, Stack, UpOptions } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Run, Stack, UpOptions } from "../harness/stack.ts";
 import {
   afterEachKill,
   assertNoAction,

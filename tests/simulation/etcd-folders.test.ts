@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { installCluster } from "../../simulator/model/install.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { Stack } from "../harness/stack.ts";
 import { masterName, quickUp, refusalOfUp } from "./support.ts";
 
 function setDataFolder({ cluster }: Stack, name: string, value: string): void {

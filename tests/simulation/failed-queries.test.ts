@@ -9,8 +9,8 @@ import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { localRunner } from "../../providers/remote/machine/local-host.ts";
 import { site } from "../../simulator/model/install.ts";
 import { nodeUnit, textOf } from "../../simulator/model/machine.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { UpOptions } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { UpOptions } from "../harness/stack.ts";
 import { kindsInOrder, masterName, nodeName, powerOff, refusalOfUp } from "./support.ts";
 
 const [m0, m1] = [masterName(0), masterName(1)];

@@ -8,7 +8,7 @@ import type { KnownIdentities } from "../../providers/engine/model/world.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
 import { addressesOf } from "../../providers/formats/roles.ts";
 import { addMaster, addNode, installCluster, site } from "../../simulator/model/install.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { Stack } from "../harness/stack.ts";
 import { type CheckpointResource, assumeIdentities, resourcesIn } from "./stored-state.ts";
 import { assertNoAction, refusalOfUp } from "./support.ts";
 

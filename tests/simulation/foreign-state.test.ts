@@ -8,8 +8,8 @@ import { type HostRecord, emptyLedger } from "../../providers/engine/ledger/ledg
 import { simulatedProbes } from "../../simulator/driver/probes.ts";
 import { Cluster } from "../../simulator/model/cluster.ts";
 import { installCluster } from "../../simulator/model/install.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { Stack, type UpOptions, storedRetirementsOf } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import { Stack, type UpOptions, storedRetirementsOf } from "../harness/stack.ts";
 import { masterName, nodeName, powerOff, quickUp } from "./support.ts";
 
 const shape = { masters: 3, balancers: 0 };

@@ -10,8 +10,8 @@ import type { Cluster } from "../../simulator/model/cluster.ts";
 import { editHaproxies, site } from "../../simulator/model/install.ts";
 import { nodeUnit } from "../../simulator/model/machine.ts";
 import { backendText } from "../../simulator/model/texts.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack, UpOptions } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack, UpOptions } from "../harness/stack.ts";
 import { sampleOf } from "../support/samples.ts";
 import { masterName, nodeName, oneLineOf, powerOff, quickUp, refusalOfUp } from "./support.ts";
 

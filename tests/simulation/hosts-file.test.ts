@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import type { StackConfig } from "../../simulator/config.ts";
-import { failAt, killAt } from "../../simulator/interruption.ts";
+import { failAt, killAt } from "../harness/interruption.ts";
 import { addNode, editHaproxies, installNode, site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import { nfsVolume } from "../../simulator/model/workloads.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Run, Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Run, Stack } from "../harness/stack.ts";
 
 const [m0, m2, m3] = [site.master(0).name, site.master(2).name, site.master(3).name];
 const [n0, n1, lb0] = [site.node(0).name, site.node(1).name, site.balancer(0).name];

@@ -13,10 +13,10 @@ import { nodeDrain } from "../../providers/resources/node-drain/resource.ts";
 import { preflight } from "../../providers/resources/preflight/resource.ts";
 import { staticPods } from "../../providers/resources/static-pods/resource.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
-import { classOf } from "../../simulator/invariants/violation.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { EventName } from "../../simulator/search/events.ts";
-import { type Story, playStory, storyShapes } from "../../simulator/search/story.ts";
+import { classOf } from "../harness/invariants/violation.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { EventName } from "../harness/search/events.ts";
+import { type Story, playStory, storyShapes } from "../harness/search/story.ts";
 import { masterName } from "./support.ts";
 
 /** In this scenario, every random choice picks the first candidate, which is master-0. */

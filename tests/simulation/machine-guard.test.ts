@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { releaseVariable } from "../../providers/resources/machine-guard/refusals.ts";
 import { findReasonToKeep } from "../../providers/resources/machine-guard/resource.ts";
-import { failAt, killAt } from "../../simulator/interruption.ts";
+import { failAt, killAt } from "../harness/interruption.ts";
 import { addNode, site } from "../../simulator/model/install.ts";
 import { nfsVolume } from "../../simulator/model/workloads.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack, UpOptions } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack, UpOptions } from "../harness/stack.ts";
 import { sampleOf } from "../support/samples.ts";
 import { etcdName, masterName, nodeName, oneLineOf, powerOff, quickUp } from "./support.ts";
 

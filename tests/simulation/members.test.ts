@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import {
   addNode,
@@ -17,9 +17,9 @@ import {
 } from "../../simulator/model/install.ts";
 import { type Machine, peerUrlOf, textOf } from "../../simulator/model/machine.ts";
 import { shortName } from "../../simulator/model/texts.ts";
-import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
-import { asFormat2, withoutProperties } from "../../simulator/released-state.ts";
-import { type Run, Stack } from "../../simulator/stack.ts";
+import { adoptedStack, preparedOnce } from "../harness/prepared-stacks.ts";
+import { asFormat2, withoutProperties } from "../harness/released-state.ts";
+import { type Run, Stack } from "../harness/stack.ts";
 import {
   afterEachKill,
   assertNoUpdate,

@@ -8,11 +8,11 @@ import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { programRoot } from "../../providers/formats/text/own-command.ts";
 import { configFor } from "../../simulator/config.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";
-import { Interrupter } from "../../simulator/interruption.ts";
+import { Interrupter } from "../harness/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import { installCluster, removeMemberOf, setPower, site } from "../../simulator/model/install.ts";
 import { type Machine, isStarted, peerUrlOf } from "../../simulator/model/machine.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
 import { assertNoUpdate, masterName, quickUp } from "./support.ts";
 
 describe("etcd", () => {

@@ -8,9 +8,9 @@ import { retirementChain } from "../../providers/resources/chain.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import { reinstall, site } from "../../simulator/model/install.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { hostFailures } from "../../simulator/search/failures.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import { hostFailures } from "../harness/search/failures.ts";
+import type { Stack } from "../harness/stack.ts";
 import { masterName, oneLineOf, quickUp } from "./support.ts";
 
 const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import { reinstall } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import { haproxyPath } from "../../simulator/model/texts.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack } from "../harness/stack.ts";
 import { assertNoUpdate, masterName, quickUp, startedOn } from "./support.ts";
 
 const m3 = masterName(3);

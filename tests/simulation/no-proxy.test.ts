@@ -7,8 +7,8 @@ import { smallClusterRisks } from "../../simulator/config.ts";
 import { addMaster, installCluster, site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import type { NamedHost } from "../../simulator/model/texts.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import { Stack } from "../harness/stack.ts";
 import { assertNoAction, assertNoUpdate, masterName, nodeName, powerOff, quickUp } from "./support.ts";
 
 const envOf = ({ cluster }: Stack, n: number): string => textOf(cluster.machine(masterName(n)), masterPaths.masterEnv);

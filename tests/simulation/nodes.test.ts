@@ -7,9 +7,9 @@ import { scheduleOf } from "../../providers/engine/model/schedule.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import type { StackConfig } from "../../simulator/config.ts";
-import { describeStep } from "../../simulator/describe.ts";
-import { failAt, killAt } from "../../simulator/interruption.ts";
-import { applyRemedy } from "../../simulator/invariants/advice.ts";
+import { describeStep } from "../harness/describe.ts";
+import { failAt, killAt } from "../harness/interruption.ts";
+import { applyRemedy } from "../harness/invariants/advice.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import {
   addToInventory,
@@ -22,9 +22,9 @@ import {
 import { makeSick } from "../../simulator/model/sickness.ts";
 import { backendText, shortName } from "../../simulator/model/texts.ts";
 import { appPdb, appPod } from "../../simulator/model/workloads.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { asFormat2, withoutProperties } from "../../simulator/released-state.ts";
-import { type Run, Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import { asFormat2, withoutProperties } from "../harness/released-state.ts";
+import { type Run, Stack } from "../harness/stack.ts";
 import {
   afterEachKill,
   assertNoUpdate,

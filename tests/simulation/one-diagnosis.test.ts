@@ -16,8 +16,8 @@ import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { removeMemberOf } from "../../simulator/model/install.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack } from "../harness/stack.ts";
 import { sampleOf } from "../support/samples.ts";
 import { masterName, oneLineOf, powerOff, quickUp } from "./support.ts";
 

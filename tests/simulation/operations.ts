@@ -2,10 +2,10 @@
 import { groupBy, mapValues } from "../../providers/formats/collections.ts";
 import { parseRecordEntry } from "../../providers/remote/record/read.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import type { JournalEntry } from "../../simulator/model/cluster.ts";
 import { addMaster, installCluster, reinstall, site } from "../../simulator/model/install.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { Stack } from "../harness/stack.ts";
 import { type OperationStory, type RecordedOperation, operationsOf, recordedFolder } from "../states/recording.ts";
 import { masterName, nodeName, quickUp } from "./support.ts";
 

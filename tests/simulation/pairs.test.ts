@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
-import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { type Stop, failAt, killAt } from "../harness/interruption.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack } from "../harness/stack.ts";
 import { isFullGrid, isFullRun, sampleOf } from "../support/samples.ts";
 import { assertAdviceResolves, requestedOperations } from "./requests.ts";
 import { quickUp } from "./support.ts";

@@ -7,13 +7,13 @@ import { kubeletCertificatePaths } from "../../providers/cluster/master/certific
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import { reinstall } from "../../simulator/model/install.ts";
 import { masterFile, redeployCertificates, replaceKeyFiles, simulatedCertificate } from "../../simulator/model/keys.ts";
 import type { Machine } from "../../simulator/model/machine.ts";
-import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { adoptedStack, preparedOnce } from "../harness/prepared-stacks.ts";
+import type { Stack } from "../harness/stack.ts";
 import { masterName, nodeName, oneLineOf, powerOff, quickUp, refusalOfUp } from "./support.ts";
 
 const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];

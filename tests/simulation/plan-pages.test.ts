@@ -1,9 +1,9 @@
 /** Tests that the plan's page shows every danger, and gives no misleading advice. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { failAt } from "../../simulator/interruption.ts";
+import { failAt } from "../harness/interruption.ts";
 import { setPower } from "../../simulator/model/install.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
 import { masterName, oneLineOf, powerOff, quickUp } from "./support.ts";
 
 const [m0, m3, m4] = [masterName(0), masterName(3), masterName(4)];

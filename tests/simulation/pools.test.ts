@@ -5,8 +5,8 @@ import { editHaproxies, site, addMaster, installCluster, reloadHaproxy } from ".
 import { textOf } from "../../simulator/model/machine.ts";
 import { parseServers } from "../../simulator/model/parsed.ts";
 import { backendText, haproxyPath, serverLine } from "../../simulator/model/texts.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import { Stack } from "../harness/stack.ts";
 import { afterEachKill, assertNoUpdate, masterName, quickUp, refusalOfUp, powerOff } from "./support.ts";
 
 const apiPool = "atomic-openshift-api";

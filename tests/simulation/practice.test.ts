@@ -6,7 +6,7 @@ import { reportHtml, reportText } from "../../commands/documents/report-page.ts"
 import { invocation, setInvocation } from "../../providers/formats/text/invocation.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
 import { sicknesses } from "../../simulator/model/sicknesses.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { Stack } from "../harness/stack.ts";
 import { sampleOf } from "../support/samples.ts";
 
 const standard = invocation;

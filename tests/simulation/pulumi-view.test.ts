@@ -1,9 +1,9 @@
 /** What Pulumi's own commands show: the updated resources, the output `summary`, and a resumed plan. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { killAt, failAt } from "../../simulator/interruption.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { killAt, failAt } from "../harness/interruption.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack } from "../harness/stack.ts";
 import { assertNoUpdate, masterName, oneLineOf, powerOff, quickUp } from "./support.ts";
 
 const [m0, m3, m4] = [masterName(0), masterName(3), masterName(4)];

@@ -6,8 +6,8 @@ import { mapValues } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { deferred } from "../../providers/remote/ssh/deferred.ts";
 import { editHaproxies, site } from "../../simulator/model/install.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack } from "../harness/stack.ts";
 import { masterName, powerOff } from "./support.ts";
 
 const m3 = site.master(3).name;

@@ -7,14 +7,14 @@ import { masterPaths } from "../../providers/cluster/paths.ts";
 import { editsOfStep } from "../../providers/engine/pages/steps.ts";
 import { parseBackupSetId } from "../../providers/formats/backup-names.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import { reinstall, site, type ClusterShape } from "../../simulator/model/install.ts";
 import { nodeUnit, textOf } from "../../simulator/model/machine.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { RecoveryRun } from "../../simulator/recovery.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { RecoveryRun } from "../harness/recovery.ts";
 import { assertRecoveryRefused, fromSet, recommended, recovered, withEmptyMasters } from "./recoveries.ts";
 import { assertNoUpdate, masterName, oneLineOf, powerOff, refusalOfUp } from "./support.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import type { Stack } from "../harness/stack.ts";
 
 const [first, second, third] = [masterName(0), masterName(1), masterName(2)];
 const allLost = async (shape: ClusterShape = {}): Promise<Stack> =>

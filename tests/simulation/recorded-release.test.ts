@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { parse } from "yaml";
 import { unhideProperties } from "../../providers/engine/lifecycle/provider.ts";
 import { readSettings } from "../../providers/formats/check-settings.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import type { Stack } from "../harness/stack.ts";
 import { type Recording, fullyRecorded, operationStories, operationsOf, readRecordings } from "../states/recording.ts";
 import { type ModelledOperation, begunStepsIn, runOnModel, stepsInTranscript } from "./operations.ts";
 import { type CheckpointResource, assumeIdentities, resourcesIn } from "./stored-state.ts";

@@ -7,14 +7,14 @@ import { recoveryChoices } from "../../providers/actions/recovery/choices.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import type { RecoveryRequest } from "../../providers/formats/recovery-record.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
-import { failAt, killAt } from "../../simulator/interruption.ts";
-import { WriteAuditor } from "../../simulator/invariants/sources.ts";
+import { failAt, killAt } from "../harness/interruption.ts";
+import { WriteAuditor } from "../harness/invariants/sources.ts";
 import { addEncryptionKeys } from "../../simulator/model/encryption.ts";
 import { addMaster, reinstall, restoreByHand, setPower, site } from "../../simulator/model/install.ts";
 import { renameData } from "../../simulator/model/machine.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack } from "../harness/stack.ts";
 import { assertRecoveryRefused, fromSet, recommended, recovered } from "./recoveries.ts";
 import { assertNoUpdate, masterName, oneLineOf, powerOff, quickUp, refusalOfUp } from "./support.ts";
 

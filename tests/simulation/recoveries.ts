@@ -6,8 +6,8 @@ import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts"
 import { refusalTexts } from "../../providers/formats/text/refusal.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
 import { reinstall } from "../../simulator/model/install.ts";
-import type { RecoveryRun } from "../../simulator/recovery.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import type { RecoveryRun } from "../harness/recovery.ts";
+import type { Stack } from "../harness/stack.ts";
 import { oneLineOf } from "./support.ts";
 
 export const fromSet = ({ cluster }: Stack, more: Partial<RecoveryRequest> = {}): RecoveryRequest => ({

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import type { RecoveryRequest } from "../../providers/formats/recovery-record.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import type { Machine } from "../../simulator/model/machine.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack } from "../harness/stack.ts";
 import { sampleOf } from "../support/samples.ts";
 import { fromSet, recommended, recovered } from "./recoveries.ts";
 import { masterName, powerOff } from "./support.ts";

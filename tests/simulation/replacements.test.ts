@@ -8,7 +8,7 @@ import type { Step } from "../../providers/engine/model/step.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import {
   addMaster,
@@ -21,8 +21,8 @@ import {
 } from "../../simulator/model/install.ts";
 import { type Machine, textOf } from "../../simulator/model/machine.ts";
 import { haproxyPath } from "../../simulator/model/texts.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack } from "../harness/stack.ts";
 import {
   afterEachKill,
   assertNoUpdate,

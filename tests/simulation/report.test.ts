@@ -10,13 +10,13 @@ import type { FollowUpReport } from "../../providers/checks/follow-up/report.ts"
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import type { StackConfig } from "../../simulator/config.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import { addNode, reinstall, setPower, site } from "../../simulator/model/install.ts";
 import { nodeUnit, textOf } from "../../simulator/model/machine.ts";
 import { nfsVolume } from "../../simulator/model/workloads.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { asFirstRelease, asFormat2 } from "../../simulator/released-state.ts";
-import type { Stack, UpOptions } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import { asFirstRelease, asFormat2 } from "../harness/released-state.ts";
+import type { Stack, UpOptions } from "../harness/stack.ts";
 
 const [m0, m3] = [site.master(0).name, site.master(3).name];
 const nodes = [0, 1, 2].map((n) => site.node(n).name);

@@ -1,11 +1,11 @@
 /** Simulates an administrator who requests each operation and follows the advice in refusals. */
 import assert from "node:assert/strict";
 import { newMachineRisk } from "../../simulator/config.ts";
-import { followAdvice } from "../../simulator/invariants/advice.ts";
-import { announcesSecondRun, checkNothingLeft } from "../../simulator/invariants/second-run.ts";
-import { describeViolation } from "../../simulator/invariants/violation.ts";
+import { followAdvice } from "../harness/invariants/advice.ts";
+import { announcesSecondRun, checkNothingLeft } from "../harness/invariants/second-run.ts";
+import { describeViolation } from "../harness/invariants/violation.ts";
 import { addMaster, reinstall, site } from "../../simulator/model/install.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import type { Stack } from "../harness/stack.ts";
 import { masterName, nodeName } from "./support.ts";
 
 /** The two operations of a pair use different hosts: `n` is 0 for the first, and 1 for the second. */

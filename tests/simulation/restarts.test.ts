@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { smallClusterRisks } from "../../simulator/config.ts";
-import { failAt, killAt } from "../../simulator/interruption.ts";
+import { failAt, killAt } from "../harness/interruption.ts";
 import { site } from "../../simulator/model/install.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Run, Stack } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Run, Stack } from "../harness/stack.ts";
 import { masterName, quickUp } from "./support.ts";
 
 const name = (n: number): string => site.master(n).name;

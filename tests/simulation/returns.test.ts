@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { apiCertificatePath } from "../../providers/cluster/master/certificates.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import { type Cluster, masterRoleLabel } from "../../simulator/model/cluster.ts";
 import { authorityOf, installCluster, setPower } from "../../simulator/model/install.ts";
 import { type Machine, textOf } from "../../simulator/model/machine.ts";
-import { preparedOnce } from "../../simulator/prepared-stacks.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { preparedOnce } from "../harness/prepared-stacks.ts";
+import { Stack } from "../harness/stack.ts";
 import { sampleOf } from "../support/samples.ts";
 import {
   afterEachKill,

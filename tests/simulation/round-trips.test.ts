@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import { masterDeviations } from "../../simulator/model/deviations.ts";
 import { setPower, takeOutOfService } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
-import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
-import { asFormat2 } from "../../simulator/released-state.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { adoptedStack, preparedOnce } from "../harness/prepared-stacks.ts";
+import { asFormat2 } from "../harness/released-state.ts";
+import type { Stack } from "../harness/stack.ts";
 import { sampleOf } from "../support/samples.ts";
 import {
   afterEachKill,

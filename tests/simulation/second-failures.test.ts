@@ -9,13 +9,13 @@ import { planSchema } from "../../providers/engine/pages/document.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { approvedPlanEnvVar, noPlanId } from "../../providers/remote/record/origin.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
-import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
-import { followAdvice } from "../../simulator/invariants/advice.ts";
-import { hasRecovered } from "../../simulator/invariants/second-run.ts";
+import { type Stop, failAt, killAt } from "../harness/interruption.ts";
+import { followAdvice } from "../harness/invariants/advice.ts";
+import { hasRecovered } from "../harness/invariants/second-run.ts";
 import { type ClusterShape, setPower, site } from "../../simulator/model/install.ts";
 import { cureMachine, makeSick } from "../../simulator/model/sickness.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Run, Stack, UpOptions } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Run, Stack, UpOptions } from "../harness/stack.ts";
 import { sampleOf } from "../support/samples.ts";
 import {
   afterEachKill,

@@ -9,7 +9,7 @@ import { planMarkdown } from "../../commands/documents/plan-markdown.ts";
 import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { planSchema } from "../../providers/engine/pages/document.ts";
 import { renderSteps } from "../../providers/engine/pages/steps.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { Stack } from "../harness/stack.ts";
 
 const leaving = "master-3.example.com";
 const proxies = "HTTP_PROXY=http://svc@corp.example.com:Hunter2@proxy:3128\nHTTPS_PROXY=svc:P@Hunter2@proxy:3128\n";

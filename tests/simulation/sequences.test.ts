@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
-import { failAt, killAt } from "../../simulator/interruption.ts";
-import { hasRecovered } from "../../simulator/invariants/second-run.ts";
+import { failAt, killAt } from "../harness/interruption.ts";
+import { hasRecovered } from "../harness/invariants/second-run.ts";
 import { completeArchivesOf } from "../../simulator/model/archives.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import {
@@ -22,8 +22,8 @@ import {
 } from "../../simulator/model/install.ts";
 import { isStarted, textOf } from "../../simulator/model/machine.ts";
 import { backendText, haproxyPath } from "../../simulator/model/texts.ts";
-import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
-import type { Run, Stack } from "../../simulator/stack.ts";
+import { adoptedStack, preparedOnce } from "../harness/prepared-stacks.ts";
+import type { Run, Stack } from "../harness/stack.ts";
 import { assertNoAction, masterName, nodeName, oneLineOf, quickUp, refusalOfUp } from "./support.ts";
 
 const [m0, m1, m2, m3, m4] = [masterName(0), masterName(1), masterName(2), masterName(3), masterName(4)];

@@ -5,11 +5,11 @@ import { masterPaths } from "../../providers/cluster/paths.ts";
 import { type Ledger, emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { requestsOf } from "../../providers/engine/ledger/requests.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import { editHaproxies, installCluster, installHaproxy, site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import { backendText, haproxyCfg, haproxyPath } from "../../simulator/model/texts.ts";
-import { Stack } from "../../simulator/stack.ts";
+import { Stack } from "../harness/stack.ts";
 import {
   afterEachKill,
   assertNoAction,

@@ -2,7 +2,7 @@
 import type { Sickness } from "../../simulator/model/sicknesses.ts";
 import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
 import { masterName } from "./support.ts";
 
 /** For the host that the operation is about, and for a remaining master: the refusal, or none if the run finishes. */

@@ -4,9 +4,9 @@ import { beforeEach, it, mock, afterEach } from "node:test";
 import { providersWith } from "../../providers/engine-providers.ts";
 import type { DynamicProvider } from "../../providers/engine/lifecycle/provider.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";
-import { Interrupter } from "../../simulator/interruption.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../simulator/stack.ts";
+import { Interrupter } from "../harness/interruption.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import type { Stack } from "../harness/stack.ts";
 import { masterName, oneLineOf, powerOff } from "./support.ts";
 
 // Without the engine, the plan and the progress go to stdout.

@@ -1,6 +1,6 @@
 /** Loads a state that Pulumi wrote on the lab into the simulated cluster. */
 import { type Inputs, resourceLabel } from "../../providers/engine/model/inputs.ts";
-import type { StackState } from "../../simulator/engine.ts";
+import type { StackState } from "../harness/engine.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import type { RecordedIdentity } from "../states/recording.ts";
 

@@ -1,11 +1,11 @@
 /** Shared helpers for the tests that run on the simulated cluster. */
 import assert from "node:assert/strict";
 import type { Step } from "../../providers/engine/model/step.ts";
-import { type Stop, killAt } from "../../simulator/interruption.ts";
+import { type Stop, killAt } from "../harness/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import { setPower, site } from "../../simulator/model/install.ts";
 import { type Machine, components, isStarted } from "../../simulator/model/machine.ts";
-import type { Run, Stack } from "../../simulator/stack.ts";
+import type { Run, Stack } from "../harness/stack.ts";
 import { sampleOf } from "../support/samples.ts";
 
 export const masterName = (n: number): string => site.master(n).name;

@@ -4,12 +4,12 @@ import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { killAt } from "../harness/interruption.ts";
 import { addUser } from "../../simulator/model/encryption.ts";
 import { installCluster, site } from "../../simulator/model/install.ts";
 import { appPod } from "../../simulator/model/workloads.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { Stack, type UpOptions } from "../../simulator/stack.ts";
+import { adoptedStack } from "../harness/prepared-stacks.ts";
+import { Stack, type UpOptions } from "../harness/stack.ts";
 import { masterName, nodeName, oneLineOf, powerOff, quickUp } from "./support.ts";
 
 const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];

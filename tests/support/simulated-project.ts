@@ -12,7 +12,7 @@ export function useHeldProviders({ folder }: SimulatedProject): void {
   writeFileSync(join(folder, "providers/package.json"), '{ "type": "module" }');
   writeFileSync(
     join(folder, "providers/runtime.ts"),
-    `import { loadBundled } from ${bundled};\nexport const { heldProviders: providers } = loadBundled("simulator/held-providers.ts");\n`,
+    `import { loadBundled } from ${bundled};\nexport const { heldProviders: providers } = loadBundled("tests/harness/held-providers.ts");\n`,
   );
 }
 

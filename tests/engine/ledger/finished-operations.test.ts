@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../../providers/cluster/paths.ts";
 import { listOperations } from "../../../providers/engine/ledger/ledger.ts";
-import { killAt } from "../../../simulator/interruption.ts";
+import { killAt } from "../../harness/interruption.ts";
 import { takeOutOfService } from "../../../simulator/model/install.ts";
 import { textOf } from "../../../simulator/model/machine.ts";
-import { adoptedStack } from "../../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../../simulator/stack.ts";
+import { adoptedStack } from "../../harness/prepared-stacks.ts";
+import type { Stack } from "../../harness/stack.ts";
 import {
   assertNoAction,
   assertNoUpdate,

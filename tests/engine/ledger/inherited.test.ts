@@ -1,10 +1,10 @@
 /** A return or rejoin that is migrated from a state without a ledger starts no service unless it is known to be open. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { killAt } from "../../../simulator/interruption.ts";
+import { killAt } from "../../harness/interruption.ts";
 import { removeMemberOf, takeOutOfService } from "../../../simulator/model/install.ts";
-import { asFormat2 } from "../../../simulator/released-state.ts";
-import type { Stack } from "../../../simulator/stack.ts";
+import { asFormat2 } from "../../harness/released-state.ts";
+import type { Stack } from "../../harness/stack.ts";
 import { assertNoAction, masterName, quickUp, refusalOfUp, startedOn } from "../../simulation/support.ts";
 import { afterArrival, beforeArrival, withFinishedFiles } from "./scenario-helpers.ts";
 

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { masterPaths } from "../../../providers/cluster/paths.ts";
 import { newMachineRisk, smallClusterRisks } from "../../../simulator/config.ts";
-import { failAt, killAt } from "../../../simulator/interruption.ts";
-import { announcesSecondRun } from "../../../simulator/invariants/second-run.ts";
+import { failAt, killAt } from "../../harness/interruption.ts";
+import { announcesSecondRun } from "../../harness/invariants/second-run.ts";
 import { reinstall, setPower, site } from "../../../simulator/model/install.ts";
 import { textOf } from "../../../simulator/model/machine.ts";
-import { adoptedStack } from "../../../simulator/prepared-stacks.ts";
+import { adoptedStack } from "../../harness/prepared-stacks.ts";
 import {
   assertNoAction,
   assertNoUpdate,

@@ -4,9 +4,9 @@ import { describe, it } from "node:test";
 import { type Ledger, fieldByHost, ledgerVersion, listOperations } from "../../../providers/engine/ledger/ledger.ts";
 import { parseLedger } from "../../../providers/engine/ledger/parse.ts";
 import { mapValues } from "../../../providers/formats/collections.ts";
-import { adoptedStack } from "../../../simulator/prepared-stacks.ts";
-import { asFirstRelease, asFormat2 } from "../../../simulator/released-state.ts";
-import type { Stack } from "../../../simulator/stack.ts";
+import { adoptedStack } from "../../harness/prepared-stacks.ts";
+import { asFirstRelease, asFormat2 } from "../../harness/released-state.ts";
+import type { Stack } from "../../harness/stack.ts";
 import { assertNoAction, assertNoUpdate, masterName, quickUp, refusalOfUp } from "../../simulation/support.ts";
 import { preflightLedger } from "./scenario-helpers.ts";
 

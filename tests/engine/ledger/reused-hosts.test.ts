@@ -6,7 +6,7 @@ import { smallClusterRisks } from "../../../simulator/config.ts";
 import { addMaster, installHaproxy, setPower, site, takeOutOfService } from "../../../simulator/model/install.ts";
 import { textOf } from "../../../simulator/model/machine.ts";
 import { haproxyCfg } from "../../../simulator/model/texts.ts";
-import { adoptedStack } from "../../../simulator/prepared-stacks.ts";
+import { adoptedStack } from "../../harness/prepared-stacks.ts";
 import { assertNoAction, masterName, nodeName, oneLineOf, quickUp, refusalOfUp } from "../../simulation/support.ts";
 import { beforeArrival } from "./scenario-helpers.ts";
 

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import type { Ledger, Operation, OperationRole } from "../../../providers/engine/ledger/ledger.ts";
 import { unhideProperties } from "../../../providers/engine/lifecycle/provider.ts";
 import { storedLedger } from "../../../providers/engine/lifecycle/resource-ledger.ts";
-import { adoptedStack, preparedOnce } from "../../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../../simulator/stack.ts";
+import { adoptedStack, preparedOnce } from "../../harness/prepared-stacks.ts";
+import type { Stack } from "../../harness/stack.ts";
 import { masterName, quickUp } from "../../simulation/support.ts";
 
 /** The ledger in Preflight's stored inputs. */

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { newMachineRisk, smallClusterRisks } from "../../../simulator/config.ts";
-import { killAt } from "../../../simulator/interruption.ts";
+import { killAt } from "../../harness/interruption.ts";
 import { reinstall, setPower } from "../../../simulator/model/install.ts";
-import { adoptedStack, preparedOnce } from "../../../simulator/prepared-stacks.ts";
-import type { Stack } from "../../../simulator/stack.ts";
+import { adoptedStack, preparedOnce } from "../../harness/prepared-stacks.ts";
+import type { Stack } from "../../harness/stack.ts";
 import { assertNoAction, masterName, nodeName, quickUp } from "../../simulation/support.ts";
 import { sampleOf } from "../../support/samples.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { newMachineRisk } from "../../../simulator/config.ts";
 import { reinstall } from "../../../simulator/model/install.ts";
-import { adoptedStack } from "../../../simulator/prepared-stacks.ts";
+import { adoptedStack } from "../../harness/prepared-stacks.ts";
 import { masterName } from "../../simulation/support.ts";
 import { beforeArrival } from "../ledger/scenario-helpers.ts";
 

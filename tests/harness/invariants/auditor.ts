@@ -2,12 +2,12 @@
  * Checks invariants 1 to 3, 7 to 9, 11 and the second half of 5 (see violation.ts). It takes the administrator's intent
  * only from the configuration, and the outcome only from the model. It never reads the product's state or decisions.
  */
-import type { Step } from "../../providers/engine/model/step.ts";
-import { type HostList, type StackConfig, hostEntriesOf, hostLists } from "../config.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
+import { type HostList, type StackConfig, hostEntriesOf, hostLists } from "../../../simulator/config.ts";
 import { describeStep } from "../describe.ts";
-import type { Cluster } from "../model/cluster.ts";
-import { type Machine, peerUrlOf } from "../model/machine.ts";
-import { shortName } from "../model/texts.ts";
+import type { Cluster } from "../../../simulator/model/cluster.ts";
+import { type Machine, peerUrlOf } from "../../../simulator/model/machine.ts";
+import { shortName } from "../../../simulator/model/texts.ts";
 import { type Exceptions, allowedGains, allowedLosses, isQuorumRiskAccepted, isReportedMissing } from "./exceptions.ts";
 import { brokenGuarantees } from "./guarantees.ts";
 import { onlyCopiesOn } from "./only-copies.ts";

@@ -1,7 +1,7 @@
 /** Checks the advice of `recover` against the writes that each copy of the data really has (invariants 10 and 11). */
-import type { DataCopy } from "../../providers/actions/recovery/copies.ts";
-import { reachableAt } from "../driver/probes.ts";
-import { type Cluster, logOf } from "../model/cluster.ts";
+import type { DataCopy } from "../../../providers/actions/recovery/copies.ts";
+import { reachableAt } from "../../../simulator/driver/probes.ts";
+import { type Cluster, logOf } from "../../../simulator/model/cluster.ts";
 import type { Violation } from "./violation.ts";
 
 interface ModelCopy {

@@ -1,8 +1,8 @@
 /** Checks invariant 9 from the model alone. */
-import type { StackConfig } from "../config.ts";
-import type { Cluster } from "../model/cluster.ts";
-import { addressHolder } from "../model/floating-address.ts";
-import { type Machine, componentPorts } from "../model/machine.ts";
+import type { StackConfig } from "../../../simulator/config.ts";
+import type { Cluster } from "../../../simulator/model/cluster.ts";
+import { addressHolder } from "../../../simulator/model/floating-address.ts";
+import { type Machine, componentPorts } from "../../../simulator/model/machine.ts";
 
 /** Lists what would be lost, without an acknowledgement, if this machine's API server stopped. */
 export function onlyCopiesOn(cluster: Cluster, { masters, acknowledge }: StackConfig, machine: Machine): string[] {

@@ -1,9 +1,9 @@
 /** The ways in which a host can fail during a run. Each returns the function that repairs the host. */
-import type { Sickness } from "../model/sicknesses.ts";
-import type { Cluster } from "../model/cluster.ts";
-import { setPower } from "../model/install.ts";
-import { type Machine, isStarted } from "../model/machine.ts";
-import { cureMachine, makeSick } from "../model/sickness.ts";
+import type { Sickness } from "../../../simulator/model/sicknesses.ts";
+import type { Cluster } from "../../../simulator/model/cluster.ts";
+import { setPower } from "../../../simulator/model/install.ts";
+import { type Machine, isStarted } from "../../../simulator/model/machine.ts";
+import { cureMachine, makeSick } from "../../../simulator/model/sickness.ts";
 
 const getsSick = (sickness: Sickness) => (cluster: Cluster, machine: Machine) => {
   makeSick(cluster, machine, sickness);

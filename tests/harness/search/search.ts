@@ -1,7 +1,7 @@
 /** A seeded search for scenarios ("stories") that violate an invariant. The same seed always gives the same story. */
 import fc from "fast-check";
-import { messageOf } from "../../providers/formats/text/explained-error.ts";
-import { resourceChain } from "../../providers/resources/chain.ts";
+import { messageOf } from "../../../providers/formats/text/explained-error.ts";
+import { resourceChain } from "../../../providers/resources/chain.ts";
 import type { Stop } from "../interruption.ts";
 import { type Violation, classOf } from "../invariants/violation.ts";
 import { type EventName, storyEvents } from "./events.ts";

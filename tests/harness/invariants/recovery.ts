@@ -1,8 +1,8 @@
 /** Checks the invariants of `recover`, from the request and the model alone. */
-import { masterPaths } from "../../providers/cluster/paths.ts";
-import type { RecoveryRequest } from "../../providers/formats/recovery-record.ts";
-import { etcdClusterId, type Cluster } from "../model/cluster.ts";
-import { isActive, isStarted, textOf } from "../model/machine.ts";
+import { masterPaths } from "../../../providers/cluster/paths.ts";
+import type { RecoveryRequest } from "../../../providers/formats/recovery-record.ts";
+import { etcdClusterId, type Cluster } from "../../../simulator/model/cluster.ts";
+import { isActive, isStarted, textOf } from "../../../simulator/model/machine.ts";
 
 const dataFolders = ({ machines }: Cluster): string[] =>
   machines.flatMap(({ name, etcdData, keptData = [] }) =>

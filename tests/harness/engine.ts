@@ -7,17 +7,17 @@ import {
   type DeclaredResource,
   declaredResources,
   resourceDependencies,
-} from "../providers/engine/lifecycle/declared-resources.ts";
-import { engineProvider } from "../providers/engine/lifecycle/provider.ts";
-import type { ResourceKind } from "../providers/engine/lifecycle/resource-definition.ts";
-import { type Driver, Session } from "../providers/engine/lifecycle/session.ts";
-import { type Inputs, type Outputs, resourceLabel } from "../providers/engine/model/inputs.ts";
-import type { Step } from "../providers/engine/model/step.ts";
-import { filterKeys } from "../providers/formats/collections.ts";
-import type { Settings } from "../providers/formats/settings.ts";
-import { messageOf } from "../providers/formats/text/explained-error.ts";
-import type { Refusal } from "../providers/formats/text/refusal.ts";
-import { retirementChain } from "../providers/resources/chain.ts";
+} from "../../providers/engine/lifecycle/declared-resources.ts";
+import { engineProvider } from "../../providers/engine/lifecycle/provider.ts";
+import type { ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
+import { type Driver, Session } from "../../providers/engine/lifecycle/session.ts";
+import { type Inputs, type Outputs, resourceLabel } from "../../providers/engine/model/inputs.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { filterKeys } from "../../providers/formats/collections.ts";
+import type { Settings } from "../../providers/formats/settings.ts";
+import { messageOf } from "../../providers/formats/text/explained-error.ts";
+import type { Refusal } from "../../providers/formats/text/refusal.ts";
+import { retirementChain } from "../../providers/resources/chain.ts";
 import { CapturedPages } from "./pages.ts";
 
 export interface ResourceState {

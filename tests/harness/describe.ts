@@ -1,6 +1,6 @@
 /** Short descriptions of steps, for the output and assertions of simulated scenarios. */
-import type { Step } from "../providers/engine/model/step.ts";
-import { shortName } from "./model/texts.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { shortName } from "../../simulator/model/texts.ts";
 
 const readOnlySteps: readonly Step["do"][] = [
   "backup",

@@ -1,6 +1,6 @@
 /** Stacks that many scenarios start from. Each is prepared once per process, and then copied. */
-import type { StackConfig } from "./config.ts";
-import type { ClusterShape } from "./model/install.ts";
+import type { StackConfig } from "../../simulator/config.ts";
+import type { ClusterShape } from "../../simulator/model/install.ts";
 import { Stack } from "./stack.ts";
 
 const preparedStacks = new Map<string, Promise<Stack>>();

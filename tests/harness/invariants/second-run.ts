@@ -1,7 +1,7 @@
 /** Checks the invariants that need a second `up`. It runs on a copy, since an extra `up` could hide a later bug. */
 import { describeStep } from "../describe.ts";
-import { isDiskWritable } from "../model/machine.ts";
-import { cureMachine } from "../model/sickness.ts";
+import { isDiskWritable } from "../../../simulator/model/machine.ts";
+import { cureMachine } from "../../../simulator/model/sickness.ts";
 import type { Run, Stack } from "../stack.ts";
 import type { Violation } from "./violation.ts";
 

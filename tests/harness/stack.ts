@@ -1,20 +1,20 @@
 /** A Pulumi stack on a simulated cluster. A scenario edits its configuration, changes the cluster, and runs `up`. */
-import { diagnose } from "../commands/doctor.ts";
-import type { Diagnosis } from "../commands/doctor/diagnosis.ts";
-import { checkRetiredHosts } from "../commands/report.ts";
-import { retirementsInState } from "../commands/stack-state.ts";
-import { surveyCluster } from "../providers/actions/recovery/collect.ts";
-import type { RecoverySurvey } from "../providers/actions/recovery/survey.ts";
-import type { StoredRetirements } from "../providers/checks/follow-up/collect.ts";
-import type { FollowUpReport } from "../providers/checks/follow-up/report.ts";
-import type { Probes } from "../providers/engine/lifecycle/probes.ts";
-import { Session } from "../providers/engine/lifecycle/session.ts";
-import type { Step } from "../providers/engine/model/step.ts";
-import { checkSettings } from "../providers/formats/check-settings.ts";
-import type { RecoveryRequest } from "../providers/formats/recovery-record.ts";
-import type { Settings } from "../providers/formats/settings.ts";
-import { Refusal } from "../providers/formats/text/refusal.ts";
-import { retirementChain } from "../providers/resources/chain.ts";
+import { diagnose } from "../../commands/doctor.ts";
+import type { Diagnosis } from "../../commands/doctor/diagnosis.ts";
+import { checkRetiredHosts } from "../../commands/report.ts";
+import { retirementsInState } from "../../commands/stack-state.ts";
+import { surveyCluster } from "../../providers/actions/recovery/collect.ts";
+import type { RecoverySurvey } from "../../providers/actions/recovery/survey.ts";
+import type { StoredRetirements } from "../../providers/checks/follow-up/collect.ts";
+import type { FollowUpReport } from "../../providers/checks/follow-up/report.ts";
+import type { Probes } from "../../providers/engine/lifecycle/probes.ts";
+import { Session } from "../../providers/engine/lifecycle/session.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
+import type { RecoveryRequest } from "../../providers/formats/recovery-record.ts";
+import type { Settings } from "../../providers/formats/settings.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { retirementChain } from "../../providers/resources/chain.ts";
 import {
   type HostEntry,
   type HostList,
@@ -23,18 +23,18 @@ import {
   hostEntriesOf,
   hostLists,
   listsFor,
-} from "./config.ts";
+} from "../../simulator/config.ts";
 import { changesCluster, describeStep } from "./describe.ts";
-import { simulatedDriver } from "./driver/driver.ts";
-import { reachableAt } from "./driver/probes.ts";
+import { simulatedDriver } from "../../simulator/driver/driver.ts";
+import { reachableAt } from "../../simulator/driver/probes.ts";
 import { type PassOptions, type PassResult, type StackState, emptyState, refreshState, runPass } from "./engine.ts";
 import { type Incident, Interrupter, type Stop } from "./interruption.ts";
 import { Auditor, type Histories } from "./invariants/auditor.ts";
 import { isRestOfShownStep, isShownEtcdStop } from "./invariants/exceptions.ts";
 import { type Violation, describeViolation } from "./invariants/violation.ts";
-import { saveHostFiles, takeNightlyBackup } from "./model/archives.ts";
-import type { Cluster } from "./model/cluster.ts";
-import { type ClusterShape, installCluster } from "./model/install.ts";
+import { saveHostFiles, takeNightlyBackup } from "../../simulator/model/archives.ts";
+import type { Cluster } from "../../simulator/model/cluster.ts";
+import { type ClusterShape, installCluster } from "../../simulator/model/install.ts";
 import { simulateRecovery, type RecoveryOptions, type RecoveryRun } from "./recovery.ts";
 
 export interface UpOptions extends Pick<PassOptions, "atDeletion"> {

@@ -7,11 +7,11 @@ import {
   isUnfinished,
   operationsOn,
   removalsOn,
-} from "../providers/engine/ledger/ledger.ts";
-import { type Properties, hideProperties } from "../providers/engine/lifecycle/provider.ts";
-import { filterKeys, mapValues } from "../providers/formats/collections.ts";
-import type { MachineIdentity } from "../providers/formats/machines.ts";
-import { addressesOf } from "../providers/formats/roles.ts";
+} from "../../providers/engine/ledger/ledger.ts";
+import { type Properties, hideProperties } from "../../providers/engine/lifecycle/provider.ts";
+import { filterKeys, mapValues } from "../../providers/formats/collections.ts";
+import type { MachineIdentity } from "../../providers/formats/machines.ts";
+import { addressesOf } from "../../providers/formats/roles.ts";
 import type { StackState } from "./engine.ts";
 
 const mapProperties = (state: StackState, change: (properties: Properties) => Properties): StackState => ({

@@ -1,6 +1,6 @@
 /** Exceptions to the invariants, for acknowledged risks and documented behaviour. */
-import type { Step } from "../../providers/engine/model/step.ts";
-import type { StackConfig } from "../config.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
+import type { StackConfig } from "../../../simulator/config.ts";
 import { type Part, type PartKind, balancerOfPart, kindOfPart } from "./parts.ts";
 
 /** Describes how a host lost or gained a part (see parts.ts). */

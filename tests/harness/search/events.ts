@@ -1,15 +1,21 @@
 /** The random events that can happen between two runs, caused by people, playbooks or a cloud provider. */
-import { sicknesses } from "../model/sicknesses.ts";
-import { masterPaths } from "../../providers/cluster/paths.ts";
-import { type HostList, type StackConfig, hostEntriesOf, newMachineRisk, smallClusterRisks } from "../config.ts";
+import { sicknesses } from "../../../simulator/model/sicknesses.ts";
+import { masterPaths } from "../../../providers/cluster/paths.ts";
+import {
+  type HostList,
+  type StackConfig,
+  hostEntriesOf,
+  newMachineRisk,
+  smallClusterRisks,
+} from "../../../simulator/config.ts";
 import type { StackState } from "../engine.ts";
-import { type Machine, isActive, isEtcdEnabled, nodeUnit } from "../model/machine.ts";
-import { restoreApart, setPeerUrls, wrongPeerUrls } from "../model/restored-apart.ts";
-import { canBeSick, cureMachine, makeSick } from "../model/sickness.ts";
-import { type NamedHost, haproxyCfg, shortName } from "../model/texts.ts";
+import { type Machine, isActive, isEtcdEnabled, nodeUnit } from "../../../simulator/model/machine.ts";
+import { restoreApart, setPeerUrls, wrongPeerUrls } from "../../../simulator/model/restored-apart.ts";
+import { canBeSick, cureMachine, makeSick } from "../../../simulator/model/sickness.ts";
+import { type NamedHost, haproxyCfg, shortName } from "../../../simulator/model/texts.ts";
 import { asFirstRelease, asFormat2 } from "../released-state.ts";
 import type { Stack } from "../stack.ts";
-import * as install from "../model/install.ts";
+import * as install from "../../../simulator/model/install.ts";
 
 /** The stack that an event changes, and the helpers with which it makes random choices. */
 export interface EventContext {

@@ -1,14 +1,14 @@
 /** Checks invariant 6: an administrator who only follows the advice in refusals reaches a change that is accepted. */
-import { type Refusal, type Remedy, missingRisks } from "../../providers/formats/text/refusal.ts";
-import { type StackConfig, hostEntriesOf, hostLists } from "../config.ts";
-import { reachableAt } from "../driver/probes.ts";
-import { mergeEncryptionKeys } from "../model/encryption.ts";
-import { releaseAddress } from "../model/floating-address.ts";
-import { setPower } from "../model/install.ts";
-import type { Machine } from "../model/machine.ts";
-import { setPeerUrls } from "../model/restored-apart.ts";
-import { cureMachine, disarmAlarms } from "../model/sickness.ts";
-import { shortName } from "../model/texts.ts";
+import { type Refusal, type Remedy, missingRisks } from "../../../providers/formats/text/refusal.ts";
+import { type StackConfig, hostEntriesOf, hostLists } from "../../../simulator/config.ts";
+import { reachableAt } from "../../../simulator/driver/probes.ts";
+import { mergeEncryptionKeys } from "../../../simulator/model/encryption.ts";
+import { releaseAddress } from "../../../simulator/model/floating-address.ts";
+import { setPower } from "../../../simulator/model/install.ts";
+import type { Machine } from "../../../simulator/model/machine.ts";
+import { setPeerUrls } from "../../../simulator/model/restored-apart.ts";
+import { cureMachine, disarmAlarms } from "../../../simulator/model/sickness.ts";
+import { shortName } from "../../../simulator/model/texts.ts";
 import type { Stack } from "../stack.ts";
 import type { Violation } from "./violation.ts";
 

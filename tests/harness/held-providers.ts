@@ -1,7 +1,7 @@
 /** For tests: simulated providers whose steps of one kind wait, while the file `hold` names that kind. */
 import { existsSync, readFileSync } from "node:fs";
-import { fastPollSeconds, pollUntilDone } from "../providers/engine/lifecycle/step-context.ts";
-import { simulatedProjectDriver, simulatedProviders } from "./pulumi-providers.ts";
+import { fastPollSeconds, pollUntilDone } from "../../providers/engine/lifecycle/step-context.ts";
+import { simulatedProjectDriver, simulatedProviders } from "../../simulator/pulumi-providers.ts";
 
 const driver = simulatedProjectDriver();
 const heldStep = (): string => (existsSync("hold") ? readFileSync("hold", "utf8") : "");

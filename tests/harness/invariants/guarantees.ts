@@ -1,9 +1,9 @@
 /** Checks invariants 7 and 8 from the model alone, when a host loses its member or its Node. */
-import { masterPaths } from "../../providers/cluster/paths.ts";
-import { type StackConfig, hostEntriesOf } from "../config.ts";
-import type { Cluster } from "../model/cluster.ts";
-import { serialPaths } from "../model/install.ts";
-import type { Machine } from "../model/machine.ts";
+import { masterPaths } from "../../../providers/cluster/paths.ts";
+import { type StackConfig, hostEntriesOf } from "../../../simulator/config.ts";
+import type { Cluster } from "../../../simulator/model/cluster.ts";
+import { serialPaths } from "../../../simulator/model/install.ts";
+import type { Machine } from "../../../simulator/model/machine.ts";
 import type { Violation } from "./violation.ts";
 
 export function brokenGuarantees(cluster: Cluster, config: StackConfig, machine: Machine): Omit<Violation, "detail">[] {

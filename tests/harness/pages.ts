@@ -1,11 +1,11 @@
 /** Captures a run's plans, refusals, notes and printed pages, so that a test can inspect them. */
-import { type EngineCommand, type RunLog, engineCommand } from "../providers/engine/lifecycle/engine-log.ts";
-import { RunPages } from "../providers/engine/lifecycle/run-pages.ts";
-import type { PreflightResult } from "../providers/engine/model/check-result.ts";
-import { describeCauses } from "../providers/engine/model/health/findings.ts";
-import type { Step } from "../providers/engine/model/step.ts";
-import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
-import type { Refusal } from "../providers/formats/text/refusal.ts";
+import { type EngineCommand, type RunLog, engineCommand } from "../../providers/engine/lifecycle/engine-log.ts";
+import { RunPages } from "../../providers/engine/lifecycle/run-pages.ts";
+import type { PreflightResult } from "../../providers/engine/model/check-result.ts";
+import { describeCauses } from "../../providers/engine/model/health/findings.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { PulumiArgs } from "../../providers/formats/pulumi-args.ts";
+import type { Refusal } from "../../providers/formats/text/refusal.ts";
 
 class CapturedLog implements RunLog {
   readonly hasEngine = true;

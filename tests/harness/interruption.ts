@@ -1,7 +1,7 @@
 /** Interrupts a simulated run at a chosen step. */
-import type { Step } from "../providers/engine/model/step.ts";
-import { RemoteError } from "../providers/remote/host/errors.ts";
-import type { StepObserver, StepPhase } from "./driver/driver.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { RemoteError } from "../../providers/remote/host/errors.ts";
+import type { StepObserver, StepPhase } from "../../simulator/driver/driver.ts";
 
 export interface Stop {
   /** `kill` kills pulumi. `fail` makes the step throw. `lose-answer` drops the connection, so the outcome is unknown. */

@@ -1,26 +1,26 @@
 /** Runs `recover` on the simulated cluster. */
-import { recoveryPlanPage, recoverySummaryPage } from "../commands/recover/pages.ts";
+import { recoveryPlanPage, recoverySummaryPage } from "../../commands/recover/pages.ts";
 import {
   applyRecovery,
   backUpRecovered,
   lockRecovery,
   prepareRecovery,
   recoverySettings,
-} from "../commands/recover/run.ts";
-import { planCutOff } from "../providers/actions/recovery/plan-cut-off.ts";
-import { RefusedCheck } from "../providers/engine/lifecycle/check.ts";
-import { Session } from "../providers/engine/lifecycle/session.ts";
-import type { Step } from "../providers/engine/model/step.ts";
-import type { RecoveryRequest } from "../providers/formats/recovery-record.ts";
-import { declaredHosts, type Settings } from "../providers/formats/settings.ts";
-import { messageOf } from "../providers/formats/text/explained-error.ts";
-import type { Refusal } from "../providers/formats/text/refusal.ts";
-import { retirementChain } from "../providers/resources/chain.ts";
+} from "../../commands/recover/run.ts";
+import { planCutOff } from "../../providers/actions/recovery/plan-cut-off.ts";
+import { RefusedCheck } from "../../providers/engine/lifecycle/check.ts";
+import { Session } from "../../providers/engine/lifecycle/session.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import type { RecoveryRequest } from "../../providers/formats/recovery-record.ts";
+import { declaredHosts, type Settings } from "../../providers/formats/settings.ts";
+import { messageOf } from "../../providers/formats/text/explained-error.ts";
+import type { Refusal } from "../../providers/formats/text/refusal.ts";
+import { retirementChain } from "../../providers/resources/chain.ts";
 import { describeStep } from "./describe.ts";
-import { simulatedDriver } from "./driver/driver.ts";
+import { simulatedDriver } from "../../simulator/driver/driver.ts";
 import { Interrupter, type Incident, type Stop } from "./interruption.ts";
 import { watchRecovery } from "./invariants/recovery.ts";
-import type { Cluster } from "./model/cluster.ts";
+import type { Cluster } from "../../simulator/model/cluster.ts";
 
 export interface RecoveryRun {
   readonly refusals: readonly Refusal[];

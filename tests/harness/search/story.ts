@@ -1,15 +1,15 @@
 /** Runs a generated scenario ("story"): rounds of events, each followed by an `up` that may be interrupted. */
-import type { Step } from "../../providers/engine/model/step.ts";
-import { type StackConfig, hostEntriesOf, hostLists, smallClusterRisks } from "../config.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
+import { type StackConfig, hostEntriesOf, hostLists, smallClusterRisks } from "../../../simulator/config.ts";
 import { describeStep } from "../describe.ts";
-import { reachableAt } from "../driver/probes.ts";
+import { reachableAt } from "../../../simulator/driver/probes.ts";
 import type { Stop } from "../interruption.ts";
 import { followAdvice } from "../invariants/advice.ts";
 import { announcesSecondRun, checkNothingLeft, checkRetryHelps } from "../invariants/second-run.ts";
 import { type Violation, describeViolation } from "../invariants/violation.ts";
-import { ageCluster } from "../model/aged.ts";
-import { type ClusterShape, site } from "../model/install.ts";
-import { shortName } from "../model/texts.ts";
+import { ageCluster } from "../../../simulator/model/aged.ts";
+import { type ClusterShape, site } from "../../../simulator/model/install.ts";
+import { shortName } from "../../../simulator/model/texts.ts";
 import { preparedOnce } from "../prepared-stacks.ts";
 import { type Run, Stack, type UpOptions } from "../stack.ts";
 import { type EventContext, type EventName, storyEvents } from "./events.ts";

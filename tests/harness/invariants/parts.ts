@@ -2,11 +2,11 @@
  * Lists a machine's "parts": the components that it runs and the places where it is registered. They are read only from
  * the model, and the invariants compare them before and after each effect of a step.
  */
-import { masterPaths } from "../../providers/cluster/paths.ts";
-import type { Cluster } from "../model/cluster.ts";
-import { type Machine, isEtcdEnabled, nodeUnit, textOf } from "../model/machine.ts";
-import { parseServers } from "../model/parsed.ts";
-import { haproxyPath } from "../model/texts.ts";
+import { masterPaths } from "../../../providers/cluster/paths.ts";
+import type { Cluster } from "../../../simulator/model/cluster.ts";
+import { type Machine, isEtcdEnabled, nodeUnit, textOf } from "../../../simulator/model/machine.ts";
+import { parseServers } from "../../../simulator/model/parsed.ts";
+import { haproxyPath } from "../../../simulator/model/texts.ts";
 
 export type PartKind =
   | "API"

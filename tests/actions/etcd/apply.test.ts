@@ -2,8 +2,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
+import { setAsideData, waitForStableEtcd } from "../../../providers/actions/etcd/apply.ts";
+import { defaultEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
+import { renameEtcdDataScript } from "../../../providers/cluster/etcd/shell.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
+import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { failureWithFakeClock, withFakeClock } from "../../support/fake-clock.ts";
 import { sampleOf } from "../../support/samples.ts";
 import { master, memberIdOf, removalPlanOf } from "../../support/world.ts";
@@ -34,6 +38,10 @@ function assertRemoved(etcd: FakeEtcd, count: number, leaving: readonly number[]
   for (const n of leaving) assert.equal(etcd.hosts[n]?.pod, false, `etcd of ${master(n)} is still on`);
   assert.deepEqual(etcd.plan(), []);
   assert.equal(new Set(etcd.removed).size, etcd.removed.length, "a member was removed twice");
+  assert.deepEqual(
+    etcd.unpermitted.filter((command) => !command.endsWith(off)),
+    [],
+  );
 }
 
 beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() }));
@@ -74,7 +82,7 @@ for (const version of versions)
         [Infinity, 40],
       ] as const) {
         const etcd = played(4, [3], 3);
-        (etcd.hosts[3] ?? assert.fail()).pod = false;
+        etcd.host(3).pod = false;
         if (handsOverAfter < Infinity) setTimeout(() => etcd.elect(), handsOverAfter);
         const begun = Date.now();
         const removedAt: [seconds: number, leader: number | undefined][] = [];
@@ -138,7 +146,7 @@ for (const version of versions)
         const etcd = played(4, [3]);
         etcd.after = (what) => {
           if (what !== removalTask(3)) return undefined;
-          const host = etcd.hosts[0] ?? assert.fail();
+          const host = etcd.host(0);
           host.reachable = false;
           if (away < Infinity) setTimeout(() => (host.reachable = true), away);
           return etcd.lost(what);
@@ -157,7 +165,7 @@ for (const version of versions)
 
     it("waits for a remaining member that becomes unhealthy a second after the removal", async () => {
       const etcd = played(4, [3]);
-      const host = etcd.hosts[1] ?? assert.fail();
+      const host = etcd.host(1);
       let endedAt = 0;
       etcd.after = (what) => {
         if (what === removalTask(3)) {
@@ -229,7 +237,7 @@ for (const version of versions)
     it("waits for a remaining member that is unhealthy for a few seconds", async () => {
       const etcd = played(4, [3]);
       const steps = etcd.plan();
-      const host = etcd.hosts[1] ?? assert.fail();
+      const host = etcd.host(1);
       host.ill = "failed to commit proposal: context deadline exceeded";
       setTimeout(() => (host.ill = ""), 20_000);
       await finishesInNoTime(() => etcd.up(steps));
@@ -240,8 +248,8 @@ for (const version of versions)
     it("refuses at once, and sends no command, if etcd has an alarm", async () => {
       const etcd = played(4, [3]);
       const steps = etcd.plan();
-      (etcd.hosts[1] ?? assert.fail()).alarm = "NOSPACE";
-      (etcd.hosts[0] ?? assert.fail()).alarm = "NOSPACE";
+      etcd.host(1).alarm = "NOSPACE";
+      etcd.host(0).alarm = "NOSPACE";
       const begun = Date.now();
       const error = await withFakeClock(() => etcd.up(steps));
       assert.equal(error?.name, "Refusal");
@@ -268,7 +276,7 @@ for (const version of versions)
 
       it("refuses the second removal if a remaining member becomes unhealthy, and finishes it after the repair", async () => {
         const etcd = played(5, [3, 4]);
-        const host = etcd.hosts[2] ?? assert.fail();
+        const host = etcd.host(2);
         etcd.after = (what) => {
           if (what === off) host.ill = "failed to commit proposal: context deadline exceeded";
           return undefined;
@@ -294,7 +302,7 @@ for (const version of versions)
       it("requires a leaving member that has died in the meantime to go first, as the next run plans", async () => {
         const etcd = played(5, [3, 4]);
         const steps = etcd.plan();
-        (etcd.hosts[4] ?? assert.fail()).ill = "failed to commit proposal: context deadline exceeded";
+        etcd.host(4).ill = "failed to commit proposal: context deadline exceeded";
         assert.match(
           await failureWithFakeClock(() => etcd.up(steps)),
           /not safe to remove master-3\.example\.com from etcd before master-4/,
@@ -356,7 +364,7 @@ for (const version of versions)
       for (const away of [true, false]) {
         const { change } = removalPlanOf(5, [3, 4], [`host-gone:${master(4)}`]);
         const etcd = new FakeEtcd(version, 5, change);
-        const host = etcd.hosts[4] ?? assert.fail();
+        const host = etcd.host(4);
         host.reachable = !away;
         host.started = away;
         await finishesInNoTime(() => etcd.up());
@@ -403,7 +411,7 @@ describe("does not stop an etcd 3.2 leader first if too few other members would 
     const etcd = new FakeEtcd("3.2.32", 4, removalPlanOf(4, [3]).change, 3);
     const steps = etcd.plan();
     assert.equal(steps[0]?.do, "stop-leader");
-    (etcd.hosts[0] ?? assert.fail()).ill = "failed to commit proposal: context deadline exceeded";
+    etcd.host(0).ill = "failed to commit proposal: context deadline exceeded";
     const error = await withFakeClock(() => etcd.up(steps));
     assert.equal(error?.name, "Refusal");
     assert.match(
@@ -421,4 +429,154 @@ describe("does not stop an etcd 3.2 leader first if too few other members would 
     );
     assert.deepEqual(etcd.told, []);
   });
+});
+
+const fourMembers = (leader = 0) => new FakeEtcd("3.4.27", 4, removalPlanOf(4, [3]).change, leader);
+const removalOf = (etcd: FakeEtcd): Step[] => etcd.plan().filter((step) => step.do === "remove-member");
+
+describe("before a failed removal is tried again", () => {
+  it("the safety checks are repeated on fresh facts", async () => {
+    const etcd = fourMembers();
+    etcd.before = () => {
+      etcd.host(0).alarm = "NOSPACE";
+      etcd.before = () => undefined;
+      return { code: 1, stdout: "Error: etcdserver: request timed out" };
+    };
+    assert.match(await failureWithFakeClock(() => etcd.up()), /was not removed, because a safety check failed/);
+    assert.deepEqual([etcd.told, etcd.removed], [[`${master(0)}: ${removalTask(3)}`], []]);
+  });
+
+  it("the member list must be readable, and shows whether the removal has worked", async () => {
+    const etcd = fourMembers();
+    const setReachable = (reachable: boolean) => [0, 1, 2].forEach((n) => (etcd.host(n).reachable = reachable));
+    etcd.after = (what) => {
+      setReachable(false);
+      setTimeout(setReachable, 10_000, true);
+      return etcd.lost(what);
+    };
+    await finishesInNoTime(() => etcd.up(removalOf(etcd)));
+    assert.deepEqual([etcd.told, etcd.members], [[`${master(0)}: ${removalTask(3)}`], [0, 1, 2]]);
+  });
+});
+
+describe("a removal is not tried again after", () => {
+  const failed = new RemoteError({ host: master(0), what: "removing", outcome: "failed", seen: "sudo: not allowed" });
+  for (const [what, error] of Object.entries({ "a failed command": failed, "an error of this run": new Error("bug") }))
+    it(what, async () => {
+      const etcd = fourMembers();
+      etcd.before = () => error;
+      assert.equal(await withFakeClock(() => etcd.up()), error);
+      assert.equal(etcd.told.length, 1);
+    });
+});
+
+describe("a member that has become the leader since the plan was made", () => {
+  const [transfer, removal] = [`${master(3)}: ${move}`, `${master(0)}: ${removalTask(3)}`];
+  /** Returns the commands, each with the whole tens of seconds after which it was sent. */
+  async function commandsOfRemoval(etcd: FakeEtcd, arrange: () => unknown): Promise<[string, number][]> {
+    const [steps, begun, sentAt] = [removalOf(etcd), Date.now(), [] as number[]];
+    arrange();
+    etcd.before = () => void sentAt.push(Math.floor((Date.now() - begun) / 10_000) * 10);
+    await finishesInNoTime(() => etcd.up(steps));
+    return etcd.told.map((command, n) => [command, sentAt[n] ?? NaN]);
+  }
+
+  it("is asked once to give up the leadership, even if it is elected again", async () => {
+    const etcd = fourMembers();
+    etcd.after = (what) => void (what === move && setTimeout(() => (etcd.leader = 3), 1500));
+    assert.deepEqual(await commandsOfRemoval(etcd, () => (etcd.leader = 3)), [
+      [transfer, 0],
+      [removal, 0],
+    ]);
+  });
+
+  it("is given 40 s to step down if it is unhealthy, and is not asked to", async () => {
+    const etcd = fourMembers();
+    const arrange = () => ([etcd.leader, etcd.host(3).ill] = [3, "slow disk"]);
+    assert.deepEqual(await commandsOfRemoval(etcd, arrange), [[removal, 40]]);
+  });
+
+  it("an unhealthy follower is removed at once, even during an election", async () => {
+    const etcd = fourMembers();
+    const arrange = () => {
+      [etcd.leader, etcd.host(3).ill] = [undefined, "slow disk"];
+      setTimeout(() => etcd.elect(), 20_000);
+    };
+    assert.deepEqual(await commandsOfRemoval(etcd, arrange), [[removal, 0]]);
+  });
+});
+
+describe("etcd counts as stable", () => {
+  /** Waits for the first `count` members after master 3's removal. Returns the seconds that this took. */
+  async function secondsUntilStable(etcd: FakeEtcd, count = 3): Promise<number> {
+    const begun = Date.now();
+    let seconds = NaN;
+    await finishesInNoTime(async () => {
+      await waitForStableEtcd(etcd.context(), remainingMembers(count, []).map(memberIdOf));
+      seconds = (Date.now() - begun) / 1000;
+    });
+    return seconds;
+  }
+
+  it("after two checks 2 s apart, in whichever order the members are listed", async () => {
+    const etcd = fourMembers();
+    etcd.members = [2, 0, 1];
+    assert.equal(await secondsUntilStable(etcd), 2);
+  });
+
+  it("if a member has not started, but leaves too", async () => {
+    const etcd = fourMembers();
+    etcd.host(3).started = false;
+    assert.equal(await secondsUntilStable(etcd, 4), 2);
+  });
+
+  const faults: Record<string, (etcd: FakeEtcd) => unknown> = {
+    "a member still lists the removed one": (etcd) => (etcd.host(1).believes = { members: [0, 1, 2, 3] }),
+    "a member is unhealthy": (etcd) => (etcd.host(1).ill = "slow disk"),
+    "a member cannot be queried": (etcd) => (etcd.host(1).reachable = false),
+    "the members report different leaders": (etcd) => (etcd.host(1).believes = { leader: 1 }),
+    "there is no leader": (etcd) => (etcd.leader = undefined),
+    "the removed member is still reported as the leader": (etcd) => (etcd.leader = 3),
+  };
+  for (const [fault, arrange] of Object.entries(faults))
+    it(`not while ${fault}`, async () => {
+      const etcd = fourMembers();
+      etcd.remove(3);
+      arrange(etcd);
+      setTimeout(() => ([etcd.leader, etcd.hosts[1]] = [0, etcd.host(0)]), 5000);
+      assert.equal(await secondsUntilStable(etcd), 8);
+    });
+
+  it("not while a member that this change does not remove has not started", async () => {
+    const etcd = new FakeEtcd("3.4.27", 5, removalPlanOf(4, [3]).change);
+    etcd.host(4).started = false;
+    setTimeout(() => (etcd.host(4).started = true), 5000);
+    assert.equal(await secondsUntilStable(etcd, 5), 8);
+  });
+});
+
+describe("setting the data aside", () => {
+  const folders = { ...defaultEtcdFolders, wal: "/srv/wal" };
+  const setAside = (etcd: FakeEtcd) =>
+    setAsideData(etcd.context(), { do: "set-aside-data", host: master(3), folders, title: "" });
+  const afterRemoval = (): FakeEtcd => Object.assign(fourMembers(), { members: [0, 1, 2] });
+
+  it("renames the planned folders on the removed host, with the run's ID", async () => {
+    const etcd = afterRemoval();
+    await setAside(etcd);
+    const paths = ["/srv/wal", "/var/lib/etcd/member"];
+    assert.deepEqual([etcd.told, etcd.unpermitted], [[`${master(3)}: ${aside}`], []]);
+    assert.deepEqual(etcd.scripts, [renameEtcdDataScript(paths, ".removed-run", "/etc/origin/node/pods/etcd.yaml")]);
+  });
+
+  for (const [fault, state, error] of [
+    ["still lists the member", { believes: { members: [0, 1, 2, 3] } }, { code: "member-not-removed" }],
+    ["cannot be queried", { reachable: false }, /was not renamed\. .*master-2\S+ did not return the member list/],
+  ] as const)
+    it(`renames nothing if only the last remaining host ${fault}`, async () => {
+      const etcd = afterRemoval();
+      Object.assign(etcd.host(2), state);
+      await assert.rejects(setAside(etcd), error);
+      assert.deepEqual(etcd.told, []);
+    });
 });

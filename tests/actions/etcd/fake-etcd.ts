@@ -3,14 +3,14 @@
  * output has the real format, and goes through our own parsers. The lab tests use real etcd.
  */
 import { sshDriver } from "../../../providers/actions/apply-over-ssh.ts";
-import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
+import { type MasterFacts, parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { applyStep } from "../../../providers/engine/lifecycle/apply-steps.ts";
-import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import type { Chain, StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
-import { mapValues } from "../../../providers/formats/collections.ts";
-import { isReachable } from "../../../providers/formats/facts.ts";
+import { filterKeys, mapValues } from "../../../providers/formats/collections.ts";
+import { type HostAddresses, isReachable } from "../../../providers/formats/facts.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
@@ -24,6 +24,7 @@ import {
   masterParts,
   memberIdOf,
   probeOutput,
+  runningService,
   startedAt,
   withCluster,
 } from "../../support/world.ts";
@@ -39,9 +40,17 @@ const errorAnswer = (text: string): EtcdctlAnswer => answer(`Error: ${text}\n`, 
 const unknownCommand = (command: string): EtcdctlAnswer =>
   errorAnswer(`unknown command "${command}" for "etcdctl"\nRun 'etcdctl --help' for usage.`);
 
+const stoppedService = "LoadState=loaded\nActiveState=inactive\nUnitFileState=disabled\n";
+
 interface FakeMember {
-  /** Whether the manifest is in the static pods folder. If so, etcd runs, unless the member was removed. */
+  /** Whether the manifest is in the static pods folder, or the service is on. If so, etcd runs if it is a member. */
   pod: boolean;
+  isService?: boolean;
+  /** Set while a stopped etcd still has its port. */
+  isStopping?: boolean;
+  revision?: number;
+  /** What this member reports instead of the cluster's members and leader. */
+  believes?: { readonly members?: readonly number[]; readonly leader?: number | undefined };
   data: boolean;
   /** The reason why the member is unhealthy, or "" if it is healthy. */
   ill: string;
@@ -49,6 +58,26 @@ interface FakeMember {
   started: boolean;
   alarm: string;
 }
+
+/** Parsing takes most of a test's time, and few answers differ. */
+const parsed = new Map<string, MasterFacts>();
+function factsOfParts(parts: Record<string, FakePart>): MasterFacts {
+  const output = probeOutput(parts);
+  const facts = parsed.get(output) ?? parseMasterFacts(output);
+  parsed.set(output, facts);
+  return facts;
+}
+/** Every pod can start here. */
+const chain: Chain = {
+  ...retirementChain,
+  needRules: {
+    ...retirementChain.needRules,
+    "pod can start": { ...retirementChain.needRules["pod can start"], check: () => Promise.resolve({ reasons: [] }) },
+  },
+};
+
+const worlds: World[] = [];
+const partsByHost: Record<string, Record<string, FakePart>> = {};
 
 export class FakeEtcd {
   readonly hosts: FakeMember[];
@@ -59,6 +88,11 @@ export class FakeEtcd {
   readonly version: string;
   readonly change: Change;
   readonly told: string[] = [];
+  /** The script of each command in `told`. */
+  readonly scripts: string[] = [];
+  /** The commands in `told` that were sent without asking for permission since the last command or look at etcd. */
+  readonly unpermitted: string[] = [];
+  #isPermitted = false;
   readonly said: string[] = [];
   /** The duration of an election, in seconds. */
   election = 2;
@@ -86,13 +120,13 @@ export class FakeEtcd {
     }));
   }
 
-  #host(n: number): FakeMember {
+  host(n: number): FakeMember {
     const host = this.hosts[n];
     if (host === undefined) throw new Error(`there is no master ${n}`);
     return host;
   }
-  #runs = (n: number): boolean => this.#host(n).pod && this.members.includes(n) && this.#host(n).started;
-  #votes = (n: number): boolean => this.#runs(n) && this.#host(n).ill === "";
+  #runs = (n: number): boolean => this.host(n).pod && this.members.includes(n) && this.host(n).started;
+  #votes = (n: number): boolean => this.#runs(n) && this.host(n).ill === "";
 
   /** Starts an election if the current leader can no longer vote. */
   elect(): void {
@@ -106,30 +140,36 @@ export class FakeEtcd {
     this.elect();
   }
 
+  #healthyParts = (n: number): Record<string, FakePart> =>
+    (partsByHost[`${n} of ${this.hosts.length}`] ??= masterParts(n, this.hosts.length));
+
   #status(n: number): string {
-    const { status } = masterParts(n, this.hosts.length);
-    return (status as readonly [string, number])[0]
+    const { believes, revision = 900 } = this.host(n);
+    const { leader } = { leader: this.leader, ...believes };
+    return (this.#healthyParts(n)["status"] as readonly [string, number])[0]
       .replace("3.2.32", this.version)
-      .replace(/,"leader":\d+/, this.leader === undefined ? "" : `,"leader":${BigInt(`0x${memberIdOf(this.leader)}`)}`);
+      .replace(/(?<="revision":)\d+/, `${revision}`)
+      .replace(/,"leader":\d+/, leader === undefined ? "" : `,"leader":${BigInt(`0x${memberIdOf(leader)}`)}`);
   }
 
   #parts(n: number): Record<string, FakePart> {
-    const host = this.#host(n);
-    const { health, alarms, v2, ...rest } = masterParts(n, this.hosts.length);
+    const host = this.host(n);
+    const { health, alarms, v2, ...rest } = this.#healthyParts(n);
     delete rest["members"];
     const here = {
       ...rest,
-      pods: ["apiserver.yaml", "controller.yaml", ...(host.pod ? ["etcd.yaml"] : [])]
+      pods: ["apiserver.yaml", "controller.yaml", ...(host.pod && !host.isService ? ["etcd.yaml"] : [])]
         .map((file) => `${file}\n`)
         .join(""),
-      disabled: host.pod ? "" : "etcd.yaml\n",
+      disabled: host.pod || host.isService ? "" : "etcd.yaml\n",
+      ...(host.isService && { "service:etcd": host.pod ? runningService : stoppedService }),
       "etcd-data": host.data ? "there\n" : "",
       started: `8443 812 ${startedAt}\n8444 813 ${startedAt}\n${this.#runs(n) ? `2379 811 ${startedAt}\n` : ""}`,
     };
     if (!this.#runs(n)) return here;
     return {
       ...here,
-      members: [this.#list(), 0],
+      members: [this.#list(host.believes?.members), 0],
       status: [this.#status(n), 0],
       health:
         host.ill === ""
@@ -140,12 +180,12 @@ export class FakeEtcd {
       v2: v2 ?? "",
     };
   }
-  #list(): string {
+  #list(members: readonly number[] = this.members): string {
     const learner = this.version.startsWith("3.4") ? ", false" : "";
-    return this.members
+    return members
       .map((n) => {
         const [peer, client] = [`https://${masterAddress(n)}:2380`, `https://${masterAddress(n)}:2379`];
-        return this.#host(n).started
+        return this.host(n).started
           ? `${memberIdOf(n)}, started, ${master(n)}, ${peer}, ${client}${learner}\n`
           : `${memberIdOf(n)}, unstarted, , ${peer}, ${learner}\n`;
       })
@@ -154,11 +194,11 @@ export class FakeEtcd {
 
   get world(): World {
     return {
-      ...healthyWorld(this.hosts.length),
+      ...(worlds[this.hosts.length] ??= healthyWorld(this.hosts.length)),
       hosts: Object.fromEntries(
         this.hosts.map(({ reachable }, n) => [
           master(n),
-          reachable ? parseMasterFacts(probeOutput(this.#parts(n))) : { unreachable: "no route to host" },
+          reachable ? factsOfParts(this.#parts(n)) : { unreachable: "no route to host" },
         ]),
       ),
     };
@@ -169,11 +209,20 @@ export class FakeEtcd {
     const lost = (outcome: "not-done" | "unknown", seen: string) =>
       new RemoteError({ host: name, what, outcome, seen });
     if (this.dead) throw new Error("pulumi is gone");
-    if (!this.#host(n).reachable) throw lost("not-done", "no route to host");
+    if (!this.host(n).reachable) throw lost("not-done", "no route to host");
+    // No manifest can be annotated here, which only delays the start of a pod that has been crashing.
+    if (what.startsWith("reading ")) throw lost("not-done", "no such file");
+    const wasPermitted = this.#isPermitted;
+    this.#isPermitted = false;
     if (what === "querying etcd") return answer(probeOutput(this.#parts(n)));
     if (what === "querying the etcd leader") return answer(this.#runs(n) ? this.#status(n) : "");
-    if (what === "checking port 2379") return answer(this.#runs(n) ? "LISTEN 0 4096 0.0.0.0:2379\n" : "");
+    if (what === "checking port 2379")
+      return answer(script.includes(":2379") && (this.#runs(n) || this.host(n).isStopping) ? "LISTEN 0 4096\n" : "");
+    if (what === "checking the state of etcd")
+      return answer(this.host(n).pod ? "active\nenabled" : "inactive\ndisabled");
     this.told.push(`${name}: ${what}`);
+    this.scripts.push(script);
+    if (!wasPermitted) this.unpermitted.push(`${name}: ${what}`);
     const instead = this.before(what);
     if (instead instanceof Error) throw instead;
     if (instead !== undefined) return instead;
@@ -197,13 +246,23 @@ export class FakeEtcd {
       this.leader = at;
       return answer(`Leadership transferred from ${memberIdOf(n)} to ${id}\n`);
     }
-    if (what === "moving etcd.yaml to /etc/origin/node/pods/disabled") {
-      this.#host(n).pod = false;
+    if (script.includes("e3 member add ")) {
+      const added = this.hosts.findIndex((_, m) => script.includes(`--peer-urls=https://${masterAddress(m)}:2380`));
+      if (this.members.includes(added)) return errorAnswer("etcdserver: Peer URLs already exists");
+      this.members.push(added);
+      return answer(`Member ${memberIdOf(added)} added to cluster cdf818194e3a8c32\n`);
+    }
+    if (what === "moving etcd.yaml back to /etc/origin/node/pods") {
+      this.host(n).pod = true;
+      return answer("");
+    }
+    if (what === (this.host(n).isService ? "stopping etcd" : "moving etcd.yaml to /etc/origin/node/pods/disabled")) {
+      this.host(n).pod = false;
       this.elect();
       return answer("");
     }
     if (what === "renaming the etcd data folder") {
-      this.#host(n).data = false;
+      this.host(n).data = false;
       return answer("");
     }
     throw new Error(`nobody plays "${what}"`);
@@ -217,15 +276,21 @@ export class FakeEtcd {
     let cached: World | undefined;
     const session = {
       run: "run",
-      chain: retirementChain,
+      chain,
       driver: { ...sshDriver, probes: { ...sshDriver.probes, verifiedBackups: () => Promise.resolve(["master"]) } },
       interruption: { throwIfCancelled: () => undefined },
       forget: () => (cached = undefined),
       step: (work: () => Promise<unknown>) => work(),
-      requirePermission: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),
-      collectFacts: (asked: Change) =>
-        Promise.resolve({ world: (cached ??= afterHandOver(this.world)), change: asked }),
-      hosts: () => Promise.resolve(this.world.hosts),
+      requirePermission: () => {
+        this.#isPermitted = true;
+        return this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve();
+      },
+      collectFacts: (asked: Change) => {
+        this.#isPermitted = false;
+        return Promise.resolve({ world: (cached ??= afterHandOver(this.world)), change: asked });
+      },
+      hosts: (wanted: HostAddresses) =>
+        Promise.resolve(filterKeys(this.world.hosts, (name) => wanted[name] !== undefined)),
       host: (name: string, address: string) => {
         const run = (script: string, options: CommandOptions) =>
           Promise.resolve().then(() => ({ stderr: "", took: 1, ...this.run(name, script, options) }));

@@ -41,8 +41,11 @@ for (const shell of shells)
         () => host.file("pods/etcd.yaml", ""),
         /^etcd may still be running: etcd\.yaml is still in the static pod folder$/m,
       ],
+      ["etcd's port is still open", () => ss("echo 'LISTEN 0 128 *:2379'"), /port 2379 is still open$/m],
       ["ss prints nothing", () => host.fake("ss", ":"), /unexpected output of ss/],
       ["the port cannot be checked", () => ss("exit 3"), /^$/],
+      ["the folder cannot be renamed", () => host.fake("mv", "exit 1"), /is a mount point, set ETCD_WAL_DIR/],
+      ["mv reports a success, but renames nothing", () => host.fake("mv", ":"), /^$/],
       [
         "the target name already exists",
         () => host.file("etcd of it/member.removed-run", "x"),

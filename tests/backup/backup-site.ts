@@ -1,13 +1,15 @@
-/** Simulates nightly backups in real folders. The hosts' scripts run in the local shell. */
+/** Simulates nightly backups in real folders. A host is a folder too. */
 import assert from "node:assert/strict";
-import { existsSync, globSync, mkdtempSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { pruneBackups } from "../../providers/backup/apply-prune.ts";
 import { backupSetTime } from "../../providers/backup/sets.ts";
+import { listBackupsScript, removeBackupsScript } from "../../providers/cluster/archive/shell.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
 import { sumOf } from "../../providers/formats/collections.ts";
-import type { RemoteHost } from "../../providers/remote/host/host.ts";
+import { quote } from "../../providers/formats/text/quote.ts";
+import type { CommandResult, RemoteHost } from "../../providers/remote/host/host.ts";
 import { localRunner } from "../../providers/remote/machine/local-host.ts";
 import { folderOfStack, saveDrillIn, setOfDay, storeBackup, type StoredWhere } from "./stored-files.ts";
 
@@ -33,6 +35,14 @@ export interface TakenFile {
   damaged: boolean;
 }
 
+const printing = (stdout: string): CommandResult => ({
+  code: 0,
+  stdout,
+  bytes: Buffer.from(stdout),
+  stderr: "",
+  took: 0,
+});
+
 export class BackupSite {
   readonly archive = mkdtempSync(join(top, "here-"));
   readonly directory = mkdtempSync(join(top, "it's there-"));
@@ -40,6 +50,8 @@ export class BackupSite {
   readonly warnings: string[] = [];
   /** Hosts that become unreachable once their backups are taken. */
   readonly broken = new Set<string>();
+  /** Hosts on which nothing can be deleted. */
+  readonly readOnly = new Set<string>();
   readonly folder = folderOfStack(this.archive, "m0", "m1");
   clusterId = "c1";
   keys: readonly [string, string] = ["accounts", "etcd"];
@@ -47,6 +59,8 @@ export class BackupSite {
   readonly keyFiles: Record<string, Record<string, string>> = {};
   /** How many files of 1 KiB a host can store before its reserve is used. Without it, there is plenty of room. */
   room = 1000;
+  /** If true, the hosts' scripts run in the local shell. Otherwise they are imitated, which is much cheaper. */
+  usesShell = false;
   keep: number;
   readonly drill: boolean;
 
@@ -82,17 +96,31 @@ export class BackupSite {
     });
   }
 
-  /** The real df would make the tests depend on this machine's disk. */
+  /** Accepts only scripts for the host's own folder. The real df would make the tests depend on this machine's disk. */
   host(name: string): RemoteHost {
+    const folder = join(this.directory, name);
     const ask: RemoteHost["ask"] = async (script, options) => {
       if (this.broken.has(name)) throw new Error("no connection");
-      const used = sumOf(globSync(join(this.directory, name, "*")), (path) => statSync(path).size / 1024);
-      return localRunner.ask(
-        `df() { printf 'x\\nx 10000 1 ${Math.floor(1500 + this.room - used)} 1%% /\\n'; }\n${script}`,
-        options,
-      );
+      assert.equal(script, listBackupsScript(folder));
+      const files = readdirSync(folder).map((file) => ({ file, size: statSync(join(folder, file)).size }));
+      const free = Math.floor(1500 + this.room - sumOf(files, ({ size }) => size / 1024));
+      if (this.usesShell)
+        return localRunner.ask(`df() { printf 'x\\nx 10000 1 ${free} 1%% /\\n'; }\n${script}`, options);
+      return printing(`disk 10000 ${free}\0${files.map(({ file, size }) => `${size} ${file}\0`).join("")}`);
     };
-    return { ...localRunner, name, ask } as RemoteHost;
+    const run: RemoteHost["run"] = async (script, options) => {
+      if (this.readOnly.has(name)) throw new Error("Read-only file system");
+      const position = (path: string): number => script.indexOf(quote(path));
+      const paths = readdirSync(folder)
+        .map((file) => join(folder, file))
+        .filter((path) => position(path) >= 0)
+        .sort((a, b) => position(a) - position(b));
+      assert.equal(script, removeBackupsScript(paths));
+      if (this.usesShell) return localRunner.run(script, options);
+      for (const path of paths) rmSync(path);
+      return printing("");
+    };
+    return { name, ask, run } as RemoteHost;
   }
 
   prune(current: string, host = (name: string) => this.host(name)): Promise<void> {
@@ -101,11 +129,15 @@ export class BackupSite {
     return pruneBackups({ ...folder, directory, keep, drill, current, now: backupSetTime(current), host, log, warn });
   }
 
-  async nights(days: readonly number[], night: Night = {}): Promise<void> {
-    for (const day of days) {
-      await this.take(setOfDay(day), night);
-      await this.prune(setOfDay(day));
-    }
+  /** Takes a set on each of the days. Nothing is pruned, because that costs many times as much. */
+  async store(days: readonly number[], night: Night = {}): Promise<void> {
+    for (const day of days) await this.take(setOfDay(day), night);
+  }
+
+  /** Takes a set, and prunes. */
+  async night(day: number, night: Night = {}): Promise<void> {
+    await this.store([day], night);
+    await this.prune(setOfDay(day));
   }
 
   file(kind: BackupKind, host: string, day: number): TakenFile {

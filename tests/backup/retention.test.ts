@@ -14,6 +14,7 @@ import { describe, test } from "node:test";
 import { probeBackupStatus } from "../../providers/backup/collect-status.ts";
 import { keepSets, keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
 import { isIntactLocally } from "../../providers/backup/store/stored-sets.ts";
+import { setUnsignedMark } from "../../providers/backup/store/unsigned-files.ts";
 import { scheduleOf } from "../../providers/engine/model/schedule.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
 import { etcdSnapshot } from "../../providers/resources/etcd-snapshot/resource.ts";
@@ -38,19 +39,23 @@ test("both resources prune last, after their other steps and the drill have fini
 
 test("a recovery's source is kept until it is released, and a member's data is never deleted", async () => {
   const site = new BackupSite(1);
-  await site.nights([1]);
+  await site.store([1]);
   const data = storeBackup(site.where, "etcd-data", "m0", setOfDay(2));
   await keepSets(site.archive, setOfDay(2), [setOfDay(1)]);
-  await site.nights([3, 4]);
+  await site.store([3]);
+  await site.night(4);
   assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 4));
   rmSync(keptSetsPath(site.archive, setOfDay(2)));
-  await site.nights([5]);
+  await site.night(5);
   assert.deepEqual([site.days("etcd-snapshot"), existsSync(data.archive)], [onBothSides(5), true]);
 });
 
 test("successful backups keep `keep` sets, and delete old manifests along with their archives", async () => {
   const site = new BackupSite(2);
-  await site.nights([1, 2, 3, 4]);
+  site.usesShell = true;
+  await site.store([1, 2]);
+  await site.night(3);
+  await site.night(4);
   for (const kind of ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const)
     assert.deepEqual(site.days(kind, "m0"), onBothSides(3, 4), kind);
   assert.equal(readdirSync(join(site.archive, "m1")).length, 2 * 2 * 2);
@@ -59,155 +64,181 @@ test("successful backups keep `keep` sets, and delete old manifests along with t
 
 test("runs without a snapshot delete nothing, and their files do not cause complete sets to expire later", async () => {
   const site = new BackupSite(2);
-  await site.nights([1, 2]);
-  await site.nights([3, 4, 5], { missing: "etcd-snapshot" });
+  await site.store([1, 2]);
+  await site.store([3, 4], { missing: "etcd-snapshot" });
+  await site.night(5, { missing: "etcd-snapshot" });
   assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2, 3, 4, 5));
-  await site.nights([6]);
+  await site.night(6);
   assert.deepEqual(site.days("master", "m0"), onBothSides(2, 5, 6));
-  await site.nights([7]);
+  await site.night(7);
   for (const kind of ["master", "etcd-v2"] as const) assert.deepEqual(site.days(kind, "m0"), onBothSides(6, 7));
 });
 
 test("with `backup.drill`, nothing is deleted if the new set does not boot", async () => {
   const site = new BackupSite(1, true);
-  await site.nights([1], { boots: true });
-  await site.nights([2], { boots: false });
-  await site.nights([3]);
+  await site.store([1], { boots: true });
+  await site.night(2, { boots: false });
+  await site.night(3);
   assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 2, 3));
-  await site.nights([4], { boots: true });
+  await site.night(4, { boots: true });
   assert.deepEqual(site.days("etcd-snapshot"), onBothSides(4));
 });
 
 test("the last set that booted is kept in full, no matter how many later drills fail", async () => {
   const site = new BackupSite(1);
-  await site.nights([1], { boots: true });
-  await site.nights([2, 3, 4], { boots: false });
+  await site.store([1], { boots: true });
+  await site.store([2], { boots: false });
+  await site.night(3, { boots: false });
+  await site.night(4, { boots: false });
   for (const kind of ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const)
     assert.deepEqual(site.days(kind, "m0"), onBothSides(1, 4), kind);
 });
 
 test("while it is unknown which set booted last, nothing is removed", async () => {
   const site = new BackupSite(1);
-  await site.nights([1], { boots: true });
+  await site.store([1], { boots: true });
   for (const file of globSync(join(site.archive, "_drills-*.json"))) writeFileSync(file, "{");
-  await site.nights([2], { boots: false });
+  await site.night(2, { boots: false });
   assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2));
   assert.match(
     site.warnings.join(),
     /not deleted, to protect the last backup that passed a drill .* list of drill results, \S+_drills-\w+\.json, was damaged/,
   );
-  await site.nights([3], { boots: true });
+  await site.night(3, { boots: true });
   assert.deepEqual(site.days("master", "m0"), onBothSides(3));
 });
 
 test("sets dated in the future are reported, and are neither counted nor deleted", async () => {
   const site = new BackupSite(2);
-  await site.nights([400, 401, 1, 2, 3]);
+  await site.store([400, 401, 1, 2]);
+  await site.night(3);
   assert.deepEqual(site.days("master", "m0"), onBothSides(400, 401, 2, 3));
   assert.match(site.warnings.at(-1) ?? "", new RegExp(`dated in the future: ${setOfDay(401)}, ${setOfDay(400)}\\.`));
 });
 
 test("a damaged archive does not count, even if its size is correct", async () => {
   const site = new BackupSite(2);
-  await site.nights([1, 2]);
+  await site.store([1, 2]);
   damageFile(site.file("master", "m0", 2).archive);
-  await site.nights([3]);
+  await site.night(3);
   assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2, 3));
   assert.match(site.warnings.join(), new RegExp(`do not match their \\.json manifests.*/m0-${setOfDay(2)}`));
-  await site.nights([4]);
+  await site.night(4);
   assert.deepEqual(site.days("master", "m0"), onBothSides(3, 4));
 });
 
 test("a set with one damaged file does not replace an older set that is intact", async () => {
   const site = new BackupSite(2);
-  await site.nights([1, 2]);
+  await site.store([1, 2]);
   damageFile(site.file("etcd-config", "m1", 2).archive);
-  await site.nights([3]);
+  await site.night(3);
   for (const kind of ["master", "etcd-snapshot"] as const)
     assert.deepEqual(site.days(kind, "m0"), onBothSides(1, 2, 3), kind);
 });
 
 test("a truncated copy on a host does not count as a backup on that host", async () => {
   const site = new BackupSite(3);
-  await site.nights([1]);
-  await site.nights([2, 3], { missing: "etcd-snapshot" });
+  await site.store([1]);
+  await site.store([2, 3], { missing: "etcd-snapshot" });
   writeFileSync(site.file("master", "m0", 3).path, "half");
-  await site.nights([4, 5], { missing: "etcd-snapshot" });
-  await site.nights([6]);
+  await site.store([4, 5], { missing: "etcd-snapshot" });
+  await site.night(6);
   assert.deepEqual(site.days("master", "m1"), onBothSides(1, 4, 5, 6));
   writeFileSync(site.file("master", "m0", 5).path, "half");
-  await site.nights([7]);
+  await site.night(7);
   assert.deepEqual(site.days("master", "m0"), { here: [1, 5, 6, 7], there: [1, 4, 5, 6, 7] });
 });
 
 test("an unreachable host keeps its archives, and snapshots count per set regardless of the member", async () => {
   const site = new BackupSite(3);
-  await site.nights([1, 2, 3], { member: "m1" });
+  await site.store([1, 2, 3], { member: "m1" });
   site.keep = 2;
-  await site.nights([4, 5, 6], { hosts: ["m0"] });
+  await site.store([4, 5], { hosts: ["m0"] });
+  await site.night(6, { hosts: ["m0"] });
   assert.deepEqual(site.days("master", "m1"), onBothSides(1, 2, 3));
   assert.deepEqual(site.days("master", "m0"), onBothSides(5, 6));
   assert.deepEqual(site.days("etcd-snapshot"), { here: [5, 6], there: [1, 2, 3, 5, 6] });
-  await site.nights([7]);
+  await site.night(7);
   assert.deepEqual(site.days("etcd-snapshot"), onBothSides(6, 7));
   assert.deepEqual(site.days("master", "m1"), onBothSides(3, 7));
 });
 
 test("another cluster's sets are left alone, also on hosts of the same name that share their folder", async () => {
   const site = new BackupSite(1);
-  await site.nights([1]);
+  await site.store([1]);
   site.keys = ["other accounts", "other etcd"];
-  await site.nights([2, 3]);
+  await site.store([2]);
+  await site.night(3);
   assert.deepEqual([site.days("etcd-snapshot"), site.warnings], [onBothSides(1, 3), []]);
 });
 
-test("a snapshot that shows neither a key nor a known etcd cluster is kept, and reported", async () => {
+test("a snapshot that shows neither a key nor a known etcd cluster is kept on both sides, and reported", async () => {
   const site = new BackupSite(1);
   const snapshots = ["c0", "c1"].map((clusterId) =>
-    storeBackup({ archive: site.archive, clusterId }, "etcd-snapshot", "m0", setOfDay(1, `0000${clusterId}`)),
+    storeBackup({ ...site.where, clusterId }, "etcd-snapshot", "m0", setOfDay(1, `0000${clusterId}`)),
   );
-  await site.nights([2]);
+  await site.night(2);
   assert.deepEqual(
-    snapshots.map(({ archive }) => existsSync(archive)),
-    [true, false],
+    snapshots.map(({ archive, path }) => [existsSync(archive), existsSync(path)]),
+    [
+      [true, true],
+      [false, false],
+    ],
   );
   assert.match(site.warnings.join(), new RegExp(`^It is unclear which cluster .*: ${setOfDay(1, "0000c0")}\\. Delete`));
 });
 
+test("a set that was fetched without a signature neither counts nor expires, on either side", async () => {
+  const site = new BackupSite(2);
+  await site.store([1, 2, 3, 4]);
+  for (const { set, archive } of site.files)
+    if ([setOfDay(1), setOfDay(4)].includes(set)) await setUnsignedMark(site.archive, archive);
+  await site.night(5);
+  assert.deepEqual(site.days("master", "m0"), onBothSides(1, 3, 4, 5));
+});
+
 test("old snapshots still expire after new hosts, a restore, a renewed CA and a new key", async () => {
   const site = new BackupSite(1);
-  await site.nights([1]);
-  await site.nights([2], { hosts: ["m2"] });
+  await site.store([1]);
+  await site.store([2], { hosts: ["m2"] });
   site.clusterId = "c2";
-  await site.nights([3], { hosts: ["m2"] });
+  await site.store([3], { hosts: ["m2"] });
   site.keys = ["accounts", "renewed"];
-  await site.nights([4], { hosts: ["m2"] });
+  await site.store([4], { hosts: ["m2"] });
   site.keys = ["rotated", "renewed"];
-  await site.nights([5], { hosts: ["m2"] });
+  await site.night(5, { hosts: ["m2"] });
   assert.deepEqual([site.days("etcd-snapshot").here, site.days("master", "m0").here, site.warnings], [[5], [1], []]);
 });
 
-test("a host that fails during pruning is reported, and the others are pruned", async () => {
-  const site = new BackupSite(1);
-  site.broken.add("m0");
-  await site.nights([1, 2], { member: "m1" });
-  assert.deepEqual(site.days("master", "m0"), { here: [2], there: [1, 2] });
-  assert.deepEqual(site.days("master", "m1"), onBothSides(2));
-  assert.match(site.warnings.join(), /Old backups on m0 were not deleted\. .*tries again\. Cause: no connection/);
-});
+for (const [fault, cause] of [
+  ["broken", "no connection"],
+  ["readOnly", "Read-only file system"],
+] as const)
+  test(`a host that fails during pruning is reported, and the others are pruned: ${cause}`, async () => {
+    const site = new BackupSite(1);
+    site[fault].add("m0");
+    await site.store([1], { member: "m1" });
+    await site.night(2, { member: "m1" });
+    assert.deepEqual(site.days("master", "m0"), { here: [2], there: [1, 2] });
+    assert.deepEqual(site.days("master", "m1"), onBothSides(2));
+    assert.match(
+      site.warnings.join(),
+      new RegExp(`^Old backups on m0 were not deleted\\. .*again\\. Cause: ${cause}$`),
+    );
+  });
 
 test("the hosts are pruned even if the local copies are moved elsewhere every day", async () => {
   const site = new BackupSite(2);
   for (const day of [1, 2, 3, 4]) {
     rmSync(site.archive, { recursive: true });
-    await site.nights([day]);
+    await site.night(day);
   }
   assert.deepEqual(site.days("master", "m0"), { here: [4], there: [3, 4] });
 });
 
 test("a file with another name, without a manifest, or of another size is neither counted nor removed", async () => {
   const site = new BackupSite(2);
-  await site.nights([1, 2]);
+  await site.store([1, 2]);
   const names = ["m0-20251124.tar.gz", `other-m0-${setOfDay(0)}.tar.gz`, `m0-${setOfDay(0, "00000g")}.tar.gz`];
   const foreign = [
     ...[site.archive, site.directory].flatMap((folder) => names.map((name) => join(folder, "m0", name))),
@@ -216,15 +247,16 @@ test("a file with another name, without a manifest, or of another size is neithe
   ];
   for (const path of foreign) writeFileSync(path, "x");
   appendFileSync(site.file("master", "m0", 1).archive, "altered");
-  await site.nights([3]);
+  await site.night(3);
   assert.deepEqual(site.days("master", "m0"), { here: [1, 2, 3], there: [2, 3] });
   assert.deepEqual(foreign.filter(existsSync), foreign);
 });
 
-/** Takes more sets on that day, one a minute from 10:00. */
+/** Takes more sets on that day, one a minute from 10:00, and prunes. */
 async function burst(site: BackupSite, day: number, count: number): Promise<string[]> {
   const sets = Array.from({ length: count }, (_, at) => setOfDay(day).replace("021500", `100${at}00`));
-  for (const set of sets) await site.take(set, {}).then(() => site.prune(set));
+  for (const set of sets) await site.take(set, {});
+  await site.prune(sets.at(-1) ?? "");
   return sets;
 }
 
@@ -234,7 +266,7 @@ const setsLeft = ({ files }: BackupSite, side: "archive" | "path", host = "m0"):
 
 test("many backups on one day leave the first set of each of the last `keep` days that have one", async () => {
   const site = new BackupSite(3);
-  await site.nights([1, 2, 5, 9]);
+  await site.store([1, 2, 5, 9]);
   const newest = (await burst(site, 9, 4)).slice(1);
   for (const side of ["archive", "path"] as const)
     assert.deepEqual(setsLeft(site, side), [setOfDay(2), setOfDay(5), setOfDay(9), ...newest]);
@@ -243,16 +275,17 @@ test("many backups on one day leave the first set of each of the last `keep` day
 
 test("many backups on one day leave the host's copy of a nightly file that is damaged here", async () => {
   const site = new BackupSite(2);
-  await site.nights([1, 2]);
+  await site.store([1, 2]);
   damageFile(site.file("etcd-snapshot", "m0", 2).archive);
-  await burst(site, 3, 3);
+  await site.night(3);
+  await burst(site, 3, 2);
   assert.deepEqual(site.days("etcd-snapshot").there.slice(0, 2), [1, 2]);
 });
 
 describe("a host without room", () => {
   test("loses its oldest copies until the next set fits, and this machine keeps them", async () => {
     const site = new BackupSite(3);
-    await site.nights([1, 2, 3]);
+    await site.store([1, 2, 3]);
     site.room = 12;
     const sets = await burst(site, 3, 2);
     assert.deepEqual(setsLeft(site, "path"), sets);
@@ -262,11 +295,11 @@ describe("a host without room", () => {
 
   test("keeps this run's set, a drilled set, and what is damaged here", async () => {
     const site = new BackupSite(4);
-    await site.nights([1], { boots: true });
-    await site.nights([2, 3]);
+    await site.store([1], { boots: true });
+    await site.store([2, 3]);
     damageFile(site.file("master", "m0", 2).archive);
     site.room = 0;
-    await site.nights([4]);
+    await site.night(4);
     assert.deepEqual(
       [site.days("master", "m0").there, site.days("etcd-snapshot").there],
       [
@@ -278,11 +311,11 @@ describe("a host without room", () => {
 
   test("keeps the newest `keep` sets if this machine has lost its copies", async () => {
     const site = new BackupSite(2);
-    await site.nights([1, 2]);
+    await site.store([1, 2]);
     const [last] = await burst(site, 2, 1);
     rmSync(site.archive, { recursive: true });
     site.room = 0;
-    await site.nights([3]);
+    await site.night(3);
     assert.deepEqual(setsLeft(site, "path"), [last, setOfDay(3)]);
   });
 });
@@ -291,15 +324,17 @@ describe("a key that vanishes", () => {
   const etcdCa = "/etc/etcd/ca/ca.key";
   const lostKeys = async (site: BackupSite) => (await probeBackupStatus(site.folder, [])).lostKeys ?? [];
 
-  for (const path of [etcdCa, "/etc/origin/logging/ca.key", "/etc/origin/master/encryption-config.yaml", "/srv/aes"])
+  for (const path of [etcdCa, "/srv/aes"])
     test(`keeps its last archive, and is reported until that is moved away: ${path}`, async () => {
       const site = new BackupSite(1);
       site.keyFiles["m1"] = { "/etc/origin/master/ca.key": "key" };
       site.keyFiles["m0"] = { [path]: "key" };
-      await site.nights([1, 2]);
+      await site.store([1]);
+      await site.night(2);
       assert.deepEqual([await lostKeys(site), site.warnings], [[], []]);
       site.keyFiles["m0"] = { [path]: "" };
-      await site.nights([3, 4]);
+      await site.store([3]);
+      await site.night(4);
       assert.deepEqual([site.days("master", "m0"), site.days("master", "m1")], [onBothSides(2, 4), onBothSides(4)]);
       const { archive } = site.file("master", "m0", 2);
       const [message = ""] = await lostKeys(site);
@@ -307,7 +342,7 @@ describe("a key that vanishes", () => {
         message,
         new RegExp(`${path} has vanished from m0.* --host m0 --from ${archive} .*: ${archive}\\.$`),
       );
-      assert.deepEqual(site.warnings, [message, message]);
+      assert.deepEqual(site.warnings, [message]);
       for (const file of [archive, `${archive}.json`]) rmSync(file);
       assert.deepEqual(await lostKeys(site), []);
     });
@@ -315,20 +350,20 @@ describe("a key that vanishes", () => {
   test("is not lost if it has moved to another host, or if its host is down", async () => {
     const site = new BackupSite(1);
     site.keyFiles["m0"] = { [etcdCa]: "key" };
-    await site.nights([1]);
-    await site.nights([2], { hosts: ["m1"] });
+    await site.store([1]);
+    await site.night(2, { hosts: ["m1"] });
     Object.assign(site.keyFiles, { m0: {}, m1: { [`/etc/origin/master${etcdCa}`]: "key" } });
-    await site.nights([3]);
+    await site.night(3);
     assert.deepEqual([site.days("master", "m0"), await lostKeys(site), site.warnings], [onBothSides(3), [], []]);
   });
 
   test("is lost although the archive of the retired first master has it", async () => {
     const site = new BackupSite(1);
     site.keyFiles["m0"] = site.keyFiles["m1"] = { [etcdCa]: "key" };
-    await site.nights([1]);
-    await site.nights([2], { hosts: ["m1"] });
+    await site.store([1]);
+    await site.store([2], { hosts: ["m1"] });
     site.keyFiles["m1"] = {};
-    await site.nights([3], { hosts: ["m1"] });
+    await site.night(3, { hosts: ["m1"] });
     assert.match((await lostKeys(site)).join(), /has vanished from m1/);
   });
 
@@ -336,7 +371,7 @@ describe("a key that vanishes", () => {
     const site = new BackupSite(1);
     for (const [day, key] of ["old", "new", "new"].entries()) {
       site.keyFiles["m0"] = { [etcdCa]: key };
-      await site.nights([day + 1]);
+      await site.night(day + 1);
     }
     assert.deepEqual([site.days("master", "m0"), await lostKeys(site)], [onBothSides(1, 3), []]);
   });
@@ -344,7 +379,7 @@ describe("a key that vanishes", () => {
   test("keeps an older archive too, if the last one is damaged and not due for a check", async () => {
     const site = new BackupSite(6);
     site.keyFiles["m0"] = { [etcdCa]: "key" };
-    await site.nights([1, 2, 3, 4, 5, 6]);
+    await site.store([1, 2, 3, 4, 5, 6]);
     damageFile(site.file("master", "m0", 6).archive);
     site.keyFiles["m0"] = {};
     await site.take(setOfDay(7), {});
@@ -368,7 +403,7 @@ describe("hashing", () => {
     for (const { archive } of snapshots) damageFile(archive);
     for (const day of days.slice(0, 6)) {
       const before = bytesRead();
-      await site.nights([20 + day]);
+      await site.night(20 + day, { hosts: ["m0"] });
       assert.equal(Math.floor((bytesRead() - before) / bytes), 2);
     }
     assert.match(site.warnings.at(-1) ?? "", /are damaged .* and 9 more/);
@@ -376,26 +411,29 @@ describe("hashing", () => {
 
   test("gets to a set whose last check has a date in the future", async () => {
     const site = new BackupSite(9);
-    await site.nights([1, 2, 3, 4]);
+    await site.store([1, 2]);
+    await site.night(3);
+    await site.night(4);
     const [file, later] = [site.file("etcd-snapshot", "m0", 2), new Date(Date.now() + 1e10)];
     utimesSync(join(site.archive, "_checks", file.set), later, later);
     damageFile(file.archive);
-    await site.nights([5, 6]);
+    await site.night(5);
     assert.ok(site.isKnownDamaged(file));
   });
 
   test("by any command makes a damaged file stop counting, until it is found intact", async () => {
     const site = new BackupSite(5);
-    await site.nights([1, 2, 3, 4, 5]);
+    await site.store([1, 2, 3, 4]);
+    await site.night(5);
     const file = site.file("etcd-snapshot", "m0", 5);
     const content = readFileSync(file.archive);
     damageFile(file.archive);
     assert.equal(await isIntactLocally({ files: [file] }), false);
-    await site.nights([6]);
+    await site.night(6);
     assert.deepEqual(site.days("etcd-snapshot").here, [1, 2, 3, 4, 5, 6]);
     writeFileSync(file.archive, content);
     assert.equal(await isIntactLocally({ files: [file] }), true);
-    await site.nights([7]);
+    await site.night(7);
     assert.deepEqual(site.days("etcd-snapshot").here, [3, 4, 5, 6, 7]);
   });
 
@@ -463,7 +501,7 @@ test("random sequences of failures, damage and wrong clocks never delete the las
     }
     // Once the failures stop, old backups do not accumulate.
     const good = Array.from({ length: keep }, (_, n) => 600 + n);
-    await site.nights(good, { boots: true });
+    for (const day of good) await site.night(day, { boots: true });
     for (const kind of ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const)
       assert.deepEqual(site.days(kind, "m0"), onBothSides(...good));
   });

@@ -1,25 +1,25 @@
-/** What this machine knows of drills and recoveries limits what an upload deletes. The remote is a fake. */
+/** What an upload deletes. The remote is a fake. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, test } from "node:test";
+import { describe, test, type TestContext } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { uploadBackups } from "../../../providers/backup/off-site/apply-upload.ts";
 import { OffSiteStore } from "../../../providers/backup/off-site/collect.ts";
+import type { RemoteObject } from "../../../providers/backup/off-site/objects.ts";
+import { signingKeyFrom } from "../../../providers/backup/off-site/signatures.ts";
 import { keepSets } from "../../../providers/backup/store/kept-sets.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
+import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import { saveDrillIn, setOfDay } from "../stored-files.ts";
 import { setsIn, signingKey, uploadOn } from "./listing.ts";
 
 const recipient = await identityToRecipient(await generateIdentity());
-const objects = [1, 2, 3].flatMap((day) => uploadOn(day));
-const sets = setsIn(objects);
-const setNamed = (name: string) => sets.find((set) => set.name === name);
-const store = { location: "a:b/id", objects, sets, projectSets: sets, setNamed };
+const location = "a:b/id";
+const nightly: Record<number, RemoteObject[]> = { 1: uploadOn(1), 2: uploadOn(2), 3: uploadOn(3) };
 
 type Prepare = (archive: string) => Promise<void> | void;
-const nothing: Prepare = () => undefined;
 const passedDrillOn =
   (day: number): Prepare =>
   (archive) =>
@@ -27,33 +27,129 @@ const passedDrillOn =
 const damagedDrillList: Prepare = (archive) => writeFileSync(join(archive, "_drills.json"), "{");
 const recoveryFromFirstDay: Prepare = (archive) => keepSets(archive, setOfDay(2), [setOfDay(1)]);
 
-describe("with remoteKeep: 1 on day 3", () => {
-  const cases: Record<string, [drill: boolean, Prepare, deleted: number[]]> = {
-    "the older sets are deleted": [false, nothing, [1, 2]],
-    "the last set that passed a drill stays": [false, passedDrillOn(1), [2]],
-    "a recovery's source stays": [false, recoveryFromFirstDay, [2]],
-    "nothing is deleted while it is unknown which set passed a drill": [false, damagedDrillList, []],
-    "with `backup.drill`, an older set's drill deletes nothing": [true, passedDrillOn(2), []],
-    "with `backup.drill`, the new set's drill deletes the older sets": [true, passedDrillOn(3), [1, 2]],
+interface Situation {
+  /** What differs from one upload on each of the days 1, 2 and 3. */
+  readonly uploads?: Record<number, RemoteObject[]>;
+  /** The objects of an earlier project. */
+  readonly former?: RemoteObject[];
+  readonly backup?: object;
+  readonly prepare?: Prepare;
+  /** What every call of rclone throws. */
+  readonly error?: Error;
+}
+
+async function uploadOnDay3(t: TestContext, { uploads, former = [], backup, prepare, error }: Situation) {
+  const archive = mkdtempSync(join(tmpdir(), "upload-"));
+  t.after(() => rmSync(archive, { recursive: true }));
+  const encrypt = join(archive, "key.pub");
+  writeFileSync(encrypt, recipient);
+  await prepare?.(archive);
+  const objects = Object.values({ ...nightly, ...uploads })
+    .flat()
+    .reverse();
+  const sets = setsIn(objects, former);
+  const calls: [command: string, paths?: string[]][] = [];
+  const rclone = (args: string[], { stdin }: { stdin?: string }) => {
+    if (args[0] === "rcat") return Promise.resolve("");
+    calls.push(stdin === undefined ? [args.join(" ")] : [args.join(" "), stdin.split("\n").slice(0, -1)]);
+    return error ? Promise.reject(error) : Promise.resolve("");
   };
-  for (const [title, [drill, prepare, deleted]] of Object.entries(cases))
+  const [succeed, setNamed] = [() => Promise.resolve(), (name: string) => sets.find((set) => set.name === name)];
+  const store = {
+    location,
+    objects,
+    sets,
+    projectSets: setsIn(objects),
+    setNamed,
+    rclone,
+    list: succeed,
+    trust: succeed,
+  };
+  t.mock.method(OffSiteStore, "open", () => Promise.resolve(store));
+  const settings = checkSettings({
+    masters: { m0: { address: "192.0.2.1" } },
+    inventory: {},
+    backup: { remote: "a:b", remoteKeep: 1, encrypt, ...backup },
+  });
+  const warnings: string[] = [];
+  const [log, warn] = [() => undefined, (text: string) => warnings.push(text)];
+  const result = await uploadBackups({ archive, settings, current: setOfDay(3), signingKey, log, warn });
+  return { deleted: result?.deleted, calls, warnings };
+}
+
+describe("with remoteKeep: 1 on day 3", () => {
+  const [drill, keepTwo, otherCa] = [{ drill: true }, { remoteKeep: 2 }, { ca: "b".repeat(16) }];
+  const unfinished = (day: number, options = {}) => uploadOn(day, options).slice(0, -1);
+  const cases: Record<string, [Situation, deleted: number[], warning?: RegExp]> = {
+    "the last set that passed a drill stays": [{ prepare: passedDrillOn(1) }, [2]],
+    "a recovery's source stays": [{ prepare: recoveryFromFirstDay }, [2]],
+    "nothing is deleted while it is unknown which set passed a drill": [{ prepare: damagedDrillList }, []],
+    "with `backup.drill`, an older set's drill deletes nothing": [{ backup: drill, prepare: passedDrillOn(2) }, []],
+    "with `backup.drill`, the new set's drill deletes the older sets": [
+      { backup: drill, prepare: passedDrillOn(3) },
+      [1, 2],
+    ],
+    "nothing is deleted without the setting": [{ backup: { remoteKeep: undefined } }, []],
+    "nothing is deleted if the new set is not there": [{ uploads: { 3: unfinished(3) } }, []],
+    "another cluster's set stays": [{ uploads: { 1: uploadOn(1, otherCa) } }, [2], /sets of another cluster/],
+    "another cluster's set does not count": [
+      { uploads: { 2: uploadOn(2, otherCa) }, backup: keepTwo },
+      [],
+      /sets of another cluster/,
+    ],
+    "a set whose owner is unclear stays": [
+      { uploads: { 0: uploadOn(0, otherCa), 1: uploadOn(1, { ca: "none" }) } },
+      [2],
+      /It is unclear which cluster/,
+    ],
+    "a set whose owner is unclear does not count": [
+      { uploads: { 0: uploadOn(0, otherCa), 2: uploadOn(2, { ca: "none" }) }, backup: keepTwo },
+      [],
+      /It is unclear which cluster/,
+    ],
+    "an earlier project's set stays": [{ uploads: { 1: [] }, former: uploadOn(1) }, [2]],
+    "an earlier project's set does not count": [{ uploads: { 2: [] }, former: uploadOn(2), backup: keepTwo }, []],
+    "an unsigned set expires": [{ uploads: { 1: uploadOn(1, { key: signingKeyFrom("2".repeat(64)) }) } }, [1, 2]],
+    "an unfinished upload expires, but not a newer one": [{ uploads: { 1: unfinished(1), 4: unfinished(4) } }, [1, 2]],
+    "an unfinished upload stays unless it has this cluster's CA": [
+      { uploads: { 1: unfinished(1, otherCa), 2: unfinished(2, { ca: "none" }) } },
+      [],
+    ],
+  };
+  for (const [title, [situation, days, warning = /^$/]] of Object.entries(cases))
     test(title, async (t) => {
-      const archive = mkdtempSync(join(tmpdir(), "upload-"));
-      t.after(() => rmSync(archive, { recursive: true }));
-      const encrypt = join(archive, "key.pub");
-      writeFileSync(encrypt, recipient);
-      await prepare(archive);
-      const succeed = () => Promise.resolve("");
-      t.mock.method(OffSiteStore, "open", () =>
-        Promise.resolve({ ...store, rclone: succeed, list: succeed, trust: succeed }),
-      );
-      const backup = { remote: "a:b", remoteKeep: 1, encrypt, drill };
-      const settings = checkSettings({ masters: { m0: { address: "192.0.2.1" } }, inventory: {}, backup });
-      const [log, warn] = [() => undefined, (text: string) => assert.fail(text)];
-      const result = await uploadBackups({ archive, settings, current: setOfDay(3), signingKey, log, warn });
-      assert.deepEqual(
-        result?.deleted,
-        deleted.map((day) => setOfDay(day)),
-      );
+      const { deleted, calls, warnings } = await uploadOnDay3(t, situation);
+      const touched = new Set(calls.flatMap(([, paths = []]) => paths.map((path) => path.split("/")[0])));
+      const expected = days.map((day) => setOfDay(day));
+      assert.deepEqual([deleted, [...touched]], [expected, expected]);
+      assert.match(warnings.join(), warning);
     });
+
+  test("the oldest set goes first, and its markers before its files", async (t) => {
+    const deletionOf = (day: number) => {
+      const paths = uploadOn(day).map(({ path }) => path);
+      return [
+        [`delete --files-from-raw - ${location}`, paths.slice(-2).sort()],
+        [`delete --files-from-raw - ${location}`, paths.slice(0, -2).sort()],
+        [`rmdirs ${location}/${setOfDay(day)}`],
+      ];
+    };
+    assert.deepEqual((await uploadOnDay3(t, {})).calls, [1, 2].flatMap(deletionOf));
+  });
+
+  test("rclone is never told to delete an empty list", async (t) => {
+    const { calls } = await uploadOnDay3(t, { uploads: { 1: uploadOn(1).slice(0, 1), 2: [] } });
+    assert.deepEqual(
+      calls.map(([, paths]) => paths?.length),
+      [1, undefined],
+    );
+  });
+
+  test("a bucket that forbids deletion ends it with a warning, but a bug is not hidden", async (t) => {
+    const error = new Refusal("off-site-failed", { summary: "Access denied." });
+    const { deleted, calls, warnings } = await uploadOnDay3(t, { error });
+    assert.deepEqual([deleted, calls.length], [[], 1]);
+    assert.match(warnings.join(), /Access denied[^]*remove `backup\.remoteKeep`/);
+    await assert.rejects(uploadOnDay3(t, { error: new TypeError("bug") }), TypeError);
+  });
 });

@@ -12,6 +12,8 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import fileSystem from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { planBackups } from "../../../providers/backup/plan.ts";
@@ -19,6 +21,7 @@ import { findReasonNotToDestroy } from "../../../providers/checks/destroying-cre
 import { destroyFilesScript } from "../../../providers/cluster/credentials/destroy-script.ts";
 import { hashedFilesScript, parseHashedFiles } from "../../../providers/cluster/credentials/facts.ts";
 import { destroyableCredentials } from "../../../providers/cluster/credentials/table.ts";
+import { masterPaths } from "../../../providers/cluster/paths.ts";
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
@@ -28,6 +31,9 @@ import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { machineOf, systemUuidPath } from "../../../providers/formats/machines.ts";
 import { asEtcdMembers } from "../../../providers/formats/roles.ts";
+import type { Refusal } from "../../../providers/formats/text/refusal.ts";
+import type { CommandOptions } from "../../../providers/remote/host/host.ts";
+import { readLocalMachine } from "../../../providers/remote/machine/local-host.ts";
 import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
@@ -67,6 +73,8 @@ const machine = isReachable(facts) ? facts.identity.machineId : assert.fail("not
 const identities: KnownIdentities = { [name]: { machine: machineOf(machine) } };
 const withUuid = machineOf(machine, "4c4c4544-0042-3510-8054-b4c04f4e3332");
 const storedWithUuid = { lastUpIdentities: { [name]: { machine: withUuid } } };
+
+const leavesEtcd = (of: Change): Change => withLeaving(of, asEtcdMembers({ [name]: masterAddress(3) }));
 
 function withClone(hostname: string): World {
   const world = withMaster(retiredChange, name, ({ identity }) => ({ identity: { ...identity, ...withUuid } }));
@@ -148,24 +156,21 @@ const context = (world: World = retiredChange, more: object = {}): StepContext =
     ...more,
   } as unknown as Session,
 });
-const destroy = (world?: World, more?: object): Promise<void> =>
-  destroyCredentials(context(world, more), { host: name }, root());
-
-beforeEach(() => {
-  lines = [];
-  host = new FakeShellHost(listingTools);
-  for (const [path, text] of Object.entries({ ...saved, ...unsaved, ...notOurs })) host.file(`root${path}`, text);
-  symlinkSync("kubelet-client-1.pem", at("/etc/origin/node/certificates/kubelet-client-current.pem"));
-  symlinkSync(at("/etc/pki/shop.key"), at("/etc/origin/master/named_certificates/linked.key"));
-  linkSync(at("/etc/etcd/ca/ca.crt"), at("/etc/etcd/generated_certs/linked.crt"));
-  linkSync(at("/etc/origin/master/ca.key"), at("/etc/etcd/generated_certs/linked.key"));
-  archived(saved);
-});
-afterEach(() => {
-  host.remove();
-});
+const destroy = (): Promise<void> => destroyCredentials(context(), { host: name }, root());
 
 describe("on the host", () => {
+  beforeEach(() => {
+    host = new FakeShellHost(listingTools);
+    for (const [path, text] of Object.entries({ ...saved, ...unsaved, ...notOurs })) host.file(`root${path}`, text);
+    symlinkSync("kubelet-client-1.pem", at("/etc/origin/node/certificates/kubelet-client-current.pem"));
+    symlinkSync(at("/etc/pki/shop.key"), at("/etc/origin/master/named_certificates/linked.key"));
+    linkSync(at("/etc/etcd/ca/ca.crt"), at("/etc/etcd/generated_certs/linked.crt"));
+    linkSync(at("/etc/origin/master/ca.key"), at("/etc/etcd/generated_certs/linked.key"));
+    archived(saved);
+    lines = [];
+  });
+  afterEach(() => host.remove());
+
   it("destroys only the files that an archive holds, and a second run has nothing to do", async () => {
     await destroy();
     assert.deepEqual(there(saved), []);
@@ -185,13 +190,6 @@ describe("on the host", () => {
     assert.ok(there(saved).length > 0 && there(saved).length < Object.keys(saved).length);
     await destroy();
     assert.deepEqual(there(saved), []);
-  });
-  it("skips the permission check if there are no credentials", async () => {
-    host.remove();
-    host = new FakeShellHost(listingTools);
-    host.file("root/proc/mounts", localMounts);
-    await destroy(before.world);
-    assert.deepEqual(lines, [`${name}: found no credentials to destroy`]);
   });
   it("[slow] reports files that cannot be destroyed, with the command to do it manually", async () => {
     host.fake("shred", 'echo "shred: $3: Operation not permitted" >&2; exit 1');
@@ -230,11 +228,6 @@ describe("on the host", () => {
       });
       assert.deepEqual(there(saved), Object.keys(saved));
     });
-  it("a file is kept if the archive has its content only under another name", async () => {
-    host.file("root/etc/origin/master/copy.key", "ca key");
-    await destroy();
-    assert.equal(host.read("root/etc/origin/master/copy.key"), "ca key");
-  });
   it("a file is kept if its folder has become a network mount since it was listed", async () => {
     const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
     host.file("root/proc/mounts", `${localMounts}nas:/root /root nfs4 rw 0 0\n`);
@@ -283,40 +276,218 @@ describe("on the host", () => {
   });
 });
 
-describe("nothing is destroyed", () => {
-  const refused = async (why: RegExp, world?: World, more?: object): Promise<void> => {
-    await assert.rejects(destroy(world, more), ({ name: kind, message }: Error) => {
-      assert.equal(kind, "Refusal");
-      assert.match(message, why);
+describe("on a host that only records its scripts", () => {
+  type Files = Readonly<Record<string, string>>;
+  const [caKey, masterConfig, kubeconfig] = [
+    "/etc/origin/master/ca.key",
+    masterPaths.masterConfig,
+    "/root/.kube/config",
+  ];
+  const key: Files = { [caKey]: "ca key" };
+  const hashed = (files: Files) => Object.entries(files).map(([path, text]) => ({ path, sha256: sha256(text) }));
+  const destroying = (files: Files): string => destroyFilesScript(machineOf(machine), hashed(files));
+  const numberedKeys = (count: number): Files =>
+    Object.fromEntries(Array.from({ length: count }, (_, n) => [`/etc/etcd/generated_certs/${n}.key`, `key ${n}`]));
+  const archiveOfDay = (day: number, files: Files, more: object = {}): string => {
+    const file = host.at("archive", name, `${name}-2026110${day}-101500-abc123.tar.gz`);
+    archived(files, { takenAt: `2026-11-0${day}T10:15:00.000Z`, ...more }, file);
+    return file;
+  };
+
+  let sent: [script: string, deadline: number][];
+  const scripts = (): string[] => sent.map(([script]) => script);
+  beforeEach(() => {
+    [lines, sent, host] = [[], [], new FakeShellHost()];
+  });
+  afterEach(() => host.remove());
+
+  interface Situation {
+    readonly world?: World;
+    readonly known?: KnownIdentities;
+    readonly change?: Change;
+    /** The credentials that the host must be asked for. */
+    readonly searched?: typeof table;
+    /** The paths that links resolve to. */
+    readonly real?: Files;
+    /** If set, the files survive. */
+    readonly stderr?: string;
+  }
+
+  function destroyRecorded(files: Files, situation: Situation = {}): Promise<void> {
+    const { world = retiredChange, known = identities, searched = table, real = {}, stderr } = situation;
+    const ask = (script: string) => {
+      assert.equal(script, hashedFilesScript(searched));
+      const listing = hashed(files)
+        .filter(
+          ({ path }) =>
+            stderr !== undefined ||
+            !scripts()
+              .join()
+              .includes(real[path] ?? path),
+        )
+        .map(({ path, sha256 }) => `file 0 ${path}\nreal ${real[path] ?? path}\nsha256 ${sha256}\n`);
+      return Promise.resolve({ stdout: probeOutput({ files: `${listing.join("")}end\n` }) });
+    };
+    const run = (script: string, { deadline }: CommandOptions) => {
+      sent.push([script, deadline]);
+      return Promise.resolve({ stderr: stderr ?? "" });
+    };
+    // The cache still shows a host that has left.
+    let facts = retiredChange;
+    const { session, ...rest } = context(world, {
+      forget: () => (facts = world),
+      collectFacts: (asked: Change) => Promise.resolve({ world: facts, change: asked }),
+      host: (asked: string) => (asked === name ? { name, ask, run } : assert.fail(asked)),
+    });
+    const sharedFacts = { ...noSharedFacts, identities: known };
+    return destroyCredentials({ ...rest, session, sharedFacts, change: situation.change ?? change }, { host: name });
+  }
+
+  const refused = async (why: RegExp, situation?: Situation): Promise<void> => {
+    await assert.rejects(destroyRecorded(key, situation), (error: Refusal) => {
+      assert.equal(error.code, "credentials-kept");
+      assert.match(error.message, why);
       assert.match(
-        message,
+        error.message,
         /fix the cause and run `pulumi up`\. To finish the retirement without this step, set `openshift-masters:credentials` to `keep`/,
       );
       return true;
     });
-    assert.deepEqual(there(saved), Object.keys(saved));
+    assert.deepEqual(sent, []);
   };
-  it("without an archive", async () => {
-    host.file(`${archive()}.json`, "{}");
-    await refused(/archive\/master-3\S+ has no intact backup archive/);
+
+  it("users' kubeconfigs go first, then master-config.yaml, then the rest", async () => {
+    const files = { ...key, [masterConfig]: "config", [kubeconfig]: "user" };
+    archived(files);
+    await destroyRecorded(files);
+    assert.deepEqual(sent, [[destroying({ [kubeconfig]: "user", [masterConfig]: "config", ...key }), 48]]);
+    assert.equal(lines.length, 1);
   });
-  it("if the archive was altered, unless an older one is intact", async () => {
-    writeFileSync(archive(), "altered");
-    await refused(/archive\/master-3\S+ has no intact backup archive/);
-    const older = host.at("archive", name, `${name}-20261120-101500-abc123.tar.gz`);
-    archived({ "/etc/origin/master/ca.key": "ca key" }, { takenAt: "2026-11-20T10:15:00.000Z" }, older);
-    await destroy();
-    assert.deepEqual(
-      Object.keys(saved).filter((path) => !existsSync(at(path))),
-      ["/etc/origin/master/ca.key"],
+  it("skips the permission check if there are no credentials", async () => {
+    await destroyRecorded({}, { world: before.world });
+    assert.deepEqual(lines, [`${name}: found no credentials to destroy`]);
+  });
+  it("one command destroys 50 files, and their copies", async () => {
+    const [files, copy] = [numberedKeys(100), { [caKey]: "key 0" }];
+    archived({ ...files, ...copy });
+    await destroyRecorded({ ...files, ...copy });
+    const second = Object.fromEntries(Object.entries(files).slice(50));
+    assert.deepEqual(scripts(), [destroying({ ...numberedKeys(50), ...copy }), destroying(second)]);
+  });
+  it("the search depends on the role, the backup folder and the host's configured paths", async () => {
+    const credentialPaths = { files: ["/srv/tls/key"], folders: [] };
+    const hosts = { ...change.hosts, [name]: { ...change.hosts[name], credentialPaths } };
+    await destroyRecorded(
+      {},
+      { change: { ...change, hosts }, searched: destroyableCredentials(name, "/backup", "master", credentialPaths) },
+    );
+    await destroyRecorded(
+      {},
+      { change: leavesEtcd(change), searched: destroyableCredentials(name, "/backup", "etcd") },
+    );
+    assert.deepEqual(sent, []);
+  });
+  for (const archivedAs of [caKey, "/srv/ca.key"])
+    it(`a file behind a linked folder is destroyed if it is archived as ${archivedAs}`, async () => {
+      archived({ [archivedAs]: "ca key" });
+      await destroyRecorded(key, { real: { [caKey]: "/srv/ca.key" } });
+      assert.deepEqual(scripts(), [destroying({ "/srv/ca.key": "ca key" })]);
+    });
+  it("files that survive are reported with the host's errors, and a command that destroys the first 12", async () => {
+    archived(numberedKeys(13));
+    const command = `shred -u -- ${Object.keys(numberedKeys(12)).join(" ")}\n`;
+    await assert.rejects(
+      destroyRecorded(numberedKeys(13), { stderr: "shred: not permitted\n" }),
+      ({ message }: Error) => {
+        assert.match(
+          message,
+          /^Could not destroy 13 credential files on master-3\.example\.com\..*first 12 of 13[^]*\| shred: not permitted$/,
+        );
+        return message.includes(command);
+      },
     );
   });
-  it("if the archive is from another machine", async () => {
-    archived(saved, { machineId: "0".repeat(32) });
-    await refused(/archive\/master-3\S+ has no intact backup archive of these credentials/);
-  });
-  it("before the host has left", () => refused(/the host is still an etcd member/, before.world));
 
+  const entry = { path: caKey.slice(1), type: "file", size: 1, sha256: sha256("ca key") };
+  const otherFile = { ...entry, path: "etc/other" };
+  const link = { path: entry.path, type: "link", size: 0, target: otherFile.path };
+  const entriesCases: Record<string, [entries: object[], isDestroyed: boolean]> = {
+    "a hard link to its content": [[otherFile, link], true],
+    "a symbolic link to its content": [[otherFile, { ...link, type: "symlink" }], false],
+    "a hard link to nothing": [[link], false],
+    "its content under another name": [[otherFile], false],
+    "other content": [[{ ...entry, sha256: sha256("before") }], false],
+    "no regular file": [[{ ...entry, type: "other" }], false],
+    "a file that is too large to restore": [[{ ...entry, size: 2 ** 40 }], false],
+  };
+  for (const [what, [entries, isDestroyed]] of Object.entries(entriesCases))
+    it(`a file is ${isDestroyed ? "destroyed" : "kept"} if the archive has ${what}`, async () => {
+      archived(key, { entries });
+      await destroyRecorded(key);
+      assert.deepEqual(scripts(), isDestroyed ? [destroying(key)] : []);
+    });
+  it("the intact archives add up, and an altered one adds nothing", async () => {
+    const [config, user] = [{ [masterConfig]: "config" }, { [kubeconfig]: "user" }];
+    archiveOfDay(1, { ...key, ...config });
+    writeFileSync(archiveOfDay(2, user), "altered");
+    archiveOfDay(3, { ...key, ...numberedKeys(1) });
+    await destroyRecorded({ ...key, ...config, ...user, ...numberedKeys(1) });
+    assert.deepEqual(scripts(), [destroying({ ...config, ...key, ...numberedKeys(1) })]);
+  });
+  it("an older archive is not read if the newest has all that it could add", async (t) => {
+    archiveOfDay(1, { ...key, "/etc/other": "x" });
+    const newest = archiveOfDay(2, key);
+    const open = t.mock.method(fileSystem, "open");
+    syncBuiltinESMExports();
+    try {
+      await destroyRecorded(key);
+    } finally {
+      open.mock.restore();
+      syncBuiltinESMExports();
+    }
+    assert.deepEqual(
+      open.mock.calls.map((call) => call.arguments[0]),
+      [newest],
+    );
+  });
+  it("an encrypted archive is checked by the hash of the stored file", async () => {
+    archived(key, { encrypted: {}, sha256: sha256("plain"), stored: { sha256: sha256(`archive of ${caKey}`) } });
+    await destroyRecorded(key);
+    assert.deepEqual(scripts(), [destroying(key)]);
+  });
+
+  for (const [what, manifest] of Object.entries({
+    "has no valid manifest": { entries: undefined },
+    "was altered": { sha256: sha256("before") },
+    "is from another machine": { machineId: "0".repeat(32) },
+    "is from another host": { host: master(2) },
+    "is encrypted, and its hash is unknown": { encrypted: {} },
+  }))
+    it(`nothing is destroyed if the archive ${what}`, () => {
+      archived(key, manifest);
+      return refused(/archive\/master-3\S+ has no intact backup archive of these credentials/);
+    });
+  it("nothing is destroyed if the archive is gone", () => {
+    rmSync(archiveOfDay(1, key));
+    return refused(/has no intact backup archive/);
+  });
+  it("nothing is destroyed unless fresh facts show that the host has left", async () => {
+    archived(key);
+    await refused(/credentials on master-3\S+ were not destroyed[^]*the host is still an etcd member/, {
+      world: before.world,
+    });
+    await refused(/the host is unreachable/, { world: unreachable(retiredChange, name) });
+  });
+  it("nothing is destroyed on the machine that runs this program", async () => {
+    const local = await readLocalMachine();
+    const own = { ...local, machineId: local.machineId || machine };
+    archived(key, own);
+    const world = withMaster(retiredChange, name, ({ identity }) => ({ identity: { ...identity, ...own } }));
+    await refused(/pulumi is running on the retired host itself/, { world, known: { [name]: { machine: own } } });
+  });
+});
+
+describe("a reason not to destroy", () => {
   const node = { unit: "origin-node", active: false, enabled: true, stale: false };
   const well = before.world.hosts[master(0)];
   const members = (isReachable(well) ? well.etcd?.members : undefined) ?? assert.fail();
@@ -456,7 +627,6 @@ describe("the plan", () => {
       );
   });
   it("destroys the credentials of a host that leaves etcd only if it is neither a master nor a node", () => {
-    const leavesEtcd = (of: Change): Change => withLeaving(of, asEtcdMembers({ [name]: masterAddress(3) }));
     const kinds = (world: World, of: Change) => planReport(world, leavesEtcd(of), resourceChain).map((step) => step.do);
     const staysMaster = { ...changeWithout(4, []), settings: change.settings };
     assert.deepEqual(kinds(before.world, staysMaster), ["report"]);

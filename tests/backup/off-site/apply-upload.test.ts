@@ -7,7 +7,7 @@ import { describe, test, type TestContext } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { uploadBackups } from "../../../providers/backup/off-site/apply-upload.ts";
 import { OffSiteStore } from "../../../providers/backup/off-site/collect.ts";
-import type { RemoteObject } from "../../../providers/backup/off-site/objects.ts";
+import { ownerMarker, type RemoteObject } from "../../../providers/backup/off-site/objects.ts";
 import { signingKeyFrom } from "../../../providers/backup/off-site/signatures.ts";
 import { keepSets } from "../../../providers/backup/store/kept-sets.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
@@ -80,6 +80,9 @@ async function uploadOnDay3(t: TestContext, { uploads, former = [], backup, prep
 describe("with remoteKeep: 1 on day 3", () => {
   const [drill, keepTwo, otherCa] = [{ drill: true }, { remoteKeep: 2 }, { ca: "b".repeat(16) }];
   const unfinished = (day: number, options = {}) => uploadOn(day, options).slice(0, -1);
+  const onMaster = (digest: string) => ({
+    labels: [ownerMarker("c".repeat(16), { route: digest, masters: [digest] })],
+  });
   const cases: Record<string, [Situation, deleted: number[], warning?: RegExp]> = {
     "the last set that passed a drill stays": [{ prepare: passedDrillOn(1) }, [2]],
     "a recovery's source stays": [{ prepare: recoveryFromFirstDay }, [2]],
@@ -104,6 +107,11 @@ describe("with remoteKeep: 1 on day 3", () => {
     ],
     "a set whose owner is unclear does not count": [
       { uploads: { 0: uploadOn(0, otherCa), 2: uploadOn(2, { ca: "none" }) }, backup: keepTwo },
+      [],
+      /It is unclear which cluster/,
+    ],
+    "a clone's set stays, although it has this cluster's CA": [
+      { uploads: { 1: uploadOn(1, onMaster("11111111")), 2: [], 3: uploadOn(3, onMaster("33333333")) } },
       [],
       /It is unclear which cluster/,
     ],

@@ -26,6 +26,7 @@ export function uploadOn(
     id = "00000000",
     key = signingKey,
     time = "021500",
+    labels = [] as readonly string[],
   } = {},
 ): RemoteObject[] {
   const set = setOfDay(day).replace("021500", time);
@@ -44,8 +45,9 @@ export function uploadOn(
   });
   const marker = (name: string): RemoteObject => ({ path: `${set}/${id}-${ca}/${name}`, bytes: 1 });
   const verified = marker(verifiedMarker(objects, { ca, revision: "7" }));
-  const paths = [...objects, verified].map(({ path }) => path);
-  return [...objects, marker(signatureMarker(paths, key)), verified];
+  const labelled = [...objects, ...labels.map(marker)];
+  const paths = [...labelled, verified].map(({ path }) => path);
+  return [...labelled, marker(signatureMarker(paths, key)), verified];
 }
 
 export const setsIn = (...uploads: readonly RemoteObject[][]): OffSiteSet[] =>

@@ -8,6 +8,7 @@ import {
   mkdirSync,
   openSync,
   readFileSync,
+  readlinkSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -228,12 +229,21 @@ describe("on the host", () => {
       });
       assert.deepEqual(there(saved), Object.keys(saved));
     });
-  it("a file is kept if its folder has become a network mount since it was listed", async () => {
-    const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
-    host.file("root/proc/mounts", `${localMounts}nas:/root /root nfs4 rw 0 0\n`);
+  it("a file is kept if it has changed since it was listed, or is now a link, a folder or on a network mount", async () => {
+    const victim = host.file("root/opt/config", "same");
+    host.file("root/proc/mounts", `${localMounts}nas:/x /nas nfs4 rw 0 0\n`);
+    const contents = { "/nas/key": "same", "/nas/.kube/config": "same", "/home/ops/.kube/config": "new" };
+    for (const [path, text] of Object.entries(contents)) host.file(at(path), text);
+    symlinkSync(victim, at("/etc/link.key"));
+    const files = [...Object.keys(contents), "/etc/link.key", "/opt"].map((path) => ({
+      path,
+      sha256: sha256("same"),
+      ...(path.includes(".kube") && { inUserHome: true as const }),
+    }));
     const { stderr } = await host.run(destroyFilesScript(machineOf(machine), files, root()));
-    assert.deepEqual(there(saved), ["/root/.kube/config"]);
-    assert.match(stderr, /^\/root\/\.kube\/config is not on a local file system$/m);
+    assert.equal(stderr, "/nas/.kube/config is not on a local file system\n/nas/key is not on a local file system\n");
+    for (const [path, text] of Object.entries({ ...contents, "/opt/config": "same" }))
+      assert.equal(readFileSync(at(path), "utf8"), text, path);
   });
   for (const shell of shells)
     it(`with ${shell}, overwrites a user's file, but not through a link that was created later`, async () => {
@@ -258,6 +268,14 @@ describe("on the host", () => {
         assert.equal(readFileSync(victim, "utf8"), "same");
         rmSync(dirname(at(path)), { recursive: true });
       }
+      // The user replaces the file after it was checked, and before it is opened.
+      host.file(at(path), "same");
+      symlinkSync(victim, `${at(path)}.link`);
+      await host.run(
+        `cd() { command cd "$@" && { [ ! -L config.link ] || mv config.link config; }; }\n${script}`,
+        shell,
+      );
+      assert.deepEqual([readlinkSync(at(path)), readFileSync(victim, "utf8")], [victim, "same"]);
       const open = openSync(host.file(at(path), "same"), "r");
       assert.equal((await host.run(script, shell)).stderr, "");
       assert.deepEqual([existsSync(at(path)), readFileSync(open, "latin1").startsWith("same")], [false, false]);

@@ -1,5 +1,8 @@
 /** What `recover` finds on three masters whose etcd has lost its quorum. A test changes one detail of it. */
+import type { RecoveryInput } from "../../providers/actions/recovery/plan.ts";
+import { decideScope } from "../../providers/actions/recovery/scope.ts";
 import type { RecoverySurvey } from "../../providers/actions/recovery/survey.ts";
+import type { MasterArchive } from "../../providers/cluster/master/return-facts.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
@@ -72,3 +75,62 @@ export const finishedRecovery: RecoveryRecord = {
   lost: {},
   memberIds: {},
 };
+
+/** Every reachable host records this recovery. By default, it is from the first master, and has only begun. */
+export function withRecordedRecovery(before: World, overrides: Partial<RecoveryRecord> = {}): World {
+  const pods = mapValues(before.hosts, (facts) =>
+    isReachable(facts) ? ["apiserver.yaml", "controller.yaml"] : undefined,
+  );
+  const recovery: RecoveryRecord = { ...finishedRecovery, phase: "begun", isRestored: false, pods, ...overrides };
+  return {
+    ...before,
+    hosts: mapValues(before.hosts, (facts) => (isReachable(facts) ? { ...facts, recovery } : facts)),
+  };
+}
+
+/** The pods on these masters are disabled, and no longer listen. */
+export const withStoppedPods = (before: World, ...numbers: readonly number[]): World =>
+  numbers.reduce(
+    (state, n) =>
+      withMaster(state, master(n), ({ pods, disabledPods, readiness }) => ({
+        pods: [],
+        disabledPods: [...disabledPods, ...pods],
+        listeners: [],
+        etcd: undefined,
+        readiness: { ...readiness, ready: false },
+      })),
+    before,
+  );
+
+/** This master is an empty machine. Its facts are those that it will have once the archive is restored. */
+export function withMasterToRebuild(before: World, n: number, overrides: Partial<MasterArchive> = {}): World {
+  const archive: MasterArchive = {
+    archive: `/backups/${master(n)}/${master(n)}-${snapshotSetOf(1).name}.tar.gz`,
+    takenAt: snapshotSetOf(1).takenAt,
+    paths: ["/etc/origin"],
+    passedOver: [],
+    lacks: { packages: undefined, images: [], optionalMissing: [] },
+    ...overrides,
+  };
+  const stopped = { active: false, enabled: false };
+  const restored = withMaster(withStoppedPods(before, n), master(n), ({ nodeService, flanneld }) => ({
+    etcdData: false,
+    nodeService: nodeService && { ...nodeService, ...stopped },
+    flanneld: flanneld && { ...flanneld, ...stopped },
+  }));
+  const archives = { ...before.returnFacts?.archives, [master(n)]: archive };
+  return { ...restored, returnFacts: { kept: {}, credentials: {}, archives } };
+}
+
+export const snapshotBackup = {
+  snapshot: { archive: "/backups/snapshot.db", sha256: "5a", bytes: 1000 },
+  v2: undefined,
+  nodes: [],
+};
+
+/** What the planner gets for a request. A new recovery has the id `new`. */
+export function recoveryInputOf(survey: RecoverySurvey, request: RecoveryRequest): RecoveryInput {
+  const scope = decideScope(survey, request, "new");
+  const backup = scope.buildFrom && "set" in scope.buildFrom ? snapshotBackup : undefined;
+  return { ...scope, world: survey.world, data: diskAt(500), backup };
+}

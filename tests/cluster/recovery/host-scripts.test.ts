@@ -1,7 +1,14 @@
 /** Runs the short scripts of a recovery on a fake host. The stories of `recover` use a real systemd. */
 import assert from "node:assert/strict";
 import { type TestContext, it } from "node:test";
-import { renewKubeconfigScript, restartKubeletScript } from "../../../providers/cluster/recovery/host-scripts.ts";
+import { masterPaths } from "../../../providers/cluster/paths.ts";
+import {
+  awaitStopScript,
+  renewKubeconfigScript,
+  restartKubeletScript,
+  writeRecordScript,
+} from "../../../providers/cluster/recovery/host-scripts.ts";
+import { copyProgramsScript } from "../../../providers/cluster/recovery/programs.ts";
 import { openPortsProbe, parseOpenPorts } from "../../../providers/cluster/recovery/survey-scripts.ts";
 import { type FakeHostResult, FakeShellHost } from "../../support/fake-host.ts";
 
@@ -10,7 +17,7 @@ const kubeconfig = (certificate: string): string =>
 
 /** Its openssl has the fault of RHEL 7's: `-checkend` prints nothing. A certificate is the word `valid` or `expired`. */
 function createHost(t: TestContext, nodeKubeconfig: string | undefined, show = "echo ActiveState=active") {
-  const host = new FakeShellHost(["dirname", "cp"]);
+  const host = new FakeShellHost(["dirname", "cp", "mkdir", "dd"]);
   t.after(() => host.remove());
   host.fake(
     "systemctl",
@@ -86,3 +93,54 @@ it("a silent port is open even if curl rounds the time to connect to zero, as RH
   const endpoints = ["silent:2379", "dropping:2379"];
   assert.deepEqual(parseOpenPorts((await host.run(openPortsProbe(endpoints))).stdout, endpoints).open, ["silent:2379"]);
 });
+
+for (const [title, input, code, record] of [
+  ["a complete record replaces the old one", "new", 0, "new"],
+  ["a record that was cut off does not replace the old one", "ne", 1, "old"],
+] as const)
+  it(title, async (t) => {
+    const { host, run } = createHost(t, undefined);
+    host.fake("flock", ":");
+    const script = writeRecordScript(3).replace(masterPaths.recovery, host.file("record", "old"));
+    assert.deepEqual([(await run(`printf ${input} | (${script})`)).code, host.read("record")], [code, record]);
+  });
+
+it("a manifest that was cut off starts no pod, and deletes no program", async (t) => {
+  const { host, run } = createHost(t, undefined);
+  host.clock();
+  host.fake("flock", ":");
+  host.file("node/pods/etcd.yaml", "");
+  host.file("programs/etcd", "kept");
+  const script = copyProgramsScript(3, "version").replaceAll(masterPaths.etcdPrograms, host.at("programs"));
+  const { stdout } = await run(`printf ne | (${script}); echo $?; ls -A "$HERE/node/pods"`);
+  assert.deepEqual([stdout, host.read("programs/etcd")], ["1\netcd.yaml\n", "kept"]);
+});
+
+/** Each look at the ports takes 30 s. `kill` only prints its arguments. */
+async function awaitStop(t: TestContext, ss: string): Promise<[number | null, string]> {
+  const { host, run } = createHost(t, undefined);
+  host.clock('echo $((now + 29)) >"$HERE/clock"');
+  host.fake("ss", ss);
+  for (const [pid, group] of Object.entries({ 11: "kubepods", 12: "system.slice", 13: "kubepods" }))
+    host.file(`proc/${pid}/cgroup`, group);
+  const { code, stdout } = await run(
+    `kill() { echo "$*"; }\n${awaitStopScript([2379]).replaceAll("/proc/", host.at("proc/"))}`,
+  );
+  return [code, stdout];
+}
+
+it("only a pod's process gets signals if its port stays open, and never haproxy", async (t) => {
+  const sockets = Object.entries({ 11: "etcd", 12: "other", 13: "haproxy" }).map(
+    ([pid, name]) => `echo 'LISTEN 0 128 *:2379 *:* users:(("${name}",pid=${pid},fd=5))'`,
+  );
+  assert.deepEqual(await awaitStop(t, ["echo State", ...sockets].join("\n")), [1, "-TERM 11\n-KILL 11\n-KILL 11\n"]);
+});
+
+it("a port counts as closed only if `ss` says so", async (t) =>
+  assert.deepEqual(
+    [await awaitStop(t, "echo State"), await awaitStop(t, "exit 1")],
+    [
+      [0, ""],
+      [1, ""],
+    ],
+  ));

@@ -132,7 +132,7 @@ describe("a request during an unfinished recovery", () => {
     [
       "begins anew if the first member is left out",
       recorded({ ...joining, request: fromSet }),
-      { ...fromSet, leaveOut: [m0] },
+      recoveryRequestFrom(set, { leaveOut: [m0] }),
       [false, "begun", set, [m1, m2]],
     ],
     [
@@ -180,13 +180,13 @@ describe("a request during an unfinished recovery", () => {
     [
       "goes on without a member that was not added yet",
       recorded({ ...built, isRestored: true }),
-      { ...fromMember, leaveOut: [m1] },
+      recoveryRequestFrom(member, { leaveOut: [m1] }),
       [true, "built", undefined, [m0, m2]],
     ],
     [
       "forces the first member again without one that may have been added",
       recorded({ ...joining, request: fromSet }),
-      { ...fromSet, leaveOut: [m1] },
+      recoveryRequestFrom(set, { leaveOut: [m1] }),
       [true, "begun", member, [m0, m2]],
     ],
   ] as const;

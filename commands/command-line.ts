@@ -1,6 +1,7 @@
 /** Helpers that the commands share, for parsing options and writing output. */
 import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { showInvalidBytes } from "../providers/formats/text/encoding.ts";
 import { explanationsOf, linesOfParagraphs, messageOf } from "../providers/formats/text/explained-error.ts";
 import { disarmProse } from "../providers/formats/text/invocation.ts";
 import { manualLink } from "../providers/formats/text/own-command.ts";
@@ -95,7 +96,7 @@ export function chosenFormat({ html, json }: { readonly html: boolean; readonly 
 }
 
 export const jsonText = (document: unknown): string =>
-  `${JSON.stringify(document, (_, value: unknown) => (typeof value === "string" ? disarmProse(value) : value), 2)}\n`;
+  `${JSON.stringify(document, (_, value: unknown) => (typeof value === "string" ? showInvalidBytes(disarmProse(value)) : value), 2)}\n`;
 
 export const renderDocument = <T>(
   form: DocumentFormat,

@@ -1,6 +1,6 @@
 /** The `init` command creates a project from an Ansible inventory or a backup. It never overwrites a file. */
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -122,8 +122,7 @@ async function createProject(stack: string, config: string, text: string): Promi
   ignoreState(process.cwd());
   await createStack(stack);
   // Keep what pulumi has just written to the file, which is the salt for the stack's secrets.
-  const salt = existsSync(config) ? readFileSync(config, "utf8") : "";
-  writeFileSync(config, `${salt}${text}`);
+  appendFileSync(config, text);
   suggestRun(process.env["PULUMI_STACK"] ? { stack } : { chosenStack: stack }, process.cwd());
 }
 

@@ -15,6 +15,7 @@ import {
 import { isMap, isScalar } from "yaml";
 import { parseYamlDocument } from "../../providers/formats/parse-yaml.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
+import { decodeText, encodeText } from "../../providers/formats/text/encoding.ts";
 import { messageOf, verbatim } from "../../providers/formats/text/explained-error.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { readProject } from "../../providers/remote/machine/project-files.ts";
@@ -42,13 +43,12 @@ export function withRemoteId(text: string, id: string): string | undefined {
 
 function writeRemoteId(file: string, id: string): void {
   const stats = statSync(file);
-  const bytes = stats.isFile() ? readFileSync(file) : Buffer.alloc(0);
-  const edited = Buffer.from(bytes.toString()).equals(bytes) ? withRemoteId(bytes.toString(), id) : undefined;
-  if (edited === undefined) throw new Error("It is not a UTF-8 file that sets `backup.remote` itself.");
+  const edited = stats.isFile() ? withRemoteId(decodeText(readFileSync(file)), id) : undefined;
+  if (edited === undefined) throw new Error("It is not a regular file that sets `backup.remote` itself.");
   accessSync(file, constants.W_OK);
   const part = `${file}.${id}.part`;
   try {
-    writeFileSync(part, edited, { mode: 0o600, flag: "wx", flush: true });
+    writeFileSync(part, encodeText(edited), { mode: 0o600, flag: "wx", flush: true });
     chownSync(part, stats.uid, stats.gid);
     chmodSync(part, stats.mode);
     renameSync(part, file);

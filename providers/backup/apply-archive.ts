@@ -207,7 +207,7 @@ function listWhileStreaming(isCompressed: boolean) {
       lines.push(JSON.stringify(entry));
     },
     capture: (path) => caSerialFiles.includes(path),
-    captured: (path, text) => (serials[path] = text.trim().slice(0, 200)),
+    captured: (path, content) => (serials[path] = content.toString().trim().slice(0, 200)),
   }).then(() => ({ entries: lines.length, files, lines, serials }));
   listingDone.catch((error: unknown) => {
     parseError ??= error;

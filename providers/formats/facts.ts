@@ -1,5 +1,6 @@
 /** These are the basic results of querying a host: a file's content, an unreachable host, a failed query. */
 import type { MachineIdentity } from "./machines.ts";
+import { decodeText } from "./text/encoding.ts";
 import { messageOf } from "./text/explained-error.ts";
 import { sha256Hex } from "./text/sha256.ts";
 
@@ -11,7 +12,7 @@ export interface Unknown {
 /** Maps host names to addresses. */
 export type HostAddresses = Readonly<Record<string, string>>;
 
-/** A file read from a host. `text` is decoded without loss: as UTF-8 if that is valid, and otherwise as latin1. */
+/** A file read from a host. `encodeText(text)` returns its exact bytes. */
 export interface FileFacts {
   readonly path: string;
   readonly text: string;
@@ -77,21 +78,11 @@ export function orUnreachable<T extends object>(read: () => T): T | Unreachable 
   }
 }
 
-export const decodeText = (bytes: Uint8Array): string => {
-  const buffer = Buffer.from(bytes);
-  const utf8 = buffer.toString("utf8");
-  return buffer.equals(Buffer.from(utf8, "utf8")) ? utf8 : buffer.toString("latin1");
-};
-
 export const fileFromBytes = (path: string, bytes: Uint8Array): FileFacts => ({
   path,
   text: decodeText(bytes),
   sha256: sha256Hex(bytes),
 });
 
-/** Returns the path, text and hash that the file will have after `text` is written in its current encoding. */
-export function fileWithText(file: FileFacts, text: string): FileFacts {
-  if (text === file.text) return file;
-  const isUtf8 = sha256Hex(Buffer.from(file.text)) === file.sha256;
-  return fileFromBytes(file.path, Buffer.from(text, isUtf8 ? "utf8" : "latin1"));
-}
+export const fileWithText = (file: FileFacts, text: string): FileFacts =>
+  text === file.text ? file : { path: file.path, text, sha256: sha256Hex(text) };

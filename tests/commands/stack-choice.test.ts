@@ -88,10 +88,11 @@ test("a misspelt prefix is refused, as `up` refuses it", () => {
   assert.match(stderr, /Pulumi\.prod\.yaml: .* misspelled prefix in openshift-master:backup\./);
 });
 
-test("a file with another encoding or other line breaks has the same keys", () => {
+test("a file with a byte order mark, other line breaks or a Latin-1 comment has the same keys, and UTF-16 is refused", () => {
   const read = (content: string | Buffer) =>
     readStackConfig(join(writeProject({ "Pulumi.prod.yaml": content }), "Pulumi.prod.yaml"));
   const text = `\uFEFF${stackText().replaceAll("\n", "\r\n")}`;
-  const utf16 = [Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()];
-  for (const content of [text, text.replaceAll("\n", ""), ...utf16]) assert.deepEqual(read(content), read(stackText()));
+  for (const content of [text, text.replaceAll("\n", ""), Buffer.from(`# Jürgen\n${stackText()}`, "latin1")])
+    assert.deepEqual(read(content), read(stackText()));
+  assert.throws(() => read(Buffer.from(text, "utf16le")), { message: /UTF-16 on Windows\. Save the file as UTF-8/ });
 });

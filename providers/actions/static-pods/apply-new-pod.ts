@@ -9,10 +9,12 @@ import {
 } from "../../cluster/master/restart-annotation.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { QueryFailed } from "../../formats/facts.ts";
+import type { FileFacts } from "../../formats/facts.ts";
+import { encodeText } from "../../formats/text/encoding.ts";
 import { messageOf, withoutQuotedOutput } from "../../formats/text/explained-error.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
-import { type RemoteFile, encodeLikeOriginal, readFile, replaceFile } from "../../remote/host/files.ts";
+import { readFile, replaceFile } from "../../remote/host/files.ts";
 import { type RemoteHost, queryOrThrow } from "../../remote/host/host.ts";
 
 /** Returns the host's clock, in seconds since the epoch. */
@@ -41,7 +43,7 @@ interface NewPodRequest {
  */
 export async function annotateManifest(
   host: RemoteHost,
-  manifest: RemoteFile,
+  manifest: FileFacts,
   { run, hostTime, onlyIf, root = "" }: NewPodRequest,
 ): Promise<string | undefined> {
   const text = withRestartAnnotation(manifest.text, restartAnnotationValue(hostTime, run));
@@ -50,7 +52,7 @@ export async function annotateManifest(
     await replaceFile(host, {
       path: manifest.path,
       expected: manifest.sha256,
-      content: encodeLikeOriginal(manifest.bytes, text, `${manifest.path} on ${host.name}`),
+      content: encodeText(text),
       temporaryFolder: root + posix.dirname(masterPaths.pods),
       validate: (tempFile) => sh`[ "$(stat -c %d -- ${tempFile})" = "$(stat -c %d -- ${manifest.path})" ]`,
       onlyIf,

@@ -6,6 +6,7 @@ import { type ArchivedFiles, archivedFilesOf } from "../../cluster/drill/archive
 import { shouldExtract } from "../../cluster/drill/boot-scripts.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
+import { decodeText } from "../../formats/text/encoding.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -91,9 +92,9 @@ export async function openForBoot(backup: CheckedDrillFile, decryption: Decrypti
     each: (entry) => shouldExtract(entry.path) && entries.push(entry),
     most: maxBytesPerFile + 1,
     capture: (path) => bytes < maxBytesInMemory && bootFilePattern.test(path) && shouldExtract(path),
-    captured: (path, text) => {
-      bytes += text.length;
-      if (text.length <= maxBytesPerFile) fileTexts.set(path, Buffer.from(text, "latin1").toString("utf8"));
+    captured: (path, content) => {
+      bytes += content.length;
+      if (content.length <= maxBytesPerFile) fileTexts.set(path, decodeText(content));
     },
   }).catch((error: unknown) => {
     throw damagedBackup(backup.archive, `It is not a complete tar archive: ${escapeControls(messageOf(error))}`);

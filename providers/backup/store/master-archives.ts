@@ -103,7 +103,7 @@ export async function readVerifiedFiles(
     each: () => undefined,
     most: maxBytes,
     capture: (path) => sourcePaths.has(path),
-    captured: (path, text) => contents.set(path, Buffer.from(text, "latin1")),
+    captured: (path, content) => contents.set(path, content),
   });
   return wantedFiles.map(({ path, source }): ArchivedFile => {
     const bytes = contents.get(source?.path ?? "");

@@ -21,7 +21,7 @@ export interface EntryListener {
   readonly capture?: (path: string) => boolean;
   /** The maximum bytes to capture from each file, by default 4 KiB. */
   readonly most?: number;
-  readonly captured?: (path: string, text: string) => void;
+  readonly captured?: (path: string, content: Buffer) => void;
 }
 
 /**
@@ -74,7 +74,7 @@ async function readTarEntry(
   };
   const isFullyRead =
     sparseSize === undefined ? await readPlainBody(body, onChunk) : await readSparseBody(body, sparseSize, onChunk);
-  if (isCaptured) listener.captured?.(path, Buffer.concat(capturedChunks).toString("latin1"));
+  if (isCaptured) listener.captured?.(path, Buffer.concat(capturedChunks));
   return {
     path,
     type,

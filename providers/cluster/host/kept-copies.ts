@@ -1,5 +1,6 @@
 /** Reads backup copies of files on a host. Before a run edits a file, it copies the file to `<name>.before-<run>`. */
-import { type FileFacts, decodeText } from "../../formats/facts.ts";
+import type { FileFacts } from "../../formats/facts.ts";
+import { decodeText } from "../../formats/text/encoding.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "./framed-output.ts";
 import { parseFramedOutput } from "./sections.ts";

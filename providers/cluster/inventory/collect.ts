@@ -5,8 +5,8 @@ import { type FileReplacement, type Unreachable, isReachable } from "../../forma
 import { type Variables, noVarsFiles } from "../../formats/inventory/model/inventory.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import type { Settings } from "../../formats/settings.ts";
+import { encodeText } from "../../formats/text/encoding.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
-import { encodeLikeOriginal, originalBytes } from "../../remote/host/files.ts";
 import { type ScriptRunner, queryHost } from "../../remote/host/host.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { envWithoutSecrets, localRunner } from "../../remote/machine/local-host.ts";
@@ -15,7 +15,6 @@ import { parseFramedOutput } from "../host/sections.ts";
 import {
   type AnsibleVerdict,
   type AnsibleCheck,
-  type FileBeforeAndAfter,
   ansibleCheckInput,
   ansibleCheckScript,
   ansibleTimeoutSeconds,
@@ -62,7 +61,7 @@ export async function readInventoryTree(
   const sections = parseFramedOutput(stdout);
   const files = new Map<string, Buffer | undefined>();
   for (const file of inventoryFiles(facts))
-    files.set(posix.relative(facts.folder ?? posix.dirname(path), file.path), Buffer.from(originalBytes(file)));
+    files.set(posix.relative(facts.folder ?? posix.dirname(path), file.path), encodeText(file.text));
   for (const { path: name, part } of variableEntriesIn(sections))
     if (part.state !== "absent") files.set(name, part.state === "present" ? part.bytes : undefined);
   if (sections.text("vars-cut") !== "") files.set("remaining variable files", undefined);
@@ -136,10 +135,11 @@ export async function verifyWithAnsible(
   const extraFiles = (inventory.ignoredFiles ?? []).filter(({ path }) =>
     edits.some(({ before }) => before.path === path),
   );
-  const files = [...inventoryFiles(inventory), ...extraFiles].map((file): FileBeforeAndAfter => {
-    const before = originalBytes(file);
-    return { path: file.path, before, after: encodeLikeOriginal(before, textAfterEdits(edits, file), file.path) };
-  });
+  const files = [...inventoryFiles(inventory), ...extraFiles].map((file) => ({
+    path: file.path,
+    before: encodeText(file.text),
+    after: encodeText(textAfterEdits(edits, file)),
+  }));
   const [script, stdin] = [ansibleCheckScript(files), ansibleCheckInput(files)];
   const cacheKey = `${sha256Hex(script)} ${sha256Hex(stdin)}`;
   const options = {

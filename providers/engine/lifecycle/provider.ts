@@ -6,6 +6,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import { z } from "zod";
 import { readSettings } from "../../formats/check-settings.ts";
 import { mapValues } from "../../formats/collections.ts";
+import { showInvalidBytes } from "../../formats/text/encoding.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -37,20 +38,24 @@ export function unhideProperties(properties: Properties): Properties {
   ]);
 }
 
-/** Escapes text from a host that looks like a Pulumi colour tag, because Pulumi crashes on an unknown tag. */
-export function escapeColorTags<T>(value: T): T {
-  if (typeof value === "string") return value.replaceAll("<{%", "<{ %") as T;
-  if (Array.isArray(value)) return value.map(escapeColorTags) as T;
+function mapStrings<T>(value: T, map: (text: string) => string): T {
+  if (typeof value === "string") return map(value) as T;
+  if (Array.isArray(value)) return value.map((item: unknown) => mapStrings(item, map)) as T;
   return typeof value === "object" && value !== null
-    ? (Object.fromEntries(
-        Object.entries(value).map(([key, item]) => [escapeColorTags(key), escapeColorTags(item)]),
-      ) as T)
+    ? (Object.fromEntries(Object.entries(value).map(([key, item]) => [map(key), mapStrings(item, map)])) as T)
     : value;
 }
 
+/** Escapes text from a host on which Pulumi would crash: an unknown colour tag, and invalid UTF-8. */
+export const escapeForPulumi = <T>(value: T): T =>
+  mapStrings(value, (text) => showInvalidBytes(text).replaceAll("<{%", "<{ %"));
+
 export const hideProperties = (properties: Properties, hidden: readonly string[]): Properties =>
   Object.fromEntries(
-    Object.entries(properties).map(([key, value]) => [hidden.includes(key) ? `__${key}` : key, value]),
+    Object.entries(properties).map(([key, value]) => [
+      hidden.includes(key) ? `__${key}` : key,
+      mapStrings(value, showInvalidBytes),
+    ]),
   );
 
 const stackOf = (news: Inputs): string | undefined => /^urn:pulumi:([^:]+)::/.exec(String(news["urn"]))?.[1];
@@ -64,7 +69,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): Dyna
   const outputKeys = [...(kind.outputs ?? []), "record", "left", "pending", "unreachable"];
   const hidden = (properties: Outputs): Outputs =>
     hideProperties(
-      mapValues(properties, (value, key) => (outputKeys.includes(key) ? escapeColorTags(value) : value)),
+      mapValues(properties, (value, key) => (outputKeys.includes(key) ? escapeForPulumi(value) : value)),
       hiddenKeys(kind),
     );
   const applyUpdate = (news: Inputs, olds: Outputs): Promise<Outputs> =>
@@ -97,7 +102,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): Dyna
         const inputs = { ...checked.news, ...(isSaved && varyingInputs) };
         const stored = hasChanges(checked) ? hideUnlessStored(inputs, olds) : hidden(inputs);
         const isShown = preview === true && call.session.pages.log.hasEngine;
-        return { inputs: { ...stored, ...(isShown && escapeColorTags(await shownInputs(checked))) } };
+        return { inputs: { ...stored, ...(isShown && escapeForPulumi(await shownInputs(checked))) } };
       } catch (error) {
         if (!(error instanceof Refusal || error instanceof RefusedCheck)) throw error;
         return failure("", refusalPage(call, error instanceof Refusal ? [error] : error.errors));
@@ -113,7 +118,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): Dyna
         return { id, props: hideUnlessStored(await lifecycle.read(call), props) };
       } catch (error) {
         await call?.warnIfBug(error).catch(() => undefined);
-        return { id, props: { ...props, unreachable: [messageOf(error)] } };
+        return { id, props: { ...props, unreachable: [showInvalidBytes(messageOf(error))] } };
       }
     },
     update: async (_id, olds: Outputs, news: Inputs) => ({ outs: await applyUpdate(news, olds) }),

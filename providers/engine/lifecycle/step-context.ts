@@ -3,10 +3,11 @@ import { type ClusterFacts, type PodFacts, parseClusterFacts } from "../../clust
 import { endpointsProbe, nodeListProbe, podsProbe } from "../../cluster/api/probe.ts";
 import { unitCommand } from "../../cluster/commands.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
+import { encodeText } from "../../formats/text/encoding.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { quote } from "../../formats/text/quote.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
-import { encodeLikeOriginal, originalBytes, replaceFile } from "../../remote/host/files.ts";
+import { replaceFile } from "../../remote/host/files.ts";
 import { type RemoteHost, queryOrThrow } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 import { requireEngineAlive } from "../../remote/machine/engine.ts";
@@ -119,7 +120,7 @@ export async function applyEdit(
   await replaceFile(host, {
     path: edit.before.path,
     expected: edit.before.sha256,
-    content: encodeLikeOriginal(originalBytes(edit.before), edit.after, `${edit.before.path} on ${host.name}`),
+    content: encodeText(edit.after),
     backupPath: savedCopyPath(context, edit.before.path),
     deadline: 60,
     keepsTime: edit.keepsTime === true,

@@ -1,10 +1,11 @@
 /** Saves enough of haproxy's configuration in the Pulumi state to restore a removed server line, but no secrets. */
-import { hash } from "node:crypto";
 import type { HostIdentity } from "../addresses.ts";
 import { groupBy, mapValues } from "../collections.ts";
 import { maskHaproxyLine } from "../masked-file.ts";
+import { showInvalidBytes } from "../text/encoding.ts";
 import { joinLines } from "../text/lines.ts";
 import { Refusal } from "../text/refusal.ts";
+import { sha256Hex } from "../text/sha256.ts";
 import type { HaproxyConfig } from "./config.ts";
 import { type ServerFileLocation, serverLocationOf, withoutDisabledMark } from "./edit.ts";
 import {
@@ -59,7 +60,8 @@ export const publicServerLines = (config: HaproxyConfig, hosts: readonly HostIde
 
 function publicPartOf(line: string): string {
   const bare = line.includes("#") ? line.slice(0, haproxyWords(line).words.at(-1)?.end) : line;
-  return maskHaproxyLine(bare, publicOptions) === bare ? bare : lineHasher()(line);
+  // The state can hold only valid UTF-8.
+  return showInvalidBytes(maskHaproxyLine(bare, publicOptions)) === bare ? bare : lineHasher()(line);
 }
 
 /**
@@ -229,7 +231,7 @@ const isServer = (line: ConfigLine): boolean => line.keyword === "server";
 function lineHasher(): (body: string) => string {
   const cache = new Map<string, string>();
   return (body) => {
-    const shortHash = cache.get(body) ?? `~${hash("sha256", body).slice(0, 4)}`;
+    const shortHash = cache.get(body) ?? `~${sha256Hex(body).slice(0, 4)}`;
     cache.set(body, shortHash);
     return shortHash;
   };

@@ -1,3 +1,4 @@
+import { showInvalidBytes } from "./encoding.ts";
 import { Refusal } from "./refusal.ts";
 
 /** Words that need no quoting. `=` is excluded on purpose, because `a=b` before a command is an assignment. */
@@ -5,16 +6,11 @@ const safeWord = /^[A-Za-z0-9_@%+:,./-]+$/;
 
 /** Quotes a word for a POSIX shell. @throws Refusal for NUL or a lone surrogate, which no argument can contain */
 export function quote(word: string): string {
-  if (word.includes("\0"))
+  if (/[\0\p{Surrogate}]/u.test(word))
     throw new Refusal("command-unsafe", {
-      summary: "A value cannot be used in a shell command, because it contains a NUL character.",
+      summary: "A value cannot be used in a shell command, because it contains a NUL character or is not valid UTF-8.",
       details: `The value is "${escapeControls(word)}".`,
-      fix: "If the value comes from your configuration, remove the character. Otherwise, report this as a bug in openshift-masters.",
-    });
-  if (/\p{Surrogate}/u.test(word))
-    throw new Refusal("command-unsafe", {
-      summary: "A value cannot be used in a shell command, because it is not valid Unicode.",
-      fix: "Look for a damaged character in your configuration. If there is none, report this as a bug in openshift-masters.",
+      fix: "Correct the value in the file that it comes from. If no file has it, report this as a bug in openshift-masters.",
     });
   return safeWord.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
@@ -35,15 +31,17 @@ function shellWords(value: ShellValue): string {
 const controlChars = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 /**
- * Makes text from a host safe for a terminal: control characters become `\xNN`, and bidi overrides `\uNNNN`. `<{%` gets
- * a space, as Pulumi reads it as a color tag and may crash. With `keepLayout`, newlines and tabs are kept.
+ * Makes text from a host safe for a terminal: control characters and invalid bytes become `\xNN`, and bidi overrides
+ * `\uNNNN`. `<{%` gets a space, as Pulumi may crash on that color tag. With `keepLayout`, newlines and tabs are kept.
  */
 export function escapeControls(text: string, keepLayout = false): string {
-  return text.replaceAll("<{%", "<{ %").replace(controlChars, (char) => {
-    if (keepLayout && (char === "\n" || char === "\t")) return char;
-    const code = char.charCodeAt(0);
-    return code < 0x100 ? `\\x${code.toString(16).padStart(2, "0")}` : `\\u${code.toString(16).padStart(4, "0")}`;
-  });
+  return showInvalidBytes(text)
+    .replaceAll("<{%", "<{ %")
+    .replace(controlChars, (char) => {
+      if (keepLayout && (char === "\n" || char === "\t")) return char;
+      const code = char.charCodeAt(0);
+      return code < 0x100 ? `\\x${code.toString(16).padStart(2, "0")}` : `\\u${code.toString(16).padStart(4, "0")}`;
+    });
 }
 
 /** Like `escapeControls`, for a message that may have several lines, but is shown where only one fits. */

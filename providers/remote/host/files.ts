@@ -3,36 +3,16 @@ import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
 import { type FileFacts, fileFromBytes } from "../../formats/facts.ts";
 import { maskHaproxyOutput } from "../../formats/masked-file.ts";
-import { escapeControls, sh } from "../../formats/text/quote.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
+import { sh } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { RemoteError } from "./errors.ts";
 import { type RemoteHost, type ScriptRunner, defaultOutputLimit } from "./host.ts";
 import { replaceFailures, replaceScript } from "./replace-script.ts";
 
-const encodeText = (text: string): Buffer => {
-  const utf8 = Buffer.from(text, "utf8");
-  return utf8.toString("utf8") === text ? utf8 : Buffer.from(text, "latin1");
-};
-
-/** Recovers a file's bytes from its text, by choosing the encoding that reproduces the file's hash. */
-export function originalBytes({ text, sha256 }: FileFacts): Buffer {
-  for (const encoding of ["utf8", "latin1"] as const) {
-    const bytes = Buffer.from(text, encoding);
-    if (sha256Hex(bytes) === sha256) return bytes;
-  }
-  return encodeText(text);
-}
-
-/** A file read from a host. Symbolic links in its path are resolved. */
-export interface RemoteFile extends FileFacts {
-  readonly bytes: Buffer;
-}
-
 const notFoundExitCode = 94;
 
 /**
- * Reads a file. Returns undefined if it does not exist or is a dangling link.
+ * Reads a file, and resolves symbolic links in its path. Returns undefined if it does not exist or is a dangling link.
  * @param options.limit the maximum size in bytes, by default 4 MiB
  * @throws RemoteError if it is not a regular file, is too large, is unreadable, or changed while it was read
  */
@@ -40,7 +20,7 @@ export async function readFile(
   host: RemoteHost,
   path: string,
   options: { limit?: number } = {},
-): Promise<RemoteFile | undefined> {
+): Promise<FileFacts | undefined> {
   const limit = options.limit ?? defaultOutputLimit;
   const what = `reading ${path}`;
   // The extra 16 KiB are for the resolved path and the hash, which precede the content.
@@ -49,8 +29,7 @@ export async function readFile(
   if (code === notFoundExitCode) return undefined;
   const endOfPath = reply.indexOf(0);
   const endOfHash = reply.indexOf(0, endOfPath + 1);
-  const bytes = Buffer.from(reply.subarray(endOfHash + 1));
-  const file = fileFromBytes(reply.toString("utf8", 0, endOfPath), bytes);
+  const file = fileFromBytes(reply.toString("utf8", 0, endOfPath), reply.subarray(endOfHash + 1));
   if (endOfPath < 0 || endOfHash < 0 || reply.toString("latin1", endOfPath + 1, endOfHash) !== file.sha256)
     throw new RemoteError({
       host: host.name,
@@ -61,7 +40,7 @@ export async function readFile(
       details: "The file was only read, and nothing was written.",
       remedy: "Try again.",
     });
-  return { ...file, bytes };
+  return file;
 }
 
 /** Prints a file's real path, hash and content. Unlike `test -e`, `stat` distinguishes "no access" from "missing". */
@@ -80,23 +59,6 @@ hash=$(sha256sum < ${path})
 readlink -zf -- ${path}
 printf '%s\\0' "\${hash%% *}"
 cat -- ${path}`;
-}
-
-/**
- * Encodes an edited text in the encoding of `original`, so that the unedited parts keep their exact bytes.
- * @param file the name of the file in the error message
- * @throws Refusal if the edit added a character that the encoding cannot represent
- */
-export function encodeLikeOriginal(original: Buffer, text: string, file = "a file"): Buffer {
-  const encoding = original.equals(Buffer.from(original.toString("utf8"), "utf8")) ? "utf8" : "latin1";
-  const fits = (part: string): boolean => Buffer.from(part, encoding).toString(encoding) === part;
-  if (!fits(text))
-    throw new Refusal("encoding", {
-      summary: `Could not edit ${escapeControls(file)}, because its encoding is ${encoding}.`,
-      details: `The new text contains the character "${escapeControls(Array.from(text).find((character) => !fits(character)) ?? "")}", which ${encoding} cannot store. The file was not changed.`,
-      fix: "Convert the file to UTF-8 and try again, or edit the file manually.",
-    });
-  return Buffer.from(text, encoding);
 }
 
 export interface ReplaceFileOptions {

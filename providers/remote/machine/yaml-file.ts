@@ -1,6 +1,7 @@
 /** Reads a Pulumi configuration file, within limits. */
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { parseYamlMapping, refuseDeepNesting } from "../../formats/config-yaml.ts";
+import { decodeText } from "../../formats/text/encoding.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 
@@ -10,11 +11,14 @@ const maxConfigBytes = 4 * 2 ** 20;
 export const readYamlMapping = (file: string, text = readConfigText(file)): Record<string, unknown> =>
   parseYamlMapping(file, text);
 
-/** Like pulumi, it accepts UTF-16 with a byte order mark, and a carriage return alone as a line break. */
+/** As in YAML's specification, a carriage return alone is a line break. */
 export function readConfigText(file: string): string {
-  const bytes = readConfigBytes(file);
-  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)] ?? "utf-8";
-  const text = new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, "\n");
+  const text = decodeText(readConfigBytes(file)).replaceAll(/\r\n?/g, "\n");
+  if (text.includes("\0"))
+    throw new Refusal("settings", {
+      summary: `${file} contains NUL bytes. It may have been saved as UTF-16 on Windows.`,
+      fix: "Save the file as UTF-8.",
+    });
   refuseDeepNesting(file, text);
   return text;
 }

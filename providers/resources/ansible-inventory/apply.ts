@@ -6,8 +6,9 @@ import { commitScript } from "../../cluster/inventory/git.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, savedCopyPath } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
+import { encodeText } from "../../formats/text/encoding.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { encodeLikeOriginal, originalBytes, replaceFile } from "../../remote/host/files.ts";
+import { replaceFile } from "../../remote/host/files.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
 
@@ -21,7 +22,7 @@ export async function replaceInventoryFile(context: StepContext, step: Step<"edi
   await replaceFile(machine, {
     path: real,
     expected: edit.before.sha256,
-    content: encodeLikeOriginal(originalBytes(edit.before), edit.after, `${real} on ${machine.name}`),
+    content: encodeText(edit.after),
     backupPath,
     remove: surplus.filter((path) => posix.dirname(path) === posix.dirname(real)),
     deadline: 60,

@@ -5,14 +5,15 @@ import type { RestartRequest } from "../../cluster/master/crash-log.ts";
 import { apiManifestPath } from "../../cluster/master/restart-annotation.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
-import { type RemoteFile, readFile } from "../../remote/host/files.ts";
+import type { FileFacts } from "../../formats/facts.ts";
+import { readFile } from "../../remote/host/files.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 
 /** The data that an API restart needs. It is read in advance, while the API is still serving. */
 export interface PreparedRestart {
   /** The host's clock, in seconds since the epoch. */
   readonly hostTime: number;
-  readonly manifest: RemoteFile | undefined;
+  readonly manifest: FileFacts | undefined;
 }
 
 export async function prepareRestart(host: RemoteHost): Promise<PreparedRestart> {

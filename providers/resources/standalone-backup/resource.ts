@@ -7,7 +7,7 @@ import { emptyLedger } from "../../engine/ledger/ledger.ts";
 import { requirePreviewedPlan } from "../../engine/lifecycle/approval.ts";
 import {
   type DynamicProvider,
-  escapeColorTags,
+  escapeForPulumi,
   refusalPage,
   unhideProperties,
 } from "../../engine/lifecycle/provider.ts";
@@ -57,7 +57,7 @@ function standaloneProvider(kind: ResourceKind, shared: () => Session): DynamicP
     withCall({}, news, async (call) => {
       const outputs = await new ResourceUpdate(call).run();
       await call.session.pages.log.print(`${kind.type} created and verified backup set ${call.session.set}.`);
-      return { ...news, ...escapeColorTags(filterKeys(outputs, (key) => kind.outputs?.includes(key) === true)) };
+      return { ...news, ...escapeForPulumi(filterKeys(outputs, (key) => kind.outputs?.includes(key) === true)) };
     });
   return {
     check: async (olds, { __preview: isPreview, ...inputs }) => {

@@ -163,7 +163,7 @@ describe("parseMasterFacts", () => {
       const bytes = Buffer.from([0x41, 0xe9, 0x0a, 0xff]);
       const file = factsWith({ "etcd.conf": bytes }).files.etcdConf;
       assert.equal(file?.sha256, sha256(bytes));
-      assert.deepEqual(Buffer.from(file.text, "latin1"), bytes);
+      assert.equal(file.text, "A\udce9\n\udcff");
     });
     it("preserves UTF-8, including a byte order mark", () => {
       const text = "\ufeffname: müller\r\n";

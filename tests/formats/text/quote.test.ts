@@ -22,7 +22,7 @@ test("plain words are left unquoted, and other words are quoted", () => {
 
 test("refuses characters that no shell word can contain", () => {
   assert.throws(() => quote("a\0b"), { name: "Refusal", message: /NUL/ });
-  assert.throws(() => quote("\ud800"), { name: "Refusal", message: /Unicode/ });
+  assert.throws(() => quote("\ud800"), { name: "Refusal", message: /UTF-8/ });
 });
 
 test("sh quotes every value, and turns an array into several words", () => {

@@ -17,14 +17,10 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, test } from "node:test";
+import { encodeText } from "../../../providers/formats/text/encoding.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
-import {
-  type ReplaceFileOptions,
-  encodeLikeOriginal,
-  readFile,
-  replaceFile,
-} from "../../../providers/remote/host/files.ts";
+import { type ReplaceFileOptions, readFile, replaceFile } from "../../../providers/remote/host/files.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../sshd.ts";
@@ -58,7 +54,6 @@ describe("readFile", () => {
     symlinkSync("real", join(folder, "-link"));
     const file = await readFile(host, join(folder, "-link"));
     assert.ok(file);
-    assert.ok(file.bytes.equals(bytes));
     assert.deepEqual([file.path, file.text, file.sha256], [join(folder, "real"), bytes.toString(), hash(bytes)]);
   });
 
@@ -79,15 +74,8 @@ describe("readFile", () => {
       writeFileSync(join(folder, "f"), bytes);
       const file = await readFile(host, join(folder, "f"));
       assert.ok(file);
-      assert.ok(file.bytes.equals(bytes));
-      assert.ok(encodeLikeOriginal(file.bytes, file.text).equals(bytes));
+      assert.ok(encodeText(file.text).equals(bytes));
     }
-  });
-
-  test("refuses characters that the file's encoding cannot represent", () => {
-    assert.deepEqual(encodeLikeOriginal(Buffer.from([0xe4]), "ä!"), Buffer.from([0xe4, 0x21]));
-    assert.throws(() => encodeLikeOriginal(Buffer.from([0xe4]), "ä→"), { name: "Refusal", message: /latin1/ });
-    assert.equal(encodeLikeOriginal(Buffer.from("a"), "a→").toString(), "a→");
   });
 
   test("fails for a folder and for a file that is too large", async () => {
@@ -97,7 +85,7 @@ describe("readFile", () => {
       readFile(host, join(folder, "big"), { limit: 1000 }),
       /the file has 1001 bytes, but the limit is 1000/,
     );
-    assert.equal((await readFile(host, join(folder, "big"), { limit: 1001 }))?.bytes.length, 1001);
+    assert.equal((await readFile(host, join(folder, "big"), { limit: 1001 }))?.text.length, 1001);
   });
 
   test(

@@ -1,9 +1,10 @@
-/** Matches the lines of two texts by longest common subsequence, with a faster approximation for large files. */
+/** Matches the lines of two texts by longest common subsequence, with the `diff` package for large files. */
+import { diffArrays } from "diff";
 
 /** For each line of the first text, its index in the second text, or undefined if it has no match. */
 type Alignment = (number | undefined)[];
 
-/** Comparing this many pairs of lines takes about 10 ms. Longer texts are first split at lines that they share. */
+/** Comparing this many pairs of lines takes about 10 ms. */
 const MAX_TABLE_SIZE = 2_000_000;
 
 /**
@@ -15,79 +16,25 @@ export function alignLines(
   newLines: readonly string[],
   gapIndexes: ReadonlySet<number> = new Set(),
 ): Alignment {
-  if (oldLines.length * newLines.length <= MAX_TABLE_SIZE) return alignByTable(oldLines, newLines, gapIndexes);
-  const minLength = Math.min(oldLines.length, newLines.length);
-  let prefixLength = 0;
-  while (prefixLength < minLength && oldLines[prefixLength] === newLines[prefixLength]) prefixLength++;
-  let suffixLength = 0;
-  while (suffixLength < minLength - prefixLength && oldLines.at(-1 - suffixLength) === newLines.at(-1 - suffixLength))
-    suffixLength++;
-  const middleAlignment = alignMiddle(
-    oldLines.slice(prefixLength, oldLines.length - suffixLength),
-    newLines.slice(prefixLength, newLines.length - suffixLength),
+  const isSmall = oldLines.length * newLines.length <= MAX_TABLE_SIZE;
+  return isSmall ? alignByTable(oldLines, newLines, gapIndexes) : alignByDiff(oldLines, newLines);
+}
+
+/**
+ * The time grows with the square of the differences, so lines that only one text has are left out. If over 2,000
+ * differences remain, as after sorting a file, nothing matches.
+ */
+function alignByDiff(oldLines: readonly string[], newLines: readonly string[]): Alignment {
+  const sharedIndexes = (lines: readonly string[], others: ReadonlySet<string>): number[] =>
+    lines.flatMap((line, index) => (others.has(line) ? index : []));
+  const [olds, news] = [sharedIndexes(oldLines, new Set(newLines)), sharedIndexes(newLines, new Set(oldLines))];
+  const changes = diffArrays(olds, news, { comparator: (i, j) => oldLines[i] === newLines[j], maxEditLength: 2000 });
+  // An unchanged part has the values of the second array.
+  const matches = changes?.flatMap(({ added, removed, value }) =>
+    added ? [] : value.map((j) => (removed ? undefined : j)),
   );
-  return [
-    ...oldLines.slice(0, prefixLength).keys(),
-    ...shiftAll(middleAlignment, prefixLength),
-    ...oldLines.slice(oldLines.length - suffixLength).map((_, index) => newLines.length - suffixLength + index),
-  ];
-}
-
-const shiftAll = (alignment: Alignment, offset: number): Alignment =>
-  alignment.map((index) => (index === undefined ? undefined : index + offset));
-
-/** Splits long texts at lines that occur once in both, and aligns each part. Without such lines, nothing matches. */
-function alignMiddle(oldLines: readonly string[], newLines: readonly string[]): Alignment {
-  if (oldLines.length * newLines.length <= MAX_TABLE_SIZE) return alignByTable(oldLines, newLines, new Set());
-  const anchorMatches = longestOrderedMatches(uniqueCommonLines(oldLines, newLines));
-  if (anchorMatches.length === 0) return oldLines.map(() => undefined);
-  const partEnds = [...anchorMatches, { i: oldLines.length, j: newLines.length }];
-  let start = { i: 0, j: 0 };
-  return partEnds.flatMap(({ i, j }) => {
-    const between = shiftAll(alignMiddle(oldLines.slice(start.i, i), newLines.slice(start.j, j)), start.j);
-    start = { i: i + 1, j: j + 1 };
-    return i < oldLines.length ? [...between, j] : between;
-  });
-}
-
-interface LineMatch {
-  readonly i: number;
-  readonly j: number;
-}
-
-function uniqueCommonLines(oldLines: readonly string[], newLines: readonly string[]): LineMatch[] {
-  const newLineIndexes = uniqueLineIndexes(newLines);
-  return [...uniqueLineIndexes(oldLines)].flatMap(([key, i]) => {
-    const j = newLineIndexes.get(key);
-    return i === undefined || j === undefined ? [] : [{ i, j }];
-  });
-}
-
-function uniqueLineIndexes(keys: readonly string[]): Map<string, number | undefined> {
-  const indexes = new Map<string, number | undefined>();
-  keys.forEach((key, index) => indexes.set(key, indexes.has(key) ? undefined : index));
-  return indexes;
-}
-
-/** Finds the longest series of line matches that is in order in both texts, using patience sorting. */
-function longestOrderedMatches(pairs: readonly LineMatch[]): LineMatch[] {
-  const patiencePiles: { pair: LineMatch; previousIndex: number }[][] = [];
-  for (const pair of pairs) {
-    let lowPile = 0;
-    for (let highPile = patiencePiles.length; lowPile < highPile;) {
-      const midpoint = (lowPile + highPile) >> 1;
-      if ((patiencePiles[midpoint]?.at(-1)?.pair.j ?? 0) < pair.j) lowPile = midpoint + 1;
-      else highPile = midpoint;
-    }
-    (patiencePiles[lowPile] ??= []).push({ pair, previousIndex: (patiencePiles[lowPile - 1]?.length ?? 0) - 1 });
-  }
-  const sequence: LineMatch[] = [];
-  for (let pile = patiencePiles.length - 1, index = (patiencePiles[pile]?.length ?? 0) - 1; pile >= 0; pile--) {
-    const entry = patiencePiles[pile]?.[index];
-    if (entry) sequence.push(entry.pair);
-    index = entry?.previousIndex ?? 0;
-  }
-  return sequence.reverse();
+  const matchByIndex = new Map(olds.map((i, at) => [i, matches?.[at]]));
+  return oldLines.map((_line, i) => matchByIndex.get(i));
 }
 
 /**

@@ -73,4 +73,11 @@ describe("alignLines", () => {
       many.map(() => undefined),
     );
   });
+
+  it("finds the lines among thousands of new ones, and a line that has moved is unmatched", () => {
+    const lines = many.slice(0, 3000).filter(Boolean);
+    const later = [...lines.slice(1), ...lines.slice(0, 1)].flatMap((line) => [`new ${line}`, line]);
+    const expected = lines.map((_line, at) => (at === 0 ? undefined : 2 * at - 1));
+    assert.deepEqual(alignLines(lines, later), expected);
+  });
 });

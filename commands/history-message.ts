@@ -3,10 +3,10 @@ import { resolve } from "node:path";
 import { z } from "zod";
 import { backupSetTime } from "../providers/backup/sets.ts";
 import { Catalogue } from "../providers/backup/store/catalogue.ts";
-import { type OperationKind, operationKind } from "../providers/engine/ledger/kinds.ts";
 import { type Ledger, isUnfinished, listOperations } from "../providers/engine/ledger/ledger.ts";
 import { parseLedger } from "../providers/engine/ledger/parse.ts";
 import { type RequestedOperation, requestsOf } from "../providers/engine/ledger/requests.ts";
+import type { OperationKind } from "../providers/engine/ledger/schema.ts";
 import { addressesOfInput } from "../providers/engine/model/inputs.ts";
 import { checkSettings } from "../providers/formats/check-settings.ts";
 import type { Settings } from "../providers/formats/settings.ts";
@@ -98,8 +98,7 @@ const requestedKinds: Readonly<Record<OperationKind, RequestedOperation["kind"]>
   reversal: "return",
   replacement: "replace",
   rejoin: "rejoin",
-  "late rejoin": "rejoin",
-  completion: "adopt",
+  adoption: "adopt",
 };
 
 const phrases: Readonly<Record<RequestedOperation["kind"], (names: readonly string[]) => string>> = {
@@ -131,7 +130,7 @@ export function describeRequests(first: Ledger | undefined, last: Ledger | undef
       ({ name, role }) =>
         !requests.some((request) => request.name === name) && !(role === "node" && name in settings.nodes),
     )
-    .map((listed): RequestedOperation => ({ name: listed.name, kind: requestedKinds[operationKind(listed)] }));
+    .map(({ name, operation }): RequestedOperation => ({ name, kind: requestedKinds[operation.kind] }));
   const parts = Object.entries(phrases).flatMap(([kind, phrase]) => {
     const names = [...requests, ...resumed].flatMap((request) => (request.kind === kind ? [request.name] : []));
     return names.length === 0 ? [] : phrase(names.toSorted());

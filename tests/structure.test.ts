@@ -150,6 +150,21 @@ test("every source file that a comment mentions exists", () => {
   );
 });
 
+test("only engine/ledger/ names the flags with which an operation is stored", () => {
+  const users = new Set(imports.flatMap(({ from, to }) => (to.startsWith("providers/engine/ledger/") ? from : [])));
+  const found: string[] = [];
+  for (const [file, source] of sources) {
+    const visit = (node: ts.Node): void => {
+      const isFlag = ts.isIdentifier(node) && /^(?:direction|inherited|followUp|listsOnly)$/.test(node.text);
+      if (isFlag) found.push(`${file}: ${node.text}`);
+      ts.forEachChild(node, visit);
+    };
+    if (users.has(file) && !/^(?:tests|providers\/engine\/ledger)\//.test(file)) visit(source);
+  }
+  assert.ok(users.size > 10, "imports are not found");
+  assert.deepEqual(found, []);
+});
+
 test("each section of the error reference has a file or folder of the same name in providers/checks", () => {
   const anchors = Object.values(manualLocationByCode).flatMap(
     (place) => /errors\.md#(?:the-)?(.+)/.exec(place)?.[1] ?? [],

@@ -6,11 +6,14 @@ import { withRetirements } from "../../providers/engine/ledger/change.ts";
 import { closeFinishedOperations } from "../../providers/engine/ledger/finished-operations.ts";
 import {
   type Ledger,
-  type Operation,
   emptyLedger,
   fieldByHost,
+  isHostFinished,
+  isSparselyRecorded,
+  isUnderWay,
   isUnfinished,
   listOperations,
+  newOperation,
   removalsOn,
   withField,
   withOperations,
@@ -54,14 +57,14 @@ export async function compareWithState(
   const foreign = refuseForeignState(stored, { world, change });
   if (foreign) return { pending: emptyLedger, ofState: [foreign] };
   // Only the masters record an operation's end, and may have lost that file. So an open operation needs a second sign.
-  const open = listOperations(stored).flatMap(({ name, operation: { state, inherited, followUp, address } }) => {
-    const hasSign = ofRun.includes(name) || (!followUp && (signs.includes(name) || signs.includes(address)));
-    return state === "open" && !inherited && hasSign ? name : [];
+  const open = listOperations(stored).flatMap(({ name, operation }) => {
+    const hasSign =
+      ofRun.includes(name) ||
+      (!isHostFinished(operation) && (signs.includes(name) || signs.includes(operation.address)));
+    return operation.state === "open" && !isSparselyRecorded(operation) && hasSign ? name : [];
   });
   const retired = mapValues(removalsOn(stored, "master"), (removal) =>
-    removal.state === "open" && !removal.followUp
-      ? undefined
-      : ({ ...removal, state: "ended", hostsCleaned: true } as const),
+    isUnderWay(removal) ? undefined : ({ ...removal, state: "ended", hostsCleaned: true } as const),
   );
   // An entry that was renamed is not a retirement.
   const isUndeclared = (name: string, address: string): boolean =>
@@ -74,13 +77,7 @@ export async function compareWithState(
     ...filterKeys({ ...addressesOf(startedRemovals), ...deletedEtcdHosts(stored, settings) }, isUndeclared),
     ...filterKeys(declared, (name) => losesMember(name) === true),
   };
-  const removals = mapValues(members, (address): Operation<"etcd"> => ({
-    id: "undecided",
-    address,
-    roles: ["etcd"],
-    state: "open",
-    direction: "out",
-  }));
+  const removals = mapValues(members, (address) => newOperation("member removal", "undecided", address));
   const logins = filterKeys(fieldByHost(stored, "logIn"), (name) => name in masters || name in members);
   const withMasters = withRetirements(withOperations(emptyLedger, "master", retired), masters);
   const leaving = filterKeys(masters, (name) => !(name in retired));

@@ -13,7 +13,7 @@ export function withSavedEgress(ledger: Ledger, world: World, change: Change): L
   const subnets = ifKnown(world.egress)?.subnets ?? [];
   const operations = mapValues(operationsOn(ledger, "master"), (operation, name) => {
     const { egressIPs = [], egressCIDRs = [] } = subnets.find((entry) => entry.name === nodeNameOf(name, change)) ?? {};
-    const isRetiring = operation.direction === "out" && leavesAs(name, change, "node");
+    const isRetiring = operation.kind === "retirement" && leavesAs(name, change, "node");
     return isRetiring && egressIPs.length + egressCIDRs.length > 0
       ? { ...operation, egress: { egressIPs, egressCIDRs } }
       : operation;

@@ -1,7 +1,7 @@
 /** Records where the hosts that are being retired keep their credentials and audit logs, before anything is destroyed. */
 import { configuredContentOf, hasUnparsableConfig } from "../cluster/archive/configured-content.ts";
 import { findCredentialPaths } from "../cluster/credentials/configured.ts";
-import { type Ledger, updateOperations } from "../engine/ledger/ledger.ts";
+import { type Ledger, isRemoval, updateOperations } from "../engine/ledger/ledger.ts";
 import type { World } from "../engine/model/world.ts";
 import { ifReachable } from "../formats/facts.ts";
 
@@ -14,9 +14,9 @@ export function auditLogPathsOf(name: string, hosts: World["hosts"], earlier: re
 }
 
 export const withCredentialPaths = (ledger: Ledger, { hosts }: World): Ledger =>
-  updateOperations(ledger, ({ name, role, operation }) => {
-    if (operation.direction !== "out" || operation.state !== "open") return undefined;
-    const auditLogs = role === "master" ? auditLogPathsOf(name, hosts, operation.auditLogs) : [];
+  updateOperations(ledger, ({ name, operation }) => {
+    if (!isRemoval(operation) || operation.state !== "open") return undefined;
+    const auditLogs = operation.kind === "retirement" ? auditLogPathsOf(name, hosts, operation.auditLogs) : [];
     return {
       credentialPaths: findCredentialPaths(ifReachable(hosts[name]), operation.credentialPaths),
       ...(auditLogs.length > 0 && { auditLogs }),

@@ -107,10 +107,12 @@ export function withDeviations(ledger: Ledger, storedLedger: Ledger, world: Worl
   return updateOperations(ledger, ({ name, role, operation }) => {
     const record = oldLedger.hosts[name];
     const last = record?.operations?.[role];
+    if (operation.kind !== "retirement" && operation.kind !== "node retirement") return undefined;
     // A host that the state does not know was found half retired.
-    if (operation.direction !== "out" || role === "etcd" || !record || last?.id === operation.id) return undefined;
+    if (!record || last?.id === operation.id) return undefined;
+    if (last?.kind === "node retirement") return { deviations: last.deviations };
     const node = ifReachable(world.cluster)?.nodes.find((candidate) => candidate.name === name);
-    const earlier = last?.direction === "out" || (isReturn(last) && isUnfinished(last)) ? last : undefined;
+    const earlier = last?.kind === "retirement" || (isReturn(last) && isUnfinished(last)) ? last : undefined;
     if (earlier && node?.returned !== (earlier.left ?? "0")) return { deviations: earlier.deviations };
     const facts = ifReachable(world.hosts[name]);
     // A declared master needs its Node and its API server. If it was taken out of service, it is restored in full.

@@ -1,16 +1,15 @@
 /** Tracks the identity of each host (machine id, etcd member id and Node) from one `up` to the next. */
 import type { DecisionInput } from "../engine/ledger/decision.ts";
-import { operationKind } from "../engine/ledger/kinds.ts";
 import {
   type Identity,
   type Ledger,
-  type Operation,
   fieldByHost,
-  identitySchema,
   isReturn,
+  isUnderWay,
   isUnfinished,
 } from "../engine/ledger/ledger.ts";
 import { acknowledgedMachines } from "../engine/ledger/requests.ts";
+import { identitySchema } from "../engine/ledger/schema.ts";
 import { forgottenBalancerRisk } from "../engine/ledger/shared-balancers.ts";
 import {
   allWithRole,
@@ -221,13 +220,10 @@ function machineToStore(
   return { ...(describeMachineChange(seen, stored) === undefined && stored), ...(hasTwin ? seen : ids) };
 }
 
-const isReplacement = (name: string, operation: Operation<"master">): boolean =>
-  operationKind({ name, role: "master", operation }) === "replacement";
-
 /** Returns a leaving master's identity. If its machine was being replaced, the machine id is taken from its Node. */
 export function retiringIdentity(name: string, ledger: Ledger, { cluster }: World): Identity {
   const { identity = {}, operations: { master } = {} } = ledger.hosts[name] ?? {};
-  if (!master || !isUnfinished(master) || !isReplacement(name, master)) return identity;
+  if (master?.kind !== "replacement" || !isUnfinished(master)) return identity;
   const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
   return validIdentity({ ...identity, machine: node?.machine ?? identity.machine });
 }
@@ -244,11 +240,11 @@ export const clearReplacedIdentities = (
 ): KnownIdentities =>
   mapValues(fieldByHost(before, "identity"), (identity, name) => {
     const { master, etcd } = newLedger.hosts[name]?.operations ?? {};
-    if (master?.direction === "out") return retiringIdentity(name, before, world);
-    if (isReturn(master) && master.state === "open" && master.followUp !== true)
-      return validIdentity({ machine: isReplacement(name, master) ? master.machine : identity.machine });
-    const wasMemberRemoved = before.hosts[name]?.operations?.etcd?.direction === "out";
-    if (etcd?.direction === "in" && (wasMemberRemoved || etcd.state === "open"))
+    if (master?.kind === "retirement") return retiringIdentity(name, before, world);
+    if (isReturn(master) && isUnderWay(master))
+      return validIdentity({ machine: master.kind === "replacement" ? master.machine : identity.machine });
+    const wasMemberRemoved = before.hosts[name]?.operations?.etcd?.kind === "member removal";
+    if (etcd?.kind === "rejoin" && (wasMemberRemoved || etcd.state === "open"))
       return validIdentity({ ...identity, member: undefined });
     return wasMemberRemoved && name in settings.etcd.hosts ? undefined : identity;
   });

@@ -4,13 +4,16 @@
  */
 import { isFreshInstall } from "../cluster/master/facts.ts";
 import { type DecisionInput, settleOperation } from "../engine/ledger/decision.ts";
-import { type OperationKind, operationKind } from "../engine/ledger/kinds.ts";
+import { type OperationPhase, operationPhase } from "../engine/ledger/kinds.ts";
 import {
   type Ledger,
   type ListedOperation,
   type OperationUpdate,
+  editsOnlyLists,
+  isHostFinished,
   isReturn,
   listOperations,
+  onlyListEdits,
   updateOperations,
 } from "../engine/ledger/ledger.ts";
 import { stayingMasters } from "../engine/model/change-hosts.ts";
@@ -30,10 +33,12 @@ import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns
 
 const returnKinds = ["return", "reversal", "replacement"] as const;
 const rejoinKinds = ["rejoin", "late rejoin"] as const;
+/** These only add a working master to the lists and pools that lack it. */
+const listingKinds: readonly OperationPhase[] = ["adoption", "late return"];
 
 type Conflict = readonly [
-  kinds: readonly OperationKind[],
-  otherKinds: readonly OperationKind[],
+  kinds: readonly OperationPhase[],
+  otherKinds: readonly OperationPhase[],
   code: RefusalCode,
   unless?: (arrival: RunOperation, input: DecisionInput) => boolean,
 ];
@@ -41,7 +46,7 @@ type Conflict = readonly [
 /** The combinations of operations that need separate runs. All others may run together. */
 const conflicts: readonly Conflict[] = [
   [["return", "replacement"], ["return", "replacement"], "restore-not-alone"],
-  [returnKinds, ["retirement", "member removal", ...rejoinKinds, "completion"], "restore-not-alone"],
+  [returnKinds, ["retirement", "member removal", ...rejoinKinds, ...listingKinds], "restore-not-alone"],
   // A returning master would not be added to the files of a half-retired master. A replaced master is still in them.
   [["return", "replacement"], ["reversal"], "restore-not-alone", isReplacementInEtcdUrls],
   [["rejoin"], ["rejoin"], "join-not-alone"],
@@ -53,7 +58,7 @@ const conflicts: readonly Conflict[] = [
 const maxLeavingNodes = 100;
 
 interface RunOperation extends ListedOperation {
-  readonly kind: OperationKind;
+  readonly kind: OperationPhase;
   /** The operation has not started, so the user can postpone it by reverting the configuration change. */
   readonly isNew: boolean;
 }
@@ -74,20 +79,20 @@ export function combineOperations(
   const operations = listOperations(decidedLedger)
     .filter(({ name, role, operation }) => operation.state === "open" && (role !== "node" || presentNodeSet.has(name)))
     .map((entry) => asRunOperation(entry, input));
-  const hasKind = (...kinds: readonly OperationKind[]): boolean => operations.some(({ kind }) => kinds.includes(kind));
-  const hasOtherWork = operations.some(({ kind, operation }) => kind !== "completion" || !isReturn(operation));
-  const hasReturn = operations.some(({ operation }) => isReturn(operation) && operation.followUp !== true);
+  const hasKind = (...kinds: readonly OperationPhase[]): boolean => operations.some(({ kind }) => kinds.includes(kind));
+  const hasOtherWork = operations.some(({ kind }) => kind !== "late return");
+  const hasReturn = operations.some(({ operation }) => isReturn(operation) && !isHostFinished(operation));
   const updates = new Map<string, OperationUpdate>();
   const left: string[] = [];
   for (const { name, kind, operation } of operations) {
-    const isAfterReturn = hasReturn && operation.followUp === true;
-    if (kind !== "completion" || !(hasOtherWork || isAfterReturn)) continue;
+    const isAfterReturn = hasReturn && isHostFinished(operation);
+    if (!listingKinds.includes(kind) || !(hasOtherWork || isAfterReturn)) continue;
     const hasWork = !isReturn(operation) || isMissingFromLists(name, input) || isDisabledInPools(name, input);
     // The master already works, so adding it to host lists and pools can wait until the more urgent work is done.
     const mustWait = hasKind("replacement") || isAfterReturn;
     if (!hasWork) updates.set(operation.id, settleOperation(operation, input));
     else if (mustWait) updates.set(operation.id, { state: "waiting" });
-    else if (isReturn(operation) && !hasKind(...returnKinds)) updates.set(operation.id, { listsOnly: true });
+    else if (isReturn(operation) && !hasKind(...returnKinds)) updates.set(operation.id, onlyListEdits);
     if (hasWork && mustWait)
       left.push(
         `After this run, run \`${pulumiCli("up")}\` again to add ${name} to the configuration files and load balancers that do not list this master yet.`,
@@ -121,24 +126,28 @@ const isListedAsMember = (name: string, { world, change }: DecisionInput): boole
 
 function asRunOperation(entry: ListedOperation, input: DecisionInput): RunOperation {
   const { name, role, operation } = entry;
-  const kind = operationKind(entry, input);
+  const kind = operationPhase(entry, input);
   const storedOperation = input.ledger.hosts[name]?.operations?.[role];
   const hasStarted = storedOperation?.state === "open" || storedOperation?.id === operation.id;
   // In the first run, any retirement was begun by an earlier run whose Pulumi state is lost, so it is not new.
-  const isNew = !hasStarted && !input.isFirstRun && operation.listsOnly !== true;
+  const isNew = !hasStarted && !input.isFirstRun && !editsOnlyLists(operation);
   const facts = input.world.hosts[name];
   const isLost = role === "master" && (!isReachable(facts) || isFreshInstall(facts));
   // Undoing the removal of an unhealthy member would only lead to the advice to remove it.
   const isSick =
-    operation.direction === "out" &&
-    role !== "node" &&
+    (kind === "retirement" || kind === "member removal") &&
     isReachable(facts) &&
     facts.etcd?.healthy !== true &&
     hasMember(name, input.world, input.change) === true;
-  return { ...entry, kind, isNew: isNew && !isLost && !isSick && kind !== "replacement" && kind !== "completion" };
+  return {
+    ...entry,
+    kind,
+    isNew: isNew && !isLost && !isSick && kind !== "replacement" && !listingKinds.includes(kind),
+  };
 }
 
-const kindTitles: Readonly<Record<OperationKind, string>> = {
+/** A new kind may share a run with any other, unless it is entered in `conflicts` too. */
+const kindTitles: Readonly<Record<OperationPhase, string>> = {
   retirement: "the retirement",
   "member removal": "the removal of the etcd member",
   "node retirement": "the retirement",
@@ -147,19 +156,15 @@ const kindTitles: Readonly<Record<OperationKind, string>> = {
   replacement: "the replacement",
   rejoin: "the etcd rejoin",
   "late rejoin": "the etcd rejoin",
-  completion: "the adoption",
+  "late return": "the restore",
+  adoption: "the adoption",
 };
 
 const hostsOf = (operations: readonly RunOperation[]): string[] => operations.map(({ name }) => name);
 const namesOf = (operations: readonly RunOperation[]): string => truncatedList(hostsOf(operations), 3);
 
 const describeOperations = (operations: readonly RunOperation[]): string =>
-  [
-    ...groupBy(
-      operations,
-      ({ kind, operation }) => kindTitles[kind === "completion" && isReturn(operation) ? "return" : kind],
-    ),
-  ]
+  [...groupBy(operations, ({ kind }) => kindTitles[kind])]
     .map(([title, group]) => `${title} of ${namesOf(group)}`)
     .join(" and ");
 
@@ -248,7 +253,7 @@ function refuseSameHostConflict(operations: readonly RunOperation[], { change }:
       const remedies = (["nodes", "etcd.hosts"] as const).map((list): Remedy => ({ do: "declare", host: name, list }));
       return new Refusal("node-not-alone", explanation, { about: name, remedies });
     }
-    const keepsMember = (returnKinds as readonly OperationKind[]).includes(kind) && operation.roles.includes("etcd");
+    const keepsMember = (returnKinds as readonly OperationPhase[]).includes(kind) && operation.roles.includes("etcd");
     if (!keepsMember || !mastersWithoutEtcd(change.settings).includes(name)) return [];
     const explanation = {
       summary: `${name} cannot be restored with \`etcd: false\` while it is still an etcd member.`,

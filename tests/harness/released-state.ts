@@ -8,6 +8,7 @@ import {
   operationsOn,
   removalsOn,
 } from "../../providers/engine/ledger/ledger.ts";
+import { ledgerSchema } from "../../providers/engine/ledger/schema.ts";
 import { type Properties, hideProperties } from "../../providers/engine/lifecycle/provider.ts";
 import { filterKeys, mapValues } from "../../providers/formats/collections.ts";
 import type { MachineIdentity } from "../../providers/formats/machines.ts";
@@ -42,13 +43,10 @@ function keysOfFormat2(ledger: Ledger): Properties {
     begun: addressesOf(unfinished(retired)),
     begunMembers: Object.keys(unfinished(operationsOn(ledger, "etcd"))),
     begunAdoptions: Object.keys(unfinished(adoptions)),
-    begunReturns: mapValues(
-      unfinished(returns),
-      ({ address, roles, left, wasOut, machine, marks, lostMember, source }) => ({
-        ...{ address, roles, left, wasOut, machine, marks, lostMember },
-        ...(source === "archive" && { anew: true }),
-      }),
-    ),
+    begunReturns: mapValues(unfinished(returns), ({ address, roles, left, machine, marks, lostMember, kind }) => ({
+      ...{ address, roles, left, wasOut: kind !== "reversal", machine, marks, lostMember },
+      ...(kind === "replacement" && { anew: true }),
+    })),
     knownNodes: filterKeys(fieldByHost(ledger, "node"), (name) => !(name in nodes)),
   };
   return {
@@ -58,7 +56,7 @@ function keysOfFormat2(ledger: Ledger): Properties {
     retired: addressesOf(retired),
     membersOut: mapValues(removalsOn(ledger, "etcd"), ({ address, roles }) => ({ address, roles })),
     joining: Object.keys(
-      filterKeys(operationsOn(ledger, "etcd"), (_name, { direction, state }) => direction === "in" && state === "open"),
+      filterKeys(operationsOn(ledger, "etcd"), (_name, { kind, state }) => kind === "rejoin" && state === "open"),
     ),
     adopting: Object.keys(filterKeys(adoptions, (_name, { state }) => state === "open")),
     lastReturn: mapValues(returns, ({ left }) => left),
@@ -83,7 +81,7 @@ export const asFormat2 = (state: StackState): StackState =>
     const keys =
       ledger === undefined
         ? {}
-        : (JSON.parse(JSON.stringify(keysOfFormat2(ledger as Ledger), withOnlyMachineId)) as Properties);
+        : (JSON.parse(JSON.stringify(keysOfFormat2(ledgerSchema.parse(ledger)), withOnlyMachineId)) as Properties);
     return { ...others, ...hideProperties(keys, Object.keys(keys)) };
   });
 

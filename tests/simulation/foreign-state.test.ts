@@ -65,12 +65,12 @@ describe("a state is this cluster's if they share", async () => {
 describe("a retired host may be another cluster's", () => {
   const common = { address: "192.0.2.1", roles: [], state: "ended" } as const;
   const out = (run: number, more = {}): HostRecord => ({
-    operations: { master: { ...common, id: `${run}-00000000`, direction: "out", ...more } },
+    operations: { master: { ...common, id: `${run}-00000000`, kind: "retirement", ...more } },
   });
   const lines = { master: "192.0.2.2" };
   const adopted = (run: number): HostRecord => ({
     lines,
-    operations: { master: { ...common, id: `${run}-11111111`, direction: "in", source: "scale-up" } },
+    operations: { master: { ...common, id: `${run}-11111111`, kind: "adoption" } },
   });
   const cases: [string, Record<string, HostRecord>, boolean][] = [
     ["after a takeover", { old: out(2), a: adopted(2) }, true],

@@ -71,15 +71,15 @@ function dependentAt(
       leavingMasters(change).some((host) => has(host, ip) && stopsServing(host, route, change)),
     ),
   );
-  const followUp = `${advice} Do this before the retirement, so that clients of ${address} reach a remaining host.`;
-  if (lost.length === 0 || !has(name, address)) return { relation, followUp };
+  const manualStep = `${advice} Do this before the retirement, so that clients of ${address} reach a remaining host.`;
+  if (lost.length === 0 || !has(name, address)) return { relation, manualStep };
   const resolved = lost.filter(({ addresses }) => addresses !== undefined);
   return {
     relation:
       resolved.length > 0
         ? `${relation}, and ${urlsOf(resolved)} would lead to no API server`
         : `${relation}, which may be the only address of ${urlsOf(lost)}. No remaining host could resolve that name`,
-    followUp,
+    manualStep,
     loss: {
       code: "api-address-held",
       risk: `address-lost:${name}`,

@@ -3,7 +3,7 @@ import { isCordonedOrOutOfPool } from "../../actions/drain/node-status.ts";
 import { formatTakenIp, planEgressRestore } from "../../actions/remembered-egress.ts";
 import { isManifestDisabled } from "../../cluster/master/facts.ts";
 import { apiPod, controllersPod } from "../../cluster/paths.ts";
-import { type Ledger, isUnfinished, listOperations, updateOperations } from "../../engine/ledger/ledger.ts";
+import { type Ledger, isRemoval, isUnfinished, listOperations, updateOperations } from "../../engine/ledger/ledger.ts";
 import { leavesAs, returningHosts } from "../../engine/model/change-hosts.ts";
 import {
   type PreflightCheck,
@@ -24,7 +24,7 @@ import { findDependents, hostsLeavingCluster } from "./dependents.ts";
 
 export const resumedRetirements = (storedLedger: Ledger): string[] =>
   listOperations(storedLedger).flatMap(({ name, operation }) =>
-    operation.direction === "out" && isUnfinished(operation) ? [name] : [],
+    isRemoval(operation) && isUnfinished(operation) ? [name] : [],
   );
 
 export const checkDependents = (world: World, change: Change, resumed: readonly string[]): Partial<PreflightResult> =>
@@ -43,7 +43,7 @@ export function withRecordedDependents(
 ): Ledger {
   const names = new Set(hostsLeavingCluster(change));
   return updateOperations(ledger, ({ name, operation }) => {
-    if (!names.has(name) || operation.direction !== "out" || operation.state !== "open") return undefined;
+    if (!names.has(name) || !isRemoval(operation) || operation.state !== "open") return undefined;
     const earlierFindings = hasRetirementBegun(name, world, change, resumed.includes(name)) ? operation.dependents : [];
     const newFindings = formatDependents(name, findDependents(name, world, change));
     const dependents = [...new Set([...(earlierFindings ?? []), ...newFindings])];
@@ -86,7 +86,7 @@ function checkHost(name: string, world: World, change: Change, isResumed: boolea
       .map(({ text, loss }) =>
         refuseLoss({ summary: `Could not check whether it is safe to retire ${name}.`, details: [text] }, name, loss),
       ),
-    left: found.flatMap(({ followUp }) => (followUp === undefined ? [] : [escapeControls(followUp)])),
+    left: found.flatMap(({ manualStep }) => (manualStep === undefined ? [] : [escapeControls(manualStep)])),
     dependents: formatDependents(name, { found, unchecked }),
   };
 }

@@ -98,7 +98,7 @@ export function findServedVolumes(
     found.push({
       relation: `serves ${describeVolumes("GlusterFS", gluster)}`,
       loss: dataLoss(name, `${glusterRemedy} ${endpointsAdvice}`),
-      followUp: endpointsAdvice,
+      manualStep: endpointsAdvice,
     });
   }
   const unknownHosts = [...new Set(servers.map(({ host }) => host))].filter((host) => isThisHost(host) === undefined);

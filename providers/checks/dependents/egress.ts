@@ -60,7 +60,7 @@ export function findEgressProjects(name: string, world: World, change: Change): 
         risk,
         remedy: `Move the egress IP to ${targetText}. Run \`${release}\`, then \`${take}\`.${placeholderHint}`,
       },
-      followUp: `After the Node ${name} is deleted, assign its egress IPs to ${targetText} with \`${take}\`.${placeholderHint}`,
+      manualStep: `After the Node ${name} is deleted, assign its egress IPs to ${targetText} with \`${take}\`.${placeholderHint}`,
     });
   }
   if (keptProjects.length > 0)

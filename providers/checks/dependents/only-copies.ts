@@ -88,14 +88,14 @@ function findKeys(own: ComparedMaster, peers: readonly ComparedMaster[]): Depend
     `Run \`master-restart api\` on ${namesOf(behind, Infinity)}, one at a time, and wait until each is ready.`,
   ].join(" ");
   if (lost.length === 0)
-    return [{ relation: `has an encryption key that is missing on ${namesOf(lacking)}`, followUp: remedy }];
+    return [{ relation: `has an encryption key that is missing on ${namesOf(lacking)}`, manualStep: remedy }];
   const what =
     namesOf(lost) === "" ? `an encryption configuration (${path})` : `encryption keys (${namesOf(lost)} in ${path})`;
   const isCopied = lost.every((key) => peers.some((peer) => has(peer, key)));
   const relation = isCopied
     ? `has ${what} that the remaining API servers may not have loaded, because their files changed after they started`
     : `has ${what} that no remaining master has, so Secrets that it has written may become unreadable`;
-  if (isCopied && apiStartOf(own.facts) === undefined) return [{ relation, followUp: remedy }];
+  if (isCopied && apiStartOf(own.facts) === undefined) return [{ relation, manualStep: remedy }];
   const action = { do: "merge-keys", hosts: [own.name] } as const;
   return [{ relation, loss: { code: "encryption-key-lost", risk: `key-lost:${own.name}`, remedy, action } }];
 }
@@ -124,8 +124,8 @@ const loginRisk = (name: string): string => `login-lost:${name}`;
 
 function neededToLogIn(name: string, relation: string, files: string): Dependent {
   const remedy = `Before the retirement, add what is still needed from ${files} on ${name} to the remaining masters, and keep what they have.`;
-  const followUp = `${remedy} Afterwards, the master's backup has these files.`;
-  return { relation, followUp, loss: { code: "login-lost", risk: loginRisk(name), remedy } };
+  const manualStep = `${remedy} Afterwards, the master's backup has these files.`;
+  return { relation, manualStep, loss: { code: "login-lost", risk: loginRisk(name), remedy } };
 }
 
 /** An identity provider such as LDAP or GitHub may have no file of its own. */

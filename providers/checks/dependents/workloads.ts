@@ -51,7 +51,7 @@ function pinnedWorkload(pod: CapacityPod): Dependent {
   return {
     relation: `runs the pod ${namespacedName(pod)}, which cannot be rescheduled because its template sets \`nodeName: ${pod.node}\``,
     loss: { code: "pod-pinned", risk: `no-host-left:${workloadNameOf(pod)}`, remedy },
-    followUp: remedy,
+    manualStep: remedy,
   };
 }
 

@@ -7,15 +7,16 @@ import { faultTolerance, quorum } from "../../cluster/etcd/quorum.ts";
 import { listensForEtcd, runsEtcd, seesLeader } from "../../cluster/master/facts.ts";
 import type { PreliminaryRun } from "../../engine/ledger/decision.ts";
 import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
-import { operationKind } from "../../engine/ledger/kinds.ts";
 import {
   type Ledger,
-  type ListedOperation,
+  type Operation,
+  editsOnlyLists,
   isUnfinished,
   listOperations,
-  mustNotStartServices,
+  mayHaveFinished,
   updateOperations,
 } from "../../engine/ledger/ledger.ts";
+import type { OperationKind } from "../../engine/ledger/schema.ts";
 import { withOnlyStaying } from "../../engine/model/change-edits.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { allEtcdHosts } from "../../engine/model/identity.ts";
@@ -57,12 +58,16 @@ export function describeLostQuorum(world: World, change: Change): string | undef
 export const recoverAdvice = (): string =>
   `Run \`${cliCommand("recover")}\`, which shows what has survived and changes nothing. If you can repair enough members instead, no data is lost.`;
 
+/** A reversal or a rejoin may have replaced the removal that stopped the member. */
+const mayStopMember: Readonly<Record<OperationKind, boolean>> = {
+  ...{ retirement: true, "member removal": true, reversal: true, rejoin: true },
+  ...{ "node retirement": false, return: false, replacement: false, adoption: false },
+};
+
 /** True for an unfinished removal that began while the member ran, and for the unfinished reversal of one. */
-function mayHaveStoppedMember(listed: ListedOperation): boolean {
-  const { operation } = listed;
-  if (!isUnfinished(operation) || mustNotStartServices(operation)) return false;
-  if (operation.wasEtcdOff === true || operation.listsOnly === true) return false;
-  return ["retirement", "member removal", "reversal", "rejoin"].includes(operationKind(listed));
+function mayHaveStoppedMember(operation: Operation): boolean {
+  if (!isUnfinished(operation) || mayHaveFinished(operation)) return false;
+  return mayStopMember[operation.kind] && !operation.wasEtcdOff && !editsOnlyLists(operation);
 }
 
 function wasStoppedByRun(name: string, oldLedger: Ledger, world: World, change: Change): boolean {
@@ -70,7 +75,7 @@ function wasStoppedByRun(name: string, oldLedger: Ledger, world: World, change: 
   const { identity = {} } = ledger.hosts[name] ?? {};
   const members = memberLists(world, change).flatMap((list) => matchingMembers(name, change, list));
   return (
-    listOperations(ledger).some((listed) => listed.name === name && mayHaveStoppedMember(listed)) &&
+    listOperations(ledger).some((listed) => listed.name === name && mayHaveStoppedMember(listed.operation)) &&
     !ifReachable(world.hosts[name])?.isEtcdPodMoved &&
     members.every(({ id }) => id === (identity.member ?? id)) &&
     describeMachineChange(ifReachable(world.hosts[name])?.identity, identity.machine) === undefined

@@ -14,8 +14,12 @@ import {
   type Operations,
   declaredHostsIn,
   fieldByHost,
+  isHostFinished,
+  isRemoval,
   isUnfinished,
-  mustNotStartServices,
+  mayHaveFinished,
+  newOperation,
+  onlyListEdits,
   operationsOn,
   removalsOn,
 } from "../../engine/ledger/ledger.ts";
@@ -62,9 +66,8 @@ export function decideEtcdOperations(
     (address, name) => decideRejoin(name, address, { ...input, change }),
   );
   // Retiring or restoring a whole master includes its etcd member, so no separate etcd operation is needed.
-  const isPartOfMasterChange = (name: string, { direction }: Operation): boolean => {
-    const master = masters[name];
-    if (direction === "in") return master?.direction === "out" || name in returns || !(name in settings.masters);
+  const isPartOfMasterChange = (name: string, { kind }: Operation<"etcd">): boolean => {
+    if (kind === "rejoin") return isRemoval(masters[name]) || name in returns || !(name in settings.masters);
     const hasReturned =
       name in returns || (name in settings.masters && ledger.hosts[name]?.lines?.master === undefined);
     return name in settings.etcd.hosts || (hasReturned && !mastersWithoutEtcd(settings).includes(name));
@@ -101,7 +104,7 @@ const returnsWithoutMember = (
       pastOperations[name]?.roles.includes("etcd")
     )
       return undefined;
-    return { id: newId("etcd", name), address, roles: ["etcd"], state: "superseded", direction: "out" };
+    return { ...newOperation("member removal", newId("etcd", name), address), state: "superseded" };
   });
 
 function decideMemberRemovals(
@@ -135,15 +138,11 @@ function decideMemberRemovals(
       ? {}
       : formerMembers(world, withLeaving(change, { ...hostsToRemove, ...retiringMasters }));
   return mapValues({ ...formerMemberHosts, ...hostsToRemove }, ({ address, roles }, name): Operation<"etcd"> => {
-    const listsOnly = roles.length === 0 && earlier[name]?.roles.includes("etcd") === true;
-    const removal = {
-      address,
-      roles: listsOnly || roles.length > 0 ? ["etcd" as const] : [],
-      state: "open",
-      direction: "out",
-    } as const;
-    if (unfinished[name]?.roles.length === removal.roles.length) return { ...unfinished[name], address, state: "open" };
-    return { id: newId("etcd", name), ...removal, ...(listsOnly && { listsOnly }) };
+    const isListedAgain = roles.length === 0 && earlier[name]?.roles.includes("etcd") === true;
+    const removal = newOperation("member removal", newId("etcd", name), address);
+    const lostRoles = isListedAgain || roles.length > 0 ? removal.roles : [];
+    if (unfinished[name]?.roles.length === lostRoles.length) return { ...unfinished[name], address, state: "open" };
+    return { ...removal, roles: lostRoles, ...(isListedAgain && onlyListEdits) };
   });
 }
 
@@ -157,13 +156,11 @@ function decideRejoin(name: string, address: string, input: DecisionInput): Oper
       (plan) => undefinedIfRefused(() => plan(world, rejoinChange))?.some(isRelevant) ?? true,
     );
   const rejoin: Operation<"etcd"> =
-    lastOperation?.direction === "in"
-      ? lastOperation
-      : { id: newId("etcd", name), address, roles: ["etcd"], state: "open", direction: "in", source: "disk" };
+    lastOperation?.kind === "rejoin" ? lastOperation : newOperation("rejoin", newId("etcd", name), address);
   // Re-enable a haproxy server only if this rejoin was interrupted. Otherwise an administrator may have disabled it.
-  const isInterrupted = rejoin === lastOperation && !mustNotStartServices(rejoin);
-  if (mustNotStartServices(rejoin) && needsStep((step) => step.do === "join-member" || step.do === "put-back")) {
-    const isFinished = rejoin.followUp === true && !input.hasUnreachableHosts;
+  const isInterrupted = rejoin === lastOperation && !mayHaveFinished(rejoin);
+  if (mayHaveFinished(rejoin) && needsStep((step) => step.do === "join-member" || step.do === "put-back")) {
+    const isFinished = isHostFinished(rejoin) && !input.hasUnreachableHosts;
     const isMemberUp = !needsStep((step) => step.do === "join-member");
     if (!isMemberUp || !needsStep((step) => step.do !== "put-back"))
       return { ...rejoin, state: isFinished ? "done" : "waiting" };

@@ -125,7 +125,7 @@ async function checkFormerHost(
   const isServing = isReachable(facts) && (facts.etcd?.healthy === true || facts.readiness.ready);
   const isForeign = isServing || (isSuspect && !(isReachable(facts) && isApiDisabled(facts)));
   const auditLogPaths =
-    retiredAs(name, change) === "master" ? auditLogPathsOf(name, { ...world.hosts, ...own }, removal.auditLogs) : [];
+    removal.kind === "retirement" ? auditLogPathsOf(name, { ...world.hosts, ...own }, removal.auditLogs) : [];
   const auditLogs =
     isIdleMaster && auditLogPaths.length > 0
       ? await session.driver.probes.auditLogs(session.host(name, removal.address), auditLogPaths)

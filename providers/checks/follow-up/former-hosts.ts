@@ -4,6 +4,8 @@ import {
   type HostRecord,
   type Ledger,
   type Removal,
+  editsOnlyLists,
+  mayHaveFinished,
   retirementIn,
   updateOperations,
 } from "../../engine/ledger/ledger.ts";
@@ -25,13 +27,13 @@ import type { FormerHostState } from "./facts.ts";
 /** Returns each retired host's retirement record, unless that retirement only edited lists of hosts. */
 export const retirementsByHost = ({ hosts }: Ledger): Record<string, Removal> =>
   mapValues(hosts, (record) => {
-    const { removal } = retirementIn(record) ?? {};
-    return removal?.listsOnly ? undefined : removal;
+    const removal = retirementIn(record);
+    return removal && editsOnlyLists(removal) ? undefined : removal;
   });
 
 /** Builds a hypothetical change that retires the named hosts again. It is only used for queries and is never applied. */
 export function changeThatRetires(names: readonly string[], ledger: Ledger, settings: Settings): Change {
-  const operationIds = new Set(names.map((name) => retirementIn(ledger.hosts[name] ?? {})?.removal.id));
+  const operationIds = new Set(names.map((name) => retirementIn(ledger.hosts[name] ?? {})?.id));
   const reopenedLedger = updateOperations(withoutOpenOperations(ledger), ({ operation }) =>
     operationIds.has(operation.id) ? { state: "open" } : undefined,
   );
@@ -60,7 +62,7 @@ export function stateInCluster(
       why: `${successor.sharedText} is now used by an entry in \`openshift-masters:${successor.role}\``,
     };
   if (isTraceUnknown(world, change)) return { is: "unchecked", why: "the cluster could not be queried" };
-  if (removal.state === "open" && !removal.inherited && !removal.followUp) return { is: "unfinished" };
+  if (removal.state === "open" && !mayHaveFinished(removal)) return { is: "unfinished" };
   const matchesHost = addressMatcher(identityOf(name, change));
   const node = leavesAs(name, change, "node")
     ? ifReachable(world.cluster)?.nodes.find((candidate) => [candidate.name, candidate.address ?? ""].some(matchesHost))

@@ -4,8 +4,8 @@ import {
   type Operation,
   type Operations,
   isUnfinished,
-  masterRoles,
-  mustNotStartServices,
+  mayHaveFinished,
+  newOperation,
 } from "../../engine/ledger/ledger.ts";
 import { withAdopted, withLeaving, withRejoining, withReturning } from "../../engine/model/change-edits.ts";
 import { clusterPlanners } from "../../engine/model/resource-plans.ts";
@@ -36,10 +36,10 @@ export function decideAdoptions(input: DecisionInput, returns: Operations<"maste
     // Adopt only if a list lacks the master. A disabled haproxy server or a postponed restart may be intentional.
     if (lines?.master === undefined)
       return resumeOrFinish(
-        { id: newId("master", name), address, roles: masterRoles, state: "open", direction: "in", source: "scale-up" },
+        newOperation("adoption", newId("master", name), address),
         (step) => step.do === "edit" || step.do === "balance",
       );
     if (lastOperation === undefined || !isUnfinished(lastOperation)) return lastOperation;
-    return resumeOrFinish(lastOperation, (step) => step.do !== "put-back" || !mustNotStartServices(lastOperation));
+    return resumeOrFinish(lastOperation, (step) => step.do !== "put-back" || !mayHaveFinished(lastOperation));
   });
 }

@@ -1,6 +1,6 @@
 /** Refuses invalid edits to the list of masters: an address that is wrong, or a retired master that cannot return. */
 import { bulletList } from "../../backup/restore/compare.ts";
-import { type Ledger, type Removal, removalsOn } from "../../engine/ledger/ledger.ts";
+import { type Ledger, type Retirement, isSparselyRecorded, removalsOn } from "../../engine/ledger/ledger.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import {
   type PreflightCheck,
@@ -112,15 +112,16 @@ export function refuseInvalidReturn(
 }
 
 /** Refuses to reuse a retired master's name for a different master that was installed at the same address. */
-function refuseReusedName(
-  name: string,
-  { address, left, inherited }: Removal,
-  change: Change,
-  storedState: Ledger,
-): Refusal[] {
+function refuseReusedName(name: string, retirement: Retirement, change: Change, storedState: Ledger): Refusal[] {
+  const { address, left } = retirement;
   const [oldNode, newNode] = [storedState.hosts[name]?.names?.node ?? name, nodeNameOf(name, change)];
   // If the retirement was imported from an older state format, there is no stored Node name to compare with.
-  if (inherited === true || newNode === oldNode || newNode === name || stayingHosts(change)[name]?.address !== address)
+  if (
+    isSparselyRecorded(retirement) ||
+    newNode === oldNode ||
+    newNode === name ||
+    stayingHosts(change)[name]?.address !== address
+  )
     return [];
   const declare = { do: "declare", host: newNode, list: "masters", address } as const;
   const newNodeText = escapeControls(newNode);

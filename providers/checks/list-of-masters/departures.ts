@@ -14,12 +14,12 @@ import {
   type Ledger,
   type Operation,
   type Operations,
-  type Removal,
+  type Retirement,
   declaredHostsIn,
   fieldByHost,
   isReturn,
   isUnfinished,
-  masterRoles,
+  newOperation,
   operationsOn,
 } from "../../engine/ledger/ledger.ts";
 import { deletedMasters, startedRetirements } from "../../engine/ledger/requests.ts";
@@ -92,7 +92,8 @@ export function decideRetirements(input: DecisionInput, queriedChange: Change): 
     { ...mastersToRetire, ...halfRetiredMasters },
     (address, name): Operation<"master"> | undefined => {
       const lastOperation = ledger.hosts[name]?.operations?.master;
-      const earlierRetirement = lastOperation?.direction === "out" && name in begunMasters ? lastOperation : undefined;
+      const earlierRetirement =
+        lastOperation?.kind === "retirement" && name in begunMasters ? lastOperation : undefined;
       const verdict = verdicts[name]?.is ?? (name in halfRetiredMasters ? "leaving" : undefined);
       if (verdict === undefined)
         return earlierRetirement && { ...earlierRetirement, state: input.hasUnreachableHosts ? "waiting" : "done" };
@@ -113,7 +114,7 @@ export function decideRetirements(input: DecisionInput, queriedChange: Change): 
   };
 }
 
-function newRetirement(name: string, address: string, { ledger, world, change, newId }: DecisionInput): Removal {
+function newRetirement(name: string, address: string, { ledger, world, change, newId }: DecisionInput): Retirement {
   const { identity, operations: { master: lastOperation } = {} } = ledger.hosts[name] ?? {};
   const { node } = clusterTraceOf(name, world, change);
   const unfinishedReturn = isReturn(lastOperation) && isUnfinished(lastOperation) ? lastOperation : undefined;
@@ -123,11 +124,7 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
   const hostWithClock = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
   const hadMember = identity?.member !== undefined || unfinishedReturn?.roles.includes("etcd") === true;
   return {
-    id: newId("master", name),
-    address,
-    roles: masterRoles,
-    state: "open",
-    direction: "out",
+    ...newOperation("retirement", newId("master", name), address),
     ...(isReachable(hostWithClock) &&
       /^\d{1,12}$/.test(String(hostWithClock.identity.time)) && { left: String(hostWithClock.identity.time) }),
     ...(marks && { marks }),

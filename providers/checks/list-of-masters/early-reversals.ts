@@ -3,7 +3,7 @@
  * cannot share a run with a removal. Without this, a healthy master would have to leave before a broken one could.
  */
 import type { Decision, PreliminaryRun } from "../../engine/ledger/decision.ts";
-import { declaredHostsIn, fieldByHost, isUnfinished } from "../../engine/ledger/ledger.ts";
+import { declaredHostsIn, fieldByHost, isRemoval, isUnfinished } from "../../engine/ledger/ledger.ts";
 import { withOnlyStaying, withReturning } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, returningHosts, stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { mergeCheckResults } from "../../engine/model/check-result.ts";
@@ -36,7 +36,7 @@ function canRemovalWait(name: string, world: World, change: Change, { oldLedger 
   const facts = ifReachable(world.hosts[name]);
   const { operations = {}, lines } = oldLedger.hosts[name] ?? {};
   return (
-    !Object.values(operations).some((operation) => operation?.direction === "out" && isUnfinished(operation)) &&
+    !Object.values(operations).some((operation) => isRemoval(operation) && isUnfinished(operation)) &&
     (lines?.master === undefined || facts?.readiness.ready === true) &&
     (hasMember(name, world, change) === false || facts?.etcd?.healthy === true)
   );

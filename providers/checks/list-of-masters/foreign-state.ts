@@ -1,5 +1,12 @@
 /** A Pulumi state belongs to one cluster. Projects that share a backend can open each other's stacks by mistake. */
-import { type Ledger, declaredHostsIn, operationsOn, retirementIn } from "../../engine/ledger/ledger.ts";
+import {
+  type Ledger,
+  declaredHostsIn,
+  isRemoval,
+  isSparselyRecorded,
+  operationsOn,
+  retirementIn,
+} from "../../engine/ledger/ledger.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
 import { stayingEtcd } from "../../engine/model/members.ts";
 import type { Observation } from "../../engine/model/world.ts";
@@ -34,9 +41,9 @@ export function refuseForeignState(ledger: Ledger, { world, change }: Observatio
 
 /** Earlier releases accepted such a state. That run adopted the oldest masters, and retired only masters without a Node. */
 export function mayBeOfOtherCluster(name: string, ledger: Ledger): boolean {
-  const run = retirementIn(ledger.hosts[name] ?? {})?.removal.id.slice(0, -8) ?? "";
+  const run = retirementIn(ledger.hosts[name] ?? {})?.id.slice(0, -8) ?? "";
   const operations = operationsOn(ledger, "master");
-  const ofRun = Object.values(operations).filter(({ id, inherited }) => run && id.startsWith(run) && !inherited);
+  const ofRun = Object.values(operations).filter((each) => run && each.id.startsWith(run) && !isSparselyRecorded(each));
   const hasOlder = Object.keys(declaredHostsIn(ledger, "master")).some((each) => (operations[each]?.id ?? "") < run);
-  return !hasOlder && ofRun.some(({ direction }) => direction === "in") && !ofRun.some((each) => "marks" in each);
+  return !hasOlder && ofRun.some((each) => !isRemoval(each)) && !ofRun.some((each) => "marks" in each);
 }

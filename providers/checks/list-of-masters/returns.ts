@@ -11,12 +11,14 @@ import { apiPod, controllersPod } from "../../cluster/paths.ts";
 import { type DecisionInput, settleOperation } from "../../engine/ledger/decision.ts";
 import {
   type Identity,
-  type Removal,
+  type Retirement,
   type ReturnOperation,
+  isHostFinished,
   isReturn,
   isUnfinished,
   masterRoles,
-  mustNotStartServices,
+  mayHaveFinished,
+  newOperation,
 } from "../../engine/ledger/ledger.ts";
 import { withReturning } from "../../engine/model/change-edits.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
@@ -40,10 +42,10 @@ type ReturnsByHost = Readonly<Record<string, ReturnOperation>>;
 export const decideReturns = (input: DecisionInput): ReturnsByHost =>
   mapValues(input.change.settings.masters, ({ address }, name) => {
     const { lines, operations: { master: last } = {} } = input.ledger.hosts[name] ?? {};
-    if (last?.direction === "out") return last.address === address ? decideRetiredReturn(name, last, input) : undefined;
+    if (last?.kind === "retirement")
+      return last.address === address ? decideRetiredReturn(name, last, input) : undefined;
     if (!input.isFirstRun && lines?.master !== address) return undefined;
-    const isResumed =
-      isReturn(last) && isUnfinished(last) && !mustNotStartServices(last) && !isNodeBack(name, last, input);
+    const isResumed = isReturn(last) && isUnfinished(last) && !mayHaveFinished(last) && !isNodeBack(name, last, input);
     if (!isResumed) return replaceLostMachine(name, address, input);
     const resumedReturn = {
       ...last,
@@ -60,11 +62,11 @@ export const decideUnfinishedReturns = (input: DecisionInput, activeReturns: Ret
     const last = input.ledger.hosts[name]?.operations?.master;
     if (name in activeReturns || !isReturn(last) || !isUnfinished(last)) return undefined;
     const isServing = ifReachable(input.world.hosts[name])?.readiness.ready === true;
-    if (!mustNotStartServices(last)) return { ...last, state: isServing ? "open" : "waiting" };
+    if (!mayHaveFinished(last)) return { ...last, state: isServing ? "open" : "waiting" };
     const isUnlisted = isMissingFromLists(name, input);
     const isRestored = isNodeBack(name, last, input) && isServing && !isDisabledInPools(name, input);
     if (isRestored && isUnlisted) return { ...last, state: "open" };
-    if (!isUnlisted && (isRestored || last.followUp === true || isInService(name, input)))
+    if (!isUnlisted && (isRestored || isHostFinished(last) || isInService(name, input)))
       return settleOperation(last, input);
     return { ...last, state: "waiting" };
   });
@@ -78,17 +80,17 @@ function isFreshMachine(name: string, { world }: DecisionInput): boolean {
   return facts !== undefined && isFreshInstall(facts);
 }
 
-function decideRetiredReturn(name: string, retirement: Removal, input: DecisionInput): ReturnOperation | undefined {
+function decideRetiredReturn(name: string, retirement: Retirement, input: DecisionInput): ReturnOperation | undefined {
   const { ledger, world, change } = input;
   const { identity = {} } = ledger.hosts[name] ?? {};
   const hadMember = retirement.hadMember === true || identity.member !== undefined;
   const wasOut = hasLeftCluster(name, world, change, hadMember) || hasRegisteredAgain(name, identity, input);
   if (wasOut && clusterTraceOf(name, world, change).node?.master === false) return undefined;
   const { address, left: retiredAt = "0", marks, egress, deviations } = retirement;
-  const operation = {
+  const operation: ReturnOperation = {
     ...newReturn(name, address, hadMember, input),
+    kind: wasOut ? "return" : "reversal",
     left: retiredAt,
-    wasOut,
     ...(marks && { marks }),
     ...(egress && { egress }),
     ...(deviations && { deviations }),
@@ -109,14 +111,9 @@ function decideRetiredReturn(name: string, retirement: Removal, input: DecisionI
 function newReturn(name: string, address: string, hadMember: boolean, input: DecisionInput): ReturnOperation {
   const { identity, operations } = input.ledger.hosts[name] ?? {};
   return {
-    id: input.newId("master", name),
-    address,
+    ...newOperation("return", input.newId("master", name), address),
     roles: rolesOf(name, hadMember || operations?.etcd !== undefined, input),
-    state: "open",
-    direction: "in",
-    source: "disk",
     left: "0",
-    wasOut: true,
     machine: machineOfDisk(name, identity?.machine ?? machineOf(""), input),
   };
 }
@@ -152,7 +149,7 @@ function replaceLostMachine(name: string, address: string, input: DecisionInput)
 function asArchiveRestore(name: string, operation: ReturnOperation, input: DecisionInput): ReturnOperation {
   const [lostMember] = clusterTraceOf(name, input.world, input.change).members;
   const machine = confirmedMachine(name, input) ?? operation.machine;
-  return { ...operation, source: "archive", wasOut: true, machine, ...(lostMember !== undefined && { lostMember }) };
+  return { ...operation, kind: "replacement", machine, ...(lostMember !== undefined && { lostMember }) };
 }
 
 function rolesOf(name: string, hadMember: boolean, { world, change }: DecisionInput): ReturnOperation["roles"] {

@@ -12,6 +12,7 @@ import {
   type Operations,
   declaredHostsIn,
   fieldByHost,
+  newOperation,
   operationsOn,
 } from "../../engine/ledger/ledger.ts";
 import { sharesRole } from "../../engine/model/change-hosts.ts";
@@ -85,13 +86,7 @@ export function decideNodes(input: DecisionInput): NodeDecision {
   });
   const operations = mapValues(undeclaredNodes, ({ address }, name): Operation<"node"> | undefined => {
     const verdict = verdicts[name];
-    const retirement = earlier[name] ?? {
-      id: newId("node", name),
-      address,
-      roles: ["node"],
-      state: "open",
-      direction: "out",
-    };
+    const retirement = earlier[name] ?? newOperation("node retirement", newId("node", name), address);
     if (verdict === undefined || verdict.is === "superseded") return { ...retirement, state: "superseded" };
     if (verdict.is !== "out") return undefined;
     if (retirement.state === "ended") return retirement;

@@ -20,14 +20,13 @@ import {
   type HostRecord,
   type Ledger,
   type Operation,
-  type Removal,
   type ReturnOperation,
   fieldByHost,
+  isRemoval,
   isReturn,
   listOperations,
-  masterRoles,
+  newOperation,
   omitUndefined,
-  operationRoles,
   operationsOn,
   retirementIn,
   updateOperations,
@@ -38,59 +37,58 @@ import { sharedBalancerState } from "./shared-balancers.ts";
 
 const asHost = ({ address, roles }: Operation): ClusterHost => ({ address, roles });
 
-const returningMaster = (operation: ReturnOperation): ReturningMaster => {
-  const { left, wasOut, machine, marks, egress, source, lostMember } = operation;
-  const stored = { left, wasOut, machine, marks, egress, lostMember };
+function returningMaster(operation: ReturnOperation): ReturningMaster {
+  const { kind, left, machine, marks, egress, lostMember } = operation;
+  const fromKind = { wasOut: kind !== "reversal", isReinstalled: kind === "replacement" || undefined } as const;
   return omitUndefined<ReturningMaster>({
     ...asHost(operation),
-    ...stored,
-    isReinstalled: source === "archive" || undefined,
-  });
-};
-
-function openOperationsOf({ operations = {} }: HostRecord): HostOperations {
-  const [master, etcd, node] = operationRoles.map((role) =>
-    operations[role]?.state === "open" ? operations[role] : undefined,
-  );
-  const isReturning = isReturn(master) && !master.listsOnly;
-  const memberRemoval =
-    etcd?.direction === "out" ? { ...asHost(etcd), ...(etcd.listsOnly && { roles: [] }) } : undefined;
-  return omitUndefined<HostOperations>({
-    removal: master?.direction === "out" ? asHost(master) : memberRemoval,
-    nodeRemoval: node && asHost(node),
-    return: isReturning ? returningMaster(master) : undefined,
-    rejoin: etcd?.direction === "in" || undefined,
-    adoption:
-      master?.direction === "in" && !isReturning ? { after: isReturn(master) ? "return" : "scale-up" } : undefined,
+    ...fromKind,
+    left,
+    machine,
+    marks,
+    egress,
+    lostMember,
   });
 }
 
-const openRemovalsOf = ({ operations = {} }: HostRecord): Removal[] =>
-  operationRoles.flatMap((role) => {
-    const operation = operations[role];
-    return operation?.direction === "out" && operation.state === "open" ? [operation] : [];
-  });
-
-const isWaitingAdoption = (operation: Operation | undefined): boolean =>
-  operation?.state === "waiting" && operation.direction === "in" && operation.source === "scale-up";
+/** Returns what the planners must do for an open operation. */
+function workOf(operation: Operation): HostOperations {
+  switch (operation.kind) {
+    case "retirement":
+      return { removal: asHost(operation) };
+    case "member removal":
+      return { removal: { ...asHost(operation), ...(operation.listsOnly && { roles: [] }) } };
+    case "node retirement":
+      return { nodeRemoval: asHost(operation) };
+    case "return":
+    case "reversal":
+    case "replacement":
+      return operation.listsOnly ? { adoption: { after: "return" } } : { return: returningMaster(operation) };
+    case "adoption":
+      return { adoption: { after: "scale-up" } };
+    case "rejoin":
+      return { rejoin: true };
+  }
+}
 
 function currentDeviations(operation: Operation | undefined): ChangeHost["deviations"] {
   if (isReturn(operation)) return operation.state === "ended" ? undefined : operation.deviations;
-  return operation?.direction === "out" && operation.state === "open" ? operation.deviations : undefined;
+  return operation?.kind === "retirement" && operation.state === "open" ? operation.deviations : undefined;
 }
 
 const lostRolesOf = ({ node, operations = {} }: HostRecord, isDeclaredMaster: boolean): LostRoles =>
   omitUndefined<LostRoles>({
-    master: operations.master?.direction === "out" && !isDeclaredMaster ? operations.master.address : undefined,
-    etcd: operations.etcd?.direction === "out" ? asHost(operations.etcd) : undefined,
+    master: operations.master?.kind === "retirement" && !isDeclaredMaster ? operations.master.address : undefined,
+    etcd: operations.etcd?.kind === "member removal" ? asHost(operations.etcd) : undefined,
     node: operations.node !== undefined && operations.node.state !== "superseded" ? node : undefined,
   });
 
 function uncleanedHostOf(record: HostRecord): UncleanedHost | undefined {
-  const { role, removal } = retirementIn(record) ?? {};
+  const removal = retirementIn(record);
   if (removal === undefined || removal.hostsCleaned) return undefined;
-  const names = role === "node" ? { node: record.node?.node, others: record.node?.others ?? [] } : record.names;
-  const logIn = role === "node" ? record.node?.logIn : record.logIn;
+  const isNode = removal.kind === "node retirement";
+  const names = isNode ? { node: record.node?.node, others: record.node?.others ?? [] } : record.names;
+  const logIn = isNode ? record.node?.logIn : record.logIn;
   return { id: removal.id, host: asHost(removal), ...(names && { names }), ...(logIn && { logIn }) };
 }
 
@@ -105,7 +103,12 @@ export function changeOf(
   const controlPlane = filterKeys(ledger.hosts, (_name, { operations }) => operations?.node?.state !== "open");
   const hosts = mapValues<unknown, ChangeHost>({ ...declared, ...controlPlane, ...ledger.hosts }, (_host, name) => {
     const record = ownValue(ledger.hosts, name) ?? {};
-    const [declaredHost, operations] = [ownValue(declared, name), openOperationsOf(record)];
+    const declaredHost = ownValue(declared, name);
+    const { master, etcd, node } = record.operations ?? {};
+    const open = [master, etcd, node].flatMap((operation) => (operation?.state === "open" ? operation : []));
+    // A master's retirement includes the removal of its etcd member.
+    const operations = open.reduce<HostOperations>((work, operation) => ({ ...workOf(operation), ...work }), {});
+    const removals = open.filter(isRemoval);
     const stayingHost =
       declaredHost && operations.rejoin
         ? { ...declaredHost, roles: declaredHost.roles.filter((role) => role !== "etcd") }
@@ -122,13 +125,13 @@ export function changeOf(
       operations,
       lost: { ...lostRolesOf(record, Object.hasOwn(masters, name)), ...(balancer === "deleted" && { balancer: true }) },
       sharedRoles: balancer === "declared" ? ["balancer"] : undefined,
-      dependents: openRemovalsOf(record).find((removal) => removal.dependents)?.dependents,
-      credentialPaths: openRemovalsOf(record).find((removal) => removal.credentialPaths)?.credentialPaths,
-      auditLogs: openRemovalsOf(record).find((removal) => removal.auditLogs)?.auditLogs,
-      deviations: currentDeviations(record.operations?.master),
-      reusedAddresses: openRemovalsOf(record).find((removal) => removal.reusedAddresses)?.reusedAddresses,
+      dependents: removals.find((removal) => removal.dependents)?.dependents,
+      credentialPaths: removals.find((removal) => removal.credentialPaths)?.credentialPaths,
+      auditLogs: removals.find((removal) => removal.kind === "retirement")?.auditLogs,
+      deviations: currentDeviations(master),
+      reusedAddresses: removals.find((removal) => removal.reusedAddresses)?.reusedAddresses,
       uncleaned: settings.etcHosts === "clean" && declaredHost === undefined ? uncleanedHostOf(record) : undefined,
-      isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
+      isAdoptedLater: (master?.kind === "adoption" && master.state === "waiting") || undefined,
       machine: operations.removal && !isDeclared ? record.identity?.machine : undefined,
       // A retired host's aliases are omitted, because they may belong to another host by now.
       names: isControlPlane || operations.return ? record.names : undefined,
@@ -147,21 +150,17 @@ export const withoutOpenOperations = (ledger: Ledger): Ledger =>
 export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger =>
   withOperations(ledger, "master", {
     ...operationsOn(ledger, "master"),
-    ...mapValues(masters, (address): Operation<"master"> => ({
-      id: "undecided",
-      address,
-      roles: masterRoles,
-      state: "open",
-      direction: "out",
-    })),
+    ...mapValues(masters, (address) => newOperation("retirement", "undecided", address)),
   });
 
 /** Stores the aliases, reused addresses and SSH settings of the change's hosts. Retired hosts keep the values stored earlier. */
 export function withRecordedNames(ledger: Ledger, change: Change): Ledger {
   const left = { ...retiredMasters(change), ...removedMembers(change) };
   const keepRetired = <T>(byHost: Record<string, T>): Record<string, T> => filterKeys(byHost, (name) => name in left);
-  const withReused = updateOperations(ledger, ({ name, operation: { direction, state } }) =>
-    direction === "out" && state === "open" ? { reusedAddresses: change.hosts[name]?.reusedAddresses } : undefined,
+  const withReused = updateOperations(ledger, ({ name, operation }) =>
+    isRemoval(operation) && operation.state === "open"
+      ? { reusedAddresses: change.hosts[name]?.reusedAddresses }
+      : undefined,
   );
   const updatedLedger = withField(withReused, "names", {
     ...keepRetired(fieldByHost(ledger, "names")),

@@ -1,25 +1,15 @@
-/** Names what an operation does, which follows from its role, its direction and its source. */
+/** An operation keeps the kind that it began with. Its phase also depends on what the cluster shows now. */
 import { clusterTraceOf } from "../model/foreign-machines.ts";
 import { hasMember } from "../model/members.ts";
 import type { Observation } from "../model/world.ts";
 import { type ListedOperation, isReturn } from "./ledger.ts";
+import type { OperationKind } from "./schema.ts";
 
-/**
- * A `reversal` puts a half-retired master back into service. A `completion` adds a working master to the lists and pools
- * that lack it. A `late rejoin` is a rejoin whose etcd member has already been added.
- */
-export type OperationKind = "retirement" | "member removal" | "node retirement" | ArrivalKind;
-type ArrivalKind = "return" | "reversal" | "replacement" | "rejoin" | "late rejoin" | "completion";
+/** In a `late return`, the master's Node is back. In a `late rejoin`, the etcd member has already been added. */
+export type OperationPhase = OperationKind | "late return" | "late rejoin";
 
-/** @param observed without it, the result is the kind that the operation had when it began */
-export function operationKind({ name, role, operation }: ListedOperation, observed?: Observation): OperationKind {
-  if (operation.direction === "out")
-    return ({ master: "retirement", etcd: "member removal", node: "node retirement" } as const)[role];
-  if (role === "etcd")
-    return observed && hasMember(name, observed.world, observed.change) !== false ? "late rejoin" : "rejoin";
-  if (!isReturn(operation)) return "completion";
-  if (observed && clusterTraceOf(name, observed.world, observed.change).node?.returned === operation.left)
-    return "completion";
-  if (operation.source === "archive") return "replacement";
-  return operation.wasOut ? "return" : "reversal";
+export function operationPhase({ name, operation }: ListedOperation, { world, change }: Observation): OperationPhase {
+  if (operation.kind === "rejoin" && hasMember(name, world, change) !== false) return "late rejoin";
+  const isBack = isReturn(operation) && clusterTraceOf(name, world, change).node?.returned === operation.left;
+  return isBack ? "late return" : operation.kind;
 }

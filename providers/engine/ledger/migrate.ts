@@ -10,23 +10,28 @@ import {
   type Operation,
   type Operations,
   emptyLedger,
-  identitySchema,
-  logInSchema,
-  masterRoles,
-  namesSchema,
-  nodeBindingSchema,
+  newOperation,
   omitUndefined,
-  returnSchema,
-  rolesSchema,
-  timeSchema,
   withDeclaredHosts,
   withField,
   withOperations,
 } from "./ledger.ts";
+import {
+  type OperationKind,
+  identitySchema,
+  logInSchema,
+  namesSchema,
+  nodeBindingSchema,
+  returnFields,
+  rolesSchema,
+  timeSchema,
+} from "./schema.ts";
 
 const mapSchema = <T extends z.ZodType>(valueSchema: T) => z.record(z.string(), valueSchema).default({});
 const nameListSchema = z.array(z.string()).default([]);
-const oldReturnSchema = returnSchema.extend({
+const oldReturnSchema = z.object({
+  ...returnFields,
+  wasOut: z.boolean(),
   address: z.string(),
   roles: rolesSchema,
   anew: z.literal(true).optional(),
@@ -52,9 +57,9 @@ export const legacyKeysSchema = z.object({
 
 type LegacyKeys = z.infer<typeof legacyKeysSchema>;
 
-/** All keys of the older state formats, including temporary ones. An update deletes them from the state. */
-export const legacyKeys: readonly string[] = [
-  ...Object.keys(legacyKeysSchema.shape),
+/** The properties in which any state format keeps the ledger, including temporary ones. An update replaces them all. */
+export const ledgerKeys: readonly string[] = [
+  ...["ledger", ...Object.keys(legacyKeysSchema.shape)],
   ...["leaving", "unfinished", "leavingMembers", "returning", "leavingNodes"],
 ];
 
@@ -63,11 +68,16 @@ export interface DeclaredAddresses {
   readonly etcdHosts: Readonly<Record<string, string>>;
 }
 
-/** Builds an old operation's id and state. Every resource computes the same id, so migrating causes no update. */
-const migratedFields = (isUnfinished: boolean, ...idParts: readonly (string | number | undefined)[]) =>
+/** Every resource computes the same id for an old operation, so migrating causes no update. */
+const migrated = <K extends OperationKind>(
+  kind: K,
+  address: string,
+  isOpen: boolean,
+  ...idParts: readonly (string | number | undefined)[]
+) =>
   ({
-    id: `inherited-${sha256Hex(idParts.join(" ")).slice(0, 16)}`,
-    state: isUnfinished ? "open" : "done",
+    ...newOperation(kind, `inherited-${sha256Hex(idParts.join(" ")).slice(0, 16)}`, address),
+    state: isOpen ? "open" : "done",
     inherited: true,
   }) as const;
 
@@ -77,32 +87,16 @@ function masterOperations(keys: LegacyKeys, { masters }: DeclaredAddresses): Ope
   const retirements = mapValues(keys.retired, (address, name): Operation<"master"> => {
     const { left, marks } = keys.known[name] ?? {};
     const stored = { ...(left !== undefined && { left }), ...(marks && { marks }) };
-    return {
-      ...migratedFields(name in unfinishedMasters, "retire", name),
-      address,
-      roles: masterRoles,
-      direction: "out",
-      ...stored,
-    };
+    return { ...migrated("retirement", address, name in unfinishedMasters, "retire", name), ...stored };
   });
   const joins = mapValues(masters, (address, name): Operation<"master"> | undefined => {
-    const joinFields = { address, roles: masterRoles, direction: "in" } as const;
     if ([...keys.adopting, ...keys.begunAdoptions].includes(name))
-      return {
-        ...migratedFields(keys.begunAdoptions.includes(name), "adopt", name),
-        ...joinFields,
-        source: "scale-up",
-      };
-    const left = keys.begunReturns[name]?.left ?? keys.lastReturn[name];
+      return migrated("adoption", address, keys.begunAdoptions.includes(name), "adopt", name);
+    const [begun, left] = [keys.begunReturns[name], keys.begunReturns[name]?.left ?? keys.lastReturn[name]];
     if (left === undefined) return undefined;
-    const { anew, ...stored } = keys.begunReturns[name] ?? {
-      anew: undefined,
-      left,
-      wasOut: true,
-      machine: machineOf(""),
-    };
-    const source = anew === true ? "archive" : "disk";
-    return { ...migratedFields(name in keys.begunReturns, "return", name, left), ...joinFields, source, ...stored };
+    const { anew, wasOut, ...stored } = begun ?? { anew: undefined, left, wasOut: true, machine: machineOf("") };
+    const kind = anew ? "replacement" : wasOut ? "return" : "reversal";
+    return { ...migrated(kind, address, begun !== undefined, "return", name, left), ...stored };
   });
   return { ...joins, ...retirements };
 }
@@ -111,24 +105,19 @@ function memberOperations(keys: LegacyKeys, { masters }: DeclaredAddresses): Ope
   const hasBegun = (name: string): boolean => keys.begunMembers.includes(name);
   const rejoins = mapValues(
     filterKeys(masters, (name) => hasBegun(name) || keys.joining.includes(name)),
-    (address, name): Operation<"etcd"> => ({
-      ...migratedFields(hasBegun(name), "rejoin", name),
-      ...{ address, roles: ["etcd"], direction: "in", source: "disk" },
-    }),
+    (address, name) => migrated("rejoin", address, hasBegun(name), "rejoin", name),
   );
-  const removals = mapValues(keys.membersOut, (host, name): Operation<"etcd"> => ({
-    ...migratedFields(hasBegun(name), "remove member", name, ...host.roles),
-    ...host,
-    direction: "out",
+  const removals = mapValues(keys.membersOut, ({ address, roles }, name): Operation<"etcd"> => ({
+    ...migrated("member removal", address, hasBegun(name), "remove member", name, ...roles),
+    roles,
   }));
   return { ...rejoins, ...removals };
 }
 
 const nodeOperations = ({ nodesOut }: LegacyKeys): Operations<"node"> =>
-  mapValues(nodesOut, ({ address, created }, name): Operation<"node"> => ({
-    ...migratedFields(false, "retire node", name, created),
-    ...{ address, roles: ["node"], direction: "out" },
-  }));
+  mapValues(nodesOut, ({ address, created }, name) =>
+    migrated("node retirement", address, false, "retire node", name, created),
+  );
 
 export function migrateToLedger(keys: LegacyKeys, addresses: DeclaredAddresses): Ledger {
   // If a machine was being replaced, the stored etcd member id may belong to the old machine, so drop the id.

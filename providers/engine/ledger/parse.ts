@@ -3,8 +3,9 @@ import type { Explanation } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { type Ledger, type Removal, ledgerSchema, ledgerVersion, removalsOn } from "./ledger.ts";
+import { type Ledger, type Removal, removalsOn } from "./ledger.ts";
 import { type DeclaredAddresses, legacyKeysSchema, migrateToLedger } from "./migrate.ts";
+import { ledgerSchema, ledgerVersion, toStoredLedger } from "./schema.ts";
 
 function refuseState(code: "state-invalid" | "state-newer", explanation: Explanation & { fix: string }): Refusal {
   const startOver = `Or start with a new state: run \`${pulumiCli("destroy")}\`, and then \`${pulumiCli("up")}\`. Here, \`destroy\` only deletes the state and changes no host. With a new state, a master that was retired earlier can no longer be restored from its own disk.`;
@@ -46,3 +47,7 @@ export function removedHostsIn(properties: object): Record<string, Removal> {
   const ledger = parseLedger({ ...properties }, { masters: {}, etcdHosts: {} });
   return { ...removalsOn(ledger, "etcd"), ...removalsOn(ledger, "master") };
 }
+
+/** Returns the input in which a resource stores its ledger. An empty ledger needs none. */
+export const ledgerInput = (ledger: Ledger): Readonly<Record<string, unknown>> =>
+  Object.keys(ledger.hosts).length === 0 ? {} : { ledger: toStoredLedger(ledger) };

@@ -27,7 +27,7 @@ export const rejoinCandidates = (ledger: Ledger, settings: MasterSettings): stri
   Object.keys(settings.masters).filter((name) => {
     const { lines, operations: { etcd } = {} } = ledger.hosts[name] ?? {};
     if (lines?.master === undefined || etcd === undefined || mastersWithoutEtcd(settings).includes(name)) return false;
-    return etcd.direction === "out" ? etcd.roles.includes("etcd") : isUnfinished(etcd);
+    return etcd.kind === "member removal" ? etcd.roles.includes("etcd") : isUnfinished(etcd);
   });
 
 export const deletedNodes = ({ hosts }: Ledger, { nodes }: Pick<Settings, "nodes">): HostAddresses =>

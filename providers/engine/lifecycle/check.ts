@@ -2,8 +2,8 @@
 import type { Refusal } from "../../formats/text/refusal.ts";
 import { withRecordedNames } from "../ledger/change.ts";
 import type { Ledger } from "../ledger/ledger.ts";
+import { ledgerInput } from "../ledger/parse.ts";
 import { changeToPlan } from "../model/declared-hosts.ts";
-import type { Inputs } from "../model/inputs.ts";
 import { hasNoOperations } from "../model/planner.ts";
 import type { Observation } from "../model/world.ts";
 import { renderSteps, stepLabel } from "../pages/steps.ts";
@@ -21,8 +21,6 @@ export interface PreparedCheck extends Observation {
   readonly call: ResourceCall;
   readonly ledger: Ledger;
 }
-
-export const ledgerInput = (ledger: Ledger): Inputs => (Object.keys(ledger.hosts).length === 0 ? {} : { ledger });
 
 /** Selects this resource's part of the operations that Preflight has decided on, and collects the facts for them. */
 export async function followDecision(call: ResourceCall): Promise<PreparedCheck> {

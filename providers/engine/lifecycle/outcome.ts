@@ -4,7 +4,7 @@ import { withoutQuotedOutput } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { legacyKeys } from "../ledger/migrate.ts";
+import { ledgerKeys } from "../ledger/migrate.ts";
 import { isLeaving, retiringHosts } from "../model/change-hosts.ts";
 import type { Inputs, Outputs } from "../model/inputs.ts";
 import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
@@ -17,8 +17,8 @@ import type { ResourceKind } from "./resource-definition.ts";
 /** If steps ran on more hosts than this, the log shows the total number of SSH commands instead of one per host. */
 const maxListedHosts = 20;
 
-/** The input keys that `check` adds to a resource, including those that earlier releases added. */
-export const keysAddedByCheck: readonly string[] = ["ledger", "due", "files", "planHash", ...legacyKeys];
+/** The input keys that `check` adds to a resource. */
+export const keysAddedByCheck: readonly string[] = [...ledgerKeys, "due", "files", "planHash"];
 
 const overwrittenKeys = new Set([...keysAddedByCheck, "notes", "pending", "unreachable", "record", "__provider"]);
 

@@ -4,7 +4,7 @@ import { truncatedList } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { withoutOpenOperations } from "../ledger/change.ts";
 import { closeFinishedOperations } from "../ledger/finished-operations.ts";
-import { listOperations, removalsOn } from "../ledger/ledger.ts";
+import { isUnderWay, listOperations, removalsOn } from "../ledger/ledger.ts";
 import type { Outputs } from "../model/inputs.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, ExtraFacts, World } from "../model/world.ts";
@@ -74,9 +74,7 @@ async function lastAppliedChange(call: ResourceCall): Promise<Change> {
   if (first === undefined || sortedKeysJson(first.oldHosts) === sortedKeysJson(oldHosts)) return idleChangeOf(call);
   const { world, change } = await session.collectFacts(idleChangeOf(first));
   const operations = listOperations(closeFinishedOperations(storedLedger(first.kind, first.olds), world, change));
-  return idleChangeOf(
-    operations.some(({ operation }) => operation.state === "open" && !operation.followUp) ? call : first,
-  );
+  return idleChangeOf(operations.some(({ operation }) => isUnderWay(operation)) ? call : first);
 }
 
 /** Pulumi asks no provider before it deletes, so the refresh at the start of a `destroy` prints this. */

@@ -3,7 +3,16 @@ import { filterKeys, mapValues } from "../../formats/collections.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { withRetirements, withoutOpenOperations } from "../ledger/change.ts";
 import type { Decision } from "../ledger/decision.ts";
-import { type Ledger, type ListedOperation, listOperations, updateOperations, withField } from "../ledger/ledger.ts";
+import {
+  type Ledger,
+  type ListedOperation,
+  type Operation,
+  isRemoval,
+  isSparselyRecorded,
+  listOperations,
+  updateOperations,
+  withField,
+} from "../ledger/ledger.ts";
 import { parseLedger } from "../ledger/parse.ts";
 import { type Inputs, addressesOfInput, withoutHosts } from "../model/inputs.ts";
 import type { ResourceKind } from "./resource-definition.ts";
@@ -23,7 +32,7 @@ export function unprocessedOperations(kind: LedgerOwner, ledger: Ledger, olds: I
   return listOperations(ledger).filter(({ name, role, operation }) => {
     if (processedIds.has(operation.id) || !kind.roles.includes(role)) return false;
     // In old state formats, a resource has no record of masters that were retired before it was created. Skip those.
-    const isLegacyRemoval = operation.inherited === true && role === "master" && operation.direction === "out";
+    const isLegacyRemoval = operation.kind === "retirement" && isSparselyRecorded(operation);
     return !isLegacyRemoval || name in addressesOfInput(olds[kind.list]);
   });
 }
@@ -38,18 +47,32 @@ interface ResourceRun {
   readonly settings: Settings;
 }
 
-function shouldProcess({ name, role, operation }: ListedOperation, isNew: boolean, run: ResourceRun): boolean {
-  const { kind, decision, settings } = run;
-  const isUnreported = isNew && kind.endsRun === true;
-  const { state, direction } = operation;
+function shouldProcess({ name, operation }: ListedOperation, isNew: boolean, run: ResourceRun): boolean {
+  const isUnreported = isNew && run.kind.endsRun === true;
+  const { state } = operation;
   if (state === "superseded") return false;
   // Repeat the report if a run was killed after the retirement had finished, but before Pulumi saved the report.
-  if (state === "ended") return isUnreported && direction === "out";
-  // If a run was interrupted just after a master rejoined etcd, the rejoin must still be verified and recorded.
-  const needsVerifying = isUnreported && role === "etcd" && state === "done" && operation.inherited !== true;
-  if (direction === "in") return state === "open" || needsVerifying;
-  if (role === "node") return decision.presentNodes.includes(name) || (isNew && !kind.needsNodeObject);
-  if (role === "etcd") return state === "open" || isNew;
+  if (state === "ended") return isUnreported && isRemoval(operation);
+  switch (operation.kind) {
+    case "retirement":
+      return takesPartInRetirement(name, operation, isNew, run);
+    case "member removal":
+      return state === "open" || isNew;
+    case "node retirement":
+      return run.decision.presentNodes.includes(name) || (isNew && !run.kind.needsNodeObject);
+    case "rejoin":
+      // If a run was interrupted just after a master rejoined etcd, the rejoin must still be verified and recorded.
+      return state === "open" || (isUnreported && state === "done" && !isSparselyRecorded(operation));
+    case "return":
+    case "reversal":
+    case "replacement":
+    case "adoption":
+      return state === "open";
+  }
+}
+
+function takesPartInRetirement(name: string, { state }: Operation, isNew: boolean, run: ResourceRun): boolean {
+  const { kind, decision, settings } = run;
   const references = decision.staleListings[name];
   const onlyIfListedIn = kind.removals?.(settings)[0]?.onlyIfListedIn;
   if (onlyIfListedIn !== undefined) return state === "open" && (references?.includes(onlyIfListedIn) ?? true);

@@ -6,8 +6,8 @@ import type { HostAddresses } from "../../formats/facts.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { withRecordedNames } from "../ledger/change.ts";
 import { type Decision, noDecision } from "../ledger/decision.ts";
-import { operationKind } from "../ledger/kinds.ts";
-import { type Ledger, fieldByHost, listOperations, mustNotStartServices } from "../ledger/ledger.ts";
+import { type Ledger, fieldByHost, isRemoval, listOperations, mayHaveFinished } from "../ledger/ledger.ts";
+import { ledgerInput } from "../ledger/parse.ts";
 import { type PreflightResult, mergeCheckResults } from "../model/check-result.ts";
 import { faultsOfMasters } from "../model/health/health.ts";
 import { type Outputs, withoutHosts } from "../model/inputs.ts";
@@ -15,11 +15,11 @@ import { afterReturn } from "../model/returns.ts";
 import type { StepRecord } from "../model/step.ts";
 import type { Observation } from "../model/world.ts";
 import { outdatedApprovalRefusals, requireApproval } from "./approval.ts";
-import { type PreparedCheck, RefusedCheck, followDecision, ledgerInput, planResource } from "./check.ts";
+import { type PreparedCheck, RefusedCheck, followDecision, planResource } from "./check.ts";
 import { resourceDependencies } from "./declared-resources.ts";
 import { hasChanges } from "./diff.ts";
-import { readFirstResource, readResource } from "./read.ts";
 import { PreliminaryCall } from "./preliminary-run.ts";
+import { readFirstResource, readResource } from "./read.ts";
 import type { ResourceCall } from "./resource-call.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 import { storedLedger } from "./resource-ledger.ts";
@@ -171,13 +171,13 @@ function resumedHosts({ ledger, oldLedger }: Decision): string[] {
 /** Checks whether a host is being returned, rejoined or adopted. That may start services, so its end is recorded. */
 const hasJoiningHost = (ledger: Ledger): boolean =>
   listOperations(ledger).some(
-    ({ operation }) => operation.state === "open" && operation.direction === "in" && !mustNotStartServices(operation),
+    ({ operation }) => operation.state === "open" && !isRemoval(operation) && !mayHaveFinished(operation),
   );
 
 /** Returns the hosts at the end of the last run, plus masters whose retirement has not been reported yet. */
 function previousHosts({ oldHosts, newOperations }: ResourceCall): HostAddresses | undefined {
-  const retiredEntries = newOperations.flatMap((listed) =>
-    operationKind(listed) === "retirement" ? [[listed.name, listed.operation.address] as const] : [],
+  const retiredEntries = newOperations.flatMap(({ name, operation }) =>
+    operation.kind === "retirement" ? [[name, operation.address] as const] : [],
   );
   return oldHosts && { ...Object.fromEntries(retiredEntries), ...oldHosts };
 }

@@ -8,7 +8,7 @@ export interface Dependent {
   /** Set if retiring the host would lose data or a service that no other host provides. */
   readonly loss?: Loss;
   /** The manual step that remains if the host is retired anyway. */
-  readonly followUp?: string;
+  readonly manualStep?: string;
 }
 
 export interface Loss {

@@ -3,7 +3,7 @@ import { findStoredData } from "../../checks/dependents/data.ts";
 import type { RetiredHostsObservation } from "../../checks/follow-up/facts.ts";
 import { retirementsByHost, stateInCluster, storedMachineOf } from "../../checks/follow-up/former-hosts.ts";
 import { findClusterUse } from "../../checks/hosts-file/due.ts";
-import type { Ledger } from "../../engine/ledger/ledger.ts";
+import { type Ledger, isHostFinished } from "../../engine/ledger/ledger.ts";
 import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
 import { type Settings, declaredHosts, hostLoginSettings } from "../../formats/settings.ts";
 import { type Explanation, verbatim } from "../../formats/text/explained-error.ts";
@@ -112,7 +112,7 @@ export function refuseUnlessUnused(host: string, observed: RetiredHostsObservati
     removal && stateInCluster(host, { removal, machine: storedMachineOf(ledger.hosts[host]) }, world, change);
   if (state?.is === "unchecked")
     return keep(host, `The retirement cannot be confirmed, because ${state.why}.`, `Fix that, and run ${up} again.`);
-  if (removal === undefined || state?.is === "unfinished" || (removal.state !== "ended" && !removal.followUp))
+  if (removal === undefined || state?.is === "unfinished" || (removal.state !== "ended" && !isHostFinished(removal)))
     return keep(host, "Its retirement is not finished.", `Run ${up} to finish it.`);
   const use = state?.is === "rejoined" ? `it is ${state.as} again` : state && "why" in state ? state.why : undefined;
   const reason = use ?? findClusterUse(host, world, idleChange, change);

@@ -2,7 +2,7 @@
 import { nodeIndexOf } from "../../checks/nodes/known-nodes.ts";
 import { changeOf, withoutOpenOperations, withRetirements } from "../../engine/ledger/change.ts";
 import type { DecisionFacts } from "../../engine/ledger/decision.ts";
-import { type Ledger, isUnfinished, listOperations } from "../../engine/ledger/ledger.ts";
+import { type Ledger, isRemoval, isUnfinished, listOperations } from "../../engine/ledger/ledger.ts";
 import {
   addedMasters,
   startedRetirements,
@@ -10,6 +10,7 @@ import {
   deletedNodes,
   rejoinCandidates,
 } from "../../engine/ledger/requests.ts";
+import { isUnconfirmed } from "../../engine/ledger/unconfirmed.ts";
 import type { Session } from "../../engine/lifecycle/session.ts";
 import { withLogIns, withRejoining, withStaying } from "../../engine/model/change-edits.ts";
 import { loginsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
@@ -22,7 +23,7 @@ export async function collectDecisionFacts(
 ): Promise<DecisionFacts> {
   const { settings } = session;
   const unfinishedJoins = listOperations(ledger).filter(
-    ({ operation }) => operation.direction === "in" && isUnfinished(operation),
+    ({ operation }) => !isRemoval(operation) && isUnfinished(operation),
   );
   const newMasters = isFirstRun ? [] : addedMasters(ledger, settings);
   const rejoinHosts = rejoinCandidates(ledger, settings);
@@ -53,7 +54,7 @@ export async function collectDecisionFacts(
     const { node, machine } = ledger.hosts[name]?.node ?? {};
     return machine !== undefined && nodeIndex?.byName.has(node ?? name) === false && !(name in world.hosts);
   });
-  const hasLegacyJoin = unfinishedJoins.some(({ operation }) => operation.inherited === true);
+  const hasLegacyJoin = unfinishedJoins.some(({ operation }) => isUnconfirmed(operation));
   return {
     provisionalChange: queriedChange,
     world: { ...world, hosts: { ...world.hosts, ...(await session.hosts(unregisteredNodes)) } },

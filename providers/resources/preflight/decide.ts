@@ -15,15 +15,14 @@ import {
   type Ledger,
   type OperationRole,
   fieldByHost,
-  isUnfinished,
-  listOperations,
+  isRemoval,
   operationsOn,
-  updateOperations,
   withDeclaredHosts,
   withField,
   withOperations,
 } from "../../engine/ledger/ledger.ts";
 import { withSharedBalancers } from "../../engine/ledger/shared-balancers.ts";
+import { refuseUnconfirmedOperations, resumeLegacyOperations } from "../../engine/ledger/unconfirmed.ts";
 import { withHostNames } from "../../engine/model/change-edits.ts";
 import { aliasesByHost, membersDown } from "../../engine/model/change-hosts.ts";
 import { withObservedNames } from "../../engine/model/host-names.ts";
@@ -33,8 +32,6 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
-import { manualPathInProject } from "../../formats/text/own-command.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 
 export interface DecisionContext {
@@ -88,7 +85,7 @@ export function decide(oldLedger: Ledger, facts: DecisionFacts, context: Decisio
   const adoptions = decideAdoptions(input, { ...returns, ...unfinishedReturns });
   const masterOperations = { ...retirements.operations, ...returns, ...unfinishedReturns, ...adoptions };
   // A master can be deleted from the configuration without being retired, and may then still have an etcd member.
-  const retiringMasters = filterKeys(retirements.candidates, (name) => masterOperations[name]?.direction === "out");
+  const retiringMasters = filterKeys(retirements.candidates, (name) => isRemoval(masterOperations[name]));
   const etcdOperations = decideEtcdOperations(input, masterOperations, retiringMasters);
   const nodeDecision = decideNodes(input);
 
@@ -123,34 +120,3 @@ export function decide(oldLedger: Ledger, facts: DecisionFacts, context: Decisio
     hasUnreachableHosts: initialInput.hasUnreachableHosts,
   };
 }
-
-const resumeRiskName = (name: string): string => `resume:${name}`;
-
-/**
- * Resumes a master's return or etcd join that an older version of this program left unfinished, under a new id. Either
- * the last run's log or the administrator must confirm that the run was interrupted.
- */
-export const resumeLegacyOperations = (ledger: Ledger, facts: DecisionFacts, newId: DecisionInput["newId"]): Ledger =>
-  updateOperations(ledger, ({ name, role, operation }) => {
-    if (operation.inherited !== true || operation.direction !== "in" || !isUnfinished(operation)) return undefined;
-    // The last run's log is only trusted while the operation is `open`. Later, it may be the log of another run.
-    const isInterrupted = facts.wasInterrupted && operation.state === "open";
-    const isConfirmed = isInterrupted || facts.provisionalChange.settings.acknowledge.includes(resumeRiskName(name));
-    return isConfirmed ? { id: newId(role, name), inherited: undefined, followUp: undefined } : undefined;
-  });
-
-/** Refuses each return or etcd join that an older version of this program began, until the user acknowledges it. */
-export const refuseUnconfirmedOperations = (ledger: Ledger): Refusal[] =>
-  listOperations(ledger).flatMap(({ name, role, operation: { inherited, followUp, direction, state } }) => {
-    if (inherited !== true || followUp === true || direction !== "in" || state !== "waiting") return [];
-    const action = role === "etcd" ? `add ${name} to etcd` : `restore ${name}`;
-    const explanation = {
-      summary: `An earlier attempt to ${action} may not have finished.`,
-      details: `An older version of this program did not record the result. ${name} is not fully in service now. Either the attempt was interrupted, or someone stopped services on ${name} later.`,
-      fix: [
-        `To finish the attempt and start the services on ${name}, acknowledge \`${resumeRiskName(name)}\`.`,
-        `If someone stopped services on ${name} on purpose, see "Operations from an older state" in ${manualPathInProject("docs/how-to/upgrade.md")}.`,
-      ],
-    };
-    return new Refusal("operation-unclear", explanation, { about: name, risks: [resumeRiskName(name)] });
-  });

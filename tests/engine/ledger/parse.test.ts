@@ -1,13 +1,20 @@
 /** The stored ledger is parsed or refused, and the keys of older states are migrated. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Ledger, fieldByHost, ledgerVersion, listOperations } from "../../../providers/engine/ledger/ledger.ts";
-import { parseLedger } from "../../../providers/engine/ledger/parse.ts";
+import {
+  type Ledger,
+  type OperationRole,
+  fieldByHost,
+  listOperations,
+} from "../../../providers/engine/ledger/ledger.ts";
+import { ledgerInput, parseLedger } from "../../../providers/engine/ledger/parse.ts";
+import { type OperationKind, ledgerVersion, toStoredLedger } from "../../../providers/engine/ledger/schema.ts";
 import { mapValues } from "../../../providers/formats/collections.ts";
 import { adoptedStack } from "../../harness/prepared-stacks.ts";
 import { asFirstRelease, asFormat2 } from "../../harness/released-state.ts";
 import type { Stack } from "../../harness/stack.ts";
 import { assertNoAction, assertNoUpdate, masterName, quickUp, refusalOfUp } from "../../simulation/support.ts";
+import { fullyRecorded, readRecordings } from "../../states/recording.ts";
 import { preflightLedger } from "./scenario-helpers.ts";
 
 const lines = { masters: { a: "10.0.0.1", b: "10.0.0.2" }, etcdHosts: { e: "10.0.0.5" } };
@@ -16,16 +23,56 @@ const parseHosts = (hosts: unknown): Ledger => parse({ ledger: { version: ledger
 const retirement = { id: "run-1", address: "10.0.0.3", roles: ["master"], state: "open", direction: "out" };
 
 const summaryOf = (ledger: Ledger): string[] =>
-  listOperations(ledger).map(
-    ({ name, role, operation }) =>
-      `${name}: ${role} ${"source" in operation ? `in from ${operation.source}` : "out"}, ${operation.state}`,
-  );
+  listOperations(ledger).map(({ name, operation }) => `${name}: ${operation.kind}, ${operation.state}`);
+
+/** Returns every ledger in a checkpoint file. */
+function ledgersIn(state: string): { version: number }[] {
+  const ledgers: { version: number }[] = [];
+  JSON.parse(state, (key, value: { version: number }) => (key === "__ledger" ? ledgers.push(value) : value));
+  return ledgers;
+}
 
 describe("a stored ledger", () => {
-  it("is returned unchanged, even if keys of older formats are present too", () => {
-    const ledger = { version: ledgerVersion, hosts: { c: { operations: { master: retirement } } } };
-    assert.deepEqual(parse({ ledger, retired: 5 }), ledger);
-  });
+  const common = { ...retirement, inherited: true, followUp: true, wasEtcdOff: true };
+  const removal = {
+    ...common,
+    ...{ dependents: ["c has a volume"], reusedAddresses: ["10.0.0.3"], hostsCleaned: true },
+    credentialPaths: { files: ["/etc/key"], folders: ["/etc/keys"], isEtcdUnknown: true },
+  };
+  const deviations = { cordoned: true, gaps: [{ list: "pools", host: "lb", name: "c" }] };
+  const original = {
+    ...{ left: "9", lostMember: "c1", deviations },
+    marks: { labels: ["zone=a"], taints: [] },
+    egress: { egressIPs: ["10.0.0.99"], egressCIDRs: [] },
+  };
+  const returning = { ...common, ...original, direction: "in", machine: { machineId: "cc" }, listsOnly: true };
+  const storedByKind: Readonly<Record<OperationKind, readonly [OperationRole, object]>> = {
+    retirement: ["master", { ...removal, ...original, hadMember: true, auditLogs: ["/var/log/audit"] }],
+    "member removal": ["etcd", { ...removal, listsOnly: true }],
+    "node retirement": ["node", { ...removal, deviations }],
+    return: ["master", { ...returning, source: "disk", wasOut: true }],
+    reversal: ["master", { ...returning, source: "disk", wasOut: false }],
+    replacement: ["master", { ...returning, source: "archive", wasOut: true }],
+    adoption: ["master", { ...common, direction: "in", source: "scale-up" }],
+    rejoin: ["etcd", { ...common, direction: "in", source: "disk" }],
+  };
+  for (const [kind, [role, operation]] of Object.entries(storedByKind))
+    it(`with a ${kind} is stored again unchanged, even if keys of older formats are present too`, () => {
+      const ledger = { version: ledgerVersion, hosts: { c: { operations: { [role]: operation } } } };
+      const parsed = parse({ ledger, retired: 5 });
+      assert.deepEqual(summaryOf(parsed), [`c: ${kind}, open`]);
+      assert.deepEqual(ledgerInput(parsed), { ledger });
+    });
+
+  for (const commit of fullyRecorded)
+    it(`of commit ${commit} loses nothing when it is stored again`, () => {
+      const ledgers = Object.values(readRecordings(commit)).flatMap(({ state }) => ledgersIn(state));
+      assert.ok(ledgers.length > 100);
+      const asFormat4 = (key: string, value: unknown): unknown =>
+        key === "version" ? 4 : key === "machine" && typeof value === "string" ? { machineId: value } : value;
+      for (const text of new Set(ledgers.map((ledger) => JSON.stringify(ledger))))
+        assert.deepEqual(toStoredLedger(parse({ ledger: JSON.parse(text) })), JSON.parse(text, asFormat4));
+    });
 
   const damaged = {
     "c.identity.machine": { identity: { machine: "not hex" } },
@@ -73,35 +120,28 @@ describe("the keys of an older state", () => {
   });
 
   const operations: readonly (readonly [what: string, keys: Record<string, unknown>, expected: string[]])[] = [
-    ["retirements of format 1", { retired }, ["c: master out, open", "d: master out, open"]],
-    ["retirements of format 2", { retired, begun: { d: retired.d } }, ["c: master out, done", "d: master out, open"]],
-    ["an unfinished return", { begunReturns: { b: returning } }, ["b: master in from disk, open"]],
-    [
-      "an unfinished replacement",
-      { begunReturns: { b: { ...returning, anew: true } } },
-      ["b: master in from archive, open"],
-    ],
-    ["a finished return", { lastReturn: { b: "9" } }, ["b: master in from disk, done"]],
-    ["a retirement after a return", { lastReturn: { c: "9" }, retired: { c: retired.c } }, ["c: master out, open"]],
-    [
-      "adoptions",
-      { adopting: ["a"], begunAdoptions: ["b"] },
-      ["a: master in from scale-up, done", "b: master in from scale-up, open"],
-    ],
+    ["retirements of format 1", { retired }, ["c: retirement, open", "d: retirement, open"]],
+    ["retirements of format 2", { retired, begun: { d: retired.d } }, ["c: retirement, done", "d: retirement, open"]],
+    ["an unfinished return", { begunReturns: { b: returning } }, ["b: return, open"]],
+    ["an unfinished replacement", { begunReturns: { b: { ...returning, anew: true } } }, ["b: replacement, open"]],
+    ["an unfinished reversal", { begunReturns: { b: { ...returning, wasOut: false } } }, ["b: reversal, open"]],
+    ["a finished return", { lastReturn: { b: "9" } }, ["b: return, done"]],
+    ["a retirement after a return", { lastReturn: { c: "9" }, retired: { c: retired.c } }, ["c: retirement, open"]],
+    ["adoptions", { adopting: ["a"], begunAdoptions: ["b"] }, ["a: adoption, done", "b: adoption, open"]],
     [
       "removals of members",
       { membersOut: { f: member, g: member }, begunMembers: ["g"] },
-      ["f: etcd out, done", "g: etcd out, open"],
+      ["f: member removal, done", "g: member removal, open"],
     ],
-    ["an unfinished rejoin", { begunMembers: ["b"] }, ["b: etcd in from disk, open"]],
-    ["a retired node", { nodesOut: { n: { address: "10.0.1.1" } } }, ["n: node out, done"]],
+    ["an unfinished rejoin", { begunMembers: ["b"] }, ["b: rejoin, open"]],
+    ["a retired node", { nodesOut: { n: { address: "10.0.1.1" } } }, ["n: node retirement, done"]],
   ];
   for (const [what, keys, expected] of operations)
     it(`produce inherited operations for ${what}`, () => {
       const ledger = parse(keys);
       assert.deepEqual(summaryOf(ledger), expected);
       assert.ok(listOperations(ledger).every(({ operation }) => operation.inherited === true));
-      assert.deepEqual(parse({ ledger: JSON.parse(JSON.stringify(ledger)) }), ledger);
+      assert.deepEqual(parse(ledgerInput(ledger)), ledger);
     });
 
   it("give an operation the same id in every resource, and each operation its own", () => {
@@ -115,7 +155,7 @@ describe("the keys of an older state", () => {
     const node = { address: "10.0.1.1", node: "ip-10-0-1-1", created: 200, machine: "dd" };
     const { hosts } = parse({ known: { c: { ...identity, left: "300" } }, retired, knownNodes: { n: node } });
     assert.deepEqual(hosts["c"]?.identity, { ...identity, machine: { machineId: "cc" } });
-    assert.equal(hosts["c"].operations?.master?.direction === "out" && hosts["c"].operations.master.left, "300");
+    assert.equal(hosts["c"].operations?.master?.kind === "retirement" && hosts["c"].operations.master.left, "300");
     assert.deepEqual(hosts["n"], { node: { ...node, machine: { machineId: "dd" } } });
   });
 

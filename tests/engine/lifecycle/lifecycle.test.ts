@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { type Decision, noDecision } from "../../../providers/engine/ledger/decision.ts";
 import { updateOperations } from "../../../providers/engine/ledger/ledger.ts";
+import { toStoredLedger } from "../../../providers/engine/ledger/schema.ts";
 import { Interruption } from "../../../providers/engine/lifecycle/interruption.ts";
 import type { FactKeeper, ResourceKind } from "../../../providers/engine/lifecycle/resource-definition.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
@@ -188,7 +189,7 @@ describe("check", () => {
     const hosts = new FakeSession(m0, m1);
     const found = await checkInputs(fakeProvider(hosts), { masters: four }, { masters: three });
     const leaving = { [m3]: "192.168.55.21" };
-    assert.deepEqual(found, { inputs: { masters: three, ledger: retiringLedger(leaving) } });
+    assert.deepEqual(found, { inputs: { masters: three, ledger: toStoredLedger(retiringLedger(leaving)) } });
     assert.deepEqual(leavingIn(hosts.asked[0]), leaving);
     assert.deepEqual([hosts.permits, hosts.commands], [0, []]);
     assert.deepEqual(printedMessages, [
@@ -233,7 +234,7 @@ describe("check", () => {
     });
     const lines = { masters: 4, leaving: { [m3]: "192.168.55.21" }, stamp: "s", was: "before" };
     const leaving = { [m3]: "192.168.55.21" };
-    assert.deepEqual(inputs, { masters: three, stamp: "s", ledger: retiringLedger(leaving), lines });
+    assert.deepEqual(inputs, { masters: three, stamp: "s", ledger: toStoredLedger(retiringLedger(leaving)), lines });
     assert.deepEqual(given, [inputs]);
   });
   it("stores no facts if the change is refused", async () => {
@@ -261,7 +262,7 @@ describe("check", () => {
     const hosts = new FakeSession(m0);
     hosts.shareFacts({ decision: decisionToRetire({ [m3]: "192.168.55.21" }) });
     const provider = fakeProvider(hosts);
-    const olds = { masters: three, ledger: retiringLedger({ [m3]: "192.168.55.21" }) };
+    const olds = { masters: three, ledger: toStoredLedger(retiringLedger({ [m3]: "192.168.55.21" })) };
     const { inputs } = await checkInputs(provider, olds, { masters: three });
     assert.deepEqual(inputs["due"], [label(m0)]);
     assert.equal(await changes(provider, olds, inputs), true);
@@ -909,7 +910,7 @@ describe("create", () => {
     hosts.shareFacts({ decision: decisionToRetire(leaving) });
     const provider = fakeProvider(hosts);
     const { inputs } = await checkInputs(provider, {}, { masters: three });
-    assert.deepEqual(inputs, { masters: three, ledger: retiringLedger(leaving) });
+    assert.deepEqual(inputs, { masters: three, ledger: toStoredLedger(retiringLedger(leaving)) });
     const created = await create(provider, inputs);
     const record = (created.outs as Inputs)["record"] as Record<string, { steps: { step: string }[] }>;
     assert.deepEqual(
@@ -935,7 +936,7 @@ describe("create", () => {
     it("decides without a state too, and shares the decision with all later resources", async () => {
       const hosts = new FakeSession();
       const { inputs } = await checkInputs(first(hosts, decisionToRetire(leaves)), {}, { masters: three });
-      assert.deepEqual(inputs, { masters: three, ledger: retiringLedger(leaves) });
+      assert.deepEqual(inputs, { masters: three, ledger: toStoredLedger(retiringLedger(leaves)) });
       assert.deepEqual(retirementsIn(hosts.sharedFacts.decision), leaves);
     });
     it("reports only the decision's refusals if it has any", async () => {

@@ -1,11 +1,23 @@
 /** The last check of the backup and the CAs, just before the first master's member is removed. */
 import assert from "node:assert/strict";
-import { it } from "node:test";
+import { describe, it } from "node:test";
 import { guaranteeRefusals } from "../../../providers/actions/etcd/guarantees.ts";
-import type { CaFacts } from "../../../providers/cluster/master/facts.ts";
-import type { World } from "../../../providers/engine/model/world.ts";
+import type { CaFacts, MasterFacts } from "../../../providers/cluster/master/facts.ts";
+import { withLeaving, withMembersMarkedDown } from "../../../providers/engine/model/change-edits.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { BackupKind } from "../../../providers/formats/backup-names.ts";
-import { archivedCaOf, caFactsAt, master, poweredOff, removalPlanOf, withMaster } from "../../support/world.ts";
+import { asEtcdMembers } from "../../../providers/formats/roles.ts";
+import {
+  archivedCaOf,
+  caFactsAt,
+  changeWithout,
+  master,
+  masterAddress,
+  poweredOff,
+  removalPlanOf,
+  unreachable,
+  withMaster,
+} from "../../support/world.ts";
 
 const [host, successor, logging] = [master(0), master(1), "/etc/origin/logging"];
 const { world, change } = removalPlanOf(4, [0], [`host-gone:${host}`]);
@@ -50,3 +62,62 @@ for (const [when, state, reasons, backups = ["master" as const]] of cases)
     assert.equal(messages.length, reasons.length, messages.join("\n"));
     for (const [n, reason] of reasons.entries()) assert.match(messages[n] ?? "", reason);
   });
+
+describe("the codes of the reasons not to remove a member", () => {
+  const [noCa, gone] = ["ca-not-handed-over", `host-gone:${host}`];
+  const safe = withCopies(copies());
+  const leavingEtcd = withLeaving(changeWithout(4, []), asEtcdMembers({ [host]: masterAddress(0) }));
+  const withHost = (patch: Partial<MasterFacts>, state = safe): World => withMaster(state, host, patch);
+  const encrypted = (state: World): World => ({
+    ...poweredOff(state, host),
+    archives: { [host]: [{ ...archivedCaOf([]), signers: [logging], stored: { sha256: "", bytes: 1 } }] },
+  });
+  const cases: Record<string, [World, Change, BackupKind[], ...codes: string[]]> = {
+    "the host has lost a master's files": [withHost({ files: {}, pods: [] }), change, []],
+    "the host is unreachable, but not acknowledged as gone": [
+      poweredOff(safe, host),
+      changeWithout(4, [0]),
+      [],
+      "no-backup",
+    ],
+    "the host is acknowledged as gone, but its API runs": [unreachable(safe, host), change, [], "gone-host-running"],
+    "the host is unreachable, and its API runs": [unreachable(safe, host), changeWithout(4, [0]), ["master"]],
+    "only etcd is left, with a backup of its files": [safe, leavingEtcd, ["etcd-config"]],
+    "only etcd is left, without a backup of its files": [safe, leavingEtcd, ["master"], "no-backup"],
+    "only etcd is left, on an unreachable host": [poweredOff(safe, host), leavingEtcd, [], "no-backup"],
+    "only etcd is left, and its files are lost": [withHost({ files: {} }), leavingEtcd, []],
+    "only etcd is left, and the host keeps every CA": [withSigner(world), leavingEtcd, ["etcd-config"], noCa],
+    "the host shows that it has no CA": [withHost({ authority: [] }, world), change, ["master"]],
+    "the host is gone, and no CA is found": [poweredOff(world, host), change, [], noCa, noCa],
+    "the host is gone, and a member that is down may have etcd's CA": [
+      poweredOff(world, host),
+      withMembersMarkedDown(change, [successor]),
+      [],
+      noCa,
+    ],
+    "the host is gone, and a remaining host has incomplete CAs": [
+      poweredOff(withCopies(copies({ key: false }, { key: false })), host),
+      change,
+      [],
+    ],
+    "the host is gone, and the loss of its CAs is acknowledged": [
+      poweredOff(world, host),
+      changeWithout(4, [0], [gone, "authority-lost"]),
+      [],
+    ],
+    "the host runs, although the loss of its CAs is acknowledged": [
+      world,
+      changeWithout(4, [0], ["authority-lost"]),
+      ["master"],
+      noCa,
+      noCa,
+    ],
+    "the host is gone, and an additional CA is in an archive that cannot be decrypted": [encrypted(safe), change, []],
+  };
+  for (const [when, [state, own, backups, ...codes]] of Object.entries(cases))
+    it(`are ${codes.join(", ") || "none"} if ${when}`, () =>
+      assert.deepEqual(
+        guaranteeRefusals(host, backups, state, own).map(({ code }) => code),
+        codes,
+      ));
+});

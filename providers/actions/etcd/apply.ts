@@ -9,7 +9,6 @@ import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts"
 import { matchingMembers, memberOfHost } from "../../engine/model/members.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change } from "../../engine/model/world.ts";
-import { isReachable } from "../../formats/facts.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -54,7 +53,7 @@ export async function removeMember(context: StepContext, step: RemovalStep): Pro
         if (!ids.includes(step.member)) return { done: ids };
         await awaitNeeds(context, step);
       }
-      const { world, members } = await observeEtcd(context);
+      const { members } = await observeEtcd(context);
       const member = members.find(({ id }) => id === step.member);
       if (member === undefined) return { seen: "no healthy etcd member lists the member" };
       if (member.leader && !member.healthy && !hasAwaitedStepDown) {
@@ -65,7 +64,7 @@ export async function removeMember(context: StepContext, step: RemovalStep): Pro
         };
       }
       // The member may have been elected leader since the plan was made.
-      if (member.leader && member.healthy && isReachable(world.hosts[step.of]) && !hasTriedTransfer) {
+      if (member.leader && member.healthy && !hasTriedTransfer) {
         hasTriedTransfer = true;
         await transferLeadership(context, step.of, step.member);
         return {

@@ -470,33 +470,39 @@ describe("a removal is not tried again after", () => {
     });
 });
 
-describe("a member that has become the leader since the plan was made", () => {
+describe("a member whose state has changed since the plan was made", () => {
   const [transfer, removal] = [`${master(3)}: ${move}`, `${master(0)}: ${removalTask(3)}`];
-  /** Returns the commands, each with the whole tens of seconds after which it was sent. */
+  /** Returns the commands, each with the seconds after which it was sent. */
   async function commandsOfRemoval(etcd: FakeEtcd, arrange: () => unknown): Promise<[string, number][]> {
     const [steps, begun, sentAt] = [removalOf(etcd), Date.now(), [] as number[]];
     arrange();
-    etcd.before = () => void sentAt.push(Math.floor((Date.now() - begun) / 10_000) * 10);
+    etcd.before = () => void sentAt.push((Date.now() - begun) / 1000);
     await finishesInNoTime(() => etcd.up(steps));
     return etcd.told.map((command, n) => [command, sentAt[n] ?? NaN]);
   }
 
-  it("is asked once to give up the leadership, even if it is elected again", async () => {
+  it("is asked once to give up a new leadership, even if it is elected again", async () => {
     const etcd = fourMembers();
     etcd.after = (what) => void (what === move && setTimeout(() => (etcd.leader = 3), 1500));
     assert.deepEqual(await commandsOfRemoval(etcd, () => (etcd.leader = 3)), [
       [transfer, 0],
-      [removal, 0],
+      [removal, 2],
     ]);
   });
 
-  it("is given 40 s to step down if it is unhealthy, and is not asked to", async () => {
+  it("is given 40 s to step down if it is an unhealthy leader, and is not asked to", async () => {
     const etcd = fourMembers();
     const arrange = () => ([etcd.leader, etcd.host(3).ill] = [3, "slow disk"]);
-    assert.deepEqual(await commandsOfRemoval(etcd, arrange), [[removal, 40]]);
+    assert.deepEqual(await commandsOfRemoval(etcd, arrange), [[removal, 41]]);
   });
 
-  it("an unhealthy follower is removed at once, even during an election", async () => {
+  it("is removed at once, after one safety check, if it is no longer the leader", async () => {
+    const etcd = fourMembers(3);
+    assert.deepEqual(await commandsOfRemoval(etcd, () => (etcd.leader = 1)), [[removal, 0]]);
+    assert.equal(etcd.backupChecks, 1);
+  });
+
+  it("is removed at once if it is an unhealthy follower, even during an election", async () => {
     const etcd = fourMembers();
     const arrange = () => {
       [etcd.leader, etcd.host(3).ill] = [undefined, "slow disk"];

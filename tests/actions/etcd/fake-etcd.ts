@@ -94,6 +94,8 @@ export class FakeEtcd {
   readonly unpermitted: string[] = [];
   #isPermitted = false;
   readonly said: string[] = [];
+  /** How often the backups were verified, which is part of the safety checks of a removal. */
+  backupChecks = 0;
   /** The duration of an election, in seconds. */
   election = 2;
   /** True once pulumi has been killed. */
@@ -274,10 +276,14 @@ export class FakeEtcd {
 
   context(): StepContext {
     let cached: World | undefined;
+    const verifiedBackups = () => {
+      this.backupChecks += 1;
+      return Promise.resolve(["master"]);
+    };
     const session = {
       run: "run",
       chain,
-      driver: { ...sshDriver, probes: { ...sshDriver.probes, verifiedBackups: () => Promise.resolve(["master"]) } },
+      driver: { ...sshDriver, probes: { ...sshDriver.probes, verifiedBackups } },
       interruption: { throwIfCancelled: () => undefined },
       forget: () => (cached = undefined),
       step: (work: () => Promise<unknown>) => work(),

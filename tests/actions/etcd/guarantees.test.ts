@@ -87,14 +87,14 @@ describe("the codes of the reasons not to remove a member", () => {
     "only etcd is left, on an unreachable host": [poweredOff(safe, host), leavingEtcd, [], "no-backup"],
     "only etcd is left, and its files are lost": [withHost({ files: {} }), leavingEtcd, []],
     "only etcd is left, and the host keeps every CA": [withSigner(world), leavingEtcd, ["etcd-config"], noCa],
-    "the host shows that it has no CA": [withHost({ authority: [] }, world), change, ["master"]],
-    "the host is gone, and no CA is found": [poweredOff(world, host), change, [], noCa, noCa],
-    "the host is gone, and a member that is down may have etcd's CA": [
-      poweredOff(world, host),
-      withMembersMarkedDown(change, [successor]),
-      [],
+    "only etcd is left, and only etcd's CA is missed on an unreachable host": [
+      { ...poweredOff(world, host), archives: { [host]: [{ ...archivedCaOf([]), signers: [logging] }] } },
+      leavingEtcd,
+      ["etcd-config"],
       noCa,
     ],
+    "the host shows that it has no CA": [withHost({ authority: [] }, world), change, ["master"]],
+    "the host is gone, and no CA is found": [poweredOff(world, host), change, [], noCa, noCa],
     "the host is gone, and a remaining host has incomplete CAs": [
       poweredOff(withCopies(copies({ key: false }, { key: false })), host),
       change,
@@ -120,4 +120,10 @@ describe("the codes of the reasons not to remove a member", () => {
         guaranteeRefusals(host, backups, state, own).map(({ code }) => code),
         codes,
       ));
+});
+
+it("a member that is down may have the etcd CA of a host that is gone, but not OpenShift's serial", () => {
+  const refusals = guaranteeRefusals(host, [], poweredOff(world, host), withMembersMarkedDown(change, [successor]));
+  assert.equal(refusals.length, 1);
+  assert.match(refusals[0]?.message ?? "", noSerial);
 });

@@ -35,6 +35,14 @@ const failFirstAdd = (etcd: FakeEtcd, error: string, meanwhile?: () => unknown) 
 describe("a master that joins etcd", () => {
   const cases: Record<string, [arrange: (etcd: FakeEtcd) => unknown, commands: string[]]> = {
     "has its pod enabled before its member is added": [() => undefined, [enable, add, enable]],
+    "is started without another query, which etcd may not answer until then": [
+      (etcd) =>
+        (etcd.after = (what) => {
+          for (const n of [0, 1, 2]) etcd.host(n).ill = what === adding ? "no quorum" : "";
+          return undefined;
+        }),
+      [enable, add, enable],
+    ],
     "is only started if its member exists": [(etcd) => etcd.members.push(3), [enable]],
     "is not added twice if the response is lost": [
       (etcd) => (etcd.after = (what) => (what === adding ? etcd.lost(what) : undefined)),
@@ -68,6 +76,19 @@ describe("a master that joins etcd", () => {
     const { etcd, error } = await join((fake) => failFirstAdd(fake, "no leader", () => (fake.host(1).ill = "slow")));
     assert.match(error, /^master-3\S+ was not added to etcd, because a safety check failed/);
     assert.deepEqual(etcd.told, [enable, add]);
+  });
+
+  it("is given up if a temporary error lasts for 90 s of growing pauses", async () => {
+    const [begun, sentAt] = [Date.now(), [] as number[]];
+    const { error } = await join((etcd) => {
+      etcd.before = (what) => {
+        if (what !== adding) return undefined;
+        sentAt.push((Date.now() - begun) / 1000);
+        return { code: 1, stdout: "Error: etcdserver: unhealthy cluster" };
+      };
+    });
+    assert.match(error, /^Timed out .*unhealthy cluster/);
+    assert.deepEqual(sentAt, [0, 1, 3, 7, 15, 31, 47, 63, 79, 95]);
   });
 
   // The first three last longer than the wait for a stable etcd.

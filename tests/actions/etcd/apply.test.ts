@@ -496,10 +496,10 @@ describe("a member whose state has changed since the plan was made", () => {
     assert.deepEqual(await commandsOfRemoval(etcd, arrange), [[removal, 41]]);
   });
 
-  it("is removed at once, after one safety check, if it is no longer the leader", async () => {
+  it("is removed at once, after one check of its two needs, if it is no longer the leader", async () => {
     const etcd = fourMembers(3);
     assert.deepEqual(await commandsOfRemoval(etcd, () => (etcd.leader = 1)), [[removal, 0]]);
-    assert.equal(etcd.backupChecks, 1);
+    assert.equal(etcd.checkedNeeds, 2);
   });
 
   it("is removed at once if it is an unhealthy follower, even during an election", async () => {

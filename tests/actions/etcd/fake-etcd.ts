@@ -94,8 +94,8 @@ export class FakeEtcd {
   readonly unpermitted: string[] = [];
   #isPermitted = false;
   readonly said: string[] = [];
-  /** How often the backups were verified, which is part of the safety checks of a removal. */
-  backupChecks = 0;
+  /** How many needs were checked. Each check first forgets the cached facts. */
+  checkedNeeds = 0;
   /** The duration of an election, in seconds. */
   election = 2;
   /** True once pulumi has been killed. */
@@ -276,16 +276,12 @@ export class FakeEtcd {
 
   context(): StepContext {
     let cached: World | undefined;
-    const verifiedBackups = () => {
-      this.backupChecks += 1;
-      return Promise.resolve(["master"]);
-    };
     const session = {
       run: "run",
       chain,
-      driver: { ...sshDriver, probes: { ...sshDriver.probes, verifiedBackups } },
+      driver: { ...sshDriver, probes: { ...sshDriver.probes, verifiedBackups: () => Promise.resolve(["master"]) } },
       interruption: { throwIfCancelled: () => undefined },
-      forget: () => (cached = undefined),
+      forget: () => ([cached, this.checkedNeeds] = [undefined, this.checkedNeeds + 1]),
       step: (work: () => Promise<unknown>) => work(),
       requirePermission: () => {
         this.#isPermitted = true;

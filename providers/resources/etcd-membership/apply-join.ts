@@ -39,8 +39,9 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
       if (isRetry) await awaitNeeds(context, step);
       const { world, change } = await context.session.collectFacts(context.change);
       const etcd = stayingEtcd(world, change)?.etcd;
-      const doneResult = { done: revisionOf(etcd?.status) };
-      if (etcd && memberOfHost(step.host, change, etcd.members)) return doneResult;
+      if (etcd === undefined) return { seen: "no healthy etcd member returned the member list" };
+      const doneResult = { done: revisionOf(etcd.status) };
+      if (memberOfHost(step.host, change, etcd.members)) return doneResult;
       const output = await enablePodAndAddMember(context, step);
       // Do not confirm this with another query: a two-member etcd cluster does not answer until the new member runs.
       return output.includes(memberAddedText) ? doneResult : { seen: output };

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { planJoiningHosts } from "../../../providers/actions/etcd/plan-join.ts";
 import { withRejoining } from "../../../providers/engine/model/change-edits.ts";
+import { joinMember } from "../../../providers/resources/etcd-membership/apply-join.ts";
 import { FakeEtcd } from "../../actions/etcd/fake-etcd.ts";
 import { withFakeClock } from "../../support/fake-clock.ts";
 import { changeWithout, master, masterAddress } from "../../support/world.ts";
@@ -15,13 +16,13 @@ const change = withRejoining(changeWithout(4, []), [host]);
 const adding = `adding ${host} to etcd with etcdctl`;
 const [enable, add] = [`${host}: moving etcd.yaml back to /etc/origin/node/pods`, `${master(0)}: ${adding}`];
 
-/** Plans the step for a stopped master that is not a member, calls `arrange`, and applies the step. */
+/** Plans the step for a stopped master that is not a member, calls `arrange`, and carries the step out. */
 async function join(arrange: (etcd: FakeEtcd) => unknown): Promise<{ etcd: FakeEtcd; error: string }> {
   const etcd = new FakeEtcd("3.2.32", 4, change);
   [etcd.members, etcd.host(3).pod] = [[0, 1, 2], false];
-  const steps = planJoiningHosts(etcd.world, change).filter((step) => step.do === "join-member");
+  const step = planJoiningHosts(etcd.world, change).find((each) => each.do === "join-member") ?? assert.fail();
   arrange(etcd);
-  return { etcd, error: (await withFakeClock(() => etcd.up(steps)))?.message ?? "" };
+  return { etcd, error: (await withFakeClock(() => joinMember(etcd.context(), step)))?.message ?? "" };
 }
 
 /** Makes the first `member add` print this error. */
@@ -66,6 +67,9 @@ describe("a master that joins etcd", () => {
         assert.ok(script.endsWith(`\ne3 member add ${host} '--peer-urls=https://${masterAddress(3)}:2380'`), script);
     });
 
+  it("relies on the engine's check of its needs for the first attempt", async () =>
+    assert.equal((await join(() => undefined)).etcd.checkedNeeds, 0));
+
   it("is not added again after a permanent error", async () => {
     const { etcd, error } = await join((fake) => failFirstAdd(fake, "permission denied"));
     assert.match(error, /^Could not add master-3\S+ to etcd\. .*permission denied/);
@@ -76,6 +80,12 @@ describe("a master that joins etcd", () => {
     const { etcd, error } = await join((fake) => failFirstAdd(fake, "no leader", () => (fake.host(1).ill = "slow")));
     assert.match(error, /^master-3\S+ was not added to etcd, because a safety check failed/);
     assert.deepEqual(etcd.told, [enable, add]);
+  });
+
+  it("is neither started nor added while no healthy member lists the members", async () => {
+    const { etcd, error } = await join((fake) => [0, 1, 2].map((n) => (fake.host(n).ill = "slow")));
+    assert.match(error, /was not added to etcd, because a safety check failed/);
+    assert.deepEqual(etcd.told, []);
   });
 
   it("is given up if a temporary error lasts for 90 s of growing pauses", async () => {

@@ -9,7 +9,7 @@ import { sh } from "../../providers/formats/text/quote.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { probeHostLock } from "../../providers/remote/lock/inspect.ts";
 import { describeOwner } from "../../providers/remote/lock/owner.ts";
-import { clearLockScript, lockPath } from "../../providers/remote/lock/script.ts";
+import { clearLockScript, lockPath, takeLockScript } from "../../providers/remote/lock/script.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { FreezableLink, LockRun } from "../remote/lock/lock-run.ts";
 import { type Sshd, startMaster, testUser } from "../remote/sshd.ts";
@@ -142,18 +142,16 @@ describe("a lock that is held", () => {
     assert.equal(await inode(), before);
   });
 
-  it("by an earlier version is reported, and cleared only once the other end has closed the connection", async () => {
+  it("from a machine without /proc is reported, and cleared only once the other end has closed the connection", async () => {
     const line = describeOwner({ run: "old", user: "ops", host: "desk", pid: 1, since: "2026-11-30T00:00:00.000Z" });
-    // Earlier versions took the lock like this, so `cat` holds it too.
-    const script = sh`exec 9>>${lockPath} || exit 1
-if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/null; : >${lockPath}; fi`;
+    const script = takeLockScript(line);
     const theirs = new ConnectionPool(sshd.settings({ knownHosts: sshd.knownHosts(`* ${sshd.hostKey("ed25519")}`) }));
     const held = await theirs.host({ name, address: "127.0.0.1" }).hold(script, { what: "locking", deadline: 10 });
-    assert.equal(held.line, "locked");
+    assert.match(held.line, /^locked /);
     const refused = await runLockCli("clear");
     assert.match(
       refused.output,
-      /held by run old of ops@desk, process 1.*\n.*process on the master: \d+ \(sh\), \d+ \(cat\).*\n {2}The lock was not cleared: This command cannot check a lock from an earlier release/,
+      /held by run old of ops@desk, process 1.*\n.*process on the master: \d+ \(sh\).*\n {2}The lock was not cleared: The lock does not identify its process/,
     );
     const collectFacts = await probeHostLock(host);
     assert.ok(collectFacts.state === "held" && collectFacts.connection !== undefined);

@@ -20,7 +20,7 @@ export interface MachineIds {
   readonly pidns: string;
 }
 
-/** Identifies the process that owns the lock. Earlier versions of this program did not write these fields. */
+/** Identifies the process that owns the lock. */
 export interface OwnerProcess extends MachineIds {
   /** The start time in clock ticks since boot, which distinguishes the process from a later one with the same PID. */
   readonly start: string;
@@ -36,6 +36,7 @@ export interface LockOwner {
   readonly pid: number;
   /** When the lock was taken, in ISO 8601 format. */
   readonly since: string;
+  /** Undefined if that machine has no /proc. */
   readonly origin?: OwnerProcess | undefined;
 }
 
@@ -51,10 +52,10 @@ export function formatOwnerLine(owner: LockOwner): string {
 }
 
 const ownerLinePattern =
-  /^run (?<run>\S+) of (?<user>\S+)@(?<host>\S+), process (?<pid>\d+), since (?<since>[0-9T:.-]+Z)(?:; machine (?<machine>[0-9a-f]+) boot (?<boot>[0-9a-f]+) pidns (?<pidns>\d+) start (?<start>\d+) engine (?<engine>\S+))?(?:; holder (?<holder>\d+) start (?<begun>\d+))?\s*$/;
+  /^run (?<run>\S+) of (?<user>\S+)@(?<host>\S+), process (?<pid>\d+), since (?<since>[0-9T:.-]+Z)(?:; machine (?<machine>[0-9a-f]+) boot (?<boot>[0-9a-f]+) pidns (?<pidns>\d+) start (?<start>\d+) engine (?<engine>\S+))?; holder (?<holder>\d+) start (?<begun>\d+)\s*$/;
 
-/** Parses the lock file's line, including the shorter form of earlier versions. Returns undefined for other text. */
-export function parseLockLine(line: string): { owner: LockOwner; holder: LockHolder | undefined } | undefined {
+/** Parses the lock file's line. Returns undefined for other text. */
+export function parseLockLine(line: string): { owner: LockOwner; holder: LockHolder } | undefined {
   const fields = ownerLinePattern.exec(line)?.groups;
   if (fields === undefined) return undefined;
   const field = (key: string): string => fields[key] ?? "";
@@ -63,15 +64,11 @@ export function parseLockLine(line: string): { owner: LockOwner; holder: LockHol
     machine === undefined || boot === undefined || pidns === undefined || start === undefined
       ? undefined
       : { machine, boot, pidns, start, engine: engine === "none" ? undefined : engine };
-  const owner = {
-    run: field("run"),
-    user: field("user"),
-    host: field("host"),
-    pid: Number(field("pid")),
-    since: field("since"),
+  const [run, user, host, since] = [field("run"), field("user"), field("host"), field("since")];
+  return {
+    owner: { run, user, host, pid: Number(field("pid")), since, origin },
+    holder: { pid: Number(field("holder")), start: field("begun") },
   };
-  const holder = fields["holder"] === undefined ? undefined : { pid: Number(fields["holder"]), start: field("begun") };
-  return { owner: { ...owner, origin }, holder };
 }
 
 /** Facts about the local machine, which are used to decide whether the lock's owner is still running. */
@@ -119,13 +116,12 @@ export function checkOwnerGone(
   const { origin } = owner;
   if (origin === undefined)
     return unsureVerdict(
-      `This command cannot check a lock from an earlier release of openshift-masters. Check on ${owner.host} whether process ${owner.pid} is still running. If it has exited, log in to the master and \`kill\` the process that holds the lock.`,
+      `The lock does not identify its process, because the run was started on a machine without /proc. Check on ${owner.host} whether process ${owner.pid} is still running. If it has exited, log in to the master and \`kill\` the process that holds the lock.`,
     );
-  const otherMachineVerdict = unsureVerdict(
-    `The run was started on ${owner.host}, and only that machine can check whether the run's process ${owner.pid} is still running. Run this command on ${owner.host}.`,
-  );
   if (origin.boot !== local.boot && (origin.machine !== local.machine || owner.host !== local.host))
-    return otherMachineVerdict;
+    return unsureVerdict(
+      `The run was started on ${owner.host}, and only that machine can check whether the run's process ${owner.pid} is still running. Run this command on ${owner.host}.`,
+    );
   if (sshConnection === undefined)
     return unsureVerdict(
       `This command cannot tell whether the run is still active. The run's SSH connection was not found on the master. ${waitForRelease}`,

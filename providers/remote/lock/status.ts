@@ -41,7 +41,7 @@ export function parseLockFacts(stdout: string): LockFacts {
 
 /**
  * Finds the processes that hold the lock, among all that have the lock file open. Linux 4.1 and later report the
- * holder. On RHEL 7 we rely on the PID in the lock file, which earlier versions of this program did not write.
+ * holder. On RHEL 7 we rely on the PID in the lock file. If another program wrote that file, all are listed.
  */
 function parseHolders(stdout: string, listedHolder: LockHolder | undefined): (LockHolder & { name: string })[] {
   const openers = linesWithKey(stdout, "open").flatMap((words) => {

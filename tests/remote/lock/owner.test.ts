@@ -58,23 +58,18 @@ describe("the line in the lock file", () => {
       noNullPrototype,
     );
     fc.assert(
-      fc.property(
-        owners,
-        fc.option(fc.record({ pid: fc.nat(), start: number }, noNullPrototype), { nil: undefined }),
-        (first, holder) => {
-          const line = `${formatOwnerLine(first)}${holder === undefined ? "" : `; holder ${holder.pid} start ${holder.start}`} `;
-          const read = parseLockLine(line);
-          // The last @ separates the user from the host.
-          assert.ok(read !== undefined);
-          assert.equal(describeOwner(read.owner), describeOwner(first));
-          assert.deepEqual([read.owner.origin, read.holder], [first.origin, holder]);
-        },
-      ),
+      fc.property(owners, fc.record({ pid: fc.nat(), start: number }, noNullPrototype), (first, holder) => {
+        const line = `${formatOwnerLine(first)}; holder ${holder.pid} start ${holder.start} `;
+        const read = parseLockLine(line);
+        // The last @ separates the user from the host.
+        assert.ok(read !== undefined);
+        assert.equal(describeOwner(read.owner), describeOwner(first));
+        assert.deepEqual([read.owner.origin, read.holder], [first.origin, holder]);
+      }),
     );
   });
-  it("from an earlier version has an owner without process details", () => {
-    const read = parseLockLine("run 1-a of ops@desk, process 42, since 2026-11-30T10:15:00.000Z");
-    assert.deepEqual(read, { owner: { ...owner, run: "1-a", origin: undefined }, holder: undefined });
+  it("has no owner if it lacks the holder", () => {
+    assert.equal(parseLockLine(formatOwnerLine(owner)), undefined);
   });
   it("from another program has no owner", () => {
     for (const line of [
@@ -175,15 +170,15 @@ describe("deciding whether the owner is gone", () => {
       /a clone of this machine, with the same host name and machine id/,
     ],
     [
-      "an earlier version",
+      "a machine without /proc",
       { ...owner, origin: undefined },
       hereIs({ startTimeOf: () => undefined }),
       link,
       false,
-      /earlier release/,
+      /without \/proc/,
     ],
     [
-      "an earlier version that closed its connection",
+      "a machine without /proc that closed its connection",
       { ...owner, origin: undefined },
       rebooted,
       { ...link, state: "CLOSE-WAIT" },

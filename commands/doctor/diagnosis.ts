@@ -88,7 +88,7 @@ const answerSchema = z.object({
   toKnow: textsSchema,
 });
 const problemSchema = z.object({
-  code: textSchema.describe("An error code, or the `part` of a fault"),
+  code: textSchema.describe("An error code, `not-checked`, or the `part` of a fault that has no error code"),
   hosts: textsSchema.describe("The hosts to repair"),
   outage: z.boolean().describe("True if the whole cluster is down or in danger"),
   summary: textSchema,
@@ -127,26 +127,30 @@ export type RetirementAnswer = z.infer<typeof answerSchema>;
 
 const manualByCode = { ...manualLocationByCode, "run-unfinished": "docs/how-to/recover-from-an-interrupted-run.md" };
 
+/** These codes say only that a part of a master fails, so that part is not listed as a result too. */
+const plainFaultCodes: readonly Finding["code"][] = [...healthComponents, "api-not-ready", "not-checked"];
+
 /** Lists each cause once. A failed check is a problem only if it leaves a part of a master unknown. */
 export const listProblems = (findings: readonly Finding[], change: Change): Problem[] =>
   groupCauses(findings.filter((each) => !isFailedCheck(each))).map((group) => {
     const [first] = group;
     const { summary, details, fix } = explainGroup(group);
-    const part = componentOf(first);
-    // These faults were released with their part as their code.
-    const isPart = part !== undefined && [part, "api-not-ready", "not-checked"].includes(first.code);
+    const isPlainFault = plainFaultCodes.includes(first.code) && componentOf(first) !== undefined;
     const effects = faultsOfMasters(findings, change).filter(
-      (each) => group.includes(rootOf(each)) && each.code !== "not-checked" && (each.causedBy !== undefined || !isPart),
+      (each) =>
+        group.includes(rootOf(each)) && each.code !== "not-checked" && (each.causedBy !== undefined || !isPlainFault),
     );
     return {
-      code: isPart ? part : first.code,
+      code: first.code,
       hosts: [...new Set(group.flatMap(({ host }) => host || []))],
       outage: partOf(first) === "cluster" || partOf(first) === "alarm",
       summary,
       details: linesOfParagraphs(details),
       fix: first.code === "member-undeclared" ? undeclaredMemberAdvice() : linesOfParagraphs(fix),
       affects: healthComponents.filter((each) => effects.some((effect) => componentOf(effect) === each)),
-      manual: isPart ? "docs/how-to/check-the-masters.md#degraded-masters" : manualByCode[first.code as RefusalCode],
+      manual: isPlainFault
+        ? "docs/how-to/check-the-masters.md#degraded-masters"
+        : manualByCode[first.code as RefusalCode],
     };
   });
 

@@ -1,31 +1,21 @@
 /** These types describe a backup archive: the local file, and the list of the files that it contains. */
 import { z } from "zod";
 
-export interface ArchiveEntry {
-  /** The path relative to `/`, e.g. `etc/origin/master/ca.crt`. Bytes that are not valid UTF-8 become U+FFFD. */
-  readonly path: string;
-  readonly type: "file" | "folder" | "symlink" | "link" | "other";
-  /** The permission bits as four octal digits, e.g. `0644`. */
-  readonly mode: string;
-  readonly uid: number;
-  readonly gid: number;
-  /** The file's size in bytes, including the holes of a sparse file. */
-  readonly size: number;
-  /** The hash of the file's content, in hex. It is not computed for sparse files larger than 64 GiB. */
-  readonly sha256?: string;
-  readonly target?: string;
-}
-
 export const manifestEntrySchema = z.object({
+  /** The path relative to `/`, e.g. `etc/origin/master/ca.crt`. Bytes that are not valid UTF-8 become U+FFFD. */
   path: z.string(),
   type: z.enum(["file", "folder", "symlink", "link", "other"]),
+  /** The permission bits as four octal digits, e.g. `0644`. */
   mode: z.string(),
   uid: z.number(),
   gid: z.number(),
+  /** The file's size in bytes, including the holes of a sparse file. */
   size: z.number(),
+  /** The hash of the file's content, in hex. It is not computed for sparse files larger than 64 GiB. */
   sha256: z.string().exactOptional(),
   target: z.string().exactOptional(),
 });
+export type ArchiveEntry = Readonly<z.infer<typeof manifestEntrySchema>>;
 
 /** Drops hard links that point to their own path. tar writes such a link if it is given the same file twice. */
 export function withoutSelfLinks<

@@ -83,3 +83,10 @@ export function memoizeRecent<T extends object>(maxEntries: number, compute: (te
 
 export const splitIntoChunks = <T>(items: readonly T[], size: number): T[][] =>
   Array.from({ length: Math.ceil(items.length / size) }, (_, n) => items.slice(n * size, (n + 1) * size));
+
+/** Returns `starts` and everything that `next` leads to, directly or not, in breadth-first order. */
+export function reachableFrom<T>(starts: readonly T[], next: (item: T) => readonly T[] | undefined): T[] {
+  const reached = new Set(starts);
+  for (const item of reached) for (const other of next(item) ?? []) reached.add(other);
+  return [...reached];
+}

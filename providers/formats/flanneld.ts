@@ -6,17 +6,11 @@ import { Refusal } from "./text/refusal.ts";
 
 const ENDPOINT_KEYS = ["FLANNEL_ETCD_ENDPOINTS", "FLANNEL_ETCD"] as const;
 
-/** An etcd client URL, and the variable of /etc/sysconfig/flanneld that lists it. */
-export interface FlannelEndpoint {
-  readonly key: string;
-  readonly url: string;
-}
-
 /**
  * Removes the host's URLs from FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD. A URL must match the host's name or address.
  * @throws Refusal if a variable would be left empty, or its line cannot be edited safely
  */
-export function dropEndpoint(conf: string, host: HostIdentity): { text: string; dropped: FlannelEndpoint[] } {
+export function dropEndpoint(conf: string, host: HostIdentity): { text: string; dropped: string[] } {
   let text = conf;
   const droppedEndpoints = ENDPOINT_KEYS.flatMap((key) => {
     const assignment = effectiveAssignment(text, key);
@@ -30,7 +24,7 @@ export function dropEndpoint(conf: string, host: HostIdentity): { text: string; 
       }).at(`line ${assignment.line}`);
     }
     text = editResult.text;
-    return editResult.dropped.map((url) => ({ key, url }));
+    return editResult.dropped;
   });
   return { text, dropped: droppedEndpoints };
 }

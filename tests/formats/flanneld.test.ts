@@ -10,10 +10,7 @@ const host = { name: "master-3.example.com", addresses: ["192.168.55.21", "fd00:
 
 test("removes the host from both keys, by name and by address", () => {
   const { text, dropped } = dropEndpoint(stock, host);
-  assert.deepEqual(dropped, [
-    { key: "FLANNEL_ETCD_ENDPOINTS", url: "https://192.168.55.21:2379" },
-    { key: "FLANNEL_ETCD", url: "https://master-3.example.com:2379" },
-  ]);
+  assert.deepEqual(dropped, ["https://192.168.55.21:2379", "https://master-3.example.com:2379"]);
   assert.equal(
     text,
     stock.replace(",https://192.168.55.21:2379", "").replace(",https://master-3.example.com:2379", ""),

@@ -6,7 +6,6 @@ import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import { disableHostServers, dropHostServers } from "../../providers/formats/haproxy/edit.ts";
 import { restoreHostServers, publicServerLines } from "../../providers/formats/haproxy/recorded-lines.ts";
 import { parseHostsEntries, withoutEntries } from "../../providers/formats/hosts-file.ts";
-import { editInventory } from "../../providers/formats/inventory/edit.ts";
 import { type FileFormat, maskHaproxyOutput, maskedDiff } from "../../providers/formats/masked-file.ts";
 import { dropMasterFromConfig, dropNoProxy } from "../../providers/formats/master-config.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
@@ -14,6 +13,7 @@ import { cpuMilliseconds } from "../support/cpu-time.ts";
 import { fc } from "../support/fast-check.ts";
 import { samples } from "../support/samples.ts";
 import { fileFactsOf } from "../support/world.ts";
+import { editInventory } from "./inventory/one-file.ts";
 
 const host = { name: "m1", addresses: ["10.0.0.1"] };
 const diff = (format: FileFormat, before: string, after: string): string[] =>

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseYamlMapping } from "../../providers/formats/config-yaml.ts";
 import { livenessEndpoints } from "../../providers/formats/etcd/manifest.ts";
-import { editInventory } from "../../providers/formats/inventory/edit.ts";
 import { readVariableFile } from "../../providers/formats/inventory/yaml/read.ts";
 import { maskedDiff } from "../../providers/formats/masked-file.ts";
 import { clientUrls, dropMasterFromConfig, parseMasterSettings } from "../../providers/formats/master-config.ts";
@@ -10,6 +9,7 @@ import { parseYamlValue } from "../../providers/formats/parse-yaml.ts";
 import { cpuMilliseconds } from "../support/cpu-time.ts";
 import { fileFactsOf } from "../support/world.ts";
 import { largeYamlInventory } from "./inventory/large.ts";
+import { editInventory } from "./inventory/one-file.ts";
 
 const host = { name: "master-1.example.com", addresses: [] };
 const edit = (text: string): string => editInventory(text, "yaml", [host]).text;

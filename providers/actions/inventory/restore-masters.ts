@@ -54,7 +54,7 @@ function restoreFromCopies(
   const names = allKnownNames(texts, host);
   return texts.files.flatMap(({ path, text, former = [] }): RestoredFile[] => {
     for (const copy of former) {
-      const newText = restoreHostNames(text, copy.text, names, detectInventoryFormat({ path, text }), isWanted).text;
+      const newText = restoreHostNames(text, copy.text, names, detectInventoryFormat({ path, text }), isWanted);
       if (newText !== text) return [{ path, text: newText, copy: copy.path }];
     }
     return [];

@@ -1,4 +1,5 @@
 /** The resources that the configuration declares, their inputs, and the order in which they run. */
+import { reachableFrom } from "../../formats/collections.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type Settings, haproxiesIn } from "../../formats/settings.ts";
 import { type Inputs, resourceLabel } from "../model/inputs.ts";
@@ -71,8 +72,7 @@ export function resourceDependencies(chain: StackResourceKinds, settings: Settin
 /** Returns the labels of all direct and indirect dependencies of a resource, in execution order. */
 export function allDependenciesOf(chain: StackResourceKinds, settings: Settings, label: string): string[] {
   const dependencies = resourceDependencies(chain, settings);
-  const ancestors = new Set(dependencies.get(label));
-  for (const ancestor of ancestors) for (const other of dependencies.get(ancestor) ?? []) ancestors.add(other);
+  const ancestors = reachableFrom(dependencies.get(label) ?? [], (other) => dependencies.get(other));
   const labels = declaredResources(chain, settings).map(({ kind, inputs }) => resourceLabel(kind, inputs));
-  return labels.filter((other) => ancestors.has(other));
+  return labels.filter((other) => ancestors.includes(other));
 }

@@ -1,33 +1,28 @@
 import { type HostIdentity, hostApiPort } from "../addresses.ts";
+import { type TextLine, joinLines } from "../text/lines.ts";
 import { clientPorts } from "./binds.ts";
 import type { HaproxyConfig } from "./config.ts";
-import type { ConfigFile, ConfigLine } from "./lines.ts";
+import type { ConfigLine } from "./lines.ts";
 import { refuseRoutesToHost } from "./other-routes.ts";
 import { refuseReferences } from "./references.ts";
 import { hasZeroWeight, refuseDisablingPool, refuseEmptyPool, refuseUneditableLines } from "./refusals.ts";
 import { type ServerLine, portPart, serversOfHost } from "./servers.ts";
 import { haproxyWords } from "./tokens.ts";
 
-/** The location of a server line, e.g. `{ section: "backend mgmt8443", server: "master0", line: 42 }` (1-based). */
-export interface ServerLocation {
+/** The location of a server line, e.g. `{ file, section: "backend mgmt8443", server: "master0", line: 42 }` (1-based). */
+export interface ServerFileLocation {
+  readonly file: string;
   readonly section: string;
   readonly server: string;
   readonly line: number;
 }
 
-/** A server of a backend or listen section. `address` is `host:port` as written, without quotes. */
-export interface ServerEntry extends ServerLocation {
+/** A server of a backend or listen section. */
+export interface ServerFileEntry extends ServerFileLocation {
+  /** `host:port` as written, without quotes. */
   readonly address: string;
   readonly disabled: boolean;
-}
-
-export interface ServerFileLocation extends ServerLocation {
-  readonly file: string;
-}
-
-/** A server and the path of its file. `port` is undefined if it is missing, relative (`+1000`) or not a number. */
-export interface ServerFileEntry extends ServerEntry {
-  readonly file: string;
+  /** Undefined if the port is missing, relative (`+1000`) or not a number. */
   readonly port: number | undefined;
   /** The frontend ports that clients connect to. A server without a port is contacted on these. Empty if unknown. */
   readonly clientPorts: readonly number[];
@@ -128,26 +123,15 @@ function serverEntryFactory(lines: readonly ConfigLine[]): (server: ServerLine) 
 /** Replaces the text of the given lines. A line that is mapped to undefined is deleted. */
 function applyLineEdits(config: HaproxyConfig, edits: ReadonlyMap<ConfigLine, string | undefined>): HaproxyConfig {
   const editedFiles = new Set([...edits.keys()].map((line) => line.file));
-  const linesIn = (file: ConfigFile): ConfigLine[] => config.lines.filter((line) => line.file === file);
-  return config.withTexts((file) => (editedFiles.has(file) ? editedText(file, linesIn(file), edits) : file.text));
-}
-
-function editedText(
-  { text }: ConfigFile,
-  lines: readonly ConfigLine[],
-  edits: ReadonlyMap<ConfigLine, string | undefined>,
-): string {
-  let [result, copyStart, lineStart] = ["", 0, 0];
-  for (const line of lines) {
-    const lineEnd = lineStart + line.body.length + line.eol.length;
-    if (edits.has(line)) {
-      const body = edits.get(line);
-      result += text.slice(copyStart, lineStart) + (body === undefined ? "" : body + line.eol);
-      copyStart = lineEnd;
-    }
-    lineStart = lineEnd;
-  }
-  return result + text.slice(copyStart);
+  const editedLine = (line: ConfigLine): TextLine[] => {
+    const body = edits.has(line) ? edits.get(line) : line.body;
+    return body === undefined ? [] : [{ body, eol: line.eol }];
+  };
+  return config.withTexts((file) =>
+    editedFiles.has(file)
+      ? joinLines(config.lines.filter((line) => line.file === file).flatMap(editedLine))
+      : file.text,
+  );
 }
 
 /** Inserts `disabledMark` after the last word of a server line, and before any comment. */

@@ -1,11 +1,5 @@
 /** Splits a line of haproxy's configuration into words. Lines without quotes or comments take a fast path. */
-
-/** A word with its quotes and escapes removed, and its offsets in the line. */
-export interface Word {
-  readonly value: string;
-  readonly start: number;
-  readonly end: number;
-}
+import type { Word } from "../text/lines.ts";
 
 const ESCAPE_SEQUENCES: Record<string, string> = {
   " ": " ",
@@ -18,46 +12,23 @@ const ESCAPE_SEQUENCES: Record<string, string> = {
   t: "\t",
 };
 
+const SPECIAL_CHAR = /["'\\#]/;
+
+/** A word ends at the same whitespace characters as C's `isspace` accepts. */
+const PLAIN_WORD = /[^ \t\n\v\f\r]+/;
+const PLAIN_WORDS = new RegExp(PLAIN_WORD, "g");
+
 export function keywordOf(body: string): string {
-  let start = 0;
-  while (start < body.length && isSpace(body.charCodeAt(start))) start++;
-  let end = start;
-  while (end < body.length && !isSpace(body.charCodeAt(end)) && !isSpecialChar(body.charCodeAt(end))) end++;
-  return end < body.length && isSpecialChar(body.charCodeAt(end))
-    ? (haproxyWords(body).words[0]?.value ?? "")
-    : body.slice(start, end);
+  const [word = ""] = PLAIN_WORD.exec(body) ?? [];
+  return SPECIAL_CHAR.test(word) ? (haproxyWords(body).words[0]?.value ?? "") : word;
 }
 
-/** Checks whether a character code is a single quote, a double quote, a backslash or `#`. */
-const isSpecialChar = (code: number): boolean => code === 34 || code === 39 || code === 92 || code === 35;
+/** Like `haproxyWords`, but returns the words without their offsets. */
+export const haproxyWordValues = (body: string): string[] =>
+  SPECIAL_CHAR.test(body) ? haproxyWords(body).words.map((word) => word.value) : (body.match(PLAIN_WORDS) ?? []);
 
 /** Splits a line as haproxy does. A `#` outside quotes starts a comment, even in the middle of a word. */
 export function haproxyWords(body: string): { words: Word[]; hasOpenQuote: boolean } {
-  return SPECIAL_CHAR.test(body) ? splitQuotedLine(body) : { words: splitPlainLine(body), hasOpenQuote: false };
-}
-
-const SPECIAL_CHAR = /["'\\#]/;
-
-/** Like `haproxyWords`, but returns the words without their offsets. */
-export function haproxyWordValues(body: string): string[] {
-  return SPECIAL_CHAR.test(body)
-    ? splitQuotedLine(body).words.map((word) => word.value)
-    : body.split(SPACES).filter((word) => word !== "");
-}
-
-/** The same whitespace characters as C's `isspace`. */
-const SPACES = /[ \t\n\v\f\r]+/;
-const isSpace = (code: number): boolean => code === 32 || (code >= 9 && code <= 13);
-
-function splitPlainLine(body: string): Word[] {
-  return [...body.matchAll(/[^ \t\n\v\f\r]+/g)].map(({ 0: value, index }) => ({
-    value,
-    start: index,
-    end: index + value.length,
-  }));
-}
-
-function splitQuotedLine(body: string): { words: Word[]; hasOpenQuote: boolean } {
   const words: Word[] = [];
   let currentWord: { value: string; start: number } | undefined;
   let openQuote = "";
@@ -69,7 +40,7 @@ function splitQuotedLine(body: string): { words: Word[]; hasOpenQuote: boolean }
   for (; offset < body.length; offset++) {
     const char = body.charAt(offset);
     if (openQuote === "" && char === "#") break;
-    if (openQuote === "" && isSpace(body.charCodeAt(offset))) {
+    if (openQuote === "" && !PLAIN_WORD.test(char)) {
       finishWord();
       continue;
     }

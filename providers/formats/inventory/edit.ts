@@ -2,18 +2,11 @@
 import type { HostIdentity } from "../addresses.ts";
 import { Refusal } from "../text/refusal.ts";
 import { type InventoryFile, readInventory } from "./file.ts";
-import {
-  type FileText,
-  type Inventories,
-  joinInventories,
-  namesInInventory,
-  readInventories,
-  readInventoryPart,
-} from "./files.ts";
+import { type FileText, type Inventories, joinInventories, namesInInventory, readInventoryPart } from "./files.ts";
 import { restoreToIni } from "./ini/restore.ts";
 import { verifyInventoryEdit } from "./model/compare.ts";
-import { anyHostMatcher } from "./model/host-names.ts";
-import type { GroupLocation, InventoryFormat } from "./model/inventory.ts";
+import { anyHostMatcher, setsAddress } from "./model/host-names.ts";
+import type { InventoryFormat } from "./model/inventory.ts";
 import { type KeptGroup, etcdOnlyGroups, groupsToKeep, verifyKeptGroups, verifyLeftEtcd } from "./model/leave-group.ts";
 import { findMoveToFront, firstHostReason } from "./model/move-to-front.ts";
 import { restoreToYaml } from "./yaml/restore.ts";
@@ -49,16 +42,13 @@ export function findLeavingNames(inventories: Inventories, leavingHosts: readonl
   return names;
 }
 
-export interface InventoryEdit {
+export interface FileEdit {
+  readonly path: string;
   readonly text: string;
   /** Whether the edit removed a leaving host from this inventory file. */
   readonly dropped: boolean;
   /** The hosts that were moved to the front of a group. */
   readonly moved: readonly GroupFirstHost[];
-}
-
-export interface FileEdit extends InventoryEdit {
-  readonly path: string;
 }
 
 export interface EditedInventories {
@@ -68,22 +58,9 @@ export interface EditedInventories {
 }
 
 /**
- * Removes the hosts from every group and under all their names, and moves the hosts that hold a CA to the front.
+ * Removes the hosts from every group and under all their names, and moves the hosts that hold a CA to the front. Files
+ * that map a name to an address are written last, so that an interrupted edit can still identify the host.
  * @throws Refusal if a line cannot be parsed or edited, or the edit would change anything else
- */
-export function editInventory(
-  text: string,
-  format: InventoryFormat,
-  leavingHosts: readonly LeavingIdentity[],
-  firstHosts: readonly GroupFirstHost[] = [],
-): InventoryEdit {
-  const before = readInventories([{ path: format === "yaml" ? ".yml" : ".ini", text }]);
-  return editInventories(before, leavingHosts, firstHosts).edits[0] ?? { text, dropped: false, moved: [] };
-}
-
-/**
- * Removes hosts from an inventory of several files. Files that map a name to an address are written last, so that an
- * interrupted edit can still identify the host. @throws Refusal as `editInventory` does
  */
 export function editInventories(
   before: Inventories,
@@ -148,7 +125,7 @@ export function editInventories(
         file.path === path &&
         file.inventory.hosts.some(
           ({ name, variables }) =>
-            (names.has(name) || partlyLeavingNames.has(name)) && (hasAddress(variables) || isLeavingAddress(name)),
+            (names.has(name) || partlyLeavingNames.has(name)) && (setsAddress(variables) || isLeavingAddress(name)),
         ),
     );
   const edits = after.files
@@ -181,10 +158,7 @@ function keepOnlyInGroups(before: Inventories, name: string, groups: readonly Ke
 }
 
 const removeHostNames = (current: Inventories, names: ReadonlySet<string>, groups?: ReadonlySet<string>): Inventories =>
-  withFileTexts(current, (file) => file.drop(names, groups).text);
-
-const hasAddress = (variables: ReadonlyMap<string, unknown>): boolean =>
-  variables.has("ansible_host") || variables.has("ansible_ssh_host");
+  withFileTexts(current, (file) => file.drop(names, groups));
 
 function withFileTexts(current: Inventories, textOf: (file: Inventories["files"][number]) => string): Inventories {
   const texts = current.files.map(textOf);
@@ -198,12 +172,6 @@ function withFileTexts(current: Inventories, textOf: (file: Inventories["files"]
   );
 }
 
-/** The inventory's text after a host is restored, and the positions of the restored lines. */
-export interface RestoredText {
-  readonly text: string;
-  readonly restored: readonly GroupLocation[];
-}
-
 /**
  * Puts a host back into the groups that it had in `formerText`, next to the lines that were its neighbors, or else at
  * the group's end. A range, flow mapping or YAML anchor is restored only if the lines around it are unchanged.
@@ -215,7 +183,7 @@ export function restoreHostNames(
   names: ReadonlySet<string>,
   format: InventoryFormat,
   isWantedGroup: (group: string) => boolean = () => true,
-): RestoredText {
+): string {
   if (format === "ini") return restoreToIni(inventory, formerText, names, isWantedGroup);
   try {
     return restoreToYaml(inventory, withoutUnwantedGroups(inventory, formerText, names, isWantedGroup), names);
@@ -247,5 +215,5 @@ function withoutUnwantedGroups(
   const formerFile = readInventory(formerText, "yaml");
   const skipGroups = new Set(groupsIn(formerFile).filter((group) => !isWantedGroup(group)));
   if (skipGroups.size > 0) for (const group of groupsIn(readInventory(inventory, "yaml"))) skipGroups.delete(group);
-  return skipGroups.size === 0 ? formerText : formerFile.drop(names, skipGroups).text;
+  return skipGroups.size === 0 ? formerText : formerFile.drop(names, skipGroups);
 }

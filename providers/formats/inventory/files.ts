@@ -19,7 +19,7 @@ export function compareAnsibleOrder(a: Pick<FileText, "path">, b: Pick<FileText,
 }
 
 /** One file of an inventory. Its hosts' groups are not resolved, because they may be declared in another file. */
-export type InventoryPart = Omit<InventoryFile, "resolved"> & { readonly path: string };
+export type InventoryPart = InventoryFile & { readonly path: string };
 
 export interface Inventories {
   readonly files: readonly InventoryPart[];
@@ -39,14 +39,7 @@ export const readInventories = (texts: readonly FileText[], varsFiles: VarsFiles
 
 export function readInventoryPart({ path, text }: FileText, isOneOfSeveral: boolean): InventoryPart {
   const parseFile = () => readInventory(text, detectInventoryFormat({ path, text }));
-  const file = isOneOfSeveral ? withRefusalContext(path, parseFile) : parseFile();
-  return {
-    path,
-    text,
-    inventory: file.inventory,
-    drop: (names, groups) => file.drop(names, groups),
-    toFront: (move) => file.toFront(move),
-  };
+  return { path, ...(isOneOfSeveral ? withRefusalContext(path, parseFile) : parseFile()) };
 }
 
 export function joinInventories(files: Inventories["files"], varsFiles: VarsFiles): Inventories {

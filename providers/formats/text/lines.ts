@@ -73,3 +73,10 @@ function applyInsertion(
   const remainingLines = [...lines.slice(0, index), ...lines.slice(index + deleteCount)];
   return newLines.reduceRight<readonly TextLine[]>((result, line) => insertLine(result, index, line), remainingLines);
 }
+
+/** A word with its quotes and escapes removed, and its offsets in the line. */
+export interface Word {
+  readonly value: string;
+  readonly start: number;
+  readonly end: number;
+}

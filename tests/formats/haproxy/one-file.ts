@@ -4,8 +4,6 @@ import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import {
   type ServerFileEntry,
   type ServerFileLocation,
-  type ServerEntry,
-  type ServerLocation,
   disableHostServers,
   dropHostServers,
   hostServerEntries,
@@ -65,6 +63,9 @@ export const expectedAfterRestore = (left: string, previous: string): string =>
   previous.endsWith("\n") ? previous : previous + (/\r?\n$/.exec(left)?.[0] ?? "");
 
 const textOfOnlyFile = ({ files: [file] }: HaproxyConfig): string => file?.text ?? "";
+
+type ServerLocation = Omit<ServerFileLocation, "file">;
+type ServerEntry = ServerLocation & Pick<ServerFileEntry, "address" | "disabled">;
 
 const placeIn = ({ section, server, line }: ServerFileLocation): ServerLocation => ({ section, server, line });
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, it } from "node:test";
-import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import { detectInventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
+import { editInventory } from "./one-file.ts";
 
 const folder = new URL("../../fixtures/inventory/", import.meta.url);
 const fixtureText = (name: string): string => readFileSync(new URL(name, folder), "utf8");

@@ -2,11 +2,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
-import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 import { fc } from "../../support/fast-check.ts";
 import { samples } from "../../support/samples.ts";
-import { dropFromInventory, restoreToInventory } from "./one-file.ts";
+import { dropFromInventory, editInventory, restoreToInventory } from "./one-file.ts";
 import { firstHostIn, groupsIn } from "./read.ts";
 
 const fixture = (name: string): string =>
@@ -287,9 +286,9 @@ describe("restoring a host to an INI inventory", () => {
       ["aliases.ini", leaving],
     ] as const) {
       const previous = fixture(file);
-      const { text, dropped } = dropFromInventory(previous, who, "ini");
+      const { text } = dropFromInventory(previous, who, "ini");
       assert.notEqual(text, previous);
-      assert.deepEqual(restoreToInventory(text, previous, who, "ini"), { text: previous, restored: dropped });
+      assert.deepEqual(restoreToInventory(text, previous, who, "ini"), { text: previous });
     }
   });
 
@@ -329,13 +328,9 @@ describe("restoring a host to an INI inventory", () => {
     assert.equal(restoreToInventory("[g]\r\na", "[g]\r\na\r\nm1", candidate, "ini").text, "[g]\r\na\r\nm1");
   });
 
-  it("reports line numbers that refer to the returned text", () => {
-    const { text, restored } = restoreToInventory("[h]\nm0 a=b\nm2 a=b\n[g]\nm0\n", previous, candidate, "ini");
+  it("restores a range and a line together", () => {
+    const { text } = restoreToInventory("[h]\nm0 a=b\nm2 a=b\n[g]\nm0\n", previous, candidate, "ini");
     assert.equal(text, "[h]\nm[0:2] a=b\n[g]\nm0\nm1 k=v\n");
-    assert.deepEqual(restored, [
-      { group: "h", line: 2 },
-      { group: "g", line: 5 },
-    ]);
   });
 
   it("refuses when the group no longer exists", () => {

@@ -1,8 +1,8 @@
 /** Tests a host that leaves `[etcd]` but remains in its other groups. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
+import { editInventory } from "./one-file.ts";
 
 const host = { name: "b", addresses: ["192.0.2.2"], onlyEtcd: true } as const;
 const edited = (text: string, form: InventoryFormat = "ini"): string => editInventory(text, form, [host]).text;

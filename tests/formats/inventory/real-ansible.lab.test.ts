@@ -7,7 +7,6 @@ import { spawnSync } from "node:child_process";
 import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import { readInventory } from "../../../providers/formats/inventory/file.ts";
 import { type InventoryFormat, detectInventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 import { possibleFirstHosts } from "../../../providers/formats/inventory/model/move-to-front.ts";
@@ -22,6 +21,7 @@ import {
 } from "../../resources/ansible-inventory/ansible.ts";
 import { fc } from "../../support/fast-check.ts";
 import { extension, iniInventory, yamlInventory } from "./forms.ts";
+import { editInventory } from "./one-file.ts";
 import { mergedVariables } from "./read.ts";
 
 type FormText = readonly [form: InventoryFormat, text: string];

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
 import { cpuMilliseconds } from "../../support/cpu-time.ts";
 import { largeInventory } from "./large.ts";
-import { dropFromInventory } from "./one-file.ts";
+import { dropFromInventory, editInventory } from "./one-file.ts";
 
 const leaving = { name: "master-1.example.com", addresses: ["10.255.0.1"] };
 

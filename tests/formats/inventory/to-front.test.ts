@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
-import { editInventory } from "../../../providers/formats/inventory/edit.ts";
 import type { InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
 import { planInventory } from "../../../providers/actions/inventory/plan.ts";
 import { fc } from "../../support/fast-check.ts";
@@ -16,6 +15,7 @@ import {
   unreachable,
   withMaster,
 } from "../../support/world.ts";
+import { editInventory } from "./one-file.ts";
 import { firstHostIn, groupsIn } from "./read.ts";
 
 const host = (name: string, ...addresses: string[]): HostIdentity => ({ name, addresses });

@@ -1,5 +1,5 @@
 import { type TextLine, eolOf, joinLines } from "../../text/lines.ts";
-import { type GroupLocation, type HostDeclaration, type Inventory, refuseLine } from "../model/inventory.ts";
+import { type HostDeclaration, type Inventory, refuseLine } from "../model/inventory.ts";
 import type { MoveToFront } from "../model/move-to-front.ts";
 import { removeFromPattern } from "../model/ranges.ts";
 import type { IniHost, IniLine, IniSection } from "./read.ts";
@@ -15,7 +15,7 @@ export function dropFromIni(
   lines: readonly IniLine[],
   names: ReadonlySet<string>,
   groups?: ReadonlySet<string>,
-): { text: string; dropped: GroupLocation[] } {
+): string {
   const edits = planIniEdits(
     groups === undefined ? lines : lines.filter(({ section }) => groups.has(section.group)),
     names,
@@ -27,10 +27,7 @@ export function dropFromIni(
     if (restLines === undefined) return line;
     return restLines.map((body, at) => ({ body, eol: at < restLines.length - 1 ? line.eol || defaultEol : line.eol }));
   });
-  return {
-    text: joinLines(keptLines),
-    dropped: edits.map(({ line }) => ({ group: line.section.group, line: line.number })),
-  };
+  return joinLines(keptLines);
 }
 
 /** Returns an edit for each line that lists one of the names, in file order. */

@@ -1,7 +1,8 @@
-import { splitLines } from "../../text/lines.ts";
+import { type Word, splitLines } from "../../text/lines.ts";
 import { type HostPattern, parseHostPattern } from "../model/host-pattern.ts";
 import { type VariableValue, type Variables, refuseEncrypted, refuseLine } from "../model/inventory.ts";
-import { type InventoryWord, splitHostLine } from "./tokens.ts";
+import { NO_VARIABLES } from "../model/resolve.ts";
+import { splitHostLine } from "./tokens.ts";
 
 /** A section of an INI inventory. Lines above the first header belong to the group `ungrouped`. */
 export interface IniSection {
@@ -39,7 +40,7 @@ const SECTION_HEADER = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/;
 
 const CHILD_GROUP_LINE = /^([^:\]\s]+)\s*(?:#.*)?$/;
 
-const SECTION_KINDS: Record<string, IniSection["kind"]> = { hosts: "hosts", children: "children", vars: "vars" };
+const SECTION_KINDS = ["hosts", "children", "vars"] as const;
 
 /** Characters that Python's `splitlines` and `strip`, and therefore Ansible, treat differently from JavaScript. */
 const CONTROL_CHARACTER = /[\x0b-\x0d\x1c-\x1f\x85\u2028\u2029\ufeff]/;
@@ -88,7 +89,7 @@ function parseSectionHeader(
   line: number,
   sectionCounts: Map<string, number>,
 ): IniSection {
-  const kind = Object.hasOwn(SECTION_KINDS, kindName) ? SECTION_KINDS[kindName] : undefined;
+  const kind = SECTION_KINDS.find((each) => each === kindName);
   if (!kind)
     return refuseLine("inventory-line", line, `has a section header with the unknown suffix ":${kindName}"`, {
       fix: "Use `:children`, `:vars` or no suffix.",
@@ -117,8 +118,6 @@ function readDeclaration(
   return { variable: [content.slice(0, separator).trim(), { form: "ini", text: content.slice(separator + 1).trim() }] };
 }
 
-const noVariables: Variables = new Map();
-
 function readIniHost(body: string, line: number): IniHost {
   const indent = body.length - body.trimStart().length;
   try {
@@ -131,7 +130,7 @@ function readIniHost(body: string, line: number): IniHost {
         details: `"${nameWord.value}" looks like YAML, but this file is read as INI.`,
         fix: "If the file is YAML, rename it to end in .yml, .yaml or .json. If the file is INI, fix that line.",
       });
-    const variables = words.length === 1 ? noVariables : readHostVariables(words);
+    const variables = words.length === 1 ? NO_VARIABLES : readHostVariables(words);
     const rawName = body.slice(indent + nameWord.start, indent + nameWord.end);
     const isQuoted = rawName === `"${nameWord.value}"` || rawName === `'${nameWord.value}'`;
     const start = indent + nameWord.start + hostPattern.offset + (isQuoted ? 1 : 0);
@@ -144,7 +143,7 @@ function readIniHost(body: string, line: number): IniHost {
   }
 }
 
-function readHostVariables(words: readonly InventoryWord[]): Variables {
+function readHostVariables(words: readonly Word[]): Variables {
   const variables = new Map<string, VariableValue>();
   for (let index = 1; index < words.length; index += 1) {
     const word = words[index]?.value ?? "";

@@ -1,13 +1,8 @@
 import { alignLines } from "../../text/align-lines.ts";
 import { type Insertion, eolOf, joinLines, type TextLine, withInsertions } from "../../text/lines.ts";
 import { Refusal } from "../../text/refusal.ts";
-import type { GroupLocation } from "../model/inventory.ts";
 import { planIniEdits, type IniEdit, iniLineWithPattern } from "./edit.ts";
 import { type IniLine, readIni } from "./read.ts";
-
-interface GroupInsertion extends Insertion {
-  readonly group: string;
-}
 
 /** A line of the inventory just after the host was removed. An undefined `key` marks where the host's line was. */
 interface FormerLine {
@@ -21,7 +16,7 @@ export function restoreToIni(
   formerText: string,
   names: ReadonlySet<string>,
   isWantedGroup: (group: string) => boolean = () => true,
-): { text: string; restored: GroupLocation[] } {
+): string {
   const liveLines = readIni(text);
   const oldLines = readIni(formerText);
   const currentGroups = new Set(planIniEdits(liveLines, names).map(({ line }) => line.section.group));
@@ -29,8 +24,7 @@ export function restoreToIni(
     ({ line }) => !currentGroups.has(line.section.group) && isWantedGroup(line.section.group),
   );
   const insertions = edits.map((edit) => insertionOf(edit, formerLines(edit, edits, oldLines), liveLines));
-  const sortedEdits = insertions.toSorted((a, b) => a.index - b.index);
-  return { text: joinLines(withInsertions(liveLines, sortedEdits)), restored: insertedLocations(sortedEdits) };
+  return joinLines(withInsertions(liveLines, insertions));
 }
 
 /** Adds a host, without variables, after the group's last host. A group without hosts is not changed. */
@@ -41,15 +35,6 @@ export function appendToIniGroup(text: string, group: string, name: string): str
   return joinLines(
     withInsertions(lines, [{ index: lastLine.number, deleteCount: 0, lines: [{ body: name, eol: eolOf(lines) }] }]),
   );
-}
-
-function insertedLocations(sortedEdits: readonly GroupInsertion[]): GroupLocation[] {
-  let lineShift = 0;
-  return sortedEdits.map(({ group, index, deleteCount, lines }) => {
-    const line = index + lineShift + 1;
-    lineShift += lines.length - deleteCount;
-    return { group, line };
-  });
 }
 
 function formerLines({ line }: IniEdit, edits: readonly IniEdit[], oldLines: readonly IniLine[]): FormerLine[] {
@@ -71,11 +56,10 @@ function splitAroundHost({ line, rest }: IniEdit): [FormerLine[], FormerLine[]] 
   return [lines.filter(isAbove).map(toKeyedLine), lines.filter((each) => !isAbove(each)).map(toKeyedLine)];
 }
 
-function insertionOf(edit: IniEdit, oldSection: readonly FormerLine[], liveLines: readonly IniLine[]): GroupInsertion {
+function insertionOf(edit: IniEdit, oldSection: readonly FormerLine[], liveLines: readonly IniLine[]): Insertion {
   const { line, rest } = edit;
-  const { group, line: headerLine } = line.section;
   const sectionLines = liveLines.filter(sameSectionMatcher(line));
-  const headerCount = headerLine > 0 ? 1 : 0;
+  const headerCount = line.section.line > 0 ? 1 : 0;
   if (sectionLines.length < headerCount) refuseMissingGroup(line);
   const sectionStart = (sectionLines[0]?.number ?? 1) - 1;
   const alignment = alignLines(
@@ -90,12 +74,12 @@ function insertionOf(edit: IniEdit, oldSection: readonly FormerLine[], liveLines
     rest.length > 0 &&
     rest.every((body, index) => sectionLines[remainderIndex + index]?.body === body)
   ) {
-    return { group, index: sectionStart + remainderIndex, deleteCount: rest.length, lines: [line] };
+    return { index: sectionStart + remainderIndex, deleteCount: rest.length, lines: [line] };
   }
   const above = alignment.slice(headerCount, removedIndex).findLast((each) => each !== undefined);
   const below = alignment.slice(removedIndex + 1).find((each) => each !== undefined);
   const index = above !== undefined ? above + 1 : (below ?? indexAfterHosts(sectionLines, headerCount));
-  return { group, index: sectionStart + index, deleteCount: 0, lines: hostLinesToRestore(edit) };
+  return { index: sectionStart + index, deleteCount: 0, lines: hostLinesToRestore(edit) };
 }
 
 /** Returns the host's former line. If that was a range, returns a line for only this host. */

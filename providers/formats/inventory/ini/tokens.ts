@@ -1,23 +1,18 @@
-/** A word of a host line with its quotes and escapes removed, and its offsets in the line. */
-export interface InventoryWord {
-  readonly value: string;
-  readonly start: number;
-  readonly end: number;
-}
+import type { Word } from "../../text/lines.ts";
 
 /**
  * Splits a host line as Ansible does, with Python's `shlex.split(line, comments=True)`. A `#` outside quotes starts a
  * comment, even in a word. A backslash is literal in single quotes. In double quotes it escapes only `"` and itself.
  * @throws SyntaxError for an unclosed quote or a trailing backslash; the caller adds the line number
  */
-export const splitHostLine = (body: string): InventoryWord[] => splitSimpleLine(body) ?? splitAnyLine(body);
+export const splitHostLine = (body: string): Word[] => splitSimpleLine(body) ?? splitAnyLine(body);
 
 /** Matches a word without escapes or `#`. The word may end with one quoted part, as in `key="a b"`. */
 const SIMPLE_WORD = /[^ \t"'\\#]*(?:"[^"\\]*"|'[^']*')?(?=[ \t]|$)/y;
 
 /** Quickly splits a line that has no comment, no escapes and only simple quotes. Returns undefined for other lines. */
-function splitSimpleLine(body: string): InventoryWord[] | undefined {
-  const words: InventoryWord[] = [];
+function splitSimpleLine(body: string): Word[] | undefined {
+  const words: Word[] = [];
   for (let start = 0; start < body.length; start += 1) {
     if (body.charAt(start) === " " || body.charAt(start) === "\t") continue;
     SIMPLE_WORD.lastIndex = start;
@@ -34,8 +29,8 @@ function stripQuotes(word: string): string {
   return quote === '"' || quote === "'" ? word.slice(0, -1).replace(quote, "") : word;
 }
 
-function splitAnyLine(body: string): InventoryWord[] {
-  const words: InventoryWord[] = [];
+function splitAnyLine(body: string): Word[] {
+  const words: Word[] = [];
   let currentWord: { value: string; start: number } | undefined;
   let quote = "";
   let offset = 0;
@@ -43,36 +38,21 @@ function splitAnyLine(body: string): InventoryWord[] {
     if (currentWord) words.push({ ...currentWord, end: offset });
     currentWord = undefined;
   };
-  while (offset < body.length) {
+  for (; offset < body.length; offset += 1) {
     const char = body.charAt(offset);
     if (quote === "" && char === "#") break;
     if (quote === "" && (char === " " || char === "\t")) finishWord();
     else {
       currentWord ??= { value: "", start: offset };
-      const plainTextEnd = endOfPlainText(body, offset);
-      if (plainTextEnd > offset) {
-        currentWord.value += body.slice(offset, plainTextEnd);
-        offset = plainTextEnd;
-        continue;
-      }
       if (char === quote) quote = "";
       else if (quote === "" && (char === '"' || char === "'")) quote = char;
       else if (isEscape(char, body.charAt(offset + 1), quote)) currentWord.value += body.charAt(++offset);
       else currentWord.value += char;
     }
-    offset += 1;
   }
   finishWord();
   if (quote !== "") throw new SyntaxError("The line has an unclosed quote.");
   return words;
-}
-
-const SPECIAL_CHAR = /[ \t"'\\#]/g;
-
-/** Returns the index of the next space, tab, quote, backslash or `#`, or else the length of the line. */
-function endOfPlainText(body: string, startOffset: number): number {
-  SPECIAL_CHAR.lastIndex = startOffset;
-  return SPECIAL_CHAR.exec(body)?.index ?? body.length;
 }
 
 function isEscape(char: string, nextChar: string, quote: string): boolean {

@@ -23,14 +23,12 @@ export function namesOfHost(
       .map(unquotePython)
       .find((text) => isHost(text));
     if (address === undefined) continue;
-    const declaration = declarationsOfName(inventory, name).findLast(
-      ({ variables }) => variables.has("ansible_host") || variables.has("ansible_ssh_host"),
-    );
+    const declaration = declarationsOfName(inventory, name).findLast(({ variables }) => setsAddress(variables));
     const isFromHostVars = declaration === undefined && !isHost(ansibleHostValue(each.inherited));
     aliases.push({
       name,
       address,
-      port: unquotePython(variableText(each, "ansible_port", "ansible_ssh_port") ?? "22"),
+      port: unquotePython((variableOf(each, "ansible_port") ?? variableOf(each, "ansible_ssh_port"))?.text ?? "22"),
       line: declaration?.line ?? 0,
       file: isFromHostVars ? `host_vars/${name}` : declaration?.file,
     });
@@ -109,6 +107,9 @@ export const anyHostMatcher = (hosts: readonly HostIdentity[]): ((address: strin
     addresses: hosts.map(withoutReusedAddresses).flatMap(({ name, addresses }) => [name, ...addresses]),
   });
 
+export const setsAddress = (variables: Variables): boolean =>
+  variables.has("ansible_host") || variables.has("ansible_ssh_host");
+
 /** Returns the value of `ansible_host` or `ansible_ssh_host`, or "" if neither is set. */
 export const ansibleHostValue = (variables: Variables): string =>
   unquotePython((variables.get("ansible_host") ?? variables.get("ansible_ssh_host"))?.text ?? "");
@@ -121,9 +122,6 @@ export const hostsWithTemplatedAddress = ({ hosts }: ResolvedInventory): string[
 
 const addressTexts = (host: ResolvedHost): string[] =>
   ["ansible_host", "ansible_ssh_host"].flatMap((key) => variableOf(host, key)?.text ?? []);
-
-const variableText = (host: ResolvedHost, key: string, legacyKey: string): string | undefined =>
-  (variableOf(host, key) ?? variableOf(host, legacyKey))?.text;
 
 /** Strips Python quotes. Ansible reads values as Python literals, so `"'10.0.0.1'"` has two layers of quotes. */
 export function unquotePython(text: string): string {

@@ -3,12 +3,6 @@ import type { Explanation } from "../../text/explained-error.ts";
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 
-/** The position of a host in a group, e.g. `{ group: "masters", line: 12 }` (1-based). */
-export interface GroupLocation {
-  readonly group: string;
-  readonly line: number;
-}
-
 export type InventoryFormat = "ini" | "yaml";
 
 /** A variable's value as written in the inventory. Values with the same format and text are equal for Ansible. */
@@ -91,19 +85,8 @@ export function detectInventoryFormat({ path, text }: Readonly<Record<"path" | "
 }
 
 /** Returns the first line that is neither blank nor a comment, trimmed. */
-export function firstContentLine(text: string): string {
-  for (let offset = 0; offset < text.length;) {
-    const end = text.indexOf("\n", offset);
-    const line = text
-      .slice(offset, end < 0 ? text.length : end)
-      .replace(/^\ufeff/, "")
-      .trim();
-    if (line !== "" && !/^[#;]/.test(line)) return line;
-    if (end < 0) break;
-    offset = end + 1;
-  }
-  return "";
-}
+export const firstContentLine = (text: string): string =>
+  /(?:^|\n)[^\S\n]*([^\s#;][^\n]*)/.exec(text)?.[1]?.trim() ?? "";
 
 /** A refusal about an inventory line that cannot be parsed or edited. */
 export class LineRefusal extends Refusal {

@@ -1,4 +1,5 @@
 /** Verifies inventory edits in which a host leaves only some groups, e.g. only `[etcd]`, or all but `[lb]`. */
+import { reachableFrom } from "../../collections.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { findDifferingKey } from "./compare.ts";
 import { declarationsOfName } from "./host-names.ts";
@@ -69,8 +70,7 @@ export const formatGroups = (groups: readonly string[]): string => groups.map((g
 
 /** Returns the groups that a host must stay in: the `keptGroups`, their subgroups and their parent groups. */
 export function groupsToKeep(resolved: ResolvedInventory, keptGroups: readonly KeptGroup[]): Set<string> {
-  const ancestors = new Set<string>(keptGroups);
-  for (const group of ancestors) for (const parent of resolved.groups.get(group)?.parents ?? []) ancestors.add(parent);
+  const ancestors = reachableFrom<string>(keptGroups, (group) => resolved.groups.get(group)?.parents);
   const descendants = keptGroups.flatMap((group) => groupWithDescendants(resolved, group));
   return new Set(keptGroups.length === 0 ? [] : ["ungrouped", ...ancestors, ...descendants]);
 }

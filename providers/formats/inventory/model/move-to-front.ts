@@ -1,5 +1,6 @@
 /** Moves a host to the front of an inventory group. openshift-ansible assumes that the first host holds the CA. */
 import type { HostIdentity } from "../../addresses.ts";
+import { reachableFrom } from "../../collections.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { namesOfHost } from "./host-names.ts";
 import type { Inventory } from "./inventory.ts";
@@ -54,12 +55,8 @@ export function findMoveToFront(
 }
 
 /** Returns the group and its descendants breadth-first, which is the order in which Ansible collects their hosts. */
-export function groupWithDescendants(resolved: ResolvedInventory, group: string): string[] {
-  const visitedGroups = new Set([group]);
-  for (const each of visitedGroups)
-    for (const child of resolved.groups.get(each)?.children ?? []) visitedGroups.add(child);
-  return [...visitedGroups];
-}
+export const groupWithDescendants = (resolved: ResolvedInventory, group: string): string[] =>
+  reachableFrom([group], (each) => resolved.groups.get(each)?.children);
 
 /**
  * Returns every host that some version of Ansible may see first in a group. Before 2.8, the child groups come before

@@ -3,6 +3,7 @@
  * `all`; the other groups by depth, `ansible_group_priority` and name; their `group_vars` in the same order; the host's
  * own variables; its `host_vars`.
  */
+import { reachableFrom } from "../../collections.ts";
 import { Refusal } from "../../text/refusal.ts";
 import {
   type GroupChild,
@@ -225,6 +226,7 @@ const portVariable = (port: string): Variables => new Map([["ansible_port", { fo
 
 interface Memberships {
   readonly groupsByHost: ReadonlyMap<string, readonly string[]>;
+  /** A host that a group lists twice is repeated. */
   readonly hostsByGroup: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -261,16 +263,9 @@ function collectMemberships(files: readonly Inventory[], { ancestors }: GroupGra
     }
   }
   const hostsByGroup = new Map<string, string[]>();
-  const seenHostsByGroup = new Map<string, Set<string>>();
-  const addMember = (group: string, name: string): void => {
-    const names = seenHostsByGroup.get(group) ?? new Set<string>();
-    seenHostsByGroup.set(group, names);
-    if (!names.has(name) && groupsByHost.get(name)?.includes(group) === true)
-      getOrCreateList(hostsByGroup, group).push(name);
-    names.add(name);
-  };
-  for (const { name, group } of files.flatMap(({ hosts }) => hosts)) addMember(group, name);
-  for (const name of groupsByHost.keys()) addMember("ungrouped", name);
+  const ungrouped = [...groupsByHost.keys()].map((name) => ({ name, group: "ungrouped" }));
+  for (const { name, group } of [...files.flatMap(({ hosts }) => hosts), ...ungrouped])
+    if (groupsByHost.get(name)?.includes(group)) getOrCreateList(hostsByGroup, group).push(name);
   return { groupsByHost, hostsByGroup };
 }
 
@@ -282,10 +277,9 @@ function resolveGroup(
   memberships: Memberships["hostsByGroup"],
   variables: ReadonlyMap<string, VariableValue> = NO_VARIABLES,
 ): ResolvedGroup {
-  const subtree = new Set([name]);
-  for (const member of subtree) for (const child of children.get(member) ?? []) subtree.add(child);
+  const subtree = reachableFrom([name], (member) => children.get(member));
   return {
-    hosts: [...new Set([...subtree].flatMap((member) => memberships.get(member) ?? []))],
+    hosts: [...new Set(subtree.flatMap((member) => memberships.get(member) ?? []))],
     children: children.get(name) ?? [],
     parents: parents.get(name) ?? [],
     variables: new Map([...variables].filter(([key]) => key !== PRIORITY_KEY)),

@@ -1,26 +1,21 @@
 /** Removes a host's key-value pair from a YAML inventory, in block style or flow style. */
 import { isScalar } from "yaml";
-import { type GroupLocation, refuseLine } from "../model/inventory.ts";
+import { refuseLine } from "../model/inventory.ts";
 import { removeFromPattern } from "../model/ranges.ts";
 import { anchorsInHostEntry, relocateAnchors } from "./anchors.ts";
 import type { YamlHost, YamlInventory } from "./read.ts";
 import { type Splice, applySplices, eolOfText, lineEnd, lineStart } from "./splice.ts";
 
-export function dropFromYaml(
-  file: YamlInventory,
-  names: ReadonlySet<string>,
-  groups?: ReadonlySet<string>,
-): { text: string; dropped: GroupLocation[] } {
+export function dropFromYaml(file: YamlInventory, names: ReadonlySet<string>, groups?: ReadonlySet<string>): string {
   const removedPairs = file.pairs.filter(
     (pair) => groups?.has(pair.group) !== false && pair.names.some((name) => names.has(name)),
   );
-  const droppedLocations = removedPairs.map(({ group, line }) => ({ group, line })).sort((a, b) => a.line - b.line);
   // A YAML alias can put one host entry into several groups. It is written only once, so it is removed only once.
   const uniquePairs = [...new Map(removedPairs.map((pair) => [pair.start, pair])).values()];
   const deletedPairs = removedPairs.filter((pair) => pair.names.every((name) => names.has(name)));
   const splices = uniquePairs.flatMap((pair) => removeFromEntry(file, pair, names, deletedPairs));
   const braces = markEmptiedMappings(file.text, deletedPairs);
-  return { text: applySplices(file.text, [...splices, ...braces]), dropped: droppedLocations };
+  return applySplices(file.text, [...splices, ...braces]);
 }
 
 /** Writes `{}` for each block mapping that loses all its entries. Before 2.8, Ansible rejects a bare `hosts:`. */

@@ -7,21 +7,16 @@ import { joinSentences } from "../../text/explained-error.ts";
 import { type Insertion, type TextLine, joinLines, splitLines, withInsertions } from "../../text/lines.ts";
 import { Refusal, undefinedIfRefused } from "../../text/refusal.ts";
 import { findDifferingKey } from "../model/compare.ts";
-import type { GroupLocation } from "../model/inventory.ts";
 import { expandPattern, removeFromPattern } from "../model/ranges.ts";
 import { type YamlHost, type YamlInventory, readYamlPairs } from "./read.ts";
 import { entryWithPattern, joinEntries, rangeOfEntry, removeFromEntry } from "./remove.ts";
 import { type Splice, applySplices, lineEnd, lineStart } from "./splice.ts";
 
-export function restoreToYaml(
-  text: string,
-  formerText: string,
-  names: ReadonlySet<string>,
-): { text: string; restored: GroupLocation[] } {
+export function restoreToYaml(text: string, formerText: string, names: ReadonlySet<string>): string {
   const current = readYamlPairs(text);
   const oldFile = readYamlPairs(formerText);
   const lostPairs = findMissingPairs(current, oldFile, names);
-  if (lostPairs.length === 0) return { text, restored: [] };
+  if (lostPairs.length === 0) return text;
   try {
     return verifyRestored(undoRemoval(text, oldFile, lostPairs), lostPairs);
   } catch (error) {
@@ -118,8 +113,7 @@ function findInsertIndex({ from, at }: Hunk, { baseLines, lines, alignment, form
   const first = formerLines[from];
   if (first === undefined) return lines.length;
   const [left, right] = [alignment[at - 1], alignment[at]];
-  const hasSameIndent = (n: number, lineIndex = alignment[n]): boolean =>
-    lineIndex !== undefined && lines[lineIndex]?.indent === baseLines[n]?.indent;
+  const hasSameIndent = (n: number): boolean => lines[alignment[n] ?? -1]?.indent === baseLines[n]?.indent;
   if (left !== undefined && right === left + 1 && hasSameIndent(at - 1) && hasSameIndent(at)) return right;
   const isInMapping = ({ path }: KeyedLine): boolean => path === first.path || path.startsWith(`${first.path}\0`);
   const alignedLines = baseLines
@@ -177,24 +171,22 @@ function separateHostFromRanges(oldFile: YamlInventory, lostPairs: readonly Miss
 }
 
 /** Verifies that the host is back in every group from which it was missing, with its former variables. */
-function verifyRestored(text: string, lostPairs: readonly MissingPair[]): { text: string; restored: GroupLocation[] } {
+function verifyRestored(text: string, lostPairs: readonly MissingPair[]): string {
   const { pairs } = readRestoredText(text);
-  const restoredLocations = lostPairs.flatMap(({ pair: { group, variables, port }, names }) =>
-    [...names].map((name) => {
+  for (const { pair: former, names } of lostPairs)
+    for (const name of names) {
+      const { group, variables, port } = former;
       const matches = pairs.filter((pair) => pair.group === group && pair.names.includes(name));
-      const restoredPair = matches.find(
-        (pair) => pair.port === port && findDifferingKey(variables, pair.variables) === undefined,
-      );
-      if (restoredPair !== undefined) return { group, line: restoredPair.line };
+      if (matches.some((pair) => pair.port === port && findDifferingKey(variables, pair.variables) === undefined))
+        continue;
       const key = findDifferingKey(variables, matches[0]?.variables ?? new Map());
       const result =
         matches.length === 0
           ? `would end up outside the group ${group}`
           : `would get a different value for ${key ?? "ansible_port"} than before`;
       throw notRestorable(`If the backup's lines were copied unchanged, ${name} ${result}.`);
-    }),
-  );
-  return { text, restored: restoredLocations.toSorted((a, b) => a.line - b.line) };
+    }
+  return text;
 }
 
 function readRestoredText(text: string): YamlInventory {

@@ -3,9 +3,10 @@ import { describe, it } from "node:test";
 import { readInventory } from "../../../../providers/formats/inventory/file.ts";
 import { inventoryDifference, verifyInventoryEdit } from "../../../../providers/formats/inventory/model/compare.ts";
 import { resolveInventory } from "../../../../providers/formats/inventory/model/resolve.ts";
+import { resolveOneFile } from "../one-file.ts";
 import { mergedVariables } from "../read.ts";
 
-const resolveIni = (text: string) => readInventory(text, "ini").resolved;
+const resolveIni = (text: string) => resolveOneFile(text, "ini");
 const before = `[masters]
 m0
 m1 x=1

@@ -5,14 +5,12 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, it } from "node:test";
-import { editInventory } from "../../../../providers/formats/inventory/edit.ts";
-import { readInventory } from "../../../../providers/formats/inventory/file.ts";
 import { inventoryDifference } from "../../../../providers/formats/inventory/model/compare.ts";
 import { Refusal } from "../../../../providers/formats/text/refusal.ts";
 import { fc } from "../../../support/fast-check.ts";
 import { samples } from "../../../support/samples.ts";
 import { yamlInventory } from "../forms.ts";
-import { dropFromInventory, restoreToInventory } from "../one-file.ts";
+import { dropFromInventory, editInventory, resolveOneFile, restoreToInventory } from "../one-file.ts";
 
 const host = (name: string, ...addresses: string[]) => ({ name, addresses });
 const m1 = host("m1");
@@ -26,8 +24,7 @@ describe("a host is restored to a YAML inventory", () => {
     it(`byte for byte in ${name}`, () => {
       const text = readFileSync(new URL(name, folder), "utf8");
       for (const who of hosts) {
-        const { text: without, dropped } = dropFromInventory(text, who, "yaml");
-        assert.deepEqual(restoreToInventory(without, text, who, "yaml"), { text, restored: dropped });
+        assert.equal(restoreToInventory(dropFromInventory(text, who, "yaml").text, text, who, "yaml").text, text);
       }
     });
 
@@ -90,7 +87,6 @@ describe("a host is restored to a YAML inventory", () => {
     const now = "a:\n  hosts:\n    m0:\nb:\n  hosts:\n    m1: {l: other}\n";
     assert.deepEqual(restoreToInventory(now, two, m1, "yaml"), {
       text: "a:\n  hosts:\n    m0:\n    m1: {k: v}\nb:\n  hosts:\n    m1: {l: other}\n",
-      restored: [{ group: "a", line: 4 }],
     });
   });
 
@@ -126,7 +122,7 @@ describe("property tests for restoring to YAML", () => {
       throw error;
     }
   }
-  const resolved = (text: string) => readInventory(text, "yaml").resolved;
+  const resolved = (text: string) => resolveOneFile(text, "yaml");
 
   it("a removed host is restored byte for byte", () => {
     let came = 0;

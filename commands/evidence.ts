@@ -2,6 +2,7 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { tryOrUndefined } from "../providers/formats/text/explained-error.ts";
 import { sha256Hex } from "../providers/formats/text/sha256.ts";
 import type { RunSummary } from "../providers/remote/record/read.ts";
 import type { RunBackup, RunEvidence } from "./documents/record-html.ts";
@@ -82,18 +83,6 @@ function backupsOf(archive: string, run: string): RunBackup[] {
 }
 
 /** Returns an empty list for a file, a dangling link or an unreadable folder. */
-function entriesOf(folder: string): string[] {
-  try {
-    return readdirSync(folder);
-  } catch {
-    return [];
-  }
-}
+const entriesOf = (folder: string): string[] => tryOrUndefined(() => readdirSync(folder)) ?? [];
 
-function readJsonFile(path: string): unknown {
-  try {
-    return JSON.parse(readFileSync(path, "utf8"));
-  } catch {
-    return undefined;
-  }
-}
+const readJsonFile = (path: string): unknown => tryOrUndefined((): unknown => JSON.parse(readFileSync(path, "utf8")));

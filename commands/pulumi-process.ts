@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { constants } from "node:os";
+import { tryOrUndefined } from "../providers/formats/text/explained-error.ts";
 import { pulumiCli } from "../providers/formats/text/own-command.ts";
-import { tryOrUndefined } from "../providers/remote/machine/process.ts";
 import { findLocalBackend, keepGoodStates, repairStates } from "../tools/local-state.ts";
 import { writesState } from "./pulumi-args.ts";
 

@@ -6,10 +6,10 @@ import { copyFileSync, linkSync, mkdirSync, readFileSync, readdirSync, renameSyn
 import { hostname, userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import zlib from "node:zlib";
-import { messageOf } from "../providers/formats/text/explained-error.ts";
+import { messageOf, tryOrUndefined } from "../providers/formats/text/explained-error.ts";
 import { manualLink } from "../providers/formats/text/own-command.ts";
 import { escapeControls, sh } from "../providers/formats/text/quote.ts";
-import { isPidInUse, tryOrUndefined } from "../providers/remote/machine/process.ts";
+import { isPidInUse } from "../providers/remote/machine/process.ts";
 import { backendFolderOf, findProjectFolder, readProject } from "../providers/remote/machine/project-files.ts";
 
 /** `folder` is the backend's `.pulumi`. */

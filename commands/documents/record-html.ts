@@ -1,5 +1,6 @@
 /** Renders a run as audit evidence: who ran it and when, the approved plan, steps, backups and earlier attempts. */
 import { shortNames } from "../../providers/engine/pages/layout.ts";
+import type { LocalBackup } from "../../providers/formats/archive-entries.ts";
 import { escapeAsOneLine, escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { labelOfStatus } from "../../providers/remote/record/entries.ts";
 import { type RecordedRun, describeRunEnd } from "../../providers/remote/record/read.ts";
@@ -8,11 +9,8 @@ import { type RecordVerification, describeUnreadLines } from "../recorded-lines.
 import { type Markup, emptyMarkup, html, htmlPage, htmlTable, prose } from "./html.ts";
 
 /** A backup that a run took, as described by its manifest. */
-export interface RunBackup {
+export interface RunBackup extends Readonly<LocalBackup> {
   readonly host: string;
-  readonly archive: string;
-  readonly sha256: string;
-  readonly bytes: number;
 }
 
 export interface RunEvidence {

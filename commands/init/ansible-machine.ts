@@ -7,6 +7,7 @@ import { withFramedOutput } from "../../providers/cluster/host/framed-output.ts"
 import { expandAnsiblePath, loginSettingsIn } from "../../providers/cluster/inventory/collect-default.ts";
 import { isIpLiteral } from "../../providers/formats/addresses.ts";
 import { isUnexpandedPath } from "../../providers/formats/inventory/ansible-cfg.ts";
+import { tryOrUndefined } from "../../providers/formats/text/explained-error.ts";
 import { sh } from "../../providers/formats/text/quote.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { type ScriptRunner, queryOrThrow } from "../../providers/remote/host/host.ts";
@@ -107,13 +108,8 @@ export async function resolveThere(machine: ScriptRunner, name: string): Promise
   return isIpLiteral(address) ? address : undefined;
 }
 
-function localHashOf(path: string): string | undefined {
-  try {
-    return sha256Hex(readFileSync(expandHome(path)));
-  } catch {
-    return undefined;
-  }
-}
+const localHashOf = (path: string): string | undefined =>
+  tryOrUndefined(() => sha256Hex(readFileSync(expandHome(path))));
 
 /**
  * Replaces the paths of Ansible's keys with those of the same keys on this machine, and reports the files that are not

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { styleText } from "node:util";
 import { type TimedProgressEvent, progressFileVariable } from "../../providers/engine/lifecycle/progress-events.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
+import { tryOrUndefined } from "../../providers/formats/text/explained-error.ts";
 import { pulumiCli } from "../../providers/formats/text/own-command.ts";
 import type { Screen } from "../../tools/progress.ts";
 import { printCommandsWith } from "../show-commands.ts";
@@ -129,10 +130,5 @@ export class ProgressDisplay {
 }
 
 /** A full disk can leave half a line. */
-function parseEvent(line: string): TimedProgressEvent | undefined {
-  try {
-    return JSON.parse(line) as TimedProgressEvent;
-  } catch {
-    return undefined;
-  }
-}
+const parseEvent = (line: string): TimedProgressEvent | undefined =>
+  tryOrUndefined(() => JSON.parse(line) as TimedProgressEvent);

@@ -31,6 +31,7 @@ import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { canonicalAddress, withoutReusedAddresses } from "../formats/addresses.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
+import { isWithin } from "../formats/host-paths.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../formats/inventory/files.ts";
 import { hostsWithTemplatedAddress } from "../formats/inventory/model/host-names.ts";
 import { detectInventoryFormat } from "../formats/inventory/model/inventory.ts";
@@ -170,8 +171,7 @@ function checkYamlOrder(facts: InventoryFacts, world: World, change: Change): Pa
 function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
   const { named = [], unreadableFiles = [], through } = inventory;
   const varsPaths = noHostLeaves(change) ? [] : (undefinedIfRefused(() => leavingHostVars(inventory, change)) ?? []);
-  const isLeavingHostVars = (path: string): boolean =>
-    varsPaths.some((vars) => path === vars || path.startsWith(`${vars}/`));
+  const isLeavingHostVars = (path: string): boolean => varsPaths.some((vars) => isWithin(vars, path));
   if (through !== undefined) yield `The inventory is ${inventoryPathOf(inventory)}, ${through}.`;
   yield* undefinedIfRefused(() => strayFileNotes(inventory)) ?? [];
   yield* unreadInventoryNotes({ ...inventory, scripts: [] });

@@ -1,7 +1,7 @@
 /** Reads the stack's configuration, validates it against the schema, and reports each problem. */
 import { z } from "zod";
 import { canonicalAddress } from "./addresses.ts";
-import { filterKeys, ownValue } from "./collections.ts";
+import { filterKeys, ownValue, valueAt } from "./collections.ts";
 import { hiddenKey, hideInlineKeys, isPrivateKeyText } from "./inline-keys.ts";
 import {
   type LogInSettings,
@@ -159,7 +159,7 @@ function describeRawIssue(issue: z.core.$ZodRawIssue): string | undefined {
 
 function describeIssue(issue: Issue, rawConfig: unknown, source: SettingsSource | undefined): string[] {
   if (issue.code === "invalid_union" && issue.errors.length > 0) {
-    const kind = (valueAt(rawConfig, issue.path) as { kind?: unknown } | undefined)?.kind;
+    const kind = valueAt(rawConfig, [...issue.path, "kind"]);
     const unionIssues = issue.errors[kind === "command" ? 0 : issue.errors.length - 1] ?? [];
     return unionIssues.flatMap((inner) =>
       describeIssue({ ...inner, path: [...issue.path, ...inner.path] }, rawConfig, source),
@@ -191,13 +191,6 @@ function describeWrongValue(issue: Issue, rawConfig: unknown): string {
   const expectation = issue.message.replace(/^[A-Z][a-z ]+: (?=expected)/, "");
   return `${expectation}${issue.path.some(isSecretSetting) ? "" : `, but found ${maskedValue(value)}`}`;
 }
-
-const valueAt = (rawConfig: unknown, path: readonly PropertyKey[]): unknown =>
-  path.reduce<unknown>(
-    (value, key) =>
-      typeof value === "object" && value !== null ? (value as Record<PropertyKey, unknown>)[key] : undefined,
-    rawConfig,
-  );
 
 /** Checks whether a configuration key may hold a secret. Such values never appear in a message. */
 export const isSecretSetting = (key: PropertyKey): boolean =>

@@ -90,3 +90,11 @@ export function reachableFrom<T>(starts: readonly T[], next: (item: T) => readon
   for (const item of reached) for (const other of next(item) ?? []) reached.add(other);
   return [...reached];
 }
+
+/** Follows a path of keys through parsed JSON or YAML. */
+export const valueAt = (root: unknown, path: readonly PropertyKey[]): unknown =>
+  path.reduce<unknown>(
+    (value, key) =>
+      typeof value === "object" && value !== null ? (value as Record<PropertyKey, unknown>)[key] : undefined,
+    root,
+  );

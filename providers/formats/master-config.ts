@@ -4,12 +4,13 @@
  */
 import { type CST, type Node, type Scalar, type YAMLMap, type YAMLSeq, isAlias, isMap, isScalar, isSeq } from "yaml";
 import { type HostIdentity, addressMatcher, isAddressOf, withoutReusedAddresses } from "./addresses.ts";
-import { memoizeRecent, sortedKeysJson } from "./collections.ts";
+import { memoizeRecent, sortedKeysJson, valueAt } from "./collections.ts";
 import { hostOfUrl } from "./etcd/conf.ts";
 import { parseYamlDocument, parseYamlDocuments, yamlErrorFix, yamlErrorKind } from "./parse-yaml.ts";
 import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-assignments.ts";
 import { maskValue } from "./masked-file.ts";
-import type { Explanation } from "./text/explained-error.ts";
+import { type Explanation, tryOrUndefined } from "./text/explained-error.ts";
+import { eolOfText, lineEnd, lineNumberAt, lineStart } from "./text/lines.ts";
 import type { RefusalCode } from "./text/refusal-codes.ts";
 import { Refusal } from "./text/refusal.ts";
 
@@ -82,10 +83,10 @@ export function addClientUrl(yaml: string, url: string): string {
   const quote = isPlain ? "" : last.node.type === "QUOTE_SINGLE" ? "'" : '"';
   const item = quote + url + quote;
   if (sequence.flow === true) return `${yaml.slice(0, end)}, ${item}${yaml.slice(end)}`;
-  const [lineStart] = blockItemRange(yaml, sequence, sequence.items.length - 1, last.node);
-  const indent = /^[ \t]*/.exec(yaml.slice(lineStart, start))?.[0] ?? "";
-  const lineEnd = end + yaml.slice(end).search(/\r?\n|$/);
-  return `${yaml.slice(0, lineEnd)}${yaml.includes("\r\n") ? "\r\n" : "\n"}${indent}- ${item}${yaml.slice(lineEnd)}`;
+  const [itemStart] = blockItemRange(yaml, sequence, sequence.items.length - 1, last.node);
+  const indent = /^[ \t]*/.exec(yaml.slice(itemStart, start))?.[0] ?? "";
+  const itemEnd = end + yaml.slice(end).search(/\r?\n|$/);
+  return `${yaml.slice(0, itemEnd)}${eolOfText(yaml)}${indent}- ${item}${yaml.slice(itemEnd)}`;
 }
 
 /** Returns `etcdClientInfo.urls`, or an empty list if the key is absent. @throws Refusal for unsupported YAML */
@@ -150,19 +151,18 @@ function dropUrls(yaml: string, host: HostIdentity, otherHostNames: readonly str
   const leavingUrl = urls[index];
   if (sequence === undefined || leavingUrl === undefined) return { text: yaml, dropped: [] };
   const { url, node } = leavingUrl;
-  const location = `line ${lineNumberAt(yaml, node.range[0])}`;
   if (urls.length === 1)
-    throw new Refusal("last-url", {
+    throw refusalAt(yaml, node.range[0], "last-url", {
       summary: `Removing ${maskValue(url)} would leave ${URLS_KEY} empty.`,
       details: "The API server on this master has no other etcd URL, so it could no longer connect to etcd.",
       fix: `Add the client URLs of the remaining etcd members to ${URLS_KEY}.`,
-    }).at(location);
+    });
   if (node.anchor !== undefined || node.tag !== undefined) {
-    throw new Refusal("url-anchored", {
+    throw refusalAt(yaml, node.range[0], "url-anchored", {
       summary: `${maskValue(url)} in ${URLS_KEY} has a YAML anchor or tag.`,
       details: "Other lines may depend on the anchor or tag, so the URL cannot be removed safely.",
       fix: "Write the URL without the anchor or tag.",
-    }).at(location);
+    });
   }
   const [start, end] =
     sequence.flow === true ? flowItemRange(yaml, urls, index) : blockItemRange(yaml, sequence, index, node);
@@ -194,11 +194,9 @@ function blockItemRange(yaml: string, sequence: YAMLSeq, index: number, { range 
   const { items } = sequence.srcToken as CST.BlockSequence;
   const dashTokens = items.flatMap(({ start }) => start.filter((token) => token.type === "seq-item-ind"));
   const dashOffset = dashTokens[index]?.offset ?? range[0];
-  const lineStart = yaml.lastIndexOf("\n", dashOffset - 1) + 1;
-  const lineEnd = yaml.indexOf("\n", range[1]);
-  if (dashTokens.length === sequence.items.length && /^[ \t]*$/.test(yaml.slice(lineStart, dashOffset))) {
-    return [lineStart, lineEnd < 0 ? yaml.length : lineEnd + 1];
-  }
+  const start = lineStart(yaml, dashOffset);
+  if (dashTokens.length === sequence.items.length && /^[ \t]*$/.test(yaml.slice(start, dashOffset)))
+    return [start, lineEnd(yaml, range[1])];
   throw refusalAt(yaml, dashOffset, "urls-share-line", {
     summary: `The layout of ${URLS_KEY} cannot be edited safely.`,
     fix: oneUrlPerLine,
@@ -326,10 +324,6 @@ function parseRootMapping(yaml: string): YAMLMap {
 const refusalAt = (yaml: string, offset: number, code: RefusalCode, explanation: Explanation): Refusal =>
   new Refusal(code, explanation).at(`line ${lineNumberAt(yaml, offset)}`);
 
-function lineNumberAt(text: string, offset: number): number {
-  return text.slice(0, offset).split("\n").length;
-}
-
 interface HostAndConfig {
   readonly text: string;
   readonly host: HostIdentity;
@@ -352,26 +346,22 @@ export function differingSettings(firstMaster: HostAndConfig, secondMaster: Host
   );
 }
 
-const recentSettings = memoizeRecent(32, (text) => ({ settings: parseMapping(text) }));
+// The yaml package throws for an alias without an anchor.
+const recentSettings = memoizeRecent(32, (text) => ({ settings: tryOrUndefined(() => parseMapping(text)) }));
 
 /** Parses master-config.yaml. Returns undefined if the text is not a YAML mapping. */
 export const parseMasterSettings = (text: string): Readonly<Record<string, unknown>> | undefined =>
   recentSettings(text).settings;
 
 function parseMapping(text: string): Record<string, unknown> | undefined {
-  try {
-    const document = parseYamlDocument(text.replaceAll(/\r\n?/g, "\n"), { logLevel: "silent" });
-    const settings: unknown = document.errors.length > 0 ? null : document.toJS();
-    return typeof settings === "object" && settings !== null ? { ...settings } : undefined;
-  } catch {
-    // The yaml package throws for an alias without an anchor.
-    return undefined;
-  }
+  const document = parseYamlDocument(text.replaceAll(/\r\n?/g, "\n"), { logLevel: "silent" });
+  const settings: unknown = document.errors.length > 0 ? null : document.toJS();
+  return typeof settings === "object" && settings !== null ? { ...settings } : undefined;
 }
 
 /** Returns the `address:port` on which the API listens, or "" if it is not set. */
 export function bindAddressOf(text: string): string {
-  const { bindAddress } = (parseMasterSettings(text)?.["servingInfo"] ?? {}) as { bindAddress?: unknown };
+  const bindAddress = valueAt(parseMasterSettings(text), ["servingInfo", "bindAddress"]);
   return typeof bindAddress === "string" ? bindAddress : "";
 }
 

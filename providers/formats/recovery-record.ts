@@ -1,6 +1,7 @@
 /** What the user asks of `recover`, and the record of it that each host keeps. */
 import { z } from "zod";
 import { isAddress, isHostName } from "./settings.ts";
+import { tryOrUndefined } from "./text/explained-error.ts";
 import { cliCommand } from "./text/own-command.ts";
 
 const nameSchema = z.string().refine((name) => isHostName(name) || isAddress(name));
@@ -82,13 +83,8 @@ const recordSchema = pastRecoverySchema.omit({ state: true }).extend({
 export type RecoveryRecord = z.infer<typeof recordSchema>;
 
 /** Returns undefined if the text is not a record of a known format. */
-export function parseRecoveryRecord(text: string): RecoveryRecord | undefined {
-  try {
-    return recordSchema.parse(JSON.parse(text.trim()));
-  } catch {
-    return undefined;
-  }
-}
+export const parseRecoveryRecord = (text: string): RecoveryRecord | undefined =>
+  tryOrUndefined(() => recordSchema.parse(JSON.parse(text.trim())));
 
 export const recoverCommandLine = (
   { source, gone, leaveOut, rollBack }: RecoveryRequest,

@@ -1,4 +1,4 @@
-import { mapValues } from "./collections.ts";
+import { mapValues, ownValue } from "./collections.ts";
 import type { HostAddresses } from "./facts.ts";
 
 export type Role = "master" | "etcd" | "node" | "balancer";
@@ -15,7 +15,7 @@ export type ClusterHosts = Readonly<Record<string, ClusterHost>>;
 const allRoles: readonly Role[] = ["master", "etcd", "node"];
 
 export const asMasters = (hosts: HostAddresses): ClusterHosts =>
-  Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, { address, roles: allRoles }]));
+  mapValues(hosts, (address) => ({ address, roles: allRoles }));
 
 /** Gives the hosts only the role `etcd`. This is used when a host leaves etcd but keeps its other roles. */
 export const asEtcdMembers = (hosts: HostAddresses): ClusterHosts =>
@@ -33,7 +33,7 @@ export const hasAnyRole = ({ roles }: ClusterHost, wantedRoles: readonly Role[])
   wantedRoles.some((role) => roles.includes(role));
 
 export function hasRole(hosts: ClusterHosts, name: string, ...wantedRoles: readonly Role[]): boolean {
-  const host = Object.hasOwn(hosts, name) ? hosts[name] : undefined;
+  const host = ownValue(hosts, name);
   return host !== undefined && hasAnyRole(host, wantedRoles);
 }
 

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { filterKeys, mapValues } from "./collections.ts";
 import type { HostAddresses } from "./facts.ts";
-import { type ClusterHost, type ClusterHosts, type Role, addressesOf, asMasters, withoutEtcdRole } from "./roles.ts";
+import { type ClusterHost, type ClusterHosts, addressesOf, asMasters, withoutEtcdRole } from "./roles.ts";
 
 const dnsLabel = /^(?!-)[a-z0-9-]{1,63}(?<!-)$/;
 
@@ -438,15 +438,12 @@ export function declaredHosts(
   masters: HostAddresses = addressesOf(settings.masters),
 ): ClusterHosts {
   const hosts: Record<string, ClusterHost> = { ...withoutEtcdRole(asMasters(masters), mastersWithoutEtcd(settings)) };
-  const addRole = (role: Role, entries: readonly (readonly [string, { readonly address: string }])[]): void => {
-    for (const [name, { address }] of entries) {
-      const { roles, ...hostFields } = hosts[name] ?? { address, roles: [] };
-      hosts[name] = { ...hostFields, roles: [...new Set([...roles, role])] };
+  const others = { etcd: settings.etcd.hosts, node: settings.nodes, balancer: haproxiesIn(settings) };
+  for (const role of ["etcd", "node", "balancer"] as const)
+    for (const [name, { address }] of Object.entries<{ address: string }>(others[role])) {
+      const known = hosts[name] ?? { address, roles: [] };
+      hosts[name] = { ...known, roles: [...new Set([...known.roles, role])] };
     }
-  };
-  addRole("etcd", Object.entries(settings.etcd.hosts));
-  addRole("node", Object.entries(settings.nodes));
-  addRole("balancer", Object.entries(haproxiesIn(settings)));
   return hosts;
 }
 

@@ -3,6 +3,7 @@ import { createRequire } from "node:module";
 import type { Duplex } from "node:stream";
 import type { Resource } from "@pulumi/pulumi";
 import type { Client } from "ssh2";
+import { tryOrUndefined } from "../formats/text/explained-error.ts";
 
 /** Does not throw, because a run is still safe without these parts. Pulumi shows a provider's stderr. */
 const warnUnsupported = (library: string, effect: string): void =>
@@ -39,11 +40,8 @@ export function onCancelRequest(listener: () => void, serverScript = process.arg
 
 /** Uses the copy of gRPC that the SDK's script loads, because a project may have several copies of both. */
 function grpcServerPrototype(serverScript: string): { _retrieveHandler?: (path: string) => unknown } | undefined {
-  try {
-    return (createRequire(serverScript)("@grpc/grpc-js") as { Server: { prototype: object } }).Server.prototype;
-  } catch {
-    return undefined;
-  }
+  const load = () => createRequire(serverScript)("@grpc/grpc-js") as { Server: { prototype: object } };
+  return tryOrUndefined(() => load().Server.prototype);
 }
 
 /** Destroys the TCP socket, or a hung host could delay our exit by 15 min. ssh2's `destroy` is a no-op after `end`. */

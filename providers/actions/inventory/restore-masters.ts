@@ -118,7 +118,7 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
   const names = namesInInventory(candidate, host);
   // Some of the host's lines may exist already, so the two inventories are compared with the host removed from both.
   const without = ({ files: parsedFiles }: Inventories): Inventories =>
-    readInventories(parsedFiles.map((part) => ({ path: part.path, text: part.drop(names).text })));
+    readInventories(parsedFiles.map((part) => ({ path: part.path, text: part.drop(names) })));
   const difference = inventoryDifference(without(texts.read()).resolved, without(candidate).resolved, {
     leaving: new Set(),
   });

@@ -36,6 +36,7 @@ import { type DecryptionOptions, isGzipped } from "../store/open-archive.ts";
 import type { FoundPrograms } from "./apply-programs.ts";
 import { type Sandbox, type SandboxCommand, type SandboxResult, inSandbox } from "./apply-sandbox.ts";
 import { type CheckedDrillFile, type OpenedArchive, openDrillFile } from "./collect-set.ts";
+import type { BootedBackupSet } from "./report.ts";
 
 export interface BootInput {
   readonly master: ApiSettings & OpenedArchive;
@@ -50,15 +51,8 @@ export interface BootInput {
   readonly log: (text: string) => void;
 }
 
-export interface BootResult {
-  /** The time from the start of unpacking until the API was ready. */
-  readonly seconds: number;
-  readonly revision: string;
+export interface BootResult extends Pick<BootedBackupSet, "seconds" | "revision" | "memory" | "versions"> {
   readonly objects: CountedObjects;
-  /** The peak memory of the sandbox's processes plus the size of its files, in bytes. */
-  readonly memory: number;
-  /** The versions that `openshift` and `etcd` report. */
-  readonly versions: string[];
 }
 
 const mebibyte = 2 ** 20;

@@ -1,5 +1,5 @@
 /** Gets the binaries that a backup drill runs: from a local folder, or copied from the hosts and cached by hash. */
-import { access, chmod, constants, readdir, realpath, rm, stat } from "node:fs/promises";
+import { chmod, readdir, realpath, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { z } from "zod";
 import { parseSizeAndHash } from "../../cluster/archive/script.ts";
@@ -16,6 +16,7 @@ import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
+import { isExecutableFile } from "../../remote/machine/command-plugin.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts";
 import { receiveFile } from "../store/receive.ts";
@@ -36,24 +37,15 @@ export async function programsInFolder(folderPath: string, names = drillProgramN
   const helpers = (await readdir(join(folder, "libexec")).catch(() => [])).slice(0, maxLibexecFiles);
   const files: Record<string, string> = {};
   for (const name of [...names, ...helpers.map((helper) => `libexec/${helper}`)]) {
-    const file = await executableAt(join(folder, name));
-    if (file === undefined)
+    const file = join(folder, name);
+    if (!isExecutableFile(file))
       throw new Refusal("drill-impossible", {
-        summary: `${join(folder, name)} is missing or is not executable.`,
+        summary: `${file} is missing or is not executable.`,
         fix: `Make sure that ${folder} contains these executable binaries, which the drill (test boot) runs: ${drillProgramNames.join(", ")}.`,
       });
-    files[name] = file;
+    files[name] = await realpath(file);
   }
   return { files, origin: folder };
-}
-
-async function executableAt(path: string): Promise<string | undefined> {
-  try {
-    await access(path, constants.X_OK);
-    return (await stat(path)).isFile() ? await realpath(path) : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 export interface ProgramSources {

@@ -14,6 +14,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { bracketIpv6, canonicalAddress, defaultApiPort, isIpLiteral } from "../../formats/addresses.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { parseYamlValue } from "../../formats/parse-yaml.ts";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 
 interface ApiServer {
   readonly name: string;
@@ -168,9 +169,6 @@ const masterConfigSchema = z.object({
 
 /** Parses the API's names from master-config.yaml. Another check refuses a file that cannot be parsed. */
 function apiSettings({ files: { masterConfig } }: MasterFacts): z.infer<typeof masterConfigSchema> {
-  try {
-    return masterConfigSchema.parse(parseYamlValue(masterConfig?.text ?? "", { logLevel: "silent" }) ?? {});
-  } catch {
-    return masterConfigSchema.parse({});
-  }
+  const yaml = tryOrUndefined(() => parseYamlValue(masterConfig?.text ?? "", { logLevel: "silent" }));
+  return masterConfigSchema.safeParse(yaml).data ?? masterConfigSchema.parse({});
 }

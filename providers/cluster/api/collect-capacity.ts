@@ -1,5 +1,5 @@
 /** Chooses the lists that a change needs. A large cluster is asked only about the leaving Nodes and their neighbours. */
-import { groupBy } from "../../formats/collections.ts";
+import { groupBy, splitIntoChunks } from "../../formats/collections.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { type ScriptRunner, queryOrUnknown } from "../../remote/host/host.ts";
 import { type CapacityFacts, type CapacityRows, matchesNodeLabels, parseCapacityRows } from "./capacity-facts.ts";
@@ -35,8 +35,7 @@ async function queryLists(
   lists: readonly CapacityList[],
 ): Promise<CapacityRows[] | Unknown> {
   const answers: CapacityRows[] = [];
-  for (let first = 0; first < lists.length; first += listsPerScript) {
-    const batch = lists.slice(first, first + listsPerScript);
+  for (const batch of splitIntoChunks(lists, listsPerScript)) {
     const options = { what: `listing ${what}`, deadline: 2 * listTimeout, limit: 2 ** 28 };
     const rows = await queryOrUnknown(host, capacityProbe(batch), options, (out) => parseCapacityRows(out, batch));
     if ("unknown" in rows) return rows;

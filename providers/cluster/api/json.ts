@@ -1,6 +1,7 @@
 /** Reads the output of `oc get -o json`. Lists that may be large or hold secrets use list-script.ts instead. */
 import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { type Section, describeExitCode, printedBy, summarizeOutput } from "../host/sections.ts";
 
 /** A string field of an API object. The API omits an empty value or sends null, and both become "". */
@@ -11,13 +12,8 @@ export const listOrEmpty = <T>(item: z.ZodType<T>) => z.nullish(z.array(item)).t
 export const emptyListCommand = String.raw`printf '{\n    "items": []\n}\n'`;
 
 /** Returns undefined if the text is not JSON or does not match the schema. */
-export function parseJsonAs<T>(text: string, schema: z.ZodType<T>): T | undefined {
-  try {
-    return schema.parse(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
-}
+export const parseJsonAs = <T>(text: string, schema: z.ZodType<T>): T | undefined =>
+  tryOrUndefined(() => schema.parse(JSON.parse(text)));
 
 /** Returns the error of a failed `oc get`, without the rows or JSON that it printed before it failed. */
 export function ocFailure(section: Section): Unknown {

@@ -4,6 +4,7 @@
  */
 import { z } from "zod";
 import { mayBeSameHost } from "../../formats/addresses.ts";
+import { mapValues } from "../../formats/collections.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { Sections } from "../host/sections.ts";
 import { parseJsonAs, parseJsonPart, stringOrEmpty } from "./json.ts";
@@ -61,8 +62,7 @@ export function parseRenewals(sections: Sections): LeaseRenewals {
   );
 }
 
-export const parseLeases = (sections: Sections): Leases =>
-  Object.fromEntries(Object.entries(parseRenewals(sections)).map(([name, { holder }]) => [name, holder]));
+export const parseLeases = (sections: Sections): Leases => mapValues(parseRenewals(sections), ({ holder }) => holder);
 
 const uuidSuffix = /[_-][0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 /** The `holderIdentity` format shown in Red Hat's documentation: `master-<host>-<address>-<8 characters>`. */

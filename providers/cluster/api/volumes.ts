@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { stripSchemeAndPort } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
+import { resolveHostPath } from "../../formats/host-paths.ts";
 import { type Labels, type Requirement, meetsRequirement, requirementSchema } from "./disruption-budgets.ts";
 import { parseJsonAs } from "./json.ts";
 import { fieldValues } from "./rows.ts";
@@ -107,13 +108,6 @@ const parseStorageServers = (row: URLSearchParams, namespace: string): StorageSe
   ),
 });
 
-/** Normalizes a host path by removing `.` and extra slashes. `..` cannot occur, because the API rejects it. */
-const cleanPath = (path: string): string =>
-  `/${path
-    .split("/")
-    .filter((part) => part !== "" && part !== ".")
-    .join("/")}`;
-
 export function parsePodVolumes(row: URLSearchParams): PodVolumes {
   if (!["path", "claim", "server", "gluster"].some((name) => row.has(name))) return noVolumes;
   const namespace = row.get("namespace") ?? "";
@@ -121,7 +115,7 @@ export function parsePodVolumes(row: URLSearchParams): PodVolumes {
   return {
     writablePaths: fieldValues(row, "path").flatMap(([volume, type = "", ...path]) =>
       (mounts.get(volume) ?? []).map(([, ...subPath]) => ({
-        path: cleanPath(`${path.join(" ")}/${subPath.join(" ")}`),
+        path: resolveHostPath(`${path.join(" ")}/${subPath.join(" ")}`),
         type,
       })),
     ),
@@ -140,7 +134,8 @@ export function parseVolumeRow(row: URLSearchParams): PersistentVolume {
   return {
     name: row.get("name") ?? "",
     claim: claim.join("/"),
-    hostVolume: kind === "local" || kind === "hostPath" ? { kind, type, path: cleanPath(path.join(" ")) } : undefined,
+    hostVolume:
+      kind === "local" || kind === "hostPath" ? { kind, type, path: resolveHostPath(path.join(" ")) } : undefined,
     affinity: affinity.length > 0 ? affinity : parseAffinityAnnotation(row.get("alpha") ?? ""),
     nodeHints: row.getAll("hint"),
     ...parseStorageServers(row, claim[0] ?? ""),

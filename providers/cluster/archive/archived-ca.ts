@@ -1,8 +1,8 @@
 /** Finds the CAs in a master's archive by reading the archive's manifest. */
 import { createHash } from "node:crypto";
-import { type ArchiveEntry, caSerialFiles, withoutSelfLinks } from "../../formats/archive-entries.ts";
+import { type ArchiveEntry, type LocalBackup, caSerialFiles, withoutSelfLinks } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
-import { parentFolder } from "../../formats/host-paths.ts";
+import { isWithin, parentFolder } from "../../formats/host-paths.ts";
 import { maxCaBytes } from "../master/ca-shell.ts";
 import type { CaFacts } from "../master/facts.ts";
 
@@ -19,15 +19,9 @@ export interface ArchivedCaFiles extends CaFacts {
 }
 
 /** A backup archive on this machine that contains a certificate authority (CA). */
-export interface ArchivedCa {
-  readonly archive: string;
-  /** The SHA-256 of the unencrypted archive, as recorded in its manifest. */
-  readonly sha256: string;
-  readonly bytes: number;
+export interface ArchivedCa extends Readonly<LocalBackup> {
   /** When the archive was created, as an ISO 8601 timestamp in UTC. */
   readonly takenAt: string;
-  /** The SHA-256 and size of the encrypted archive file. Undefined if the archive is not encrypted. */
-  readonly stored?: { readonly sha256: string; readonly bytes: number };
   readonly places: readonly ArchivedCaFiles[];
   /** The folders of other CAs in the archive, such as the CA for logging. */
   readonly signers?: readonly string[];
@@ -70,7 +64,7 @@ export function contentHash(entryByPath: EntriesByPath, path: string, linkDepth 
 /** Hashes etcd's CA folders in the same way as `tree` in ca-shell.ts, and lists the archive entries to extract. */
 function hashEtcdCaFolders(entryByPath: EntriesByPath, root: string): { digest: string; members: string[] } {
   const folders = ["ca", "generated_certs"].map((name) => `${root}/${name}`).filter((path) => entryByPath.has(path));
-  const isInCaFolders = (path: string) => folders.some((folder) => path === folder || path.startsWith(`${folder}/`));
+  const isInCaFolders = (path: string) => folders.some((folder) => isWithin(folder, path));
   const entries = [...entryByPath.values()].filter((entry) => isInCaFolders(entry.path));
   const linkTargets = entries.flatMap(({ type, target = "" }) =>
     type === "link" && !isInCaFolders(target) ? [target] : [],

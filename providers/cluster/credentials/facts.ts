@@ -1,4 +1,5 @@
 /** Lists the credentials on a host, and decides which of them may be destroyed. Private keys never leave the host. */
+import { isWithin } from "../../formats/host-paths.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { parseFramedOutput, summarizeOutput } from "../host/sections.ts";
@@ -63,7 +64,7 @@ export function parseCredentialFacts(stdout: string, table: readonly Credential[
   const lines = outputLines(stdout, "credentials", 10_000);
   const items = parseCredentials(lines, table).filter(({ found }) => found.files !== 0);
   const nonLinkPaths = items.filter(({ isLink }) => !isLink).map(({ found }) => found.realPath ?? found.path);
-  const isListed = (path = ""): boolean => nonLinkPaths.some((other) => path === other || path.startsWith(`${other}/`));
+  const isListed = (path = ""): boolean => nonLinkPaths.some((other) => isWithin(other, path));
   const gaps = describeGaps(lines);
   return {
     // A link is omitted if its target is already listed.

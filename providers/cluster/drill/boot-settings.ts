@@ -23,12 +23,7 @@ export interface ApiSettings {
   /** The master's IP addresses that appear in its configuration. */
   readonly addresses: readonly string[];
   readonly serving: { readonly certFile: string; readonly keyFile: string; readonly clientCA: string };
-  readonly etcd: {
-    readonly urls: readonly string[];
-    readonly ca: string;
-    readonly certFile: string;
-    readonly keyFile: string;
-  };
+  readonly etcd: z.infer<typeof masterConfigSchema>["etcdClientInfo"];
   /** The prefix of Kubernetes keys in etcd, such as `/kubernetes.io/`. */
   readonly prefix: string;
   /** The CA and the client certificate from admin.kubeconfig, as PEM. Empty if missing. */

@@ -1,5 +1,6 @@
 /** Checks that the certificates and keys in a backup match each other, and belong to the same cluster as its snapshot. */
 import { type X509Certificate, createPrivateKey } from "node:crypto";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { maxCertsPerBundle } from "../master/certificate-summary.ts";
@@ -92,13 +93,8 @@ function requireMatchingKey(files: ArchivedFiles, certificatePath: string, keyPa
   });
 }
 
-function isKeyOf(certificate: X509Certificate, key: string): boolean {
-  try {
-    return certificate.checkPrivateKey(createPrivateKey(key));
-  } catch {
-    return false;
-  }
-}
+const isKeyOf = (certificate: X509Certificate, key: string): boolean =>
+  tryOrUndefined(() => certificate.checkPrivateKey(createPrivateKey(key))) ?? false;
 
 /**
  * Checks that the snapshot is from the master's cluster, by comparing the CAs that the API servers published in etcd.

@@ -6,14 +6,19 @@ import { beginBackupShell, printCountsShell, keepForDownloadShell, packShell } f
 import { type EtcdctlVia, etcdctlCommand } from "./command.ts";
 import { type EtcdFolders, memberFolders } from "./folders.ts";
 
-export interface SnapshotSource {
+/** How etcdctl reaches the member to back up. */
+export interface MemberAccess {
   readonly via: EtcdctlVia;
+  /** The name of the etcd pod. Only set if `via` is `oc-exec`. */
   readonly pod?: string | undefined;
   /** The client URL of the one member to back up, such as `https://ip:2379`. */
   readonly endpoint: string;
-  readonly run: string;
   /** Backups are first written to the data folder, because the etcd pod shares no other writable one with the host. */
   readonly folders: EtcdFolders;
+}
+
+export interface SnapshotSource extends MemberAccess {
+  readonly run: string;
 }
 
 const foldersForEtcdctl = ({ via, folders }: Pick<SnapshotSource, "via" | "folders">): EtcdFolders["inPod"] =>

@@ -1,6 +1,7 @@
 /** Finds the API server that each kubeconfig on a host uses. No key, token or user credential leaves the host. */
 import { z } from "zod";
 import { parseYamlValue } from "../../formats/parse-yaml.ts";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 
 /** The API server of a kubeconfig's current context. Kubeconfigs written by 3.11 also list other servers. */
@@ -74,11 +75,6 @@ function currentServer(yaml: string): { cluster: string; server: string } | unde
   return cluster === undefined || server === undefined || !URL.canParse(server) ? undefined : { cluster, server };
 }
 
-function parseYaml(yaml: string): unknown {
-  try {
-    // The failsafe schema reads every value as a string, since a cluster may be named 311.
-    return parseYamlValue(yaml, { schema: "failsafe", logLevel: "silent" });
-  } catch {
-    return undefined;
-  }
-}
+/** The failsafe schema reads every value as a string, since a cluster may be named 311. */
+const parseYaml = (yaml: string): unknown =>
+  tryOrUndefined(() => parseYamlValue(yaml, { schema: "failsafe", logLevel: "silent" }));

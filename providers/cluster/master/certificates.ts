@@ -3,6 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { memoizeRecent } from "../../formats/collections.ts";
 import type { FileFacts } from "../../formats/facts.ts";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 
 export interface CertificateFacts {
@@ -107,13 +108,7 @@ export const parsePemCertificates = (text: string): X509Certificate[] =>
 
 const parseCertificate = memoizeRecent(64, (pem) => new X509Certificate(pem));
 
-function tryParseCertificate(pem: string): X509Certificate | undefined {
-  try {
-    return parseCertificate(pem);
-  } catch {
-    return undefined;
-  }
-}
+const tryParseCertificate = (pem: string): X509Certificate | undefined => tryOrUndefined(() => parseCertificate(pem));
 
 /** Returns the certificate's expiry date in seconds since the epoch, or undefined if it cannot be parsed. */
 export function expiryOf({ validTo }: X509Certificate): number | undefined {

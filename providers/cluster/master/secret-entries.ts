@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { groupBy } from "../../formats/collections.ts";
 import { parseYamlValue } from "../../formats/parse-yaml.ts";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 
@@ -63,12 +64,9 @@ const firstOfEach = <T>(items: readonly T[], keyOf: (item: T) => string): T[] =>
  * tries only the first provider of a type, and in it only the first key of a name.
  */
 export function parseMaskedKeys(masked: string): SecretEntry[] | undefined {
-  let config;
-  try {
-    config = encryptionSchema.parse(parseYamlValue(masked, { schema: "failsafe", logLevel: "silent" }));
-  } catch {
-    return undefined;
-  }
+  const yaml = tryOrUndefined(() => parseYamlValue(masked, { schema: "failsafe", logLevel: "silent" }));
+  const config = encryptionSchema.safeParse(yaml).data;
+  if (config === undefined) return undefined;
   const providers = config.resources.flatMap(({ resources, providers: list }) =>
     resources.flatMap((resource) =>
       list

@@ -1,5 +1,6 @@
 /** What a provider tells the progress display of our `up` command. Pulumi lies between them, so they share a file. */
 import { appendFileSync } from "node:fs";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import type { OutlineRow } from "../pages/outline.ts";
 
 /** The environment variable with the path of that file. Each line is an event in JSON. */
@@ -29,9 +30,6 @@ export const isDisplayed = (): boolean => process.env[progressFileVariable] !== 
 export function sendProgress(event: ProgressEvent): void {
   const path = process.env[progressFileVariable];
   if (path === undefined) return;
-  try {
-    appendFileSync(path, `${JSON.stringify({ ...event, at: Date.now() })}\n`);
-  } catch {
-    // A step must not fail because it cannot be displayed.
-  }
+  // A step must not fail because it cannot be displayed.
+  tryOrUndefined(() => appendFileSync(path, `${JSON.stringify({ ...event, at: Date.now() })}\n`));
 }

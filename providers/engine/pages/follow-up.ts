@@ -1,4 +1,5 @@
 /** The stored record of a retired host, and a short summary of the manual follow-up that it needs. */
+import type { FoundCredential } from "../../cluster/credentials/facts.ts";
 import type { CredentialHandling, RetiredRole, RotationTarget } from "../../cluster/credentials/table.ts";
 import type { Leftover } from "../../cluster/leftovers/finding.ts";
 import { groupBy } from "../../formats/collections.ts";
@@ -61,20 +62,12 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
 }
 
 /** A credential on a retired host, as stored in the state. It never includes a key or a file's content. */
-export interface StoredCredential {
-  readonly path: string;
+export interface StoredCredential extends Pick<FoundCredential, "path" | "subject" | "notAfter" | "files" | "reason"> {
   readonly what: string;
-  readonly subject?: string;
-  /** The expiry time in ISO 8601, if known. */
-  readonly notAfter?: string;
-  /** The number of files, if the path is a folder. */
-  readonly files?: number;
   /** The heading in docs/how-to/rotate-credentials.md of the procedure that invalidates any copy of this credential. */
   readonly rotation: RotationTarget;
   /** What the administrator must do with the credential. Undefined in records that earlier releases wrote. */
   readonly handling?: CredentialHandling;
-  /** The reason why a person must decide what to do with the credential. Only set if `handling` is `review`. */
-  readonly reason?: string;
 }
 
 export interface RetirementRecord {

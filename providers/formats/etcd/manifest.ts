@@ -1,6 +1,6 @@
 /** Reads a host's etcd endpoint from its static pod manifest (Red Hat's guide, section 5.2.1.2). */
 import { type HostIdentity, isAddressOf, isLoopback } from "../addresses.ts";
-import { memoizeRecent } from "../collections.ts";
+import { memoizeRecent, valueAt } from "../collections.ts";
 import { parseYamlValue } from "../parse-yaml.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -20,9 +20,9 @@ export function livenessEndpoints(yaml: string): string[] {
 
 /** Returns the words of the command of etcd's liveness probe. A shell command (`sh -c "…"`) is split at spaces. */
 const livenessCommand = memoizeRecent(16, (yaml): readonly string[] => {
-  const containers = arrayOrEmpty(propertyOf(propertyOf(parseManifest(yaml), "spec"), "containers"));
-  const etcdContainer = containers.find((container) => propertyOf(container, "name") === "etcd") ?? containers[0];
-  const command = arrayOrEmpty(propertyOf(propertyOf(propertyOf(etcdContainer, "livenessProbe"), "exec"), "command"));
+  const containers = arrayOrEmpty(valueAt(parseManifest(yaml), ["spec", "containers"]));
+  const etcdContainer = containers.find((container) => valueAt(container, ["name"]) === "etcd") ?? containers[0];
+  const command = arrayOrEmpty(valueAt(etcdContainer, ["livenessProbe", "exec", "command"]));
   return command.flatMap((word) => (typeof word === "string" ? word.split(/\s+/) : []));
 });
 
@@ -38,8 +38,6 @@ function parseManifest(yaml: string): unknown {
   }
 }
 
-const propertyOf = (value: unknown, name: string): unknown =>
-  typeof value === "object" && value !== null ? (value as Record<string, unknown>)[name] : undefined;
 const arrayOrEmpty = (value: unknown): unknown[] => (Array.isArray(value) ? (value as unknown[]) : []);
 
 /**

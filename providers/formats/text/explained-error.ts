@@ -64,6 +64,15 @@ export function explanationText({ summary, details, fix, output }: Explanation):
     .join("");
 }
 
+/** Returns undefined if `work` throws anything. */
+export function tryOrUndefined<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch {
+    return undefined;
+  }
+}
+
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Returns the explanation of each failure in an error. For any other kind of error, the first line is the summary. */

@@ -36,11 +36,20 @@ export function refuseLoneCr(text: string, setting: string): void {
       summary: "A setting follows a carriage return (CR) that has no line feed (LF).",
       details: "Programs disagree on whether that starts a new line.",
       fix: "Save the file with LF line endings.",
-    }).at(`line ${text.slice(0, offset).split("\n").length}`);
+    }).at(`line ${lineNumberAt(text, offset)}`);
 }
 
 /** Returns the line ending to use for a new line, which is the first line ending in the file. */
 export const eolOf = (lines: readonly TextLine[]): string => lines.find(({ eol }) => eol !== "")?.eol ?? "\n";
+
+export const eolOfText = (text: string): string => (text.includes("\r\n") ? "\r\n" : "\n");
+
+export const lineStart = (text: string, at: number): number => (at === 0 ? 0 : text.lastIndexOf("\n", at - 1) + 1);
+
+/** Returns the offset at which the next line starts, after the line that contains the given offset. */
+export const lineEnd = (text: string, at: number): number => text.indexOf("\n", at) + 1 || text.length;
+
+export const lineNumberAt = (text: string, at: number): number => text.slice(0, at).split("\n").length;
 
 export function joinLines(lines: readonly TextLine[]): string {
   return lines.map((line) => line.body + line.eol).join("");

@@ -1,6 +1,7 @@
 /** Injects the faults listed in `OPENSHIFT_MASTERS_FAULT`. Each fault occurs once, and only in the test lab. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { readFileSync } from "node:fs";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { findEngineProcess } from "../machine/engine-command.ts";
 import {
   type Fault,
@@ -104,11 +105,8 @@ function sleepSync(milliseconds: number): void {
 }
 
 function hasExited(pid: number): boolean {
-  try {
-    return /^State:\s+Z[^]*^Threads:\s+1$/m.test(readFileSync(`/proc/${pid}/status`, "utf8"));
-  } catch {
-    return true;
-  }
+  const status = tryOrUndefined(() => readFileSync(`/proc/${pid}/status`, "utf8"));
+  return status === undefined || /^State:\s+Z[^]*^Threads:\s+1$/m.test(status);
 }
 
 /** Kills the nearest ancestor process named `pulumi`. */

@@ -57,7 +57,7 @@ const pluginFolder = ({ PULUMI_HOME: home = "" }: EngineEnvironment): string =>
 /** Parses a boolean environment variable in the same way as the Pulumi engine. */
 const isTrue = (text = ""): boolean => text === "1" || text.toLowerCase() === "true";
 
-function isExecutableFile(file: string): boolean {
+export function isExecutableFile(file: string): boolean {
   try {
     accessSync(file, constants.X_OK);
     return statSync(file).isFile();

@@ -4,6 +4,7 @@
  */
 import { closeSync, constants, existsSync, openSync, readFileSync, writeSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { isWithin } from "../../formats/host-paths.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { expandHome } from "./home.ts";
 import { backendFolderOf, readProject } from "./project-files.ts";
@@ -48,13 +49,11 @@ export const ignoreArchive = (folder: string): void =>
 /** The name that the manual gives to the secret key for the backups. */
 export const backupKeyName = "backup.key";
 
-const isInside = (folder: string, path: string): boolean => `${path}/`.startsWith(`${folder}/`);
-
 /** Covers a state that is stored inside the project's folder. */
 export function ignoreState(projectFolder: string): void {
   for (const url of [process.env["PULUMI_BACKEND_URL"], readProject(projectFolder).backendUrl]) {
     const folder = backendFolderOf(projectFolder, url);
-    if (folder !== undefined && isInside(projectFolder, folder)) ignoreInGit(folder, ["/.pulumi/"]);
+    if (folder !== undefined && isWithin(projectFolder, folder)) ignoreInGit(folder, ["/.pulumi/"]);
   }
 }
 
@@ -64,6 +63,6 @@ export function ignoreProjectSecrets(projectFolder: string, { backup, ssh }: Set
   ignoreArchive(locate(backup.archive));
   ignoreState(projectFolder);
   for (const key of [backupKeyName, backup.identity ?? [], ssh.privateKeyPath ?? []].flat().map(locate))
-    if (isInside(projectFolder, dirname(key)) && existsSync(key))
+    if (isWithin(projectFolder, dirname(key)) && existsSync(key))
       ignoreInGit(dirname(key), [`/${basename(key).replaceAll(/[\\*?[]/g, "\\$&")}`]);
 }

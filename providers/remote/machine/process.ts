@@ -1,6 +1,7 @@
 /** Identifies this process and this machine. The ids go into the lock file, and show later whether the run is alive. */
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname, networkInterfaces, uptime, userInfo } from "node:os";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { errorCode } from "../host/errors.ts";
 import type { LocalMachine, MachineIds, OwnerProcess, LockOwner } from "../lock/owner.ts";
@@ -11,14 +12,6 @@ const hashIdFile = (path: string): string | undefined => {
   const text = tryOrUndefined(() => readFileSync(path, "utf8").trim()) ?? "";
   return text === "" ? undefined : sha256Hex(`openshift-masters ${text}`).slice(0, 16);
 };
-
-export function tryOrUndefined<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
-}
 
 /** Reads this machine's ids. Returns undefined if /proc does not provide them, as on systems other than Linux. */
 function machineIds(): MachineIds | undefined {

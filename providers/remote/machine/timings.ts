@@ -1,5 +1,6 @@
 /** Optional profiling: writes one JSON line with the duration of each step, remote command and fact collection. */
 import { appendFileSync } from "node:fs";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 
 /** The environment variable that holds the path of the timings file. */
 export const timingsEnvVar = "OPENSHIFT_MASTERS_TIMINGS";
@@ -19,14 +20,8 @@ export async function withTiming<T>(of: Timing["of"], what: string, work: () => 
   try {
     return await work();
   } finally {
-    addTiming(path, { of, what, from, until: Date.now() });
-  }
-}
-
-function addTiming(path: string, timing: Timing): void {
-  try {
-    appendFileSync(path, `${JSON.stringify(timing)}\n`, { mode: 0o600 });
-  } catch {
+    const timing: Timing = { of, what, from, until: Date.now() };
     // A step must not fail because its timing could not be written.
+    tryOrUndefined(() => appendFileSync(path, `${JSON.stringify(timing)}\n`, { mode: 0o600 }));
   }
 }

@@ -1,3 +1,4 @@
+import { lineEnd } from "../../formats/text/lines.ts";
 import { sh } from "../../formats/text/quote.ts";
 
 /** The syslog tag, as in `journalctl -t openshift-masters`. */
@@ -19,9 +20,8 @@ $t logger -t ${journalTag}; } 2>&1 >/dev/null) || printf '%s %s\n' ${marker} "$(
 export function splitJournalError(stderr: string, marker: string): { problem: string | undefined; rest: string } {
   const markerIndex = stderr.indexOf(`${marker} `);
   if (markerIndex < 0) return { problem: undefined, rest: stderr };
-  const lineEnd = stderr.indexOf("\n", markerIndex);
-  const nextLineIndex = lineEnd < 0 ? stderr.length : lineEnd + 1;
-  const problem = stderr.slice(markerIndex + marker.length + 1, lineEnd < 0 ? undefined : lineEnd).trim();
+  const nextLineIndex = lineEnd(stderr, markerIndex);
+  const problem = stderr.slice(markerIndex + marker.length + 1, nextLineIndex).trim();
   return {
     problem: problem === "" ? "the logger command timed out" : problem,
     rest: stderr.slice(0, markerIndex) + stderr.slice(nextLineIndex),

@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { programRoot } from "../../formats/text/own-command.ts";
 import { userName } from "../machine/process.ts";
 import type { RunBeginEntry } from "./entries.ts";
@@ -63,13 +64,8 @@ export async function programVersion(folder: string = programRoot): Promise<stri
 export const packageVersion = (folder: string = programRoot): string =>
   (JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as { version: string }).version;
 
-function describeVersion(folder: string): string {
-  try {
-    return `version ${packageVersion(folder)}`;
-  } catch {
-    return "unknown";
-  }
-}
+const describeVersion = (folder: string): string =>
+  tryOrUndefined(() => `version ${packageVersion(folder)}`) ?? "unknown";
 
 /** Runs git read-only, even in a checkout that another user owns. Returns undefined if git fails. */
 function runGit(folder: string, args: readonly string[]): Promise<string | undefined> {

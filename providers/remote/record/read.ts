@@ -1,3 +1,4 @@
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import {
   type CommandBeginEntry,
   type CommandEndEntry,
@@ -100,12 +101,7 @@ function collectRuns<Run>(
 
 /** Parses one line of the audit record. Returns undefined if it is incomplete or was not written by this program. */
 export function parseRecordEntry(line: string): RecordEntry | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(line);
-  } catch {
-    return undefined;
-  }
+  const value = tryOrUndefined((): unknown => JSON.parse(line));
   if (typeof value !== "object" || value === null) return undefined;
   const fields = value as Record<string, unknown>;
   // A list may have been shortened to one string to fit in a journal line. Convert such a string back to a list.

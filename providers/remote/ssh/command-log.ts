@@ -1,5 +1,6 @@
 /** Logs each remote command when it starts and ends, for `--show-commands`. Its input and output are never logged. */
 import { appendFileSync } from "node:fs";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { redact } from "../host/errors.ts";
 
@@ -22,11 +23,8 @@ export function logCommand(
   const [number, startedAt] = [(commandCount += 1), Date.now()];
   const append = (text: string, more = ""): void => {
     const line = `${new Date().toISOString()} ${host} #${number} ${escapeAsOneLine(redact(text, secrets))}`;
-    try {
-      appendFileSync(path, `${line}\n${more}`, { mode: 0o600 });
-    } catch {
-      // A step must not fail because it cannot be logged.
-    }
+    // A step must not fail because it cannot be logged.
+    tryOrUndefined(() => appendFileSync(path, `${line}\n${more}`, { mode: 0o600 }));
   };
   const firstUse = script.includes("\n") ? firstUses.get(script) : undefined;
   if (firstUse === undefined) {

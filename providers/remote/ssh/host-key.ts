@@ -2,12 +2,12 @@ import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { ServerHostKeyAlgorithm } from "ssh2";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
 import { envWithoutSecrets } from "../machine/local-host.ts";
-import { tryOrUndefined } from "../machine/process.ts";
 import { findKnownKeys, keyType, type HostKeyVerdict, type KnownKeys } from "./known-hosts.ts";
 
 export interface HostKeyLookup {

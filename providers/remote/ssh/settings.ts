@@ -1,20 +1,7 @@
-import type { LogInSettings } from "../../formats/settings.ts";
+import type { LogInSettings, Settings } from "../../formats/settings.ts";
 
 /** The `ssh` settings of the stack. In paths, `~` is the home directory of the user who runs pulumi. */
-export interface SshSettings {
-  /** The OpenSSH configuration that supplies options not set here: a file's path, or true for `~/.ssh/config`. */
-  readonly config?: boolean | string | undefined;
-  readonly user?: string | undefined;
-  /** Whether to run every command as root with `sudo -n`. */
-  readonly become: boolean;
-  readonly privateKeyPath?: string | undefined;
-  /** Whether to use the keys of the running ssh-agent (SSH_AUTH_SOCK). The agent is never forwarded. */
-  readonly agent?: boolean | undefined;
-  readonly sshPassphrase?: string | undefined;
-  readonly knownHosts?: string | undefined;
-  readonly port?: number | undefined;
-  readonly bastion?: Bastion | undefined;
-}
+export type SshSettings = Readonly<Omit<Settings["ssh"], "bastion"> & { bastion?: Bastion | undefined }>;
 
 export interface Bastion {
   readonly host: string;

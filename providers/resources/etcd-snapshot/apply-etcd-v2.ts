@@ -6,18 +6,12 @@ import { gunzipStream } from "../../backup/store/open-archive.ts";
 import { readEntries } from "../../backup/store/tar-entries.ts";
 import { checkCounts, discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { parseArchiveCounts, parseBackupSize } from "../../cluster/archive/script.ts";
-import type { EtcdctlVia } from "../../cluster/etcd/command.ts";
-import type { EtcdFolders } from "../../cluster/etcd/folders.ts";
-import { v2BackupScript } from "../../cluster/etcd/snapshot-script.ts";
+import { type MemberAccess, v2BackupScript } from "../../cluster/etcd/snapshot-script.ts";
 import { backupLocation } from "../../formats/backup-names.ts";
 import { manualPathInProject } from "../../formats/text/own-command.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 
-export interface V2BackupOptions extends BackupOptions {
-  via: EtcdctlVia;
-  folders: EtcdFolders;
-  pod?: string;
-}
+export type V2BackupOptions = BackupOptions & Omit<MemberAccess, "endpoint">;
 
 /** Instructions for reading the keys of a v2 backup without this program. */
 const v2RestoreCommands = [

@@ -5,9 +5,8 @@ import { type BackupToFetch, fetchBackup } from "../../backup/store/fetch.ts";
 import { discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { formatMB } from "../../backup/store/write-file.ts";
 import { groupLinesByKey, parseBackupSize } from "../../cluster/archive/script.ts";
-import { type EtcdctlVia, etcdctlCommand } from "../../cluster/etcd/command.ts";
-import type { EtcdFolders } from "../../cluster/etcd/folders.ts";
-import { snapshotRestoreCommands, snapshotScript } from "../../cluster/etcd/snapshot-script.ts";
+import { etcdctlCommand } from "../../cluster/etcd/command.ts";
+import { type MemberAccess, snapshotRestoreCommands, snapshotScript } from "../../cluster/etcd/snapshot-script.ts";
 import { etcdManifest } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
@@ -32,13 +31,7 @@ import { verifyAndRestore } from "./apply-verify.ts";
 /** The number of revisions by which a snapshot may be behind the live member. */
 const maxRevisionLag = 10_000n;
 
-export interface SnapshotOptions extends BackupOptions {
-  /** The single client URL of the etcd member on this host, such as `https://192.0.2.1:2379`. */
-  endpoint: string;
-  via: EtcdctlVia;
-  folders: EtcdFolders;
-  /** The name of the etcd pod. Only used if `via` is `oc-exec`. */
-  pod?: string;
+export interface SnapshotOptions extends BackupOptions, MemberAccess {
   /** The cluster's revision in decimal, read before the snapshot is taken. */
   liveRevision: string;
   /** Whether to back up etcd's v2 store in addition to the v3 snapshot. */

@@ -4,7 +4,8 @@ import { lacksEtcdFiles, lacksMasterFiles } from "../../backup/in-service.ts";
 import { canStoreSnapshot, etcdConfigBackupStep, keepsReserve, planBackups } from "../../backup/plan.ts";
 import { drillProgramNames, programCacheFolder } from "../../cluster/drill/programs.ts";
 import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
-import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
+import { etcdFoldersOf } from "../../cluster/etcd/folders.ts";
+import type { MemberAccess } from "../../cluster/etcd/snapshot-script.ts";
 import { etcdManifest } from "../../cluster/paths.ts";
 import {
   leavesAs,
@@ -22,13 +23,8 @@ import type { SetHistory } from "../../formats/recovery-record.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { FactsUnavailable, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-export interface SnapshotMember {
+export interface SnapshotMember extends MemberAccess {
   readonly host: string;
-  readonly endpoint: string;
-  readonly via: EtcdctlVia;
-  readonly folders: EtcdFolders;
-  /** The name of the etcd pod. Only set if `via` is `oc-exec`. */
-  readonly pod?: string;
 }
 
 declare module "../../engine/model/step.ts" {

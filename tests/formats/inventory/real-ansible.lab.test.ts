@@ -21,7 +21,7 @@ import {
 } from "../../resources/ansible-inventory/ansible.ts";
 import { fc } from "../../support/fast-check.ts";
 import { extension, iniInventory, yamlInventory } from "./forms.ts";
-import { editInventory } from "./one-file.ts";
+import { editInventory, resolveOneFile } from "./one-file.ts";
 import { mergedVariables } from "./read.ts";
 
 type FormText = readonly [form: InventoryFormat, text: string];
@@ -45,13 +45,9 @@ function read(...files: readonly FormText[]): OurResult {
   try {
     // A single file is parsed in the same way as the planner parses it.
     const inventories = files.map(([form, text]) => readInventory(text, form));
-    const [only] = inventories;
     return {
       files,
-      resolved:
-        only && inventories.length === 1
-          ? only.resolved
-          : resolveInventory(inventories.map(({ inventory }) => inventory)),
+      resolved: resolveInventory(inventories.map(({ inventory }) => inventory)),
     };
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
@@ -250,7 +246,7 @@ test("`ansible-inventory` gives the same result as Ansible's library", { skip: w
   const { stdout } = spawnSync("ansible-inventory", ["-i", path, "--list", "--export"], { encoding: "utf8" });
   const { _meta, ...rest } = JSON.parse(stdout) as { _meta: { hostvars: Record<string, Record<string, unknown>> } };
   const groups = rest as Record<string, { hosts?: string[]; children?: string[] }>;
-  const { resolved } = readInventory(readFileSync(path, "utf8"), "ini");
+  const resolved = resolveOneFile(readFileSync(path, "utf8"), "ini");
   for (const [name, { hosts, children }] of Object.entries(groups)) {
     const ours = resolved.groups.get(name);
     // Older versions sort this output.

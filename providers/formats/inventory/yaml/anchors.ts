@@ -1,8 +1,9 @@
 /** Moves a YAML anchor (`&name`) from a removed host's entry to the first remaining alias (`*name`) that uses it. */
 import { type Alias, type Node, isAlias, isCollection, visit } from "yaml";
+import { eolOfText, lineEnd, lineStart } from "../../text/lines.ts";
 import { refuseLine } from "../model/inventory.ts";
 import { type YamlHost, type YamlInventory, nodesOfPair } from "./read.ts";
-import { type Splice, eolOfText, lineEnd, lineStart } from "./splice.ts";
+import type { Splice } from "./splice.ts";
 
 export const anchorsInHostEntry = ({ written }: YamlHost): AnchoredNode[] =>
   (written ? nodesOfPair(written.pair) : []).filter(

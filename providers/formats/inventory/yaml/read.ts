@@ -11,6 +11,7 @@ import {
   visit,
 } from "yaml";
 import { parseYamlDocument, yamlErrorFix, yamlErrorKind } from "../../parse-yaml.ts";
+import { lineNumberAt } from "../../text/lines.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { type HostPattern, parseHostPattern } from "../model/host-pattern.ts";
 import {
@@ -119,7 +120,7 @@ function parseAsAnsible(text: string): ParsedYaml {
   if (loneCrMatch !== null)
     refuseLine(
       "inventory-line",
-      text.slice(0, loneCrMatch.index).split("\n").length,
+      lineNumberAt(text, loneCrMatch.index),
       "ends with a carriage return (CR) that has no line feed (LF)",
       { fix: "Save the file with LF line endings." },
     );

@@ -1,10 +1,11 @@
 /** Removes a host's key-value pair from a YAML inventory, in block style or flow style. */
 import { isScalar } from "yaml";
+import { eolOfText, lineEnd, lineStart } from "../../text/lines.ts";
 import { refuseLine } from "../model/inventory.ts";
 import { removeFromPattern } from "../model/ranges.ts";
 import { anchorsInHostEntry, relocateAnchors } from "./anchors.ts";
 import type { YamlHost, YamlInventory } from "./read.ts";
-import { type Splice, applySplices, eolOfText, lineEnd, lineStart } from "./splice.ts";
+import { type Splice, applySplices } from "./splice.ts";
 
 export function dropFromYaml(file: YamlInventory, names: ReadonlySet<string>, groups?: ReadonlySet<string>): string {
   const removedPairs = file.pairs.filter(

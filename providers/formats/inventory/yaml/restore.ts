@@ -4,13 +4,21 @@
  */
 import { alignLines } from "../../text/align-lines.ts";
 import { joinSentences } from "../../text/explained-error.ts";
-import { type Insertion, type TextLine, joinLines, splitLines, withInsertions } from "../../text/lines.ts";
+import {
+  type Insertion,
+  type TextLine,
+  joinLines,
+  lineEnd,
+  lineStart,
+  splitLines,
+  withInsertions,
+} from "../../text/lines.ts";
 import { Refusal, undefinedIfRefused } from "../../text/refusal.ts";
 import { findDifferingKey } from "../model/compare.ts";
 import { expandPattern, removeFromPattern } from "../model/ranges.ts";
 import { type YamlHost, type YamlInventory, readYamlPairs } from "./read.ts";
 import { entryWithPattern, joinEntries, rangeOfEntry, removeFromEntry } from "./remove.ts";
-import { type Splice, applySplices, lineEnd, lineStart } from "./splice.ts";
+import { type Splice, applySplices } from "./splice.ts";
 
 export function restoreToYaml(text: string, formerText: string, names: ReadonlySet<string>): string {
   const current = readYamlPairs(text);

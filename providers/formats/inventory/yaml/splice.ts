@@ -10,12 +10,3 @@ export const applySplices = (text: string, splices: readonly Splice[]): string =
   splices
     .toSorted((a, b) => b.from - a.from || b.to - a.to)
     .reduce((result, { from, to, text: inserted }) => result.slice(0, from) + inserted + result.slice(to), text);
-
-export const eolOfText = (text: string): string => (text.includes("\r\n") ? "\r\n" : "\n");
-
-/** Returns the offset at which the next line starts, after the line that contains the given offset. */
-export const lineEnd = (text: string, at: number): number => {
-  const newlineOffset = text.indexOf("\n", at);
-  return newlineOffset < 0 ? text.length : newlineOffset + 1;
-};
-export const lineStart = (text: string, at: number): number => (at === 0 ? 0 : text.lastIndexOf("\n", at - 1) + 1);

@@ -1,10 +1,11 @@
 /** Moves a host to the front of a group in a YAML inventory. */
+import { lineStart } from "../../text/lines.ts";
 import { refuseLine } from "../model/inventory.ts";
 import { type MoveToFront, firstHostReason } from "../model/move-to-front.ts";
 import { removeFromPattern } from "../model/ranges.ts";
 import type { YamlHost, YamlInventory } from "./read.ts";
 import { deleteEntry, entryWithPattern, joinEntries, rangeOfEntry, refuseEscapedRange } from "./remove.ts";
-import { type Splice, applySplices, lineStart } from "./splice.ts";
+import { type Splice, applySplices } from "./splice.ts";
 
 /** @throws Refusal with the number of the line that cannot be split or moved */
 export function moveToFrontInYaml(file: YamlInventory, { ownerGroup: listingGroup, name }: MoveToFront): string {

@@ -224,6 +224,10 @@ describe("a refusal has one error for one cause", () => {
       );
     });
 
+  it("doctor gives an API server that is down the code of its refusal", async () => {
+    assert.deepEqual((await examine(sicken(await threeMasters(), "api-down", m1))).codes, ["api-not-ready"]);
+  });
+
   it("[slow] a full disk on which etcd has failed", async () => {
     const stack = sicken(await adoptedStack({ masters: 6 }), "disk-full", m1);
     stack.cluster.machine(m1).etcdFault = "crashes";

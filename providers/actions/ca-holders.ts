@@ -17,7 +17,6 @@ import {
   stayingMasters,
 } from "../engine/model/change-hosts.ts";
 import { identityOf } from "../engine/model/identity.ts";
-import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { hostsInGroupOrder } from "../formats/inventory/files.ts";
@@ -78,24 +77,22 @@ export function findCaHolders(world: World, fullChange: Change, name: CaName): C
   const eligibleHosts = eligibleCaHosts(change, name);
   const hostOrder = caHostOrder(world, change, name);
   const liveCopies = hostOrder.flatMap((host) => caCopiesOn(world, host, name));
-  const stayingCopies = liveCopies.filter(({ host }) => host in eligibleHosts);
   const usableCopies = liveCopies.filter(isUsableCopy);
+  const stayingCopies = usableCopies.filter(({ host }) => host in eligibleHosts);
   const backupCopies = leavingHostNames(change).flatMap((host) => archivedCaCopies(world, change, host, name));
   // An archive is outdated if its CA certificate differs from the one on the remaining hosts.
   const validBackups = backupCopies.filter(
     (copy) =>
-      !stayingCopies.some(isUsableCopy) ||
-      stayingCopies.some((other) => isUsableCopy(other) && hasSameCertificate(copy.certificate, other.certificate)),
+      stayingCopies.length === 0 ||
+      stayingCopies.some((other) => hasSameCertificate(copy.certificate, other.certificate)),
   );
-  const newest = newestCopy([...usableCopies, ...validBackups.filter(isUsableCopy)]);
-  const isLost = validBackups.length === 0 && findDeadCaHost(world, change) !== undefined;
-  const newCopies = isLost && liveCopies.length === 0 && name === "openshift" ? generateSerial(world, change) : [];
-  const holder = newest ?? newCopies[0];
-  const leavingCopies = [
-    ...liveCopies.filter(({ host }) => isLeaving(host, change)),
-    ...validBackups,
-    ...newCopies,
-  ].filter(isUsableCopy);
+  const usableBackups = validBackups.filter(isUsableCopy);
+  const newest = newestCopy([...usableCopies, ...usableBackups]);
+  const deadHost = validBackups.length === 0 ? findDeadCaHost(world, change) : undefined;
+  const isLost = deadHost !== undefined;
+  const needsSerial = isLost && liveCopies.length === 0 && name === "openshift";
+  const holder = needsSerial ? generateSerial(world, change, deadHost) : newest;
+  const leavingCopies = [...usableCopies.filter(({ host }) => isLeaving(host, change)), ...usableBackups];
   const handOvers =
     holder === undefined ? [] : planHandovers(change, name, { hostOrder, liveCopies, leavingCopies, holder, isLost });
   const hasNewHolder =
@@ -116,17 +113,16 @@ const findDeadCaHost = (world: World, change: Change): string | undefined =>
  * Generates a CA serial number to replace the one lost with the first master. (The CA's key is on every master.)
  * Serials count up from 1, so ten digits exceed all issued ones. A later date gives a higher generated number.
  */
-function generateSerial(world: World, change: Change): CaCopy[] {
+function generateSerial(world: World, change: Change, deadHost: string): CaCopy | undefined {
   const facts = stayingMasters(change)
     .map((host) => world.hosts[host])
     .find(isReachable<MasterFacts>);
-  const deadHost = findDeadCaHost(world, change);
-  if (facts === undefined || deadHost === undefined) return [];
+  if (facts === undefined) return undefined;
   const epochDay = Math.floor(facts.identity.time / 86_400);
   const serial = (epochDay * 2 ** 20).toString(16).toUpperCase().padStart(10, "0");
   const digest = sha256Hex(`${serial}\n`);
   const path = masterPaths.caSerial;
-  return [{ host: deadHost, path, serial, certificate: facts.trust.openshift, key: true, digest, made: true }];
+  return { host: deadHost, path, serial, certificate: facts.trust.openshift, key: true, digest, made: true };
 }
 
 const newestCopy = (copies: readonly CaCopy[]): CaCopy | undefined =>
@@ -185,7 +181,7 @@ function planHandovers(
   const eligibleHosts = eligibleCaHosts(change, name);
   const remainingHosts = hostOrder.filter((host) => host in eligibleHosts);
   const firstHost = remainingHosts[0];
-  if (firstHost === undefined || noHostLeaves(change)) return [];
+  if (firstHost === undefined) return [];
   const newest = (host: string) => newestCopy(liveCopies.filter((copy) => copy.host === host && isUsableCopy(copy)));
   const isUpToDate = (copy: CaCopy | undefined) => copy !== undefined && isAsNewAs(copy, holder);
   const hasNewestCopy = (host: string) => isUpToDate(newest(host));
@@ -196,8 +192,7 @@ function planHandovers(
     const isNeeded = isLost || leavingCopies.some(isUpToDate) || (isFirstHostLeaving && !hasNewestCopy(firstHost));
     return isNeeded ? remainingHosts.filter((host) => !hasNewestCopy(host)).map(copyTo) : [];
   }
-  const hasSameFiles =
-    holder.host in eligibleHosts || !hasValidDigest(holder) || newest(firstHost)?.digest === holder.digest;
+  const hasSameFiles = !hasValidDigest(holder) || newest(firstHost)?.digest === holder.digest;
   return (isLeaving(holder.host, change) || isFirstHostLeaving) && !(hasNewestCopy(firstHost) && hasSameFiles)
     ? [copyTo(firstHost)]
     : [];

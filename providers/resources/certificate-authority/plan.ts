@@ -5,7 +5,7 @@ import type { ArchivedCa, CaName } from "../../cluster/archive/archived-ca.ts";
 import { caDetails, caTransferCommands } from "../../cluster/master/ca-transfer.ts";
 import { extraCaFolders } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
-import { isLeaving, leavingHostNames, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
+import { leavingHostNames, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { leavingMasterFacts, noHostLeaves, requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
@@ -50,18 +50,19 @@ function planAdditionalCa(world: World, change: Change, folder: string): Step[] 
   const remainingMasters = orderedHosts.filter((host) => staysAs(host, change, "master"));
   const [target] = remainingMasters;
   if (target === undefined || remainingMasters.some(hasThisCa)) return [];
-  const host = orderedHosts.find((name) => isLeaving(name, change) && hasThisCa(name));
+  const host = orderedHosts.find(hasThisCa);
   const archive = leavingHostNames(change)
     .flatMap((name) => (isReachable(world.hosts[name]) ? [] : (world.archives?.[name] ?? [])))
     .find((candidate) => candidate.signers?.includes(folder) === true && isReadableArchive(candidate, change));
-  if (host === undefined && archive === undefined) return [];
-  const source = host ?? `the archive ${archive?.archive ?? ""}`;
+  const from: CaSource | undefined = host === undefined ? archive && { archive } : { host };
+  if (from === undefined) return [];
+  const source = "host" in from ? from.host : `the archive ${from.archive.archive}`;
   return [
     {
       do: "take-signer",
       host: target,
       folder,
-      from: archive === undefined || host !== undefined ? { host: host ?? "" } : { archive },
+      from,
       title: `copy the additional CA in ${folder} from ${source} to ${target}`,
       commands: [`${host === undefined ? source : `tar on ${host}`} | tar -x ${quote(folder.slice(1))}`],
     },

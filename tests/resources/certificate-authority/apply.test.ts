@@ -1,8 +1,11 @@
 /** Which scripts copy a CA, and what they are fed. The hosts only record them. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import fileSystem from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import { Encrypter, generateIdentity, identityToRecipient } from "age-encryption";
@@ -134,11 +137,36 @@ test("nothing is sent from an archive that was altered, or that does not list th
   const { sent, context } = recordingHosts();
   const intact = await storedArchive(t);
   const altered = { ...intact, sha256: sha256OfText("before") };
-  const error = /no longer matches its manifest/;
+  const error = /no longer matches its manifest.* not copied to master-1\./;
   for (const archive of [altered, { ...intact, places: [] }])
     await assert.rejects(handOverCa(context, handOver("etcd", etcdSerial, { archive })), error);
   await assert.rejects(copyAdditionalCa(context, takeSigner({ archive: altered })), error);
   assert.deepEqual(sent, []);
+});
+
+test("an archive is hashed again for each step, because a disk can damage it without changing its time", async (t) => {
+  const [archive, damaged] = [await storedArchive(t), await storedArchive(t, "m0.tar.gz", "backuq")];
+  const copy = () => copyAdditionalCa(recordingHosts().context, takeSigner({ archive }));
+  await copy();
+  const { open } = fileSystem;
+  const mocked = t.mock.method(fileSystem, "open", () => open(damaged.archive));
+  syncBuiltinESMExports();
+  t.after(() => {
+    mocked.mock.restore();
+    syncBuiltinESMExports();
+  });
+  await assert.rejects(copy(), /no longer matches its manifest/);
+});
+
+test("an archive that cannot be opened while the host connects fails the step, and not the process", async (t) => {
+  const archive = await storedArchive(t);
+  const run = async (_script: string, { stdin }: { stdin: () => Readable }) => {
+    await new Promise((resolve) => stdin().once("close", resolve));
+    await buffer(stdin());
+  };
+  const overrides = { session: { run: "", host: () => ({ run }) }, log: () => rmSync(archive.archive) };
+  const context = { ...recordingHosts().context, ...overrides } as unknown as StepContext;
+  await assert.rejects(copyAdditionalCa(context, takeSigner({ archive })), { code: "ENOENT" });
 });
 
 test("the step fails unless the target reports the planned digest", async () => {

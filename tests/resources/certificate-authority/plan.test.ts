@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { caDriftNotes, findCaHolders, currentCaHolder } from "../../../providers/actions/ca-holders.ts";
 import type { ArchivedCa } from "../../../providers/cluster/archive/archived-ca.ts";
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { extraCaFolders } from "../../../providers/cluster/paths.ts";
-import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
+import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { Refusal, FactsUnavailable } from "../../../providers/formats/text/refusal.ts";
@@ -74,7 +74,8 @@ const etcdGroup = (numbers: readonly number[]) => (text: string) =>
 
 describe("the first master leaves", () => {
   const { world, change } = fourth;
-  const steps = planCaHandOvers(world, change);
+  let steps: Step[];
+  beforeEach(() => void (steps = planCaHandOvers(world, change)));
   it("the serial goes to all remaining masters, the successor first, and etcd's CA goes to the successor", () =>
     assert.deepEqual(summarizeHandOvers(world, change), [
       "openshift 1F 0>1",
@@ -97,6 +98,11 @@ describe("the first master leaves", () => {
       /openssl ca .*\n.*mv .*generated_certs; mv .*\/etc\/etcd\/ca +# on the receiving host: .*$/,
     );
   });
+  it("the commands name the source, and the files of each CA", () =>
+    assert.deepEqual(
+      [steps[0], steps[3]].map((step) => step?.commands?.[0]?.replace(/ +#.*/, "")),
+      ["ca.serial.txt", "ca generated_certs"].map((files) => `tar on ${master(0)} | tar -x ${files}`),
+    ));
   it("each step identifies the copied files by their digest", () => {
     const last = steps[3];
     assert.ok(last?.do === "hand-over");
@@ -513,6 +519,24 @@ describe("signers that only the first master has", () => {
       ),
       [],
     ));
+  it("are not copied if no master remains", () => assert.deepEqual(planned(having, withStaying(change, {})), []));
+  it("are never taken from the archive of a reachable host", () =>
+    assert.deepEqual(planned(withArchives(world, 0, { ...archivedCaOf([]), signers: extraCaFolders }), change), []));
+  it("come from a running host rather than from an archive, and from no archive that cannot be decrypted", () => {
+    const archive = { ...archivedCaOf([]), signers: extraCaFolders };
+    const running = withMaster(unreachable(world, master(0)), master(1), { signers: [catalog] });
+    const two = changeWithout(4, [0, 1], [`host-gone:${master(0)}`]);
+    const steps = planCaHandOvers(withArchives(running, 0, archive), two);
+    assert.deepEqual(
+      steps.map((step) => step.do === "take-signer" && [step.from, step.commands]),
+      [
+        [{ archive }, [`the archive ${archive.archive} | tar -x ${logging.slice(1)}`]],
+        [{ host: master(1) }, [`tar on ${master(1)} | tar -x ${catalog.slice(1)}`]],
+      ],
+    );
+    const encrypted = { ...archive, stored: { sha256: sha256OfText("age"), bytes: 1 } };
+    assert.deepEqual(planned(withArchives(running, 0, encrypted), two), [`${catalog} host>${master(2)}`]);
+  });
   it("are taken from the archive if the host is dead", () => {
     const archive = {
       ...archivedCaOf([caFactsAt(serial, "1F"), caFactsAt(etcdSerialPath, "0A")]),

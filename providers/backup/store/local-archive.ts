@@ -40,22 +40,6 @@ export async function isUnaltered(candidate: Readonly<LocalBackup>, useCache = t
   return hash === expectedFile.sha256;
 }
 
-/** Returns one message for each of these backups whose local file is missing or altered. */
-export async function describeLostBackups(
-  records: readonly LocalBackup[],
-  remedy: string,
-  probes: { archiveState: typeof archiveState },
-): Promise<string[]> {
-  const states = await Promise.all(
-    records.map(async (record) => ({ record, state: await probes.archiveState(record) })),
-  );
-  return states
-    .filter(({ state }) => state !== "there")
-    .map(
-      ({ record, state }) => `${record.archive} is ${state === "gone" ? "missing" : "damaged or modified"}. ${remedy}`,
-    );
-}
-
 /** Returns a file's SHA-256 in hex. It reuses one buffer, as a stream would allocate as much as the file's size. */
 export async function hashFile(path: string): Promise<string> {
   const hash = createHash("sha256");

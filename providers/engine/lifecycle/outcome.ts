@@ -20,7 +20,15 @@ const maxListedHosts = 20;
 /** The input keys that `check` adds to a resource. */
 export const keysAddedByCheck: readonly string[] = [...ledgerKeys, "due", "files", "planHash"];
 
-const overwrittenKeys = new Set([...keysAddedByCheck, "notes", "pending", "unreachable", "record", "__provider"]);
+const overwrittenKeys = new Set([
+  ...keysAddedByCheck,
+  "notes",
+  "lostArchives",
+  "pending",
+  "unreachable",
+  "record",
+  "__provider",
+]);
 
 /** Merges the new inputs into the previous outputs, and drops the inputs that are no longer declared. */
 export const mergedOutputs = (

@@ -9,13 +9,12 @@ import { inactiveLeavingHosts } from "../../backup/in-service.ts";
 import { changesMembers, singleCopyNotes } from "../../backup/plan.ts";
 import { withSavedProject } from "../../backup/project/apply.ts";
 import { pruneStep } from "../../backup/retention.ts";
-import { describeLostBackups } from "../../backup/store/local-archive.ts";
 import {
   type ArchiveRecords,
   archiveRecordsOf,
   findLostArchives,
-  lostArchiveNotes,
   omitLostArchives,
+  outputsOfLosses,
   replaceLostArchives,
 } from "../../backup/store/lost-records.ts";
 import { masterPaths } from "../../cluster/paths.ts";
@@ -34,7 +33,7 @@ import { planSnapshot } from "./plan.ts";
 export interface SnapshotOutputs {
   readonly snapshot: StoredSnapshot | undefined;
   readonly configs: ArchiveRecords;
-  readonly pending: readonly string[];
+  readonly lostArchives: readonly string[];
 }
 
 const remedy = (): string => `Run \`${pulumiCli("up")}\` to take a new snapshot.`;
@@ -74,9 +73,9 @@ export const etcdSnapshot = {
     drill: { apply: applyBackupDrill, changes: "nothing" },
     prune: { apply: applyPrune, changes: "nothing" },
   },
-  outputsFromSteps: (records, { snapshot, configs = {}, pending }) => ({
+  outputsFromSteps: (records, { snapshot, configs = {}, lostArchives }) => ({
     snapshot: findSnapshotRecord(records) ?? snapshot,
-    configs: { ...omitLostArchives(configs, pending), ...archiveRecordsOf(records) },
+    configs: { ...omitLostArchives(configs, lostArchives), ...archiveRecordsOf(records) },
   }),
   superseded: async (outputs, probes, settings) => {
     const { snapshot } = outputs;
@@ -84,20 +83,19 @@ export const etcdSnapshot = {
     return {
       ...(snapshot !== undefined && { snapshot: await probes.intactOrLaterSnapshot(settings, snapshot) }),
       configs,
-      ...lostArchiveNotes(await findLostConfigBackups({ ...outputs, configs }, probes)),
+      ...outputsOfLosses(await findLostConfigBackups({ ...outputs, configs }, probes)),
     };
   },
   lost: async (outputs, probes) => {
     const { snapshot } = outputs;
     if (snapshot === undefined)
       return [`The Pulumi state records no etcd snapshot. Run \`${pulumiCli("up")}\` to take one.`];
-    const { recreatableLosses, permanentLosses } = await findLostConfigBackups(outputs, probes);
-    const lostSnapshots = await describeLostBackups(
-      [snapshot, ...(snapshot.v2 ? [snapshot.v2] : [])],
-      remedy(),
-      probes,
-    );
-    return [...lostSnapshots, ...recreatableLosses, ...permanentLosses];
+    const files = { snapshot, ...(snapshot.v2 && { v2: snapshot.v2 }) };
+    const losses = await Promise.all([
+      findLostArchives(files, {}, remedy(), probes),
+      findLostConfigBackups(outputs, probes),
+    ]);
+    return losses.flat().map(({ message }) => message);
   },
 } satisfies ResourceDefinition<Partial<Pick<Settings["backup"], "stamp" | "drill">>, SnapshotOutputs> &
   BackupFileOwner<SnapshotOutputs>;

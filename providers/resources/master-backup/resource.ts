@@ -11,8 +11,8 @@ import {
   type ArchiveRecords,
   archiveRecordsOf,
   findLostArchives,
-  lostArchiveNotes,
   omitLostArchives,
+  outputsOfLosses,
   replaceLostArchives,
 } from "../../backup/store/lost-records.ts";
 import { powerOffAdvice } from "../../checks/broken-hosts.ts";
@@ -28,7 +28,7 @@ import { pulumiCli } from "../../formats/text/own-command.ts";
 
 export interface BackupOutputs {
   readonly backups: ArchiveRecords;
-  readonly pending: readonly string[];
+  readonly lostArchives: readonly string[];
 }
 
 const findLostMasterBackups = (outputs: Partial<BackupOutputs>, probes: LocalProbes) =>
@@ -72,15 +72,12 @@ export const masterBackup = {
           : [],
     },
   },
-  outputsFromSteps: (records, { backups = {}, pending }) => ({
-    backups: { ...omitLostArchives(backups, pending), ...archiveRecordsOf(records) },
+  outputsFromSteps: (records, { backups = {}, lostArchives }) => ({
+    backups: { ...omitLostArchives(backups, lostArchives), ...archiveRecordsOf(records) },
   }),
   superseded: async (outputs, probes, settings) => {
     const backups = await replaceLostArchives(outputs.backups ?? {}, "master", probes, settings);
-    return { backups, ...lostArchiveNotes(await findLostMasterBackups({ ...outputs, backups }, probes)) };
+    return { backups, ...outputsOfLosses(await findLostMasterBackups({ ...outputs, backups }, probes)) };
   },
-  lost: async (outputs, probes) => {
-    const { recreatableLosses, permanentLosses } = await findLostMasterBackups(outputs, probes);
-    return [...recreatableLosses, ...permanentLosses];
-  },
+  lost: async (outputs, probes) => (await findLostMasterBackups(outputs, probes)).map(({ message }) => message),
 } satisfies ResourceDefinition<Pick<Settings["backup"], "stamp">, BackupOutputs> & BackupFileOwner<BackupOutputs>;

@@ -44,7 +44,6 @@ import {
   clientUrls,
   dropMasterFromConfig,
   dropNoProxy,
-  isEtcdUrl,
   masterCountOf,
 } from "../formats/master-config.ts";
 import { FactsUnavailable, undefinedIfRefused } from "../formats/text/refusal.ts";
@@ -181,15 +180,8 @@ export const clientUrlsEditor = (
     const url = clientUrlToAdd(clientUrls(text), name, world, change);
     return url === undefined ? text : addClientUrl(text, url);
   },
-  drop: (text, name) => {
-    const editResult = dropMasterFromConfig(
-      text,
-      identityOf(name, change),
-      stayingMasters(change).length,
-      hostsToKeep(name),
-    );
-    return { text: editResult.text, dropped: editResult.dropped.filter(isEtcdUrl) };
-  },
+  drop: (text, name) =>
+    dropMasterFromConfig(text, identityOf(name, change), stayingMasters(change).length, hostsToKeep(name)),
 });
 
 export const noProxyEditor = (change: Change): ListEditor => ({

@@ -26,7 +26,7 @@ import { dropEndpoint } from "../formats/flanneld.ts";
 import { hostServerEntries } from "../formats/haproxy/edit.ts";
 import { parseHostsEntries } from "../formats/hosts-file.ts";
 import { hostsInGroupOrder } from "../formats/inventory/files.ts";
-import { dropMasterFromConfig, dropNoProxy, isEtcdUrl } from "../formats/master-config.ts";
+import { dropMasterFromConfig, dropNoProxy } from "../formats/master-config.ts";
 import { quote, truncatedList } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { entryOwnerFinder } from "./hosts-file/verdicts.ts";
@@ -56,9 +56,7 @@ function* readableLists(world: World, change: Change): Generator<ObservedList> {
       etcdConf,
       flanneld = ifReachable(world.nodes[host])?.flanneldFile,
     } = facts?.files ?? {};
-    yield* inFile(masterConfig, "etcd", (text, name) =>
-      dropMasterFromConfig(text, identity(name), 1).dropped.filter(isEtcdUrl),
-    );
+    yield* inFile(masterConfig, "etcd", (text, name) => dropMasterFromConfig(text, identity(name), 1).dropped);
     yield* inFile(masterEnv, "master", (text, name) => dropNoProxy(text, identity(name)).dropped);
     yield* inFile(flanneld, "etcd", (text, name) => dropEndpoint(text, identity(name)).dropped);
     yield* inFile(etcdConf, "etcd", (text, name) =>

@@ -20,17 +20,10 @@ const NO_PROXY_KEYS = ["NO_PROXY", "no_proxy"];
 
 const oneUrlPerLine = "Write each URL on its own line, as `- <url>`.";
 
-/** A setting that was removed or replaced. `value` is its old value. */
-export interface RemovedSetting {
-  readonly path: string;
-  readonly value: string;
-}
-
-export const isEtcdUrl = ({ path }: RemovedSetting): boolean => path === URLS_KEY;
-
-interface EditResult<Dropped> {
+interface EditResult {
   readonly text: string;
-  readonly dropped: Dropped[];
+  /** The items that were removed from the list. */
+  readonly dropped: string[];
 }
 
 /** A YAML node with its offsets in the text: `[start, end of the value, end including its comment]`. */
@@ -51,17 +44,15 @@ export function dropMasterFromConfig(
   host: HostIdentity,
   masterCount: number,
   otherHostNames: readonly string[] = [],
-): EditResult<RemovedSetting> {
+): EditResult {
   if (!Number.isInteger(masterCount) || masterCount < 1)
     throw new Refusal("master-count-impossible", {
       summary: `Cannot set ${COUNT_KEY} to ${masterCount}.`,
       details: "The value is the number of remaining masters, which must be at least 1.",
       fix: "Keep at least one master in `openshift-masters:masters`.",
     });
-  const urls = dropUrls(yaml, host, otherHostNames);
-  const text = withMasterCount(urls.text, masterCount);
-  const count = text === urls.text ? [] : [{ path: COUNT_KEY, value: String(masterCountOf(urls.text)) }];
-  return { text, dropped: [...urls.dropped, ...count] };
+  const { text, dropped } = dropUrls(yaml, host, otherHostNames);
+  return { text: withMasterCount(text, masterCount), dropped };
 }
 
 /** Updates `masterCount` if that key exists. @throws Refusal if the YAML is invalid or unsafe to edit */
@@ -100,7 +91,7 @@ export function masterCountOf(yaml: string): number | undefined {
 }
 
 /** Removes the host's exact name and addresses from NO_PROXY and no_proxy. @throws Refusal for an unsafe edit */
-export function dropNoProxy(env: string, host: HostIdentity): EditResult<{ key: string; value: string }> {
+export function dropNoProxy(env: string, host: HostIdentity): EditResult {
   let text = env;
   const droppedItems = NO_PROXY_KEYS.flatMap((key) => {
     if (refersToOtherKey(text, key)) return [];
@@ -108,7 +99,7 @@ export function dropNoProxy(env: string, host: HostIdentity): EditResult<{ key: 
     if (assignment === undefined) return [];
     const editResult = dropItems(text, assignment, addressMatcher(withoutReusedAddresses(host)));
     text = editResult.text;
-    return editResult.dropped.map((value) => ({ key, value }));
+    return editResult.dropped;
   });
   return { text, dropped: droppedItems };
 }
@@ -144,7 +135,7 @@ function refersToOtherKey(env: string, key: string): boolean {
 }
 
 /** Removes one URL at a time and parses the text again, because each removal shifts the offsets. */
-function dropUrls(yaml: string, host: HostIdentity, otherHostNames: readonly string[]): EditResult<RemovedSetting> {
+function dropUrls(yaml: string, host: HostIdentity, otherHostNames: readonly string[]): EditResult {
   const sequence = urlSequence(yaml);
   const urls = urlsOf(yaml, sequence);
   const index = urls.findIndex(({ url }) => urlMatchesHost(host, hostOfUrl(url), urls, otherHostNames));
@@ -167,7 +158,7 @@ function dropUrls(yaml: string, host: HostIdentity, otherHostNames: readonly str
   const [start, end] =
     sequence.flow === true ? flowItemRange(yaml, urls, index) : blockItemRange(yaml, sequence, index, node);
   const rest = dropUrls(yaml.slice(0, start) + yaml.slice(end), host, otherHostNames);
-  return { text: rest.text, dropped: [{ path: URLS_KEY, value: url }, ...rest.dropped] };
+  return { text: rest.text, dropped: [url, ...rest.dropped] };
 }
 
 /** Checks whether a URL points to this host. A name without domain matches only if no other host or URL has it. */

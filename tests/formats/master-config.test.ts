@@ -22,10 +22,7 @@ test("removes the URL and sets the count in the default file, and changes nothin
     text,
     stock.replace("  - https://master-3.example.com:2379\n", "").replace("masterCount: 4", "masterCount: 3"),
   );
-  assert.deepEqual(dropped, [
-    { path: "etcdClientInfo.urls", value: "https://master-3.example.com:2379" },
-    { path: "kubernetesMasterConfig.masterCount", value: "4" },
-  ]);
+  assert.deepEqual(dropped, ["https://master-3.example.com:2379"]);
   assert.deepEqual(dropMasterFromConfig(text, host, 3), { text, dropped: [] });
   assert.deepEqual([clientUrls(text).length, masterCountOf(text)], [3, 3]);
 });
@@ -232,10 +229,7 @@ test("removes only exact matches of the host from NO_PROXY", () => {
   const env = fixture("master.env");
   const { text, dropped } = dropNoProxy(env, host);
   assert.equal(text, env.replace("192.168.55.21,", "").replace(",master-3.example.com", ""));
-  assert.deepEqual(
-    dropped.map(({ value }) => value),
-    ["192.168.55.21", "master-3.example.com"],
-  );
+  assert.deepEqual(dropped, ["192.168.55.21", "master-3.example.com"]);
   assert.deepEqual(dropNoProxy(text, host), { text, dropped: [] });
 });
 
@@ -245,7 +239,7 @@ test("edits no_proxy as well, which may become empty", () => {
     host,
   );
   assert.equal(text, "export no_proxy=''\nNO_PROXY=.example.com,192.168.55.21/32");
-  assert.deepEqual(dropped, [{ key: "no_proxy", value: "192.168.55.21" }]);
+  assert.deepEqual(dropped, ["192.168.55.21"]);
 });
 
 for (const [before, after] of [

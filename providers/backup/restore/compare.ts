@@ -5,6 +5,7 @@ import { defaultEtcdFolders } from "../../cluster/etcd/folders.ts";
 import { pathsOutside } from "../../cluster/master/pod-mounts.ts";
 import { masterPaths, sdnStateFiles } from "../../cluster/paths.ts";
 import { type ArchiveEntry, withoutSelfLinks } from "../../formats/archive-entries.ts";
+import { isWithin } from "../../formats/host-paths.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { isGeneratedFile, isNonUtf8Name } from "./validate.ts";
@@ -27,10 +28,9 @@ export interface ChosenEntries {
 export function chooseEntries(archiveEntries: readonly ArchiveEntry[], choice: RestoreChoice): ChosenEntries {
   const entries = withoutSelfLinks(archiveEntries);
   const targets = choice.files.map(toRelativePath);
-  const isBelow = (path: string, name: string) => path === name || path.startsWith(`${name}/`);
-  const missingPaths = targets.filter((name) => !entries.some((entry) => isBelow(entry.path, name)));
+  const missingPaths = targets.filter((name) => !entries.some((entry) => isWithin(name, entry.path)));
   const selectedEntries = entries.filter(
-    ({ path }) => !isGeneratedFile(path) && (targets.length === 0 || targets.some((name) => isBelow(path, name))),
+    ({ path }) => !isGeneratedFile(path) && (targets.length === 0 || targets.some((name) => isWithin(name, path))),
   );
   // Include the parent folders, in case the host no longer has them.
   const parentFolders = entries.filter(

@@ -1,6 +1,5 @@
 /** The `backup` command takes a new set and uploads it. It needs neither pulumi nor its state. */
 import type { KeyObject } from "node:crypto";
-import { parseArgs } from "node:util";
 import { defaultMaxAgeHours } from "../providers/backup/collect-status.ts";
 import { uploadBackups, type UploadResult } from "../providers/backup/off-site/apply-upload.ts";
 import { collectSigningKey } from "../providers/backup/off-site/collect.ts";
@@ -16,40 +15,22 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { combinedError } from "../providers/remote/machine/concurrently.ts";
 import { showProgress, withProgress } from "../tools/progress.ts";
 import { backUpCluster } from "./backup/cluster.ts";
-import { parseHostToSave, saveHost, settingsForHost, type HostToSave } from "./backup/host.ts";
+import { parseHostToSave, saveHost, settingsForHost } from "./backup/host.ts";
 import { ensureRemoteId } from "./backup/remote-id.ts";
-import {
-  backupFolderOf,
-  checkSets,
-  fetchSet,
-  folderWithMasters,
-  listSets,
-  printJson,
-  type SetsOptions,
-} from "./backup/sets.ts";
-import {
-  UnknownSubcommand,
-  flagOption,
-  pathOption,
-  stackOptions,
-  stackOptionsOf,
-  textOption,
-  withUsage,
-} from "./command-line.ts";
+import { backupFolderOf, checkSets, fetchSet, folderWithMasters, listSets, printJson } from "./backup/sets.ts";
+import { camelCase, optionParser } from "./options.ts";
 import { inSession } from "./own-session.ts";
 import { requireRealHosts } from "./project.ts";
 import { needingBackupSettings, openStack } from "./stack-settings.ts";
 
-interface BackupCommandOptions extends SetsOptions {
-  readonly run: (options: BackupCommandOptions) => Promise<number>;
-  readonly host: HostToSave | undefined;
-}
-
-const subcommands: Readonly<Record<string, { run: BackupCommandOptions["run"]; accepts: readonly string[] }>> = {
-  "": { run: createBackup, accepts: ["host", "login", "json"] },
-  list: { run: listSets, accepts: ["json"] },
-  check: { run: checkSets, accepts: ["max-age", "quick", "json"] },
-  fetch: { run: fetchSet, accepts: ["identity"] },
+/** The subcommands to which each option applies. The empty one takes a backup. */
+const subcommandsByOption = {
+  host: [""],
+  login: [""],
+  json: ["", "list", "check"],
+  "max-age": ["check"],
+  quick: ["check"],
+  identity: ["fetch"],
 };
 
 function parseAge(text: string): number {
@@ -59,52 +40,23 @@ function parseAge(text: string): number {
   return Number(count) * (unit === "m" ? 60 : unit === "h" ? 3600 : 86_400);
 }
 
-export const backupCommandOptions = (args: readonly string[]): BackupCommandOptions =>
-  withUsage("backup", () => {
-    const own = {
-      host: textOption,
-      login: textOption,
-      identity: textOption,
-      "max-age": textOption,
-      json: flagOption,
-      quick: flagOption,
-    };
-    const { values, positionals, tokens } = parseArgs({
-      args: [...args],
-      options: { ...stackOptions, ...own },
-      allowPositionals: true,
-      tokens: true,
-    });
-    const [name = "", ...operands] = positionals;
-    const subcommand = ownValue(subcommands, name);
-    if (subcommand === undefined) throw new UnknownSubcommand(name);
-    if (operands.length !== (name === "fetch" ? 1 : 0))
-      throw new Error(
-        name === "fetch" ? "Specify one backup set." : `Unexpected argument "${escapeControls(operands[0] ?? "")}".`,
-      );
-    for (const token of tokens)
-      if (token.kind === "option" && token.name in own && !subcommand.accepts.includes(token.name))
-        throw new Error(`The option --${token.name} does not apply to \`${`backup ${name}`.trim()}\`.`);
-    return {
-      ...stackOptionsOf(values),
-      run: subcommand.run,
-      host: parseHostToSave(values),
-      json: values.json,
-      quick: values.quick,
-      maxAgeSeconds: parseAge(values["max-age"] ?? `${defaultMaxAgeHours}h`),
-      set: operands[0],
-      identity: pathOption(values.identity),
-    };
-  });
+export const backupCommandOptions = optionParser("backup", (options) => {
+  const { subcommand, operands, maxAge = `${defaultMaxAgeHours}h` } = options;
+  for (const [name, subcommands] of Object.entries(subcommandsByOption))
+    if ((ownValue<unknown>(options, camelCase(name)) ?? false) !== false && !subcommands.includes(subcommand))
+      throw new Error(`The option --${name} does not apply to \`${`backup ${subcommand}`.trim()}\`.`);
+  return { ...options, host: parseHostToSave(options), maxAgeSeconds: parseAge(maxAge), set: operands[0] };
+});
 
 export async function backupCommand(args: readonly string[]): Promise<number> {
   const options = backupCommandOptions(args);
+  const run = { list: listSets, check: checkSets, fetch: fetchSet }[options.subcommand];
   // A simulated project's backups are not files.
-  if (options.run !== createBackup || options.json) requireRealHosts(`backup ${args.join(" ")}`);
-  return options.run(options);
+  if (run !== undefined || options.json) requireRealHosts(`backup ${args.join(" ")}`);
+  return (run ?? createBackup)(options);
 }
 
-async function createBackup(options: BackupCommandOptions): Promise<number> {
+async function createBackup(options: ReturnType<typeof backupCommandOptions>): Promise<number> {
   const { host, quiet, json } = options;
   const log = quiet ? () => undefined : showProgress;
   const print = (text: string): void => (quiet || json ? undefined : console.log(text));

@@ -2,6 +2,7 @@
 import { commandStart } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import { helpByName } from "./help-texts.ts";
 import { commandVerbs, wordsOfCommand } from "./help.ts";
 
 export function completionScript([shell = "bash", ...more]: readonly string[]): string {
@@ -11,6 +12,9 @@ export function completionScript([shell = "bash", ...more]: readonly string[]): 
       fix: `In bash or zsh, run: source <(${commandStart("completion")})`,
     });
   const cases = commandVerbs().map((verb) => `      ${verb}) choices="${wordsOfCommand(verb).join(" ")}" ;;`);
+  const hostOptions = Object.values(helpByName).flatMap(({ options }) =>
+    Object.keys(options).flatMap((term) => /^--\S+(?= <host>$)/.exec(term) ?? []),
+  );
   // The host names are the keys that have an address, on their own line or on the next.
   return String.raw`if [ -n "$ZSH_VERSION" ]; then
   command -v compdef >/dev/null || { autoload -U compinit && compinit; }
@@ -26,7 +30,7 @@ _openshift_masters() {
   elif [ "$COMP_CWORD" = $first ]; then choices="${[...commandVerbs(), "config", "completion", "help", "version"].join(" ")}"
   else case ${"${COMP_WORDS[COMP_CWORD - 1]}"} in
     -s | --stack) choices=$(command ls | sed -nE 's/^Pulumi\.([[:alnum:]_.-]+)\.ya?ml$/\1/p') ;;
-    --host | --master | --gone | --leave-out | --from-member)
+    ${[...new Set(hostOptions)].join(" | ")})
       choices=$(find . -maxdepth 1 -name 'Pulumi.*.y*ml' -exec grep -h -B1 'address:' {} + |
         sed -nE 's/^ +([[:alnum:].-]+):[[:space:]]*(\{.*)?$/\1/p') ;;
     *) case ${"${COMP_WORDS[first]}"} in

@@ -1,7 +1,5 @@
 /** The `demo` command creates a project with simulated hosts, and does to them what no other command may. */
 import { appendFileSync, existsSync, readFileSync, readdirSync, rmSync, statSync } from "node:fs";
-import { resolve } from "node:path";
-import { parseArgs } from "node:util";
 import { wrapText } from "../providers/engine/pages/layout.ts";
 import { ownValue } from "../providers/formats/collections.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
@@ -21,8 +19,8 @@ import { shortName } from "../simulator/model/texts.ts";
 import { SimulatedProject } from "../simulator/pulumi-project.ts";
 import { pulumiProgram, queryPulumi } from "../tools/engine.ts";
 import { withProgress } from "../tools/progress.ts";
-import { UnknownSubcommand, withUsage } from "./command-line.ts";
 import { writeDemoFiles } from "./demo/files.ts";
+import { UnknownSubcommand, resolveUserPath, optionParser } from "./options.ts";
 import { enterSimulation, isSimulation, projectFolder, suggestRun } from "./project.ts";
 
 const usageRefusal = (summary: string, fix: string): Refusal =>
@@ -50,20 +48,17 @@ const hostActions: Readonly<Record<string, (cluster: Cluster, machine: Machine, 
   },
 };
 
+const demoOptions = optionParser("demo", ({ subcommand, operands }) => {
+  const folder = subcommand === "" ? operands[0] : undefined;
+  // Within a simulated project, a mistyped subcommand must not become a folder.
+  if (folder !== undefined && !folder.includes("/") && isSimulation()) throw new UnknownSubcommand(folder);
+  return { folder, verb: subcommand || "show", operands };
+});
+
 export async function demoCommand(args: readonly string[]): Promise<number> {
-  const [verb, operands] = withUsage("demo", () => {
-    const [word = "show", ...rest] = parseArgs({ args: [...args], allowPositionals: true }).positionals;
-    if (word === "break" && rest.length !== 2) throw new Error("Specify one host and one fault.");
-    if (Object.hasOwn(hostActions, word) && rest.length === 0) throw new Error("Specify at least one host.");
-    if (Object.hasOwn(hostActions, word)) return [word, rest];
-    if (["show", "reset"].includes(word) && rest.length > 0) throw new Error(`\`demo ${word}\` takes no argument.`);
-    // Within a simulated project, a mistyped subcommand must not become a folder.
-    const isFolder = rest.length === 0 && (word.includes("/") || !isSimulation());
-    if (isFolder || ["show", "reset"].includes(word)) return [word, rest];
-    throw new UnknownSubcommand(word);
-  });
+  const { folder, verb, operands } = demoOptions(args);
+  if (folder !== undefined) return createDemo(resolveUserPath(folder));
   const action = ownValue(hostActions, verb);
-  if (action === undefined && !["show", "reset"].includes(verb)) return createDemo(resolve(expandHome(verb)));
   if (!isSimulation())
     throw usageRefusal(
       `\`demo ${verb}\` works only in a project with simulated hosts. Nothing was changed.`,

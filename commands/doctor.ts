@@ -1,5 +1,4 @@
 /** The read-only `doctor` command finds what is wrong with the cluster, and whether each master could be retired now. */
-import { parseArgs } from "node:util";
 import { examineHosts } from "../providers/actions/fitness/collect.ts";
 import { lastDrillsSchema } from "../providers/backup/drill/collect-last-drills.ts";
 import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";
@@ -30,19 +29,7 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { withProgress } from "../tools/progress.ts";
-import {
-  type DocumentFormat,
-  chosenFormat,
-  renderDocument,
-  flagOption,
-  formatOptions,
-  pathOption,
-  printOrWrite,
-  requireWritable,
-  stackOptions,
-  stackOptionsOf,
-  withUsage,
-} from "./command-line.ts";
+import { renderDocument, printOrWrite, requireWritable } from "./command-line.ts";
 import { compareWithState } from "./doctor/pending.ts";
 import { cachedFactProbes, cachedSearchProbes } from "./doctor/probes.ts";
 import { diagnosisHtml, diagnosisText } from "./doctor/page.ts";
@@ -56,28 +43,13 @@ import {
 } from "./doctor/diagnosis.ts";
 import { driftAndCertificates, failedComparisons } from "./doctor/drift.ts";
 import { topicsNeedingAttention, verdictOf } from "./doctor/verdict.ts";
+import { parseCommandLine } from "./options.ts";
 import { projectDriver } from "./project.ts";
-import { type StackOptions, openStack } from "./stack-settings.ts";
+import { openStack } from "./stack-settings.ts";
 import { readStoredRetirements } from "./stack-state.ts";
 
-interface DoctorOptions extends StackOptions {
-  readonly form: DocumentFormat;
-  readonly output: string | undefined;
-  readonly strict: boolean;
-}
-
-export const doctorOptions = (args: readonly string[]): DoctorOptions =>
-  withUsage("doctor", () => {
-    const { values } = parseArgs({
-      args: [...args],
-      options: { ...formatOptions, ...stackOptions, strict: flagOption },
-    });
-    const { output, strict } = values;
-    return { form: chosenFormat(values), output: pathOption(output), strict, ...stackOptionsOf(values) };
-  });
-
 export async function doctorCommand(args: readonly string[]): Promise<number> {
-  const options = doctorOptions(args);
+  const options = parseCommandLine("doctor", args);
   requireWritable(options.output);
   const settings = await openStack(options);
   const stack = process.env["PULUMI_STACK"] ?? "";

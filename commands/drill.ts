@@ -1,5 +1,4 @@
 /** The `drill` command boots a backup set on this machine, in isolation, and reports the result on one page. */
-import { parseArgs } from "node:util";
 import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { type DrillOutcome, drillBackups } from "../providers/backup/drill/apply-drill.ts";
 import { notTriedReport, type DrillReport } from "../providers/backup/drill/report.ts";
@@ -15,57 +14,13 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { showProgress } from "../tools/progress.ts";
-import {
-  type DocumentFormat,
-  chosenFormat,
-  failWithManualLink,
-  formatOptions,
-  pathOption,
-  printOrWrite,
-  renderDocument,
-  requireWritable,
-  stackOptions,
-  stackOptionsOf,
-  textOption,
-  withUsage,
-} from "./command-line.ts";
+import { failWithManualLink, printOrWrite, renderDocument, requireWritable } from "./command-line.ts";
 import { drillHtml, drillProblems, drillText } from "./documents/drill-page.ts";
-import { type StackOptions, openStack } from "./stack-settings.ts";
-
-interface DrillOptions extends StackOptions {
-  /** The backup set to boot, given as its name, its run id, or one of its files. */
-  readonly set: string | undefined;
-  readonly master: string | undefined;
-  readonly identity: string | undefined;
-  readonly programs: string | undefined;
-  readonly form: DocumentFormat;
-  readonly output: string | undefined;
-}
-
-export const drillOptions = (args: readonly string[]): DrillOptions =>
-  withUsage("drill", () => {
-    const options = {
-      master: textOption,
-      identity: textOption,
-      programs: textOption,
-      ...formatOptions,
-      ...stackOptions,
-    };
-    const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
-    if (positionals.length > 1) throw new Error("Specify only one backup set.");
-    return {
-      set: positionals[0],
-      master: values.master,
-      identity: pathOption(values.identity),
-      programs: pathOption(values.programs),
-      form: chosenFormat(values),
-      output: pathOption(values.output),
-      ...stackOptionsOf(values),
-    };
-  });
+import { type ParsedOptions, parseCommandLine } from "./options.ts";
+import { openStack } from "./stack-settings.ts";
 
 export async function drillCommand(args: readonly string[]): Promise<number> {
-  const options = drillOptions(args);
+  const options = parseCommandLine("drill", args);
   const { form, output, quiet } = options;
   requireWritable(output);
   const write = (report: DrillReport): void => {
@@ -86,7 +41,8 @@ export async function drillCommand(args: readonly string[]): Promise<number> {
   return report.result === "passed" ? 0 : failWithManualLink(form, "drill-failed");
 }
 
-async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
+async function drillStack(options: ParsedOptions<"drill">): Promise<DrillOutcome> {
+  const [set] = options.operands;
   const settings = await openStack(options);
   const session = new Session(retirementChain, settings, sshDriver);
   const hosts = (role: "master" | "etcd"): RemoteHost[] =>
@@ -95,14 +51,12 @@ async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
   try {
     const { store, failure } = await tryOffSite(session);
     const catalogue = await Catalogue.open(session, { store });
-    for (const text of options.set === undefined
-      ? [...catalogue.describeUnclear(), ...catalogue.describeSkipped()]
-      : [])
+    for (const text of set === undefined ? [...catalogue.describeUnclear(), ...catalogue.describeSkipped()] : [])
       warn(text);
     const outcome = await drillBackups({
       catalogue,
       archive: session.archive,
-      set: options.set,
+      set,
       master: options.master,
       programs: options.programs ?? settings.backup.programs,
       decryption: decryptionOptionsFor(options.identity ?? settings.backup.identity),

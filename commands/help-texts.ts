@@ -1,7 +1,7 @@
+/** Declares each command and its options. Parsing, `--help`, completion and the command reference follow from this. */
 import type { ManualLocation } from "../providers/formats/text/refusal-codes.ts";
 import { sicknesses } from "../simulator/model/sicknesses.ts";
 
-/** What `--help` and the command reference say about each command. */
 export type HelpTable = Readonly<Record<string, string>>;
 
 export interface CommandHelp {
@@ -9,10 +9,15 @@ export interface CommandHelp {
   readonly what: string;
   /** The paragraphs that follow the summary. */
   readonly description: readonly string[];
-  /** The synopsis, without the command's name. */
-  readonly usage: string;
-  /** The description of each argument and option. */
+  /**
+   * The description of each option (`-s, --stack <name>`), argument (`<run>`) and subcommand (`fetch <set>`). A `<file>`
+   * or `<folder>` of an option is made absolute. After `…`, more values may follow.
+   */
   readonly options: HelpTable;
+  /** The options whose values form a list. Of any other option, the last value counts. */
+  readonly repeatable?: readonly string[];
+  /** The options that must be given, or `subcommand`. */
+  readonly required?: readonly string[];
   /** The description of each stack output. */
   readonly outputs?: HelpTable;
   /** The meaning of each exit status. */
@@ -22,11 +27,13 @@ export interface CommandHelp {
   readonly manual: ManualLocation;
 }
 
-export const stackUsage = "[--stack <name> | --config-file <file>] [--cwd <folder>] [--quiet]";
-
 const cwdHelp = { "-C, --cwd <folder>": "Run the command in this folder." };
 
-export const stackHelp = (quiet = "Do not print the stack's name or the progress on stderr."): HelpTable => ({
+type StackTerm = "-s, --stack <name>" | "--config-file <file>" | "-C, --cwd <folder>" | "--quiet";
+
+export const stackHelp = (
+  quiet = "Do not print the stack's name or the progress on stderr.",
+): Record<StackTerm, string> => ({
   "-s, --stack <name>":
     "The stack to use. Defaults to PULUMI_STACK, or else to the project's only stack. The stack chosen with `stack select` is ignored.",
   "--config-file <file>": "Read the stack configuration from this file.",
@@ -48,7 +55,6 @@ export const pulumiCommandHelp = {
   preview: {
     what: "Show what a configuration change would do on each host",
     description: ["Runs the safety checks and prints the plan. Nothing is changed on the hosts."],
-    usage: "[--diff] [--stack <name>]",
     options: { "--diff": "Also show the file edits, the notes and a summary of the commands.", ...pulumiStackHelp },
     example: "--diff",
     manual: "docs/concepts/how-it-works.md",
@@ -58,8 +64,6 @@ export const pulumiCommandHelp = {
     description: [
       "Shows the plan, asks for confirmation, and then changes the hosts. On a terminal, it shows the state of each row of the plan. After a failure or an interruption, run `up` again to continue.",
     ],
-    usage:
-      "[--approved <plan>] [--diff | --table] [--yes]\n    [-m <message>] [--suppress-outputs=false] [--stack <name>]",
     options: {
       "--approved <plan>":
         "Apply the change only if it still matches this plan. Pass the plan's ID, or a file written by `plan --json`.",
@@ -79,7 +83,6 @@ export const pulumiCommandHelp = {
     description: [
       "Nothing is changed on the hosts. Pulumi's option --run-program is added automatically, so that the current SSH settings are used instead of those of the last run.",
     ],
-    usage: "[--yes] [--stack <name>]",
     options: { ...yesHelp, ...pulumiStackHelp },
     example: "--yes",
     manual: "docs/concepts/how-it-works.md#drift",
@@ -87,7 +90,6 @@ export const pulumiCommandHelp = {
   cancel: {
     what: "Unlock the Pulumi state after Pulumi was killed",
     description: ["This does not release the lock on the masters. For that lock, see the `lock` command."],
-    usage: "[--yes] [--stack <name>]",
     options: { ...yesHelp, ...pulumiStackHelp },
     example: "--yes",
     manual: "docs/how-to/recover-from-an-interrupted-run.md#pulumi-was-killed",
@@ -99,7 +101,6 @@ export const pulumiCommandHelp = {
       '"keep the masters, with a new machine for …" means that a new machine replaced a master under the same name. "keep the masters as they are" means that no host was added or removed.',
       "If you run Pulumi directly instead of through this program, the message is its -m or the subject of the last git commit. A run that was killed is missing here, but `record` has it.",
     ],
-    usage: "[--json] [--stack <name>]",
     options: { "--json": "Print JSON instead of text.", ...pulumiStackHelp },
     example: "--stack prod",
     manual: "docs/how-to/work-in-a-team.md#the-audit-record",
@@ -107,7 +108,6 @@ export const pulumiCommandHelp = {
   "stack output": {
     what: "Show the cluster, backups and retired hosts as of the last run",
     description: ["The values are read from the Pulumi state. The hosts are not queried."],
-    usage: "[<output>] [--json] [--stack <name>]",
     options: {
       "<output>": "Show only this output. Defaults to all outputs.",
       "--json": "Print JSON instead of text.",
@@ -132,14 +132,13 @@ export const pulumiCommandHelp = {
   destroy: {
     what: "Stop managing the cluster, without changing any host",
     description: ["Removes the stack's resources from the Pulumi state. The cluster keeps running."],
-    usage: "[--yes] [--stack <name>]",
     options: { ...yesHelp, ...pulumiStackHelp },
     example: "--stack prod",
     manual: "docs/how-to/install.md#uninstall",
   },
 } as const satisfies Record<string, CommandHelp>;
 
-const ownCommandHelp = {
+export const ownCommandHelp = {
   init: {
     what: "Create a project from an Ansible inventory or a backup",
     description: [
@@ -150,14 +149,12 @@ const ownCommandHelp = {
       "Each host's IP address is looked up in this order: the `kubernetes` Service, openshift_ip, the Node object, the host itself. If a host has several IP addresses, the address closest to the first master's subnet is used.",
       "With --from-backup, the settings, host keys and inventory come from a backup set instead. They are used only after you have approved them.",
     ],
-    usage:
-      "[--inventory <path>] [--stack <name>]\n    [--user <name>] [--key <file>] [--yes] [--cwd <folder>]\n    [--from-backup <source> [--identity <file>] [--set <set>] [--approved <id>]]",
     options: {
       "--inventory <path>":
         "The inventory file or folder, or [user@]host:path if it is on another host. Defaults to the inventory that Ansible would use on this machine.",
       "-s, --stack <name>": "The name of the new stack. Defaults to prod.",
       "--user <name>": "Log in as this SSH user instead of Ansible's user.",
-      "--key <file>": "Log in with this private key instead of Ansible's key.",
+      "--key <path>": "Log in with this private key instead of Ansible's key.",
       "--yes": "Accept the fingerprints of unknown SSH host keys without asking.",
       "--from-backup <source>": "The old `backup.remote`, or a folder with a copy of `backup.archive`.",
       "--identity <file>": "The private key that decrypts the backups.",
@@ -173,7 +170,6 @@ const ownCommandHelp = {
     description: [
       "Creates and adopts a simulated cluster in a new folder. The other commands work there, and contact no host. The subcommands change its hosts, and then show the cluster.",
     ],
-    usage: "<folder> | show | reset\n    | break <host> <fault> | (cure | power-off | power-on | reinstall) <host>…",
     options: {
       "<folder>": "Create the project in this folder, which must be new or empty.",
       "break <host> <fault>": `Give the host a fault, in place of any other: ${sicknesses.join(", ")}.`,
@@ -194,7 +190,6 @@ const ownCommandHelp = {
       "Use this command only if you created the stack in a git clone of openshift-masters itself, and now use the npm package.",
       "Rewrites the Pulumi state to use the installed package. The previous state is saved as state-before-migration-<time>.json. Nothing is changed on the hosts.",
     ],
-    usage: "[--stack <name>] [--cwd <folder>]",
     options: { ...pulumiStackHelp, ...cwdHelp },
     example: "--stack prod",
     manual: "docs/how-to/install.md#work-from-a-checkout",
@@ -204,7 +199,6 @@ const ownCommandHelp = {
     description: [
       "Begins with the cluster's state and the next command. Also lists missing backups, differences between the masters, certificates that expire within 90 days, and pending certificate signing requests. Nothing is changed on the hosts.",
     ],
-    usage: `[--strict] [--html | --json] [--output <file>]\n    ${stackUsage}`,
     options: {
       "--strict": "Exit with 1 if anything needs attention. Use this for monitoring.",
       ...formatHelp,
@@ -222,8 +216,6 @@ const ownCommandHelp = {
     description: [
       "Runs a preview, so nothing is changed on the hosts. The document includes the plan's ID. To apply exactly that plan, pass the ID to `up --approved`.",
     ],
-    usage:
-      "[--html | --markdown | --json | --schema]\n    [--output <file>] [--stack <name>] [--config-file <file>] [--cwd <folder>]",
     options: {
       "--html": "Print a self-contained HTML page.",
       "--markdown": "Print Markdown, for example for a ticket. This is the default.",
@@ -243,7 +235,6 @@ const ownCommandHelp = {
       "Checks the hosts again each time, so a step disappears from the list once you have done it. Nothing is changed on the hosts.",
       "If the SSH host key or the machine id at a retired host's address has changed, the address may now belong to a different machine, so that host is not checked further.",
     ],
-    usage: `[<host>…] [--html | --json] [--output <file>]\n    ${stackUsage}`,
     options: {
       "<host>…": "Report only on these hosts. Defaults to all retired hosts in the Pulumi state.",
       ...formatHelp,
@@ -261,7 +252,6 @@ const ownCommandHelp = {
     description: [
       'Lists the runs, or the steps of one run, and verifies that the audit record was not altered. The result of a run is "done" (nothing failed), "failed", "interrupted", or "stopped because pulumi exited".',
     ],
-    usage: `[<run>] [--journals] [--commands] [--all]\n    [--html [--output <file>]] [--archive <folder>]\n    ${stackUsage}`,
     options: {
       "<run>":
         "Show the steps of the run with this ID, such as 101500-abc123. You can also pass the ID with its date, as in the names of backups: 20261123-101500-abc123.",
@@ -288,7 +278,6 @@ const ownCommandHelp = {
       "Creates and verifies a new backup set, on this machine, and on the hosts that have room. Old sets are deleted according to `backup.keep`. With `backup.remote`, it then uploads every set that the remote lacks. The cluster is not changed.",
       "The subcommands take no backup, and connect to no host of the cluster.",
     ],
-    usage: `[--host <name>=<address> [--login <json>]\n    | list | check [--max-age <age>] [--quick]\n    | fetch <set> [--identity <file>]] [--json]\n    ${stackUsage}`,
     options: {
       list: "Show each set, on this machine and off-site.",
       check: "Verify the newest set, on this machine and off-site, and print one line for monitoring.",
@@ -315,11 +304,10 @@ const ownCommandHelp = {
     description: [
       "Starts etcd and the API server from the backup, isolated from the network, and reports whether they work. The cluster is not changed.",
     ],
-    usage: `[<set>] [--master <name>] [--identity <file>]\n    [--programs <folder>] [--html | --json] [--output <file>]\n    ${stackUsage}`,
     options: {
       "<set>":
         "The backup set to test, such as 20261124-021500-a1b2c3. You can leave out the date (021500-a1b2c3), or pass a file of the set. Defaults to the newest complete set.",
-      "--master <name>":
+      "--master <host>":
         "Boot the API server from this master's archive. Defaults to the host on which the snapshot was taken, or else to the first master.",
       "--identity <file>": "The private key that decrypts an encrypted set. Defaults to `backup.identity`.",
       "--programs <folder>":
@@ -338,7 +326,6 @@ const ownCommandHelp = {
     description: [
       "Lists the files that differ from the backup, asks for confirmation, and restores them. The previous version of each file is kept. No service is restarted.",
     ],
-    usage: `--host <host> --from <archive>\n    [--files <path>…] [--list] [--yes] [--skip-links] [--other-machine]\n    [--address <address>] [--sha256 <hash>]\n    ${stackUsage}`,
     options: {
       "--host <host>": "The master or etcd host on which to restore the files. Required.",
       "--from <archive>":
@@ -352,6 +339,8 @@ const ownCommandHelp = {
       "--sha256 <hash>": "The archive's expected SHA-256, if its manifest is missing.",
       ...stackHelp("Do not print the stack's name on stderr."),
     },
+    repeatable: ["files"],
+    required: ["host", "from"],
     example: "--host master-1.example.com --from master-1.tar.gz --skip-links --list",
     manual: "docs/how-to/restore-a-cluster.md#restore-a-masters-files",
   },
@@ -360,19 +349,21 @@ const ownCommandHelp = {
     description: [
       "Without a source, shows what has survived and which command to run, and changes nothing. With a source, shows a plan and asks before it rebuilds etcd. If every master is an empty machine, it restores the masters too. No data is deleted. If it is interrupted, run it again.",
     ],
-    usage: `[--from-member <host> | --from <set>]\n    [--gone <host>]… [--leave-out <host>]… [--roll-back] [--approved <id>]\n    [--identity <file>] [--diff]\n    ${stackUsage}`,
     options: {
       "--from-member <host>": "Recover from the data on this host's disk.",
       "--from <set>":
         "Recover from this backup set, such as 20261123-101500-abc123, even if it is not signed. Empty masters get its archives.",
       "--gone <host>": "Promise that this unreachable host stays off until it is wiped. Repeat it for each such host.",
-      "--leave-out <host>": "Stop etcd on this reachable host, and give the host no new member.",
+      "--leave-out <host>":
+        "Stop etcd on this reachable host, and give the host no new member. Repeat it for each such host.",
       "--roll-back": "Restore the set even if etcd has a quorum, after a new backup.",
       "--approved <id>": "Run the plan that has this ID without asking. Required without a terminal.",
       "--identity <file>": "The private key that decrypts an encrypted set. Defaults to `backup.identity`.",
       "--diff": "Also show every step, with its commands and file edits.",
       ...stackHelp("Do not print the progress."),
     },
+    // A second source must be refused, not override the first.
+    repeatable: ["gone", "leave-out", "from", "from-member"],
     exitStatus: {
       0: "The cluster is recovered and backed up, or no source was given.",
       1: "The recovery was refused or declined, or one of its steps failed.",
@@ -383,13 +374,13 @@ const ownCommandHelp = {
   lock: {
     what: "Show who holds the lock on the masters, or clear a stale lock",
     description: ["A run locks the masters, so that no other run can change them at the same time."],
-    usage: `show | clear\n    ${stackUsage}`,
     options: {
       show: "Show who holds the lock on each master.",
       clear:
         "Release a lock that was left by a run that has exited. If the run's SSH connection to the master is still open, use this command on the computer that started the run. The lock is kept if the run might still be active.",
       ...stackHelp("Do not print the stack's name on stderr."),
     },
+    required: ["subcommand"],
     exitStatus: {
       0: "The command succeeded on every master.",
       1: "A master could not be checked, or a lock was not cleared.",

@@ -1,6 +1,7 @@
 /** Renders the `--help` text of each command, and the error with which a command fails. */
 import { renderError } from "../providers/engine/pages/error-page.ts";
 import { wrapText } from "../providers/engine/pages/layout.ts";
+import { groupBy } from "../providers/formats/collections.ts";
 import { ExplainedError } from "../providers/formats/text/explained-error.ts";
 import { cliCommand, commandStart, manualLink } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
@@ -12,8 +13,40 @@ const helpColumns = 80;
 export const allOptionsFlag = "--all-options";
 const pulumiOptionsHelp = { [`--help ${allOptionsFlag}`]: "Show Pulumi's own help. Its other options work too." };
 
+/** These flags select the format of the output, so they exclude each other. */
+export const formats = ["html", "markdown", "json", "schema"] as const;
+
+/** A key in the table of options. `name` has no dashes, and is empty for an argument. `value` is empty for a flag. */
+type Term = Readonly<Record<"key" | "text" | "short" | "name" | "value", string>>;
+
+export function termsOf(command: CommandName): Record<"options" | "operands", Term[]> {
+  const terms = Object.keys(helpByName[command].options).map((key) => {
+    const [, short = "", text = "", name = "", value = ""] = /^(?:-(\w), )?(-*([\w-]*) ?(.*))$/.exec(key) ?? [];
+    return { key, text, short, name, value };
+  });
+  return {
+    options: terms.filter(({ text }) => text.startsWith("-")),
+    operands: terms.filter(({ text }) => !text.startsWith("-")),
+  };
+}
+
+/** Follows `start` with the command's arguments and options. Lines break only between them. */
+export function synopsisOf(command: CommandName, start: string, omitted: HelpTable = {}): string {
+  const { options, operands } = termsOf(command);
+  const shown = options.filter(({ key }) => !(key in omitted));
+  const groups = groupBy(shown, ({ name }) => (formats.some((format) => format === name) ? "format" : name));
+  const lines = [start];
+  for (const [name, terms] of [["subcommand", operands] as const, ...groups]) {
+    const choices = terms.map(({ text }) => text).join("\n| ");
+    if (choices === "") continue;
+    for (const part of (helpByName[command].required?.includes(name) ? choices : `[${choices}]`).split("\n"))
+      lines.push(`${lines.at(-1)} ${part}`.length > helpColumns - 4 ? part : `${lines.pop()} ${part}`);
+  }
+  return lines.join("\n    ");
+}
+
 export const usageOf = (name: CommandName): string =>
-  `Usage:\n  ${isOwnCommand(name) ? commandStart(name) : `${commandStart("pulumi")} ${name}`} ${helpByName[name].usage}`;
+  `Usage:\n  ${synopsisOf(name, isOwnCommand(name) ? commandStart(name) : `${commandStart("pulumi")} ${name}`)}`;
 
 function exampleOf(name: CommandName): string {
   const args = helpByName[name].example.split(" ");

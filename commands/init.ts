@@ -3,7 +3,6 @@ import { spawnSync } from "node:child_process";
 import { appendFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
-import { parseArgs } from "node:util";
 import { defaultInventory, expandAnsiblePath } from "../providers/cluster/inventory/collect-default.ts";
 import { declaredHostsIn } from "../providers/engine/ledger/ledger.ts";
 import { renderExplanation } from "../providers/engine/pages/error-page.ts";
@@ -14,38 +13,35 @@ import { backupKeyName, ignoreInGit, ignoreState } from "../providers/remote/mac
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { pulumiWithState } from "../tools/engine.ts";
 import { findLocalBackend } from "../tools/local-state.ts";
-import { flagOption, pathOption, stackName, stackOption, textOption, withUsage } from "./command-line.ts";
 import { parseRemotePath } from "./init/ansible-machine.ts";
 import { configText, ignoreText, programText, projectText } from "./init/files.ts";
 import { unpackProject } from "./init/from-backup.ts";
 import { restoredPaths } from "./init/saved-settings.ts";
 import { describeNoHostReached, findProjectSetup, ownKnownHosts } from "./init/setup.ts";
+import { optionParser } from "./options.ts";
 import { suggestRun } from "./project.ts";
 import { promptToConfirm } from "./prompts.ts";
 import { readStoredRetirements } from "./stack-state.ts";
 
 const ownBackend = "file://./state?metadata=skip";
 
-const initOptions = (args: readonly string[]) =>
-  withUsage("init", () => {
-    const backupOnly = { identity: textOption, set: textOption, approved: textOption };
-    const options = { inventory: textOption, stack: stackOption, user: textOption, key: textOption, yes: flagOption };
-    const { values } = parseArgs({
-      args: [...args],
-      options: { ...options, ...backupOnly, "from-backup": textOption },
-    });
-    const { inventory, user, key, yes, identity, set, approved, "from-backup": source } = values;
-    const stray = Object.keys(backupOnly).find((name) => name in values);
-    if (source === undefined && stray !== undefined) throw new Error(`The option --${stray} needs --from-backup.`);
-    const locate = (path: string): string => resolve(expandAnsiblePath(path));
-    const common = { stack: stackName(values.stack) ?? "prod", user, key, yes };
-    const remote = parseRemotePath(inventory ?? "");
-    if (remote !== undefined && source !== undefined)
-      throw new Error("With --from-backup, --inventory must be a path on this machine.");
-    return source === undefined
-      ? { ...common, source, remote, inventory: remote ? process.cwd() : locate(inventory ?? defaultInventory().path) }
-      : { ...common, source, inventory: inventory && locate(inventory), identity: pathOption(identity), set, approved };
-  });
+const initOptions = optionParser("init", ({ stack = "prod", fromBackup: source, inventory, ...options }) => {
+  const stray = (["identity", "set", "approved"] as const).find((name) => options[name] !== undefined);
+  if (source === undefined && stray !== undefined) throw new Error(`The option --${stray} needs --from-backup.`);
+  const locate = (path: string): string => resolve(expandAnsiblePath(path));
+  const remote = parseRemotePath(inventory ?? "");
+  if (remote !== undefined && source !== undefined)
+    throw new Error("With --from-backup, --inventory must be a path on this machine.");
+  return source === undefined
+    ? {
+        ...options,
+        stack,
+        source,
+        remote,
+        inventory: remote ? process.cwd() : locate(inventory ?? defaultInventory().path),
+      }
+    : { ...options, stack, source, inventory: inventory && locate(inventory) };
+});
 
 export async function initCommand(args: readonly string[]): Promise<number> {
   const options = initOptions(args);

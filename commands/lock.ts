@@ -1,5 +1,4 @@
 /** `lock show` reports who holds the lock on each master. `lock clear` frees it if its owner is certainly gone. */
-import { parseArgs } from "node:util";
 import { hostLoginSettings } from "../providers/formats/settings.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
@@ -9,27 +8,18 @@ import { lockPath } from "../providers/remote/lock/script.ts";
 import { formatLock } from "../providers/remote/lock/status.ts";
 import { localMachineFacts } from "../providers/remote/machine/process.ts";
 import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
-import { UnknownSubcommand, stackOptions, stackOptionsOf, withUsage } from "./command-line.ts";
-import { type StackOptions, openStack } from "./stack-settings.ts";
-
-export const lockOptions = (args: readonly string[]): StackOptions & { verb: "show" | "clear" } =>
-  withUsage("lock", () => {
-    const { values, positionals } = parseArgs({ args: [...args], options: stackOptions, allowPositionals: true });
-    const [verb, ...more] = positionals;
-    if (more.length > 0 || (verb !== "show" && verb !== "clear"))
-      throw new UnknownSubcommand(verb ?? "", "Specify exactly one subcommand: `show` or `clear`.");
-    return { verb, ...stackOptionsOf(values) };
-  });
+import { parseCommandLine } from "./options.ts";
+import { openStack } from "./stack-settings.ts";
 
 export async function lockCommand(args: readonly string[]): Promise<number> {
-  const options = lockOptions(args);
+  const options = parseCommandLine("lock", args);
   const settings = await openStack(options);
   const connections = new ConnectionPool(settings.ssh);
   const hosts = Object.entries(settings.masters).map(([name, { address }]) =>
     connections.host({ name, address, logIn: hostLoginSettings(settings, name) }),
   );
   try {
-    const report = options.verb === "show" ? showLockOf : clearLockOf;
+    const report = options.subcommand === "show" ? showLockOf : clearLockOf;
     const good = await Promise.all(
       hosts.map(async (host) => printReport(host, await report(host).catch(unreachableReport))),
     );

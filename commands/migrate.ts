@@ -7,8 +7,7 @@ import { cliCommand, pulumiCli } from "../providers/formats/text/own-command.ts"
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { ignoreInGit } from "../providers/remote/machine/git-ignore.ts";
 import { queryPulumi } from "../tools/engine.ts";
-import { usageOf } from "./help.ts";
-import { optionArgs, takeOption } from "./pulumi-args.ts";
+import { parseCommandLine } from "./options.ts";
 
 /** Points each of our resources in an exported state at the package, and leaves everything else unchanged. */
 export function migratedState(text: string): { text: string; changed: number } {
@@ -28,9 +27,8 @@ export function migratedState(text: string): { text: string; changed: number } {
 }
 
 export async function migrateCommand(commandArgs: readonly string[]): Promise<number> {
-  const stack = optionArgs(commandArgs, "stack");
-  if (takeOption(commandArgs, "stack").rest.length > 0)
-    throw new Refusal("usage", { summary: "This command accepts only --stack and --cwd.", fix: usageOf("migrate") });
+  const { stack: name } = parseCommandLine("migrate", commandArgs);
+  const stack = name === undefined ? [] : ["--stack", name];
   const pulumi = (...args: readonly string[]): Promise<string> =>
     queryPulumi([...args, ...stack]).catch((error: unknown) => {
       throw new Refusal("usage", {

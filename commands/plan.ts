@@ -1,7 +1,6 @@
 /** The `plan` command runs a preview and renders it as a document. */
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
-import { parseArgs } from "node:util";
 import { z } from "zod";
 import { planFileVariable } from "../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../providers/engine/pages/document.ts";
@@ -10,48 +9,17 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { pulumiWithState, warnOfPluginDownload } from "../tools/engine.ts";
 import { withProgress } from "../tools/progress.ts";
 import { readPlanFile, withPlanFile } from "./approved.ts";
-import {
-  flagOption,
-  jsonText,
-  pathOption,
-  printOrWrite,
-  requireWritable,
-  stackName,
-  stackOption,
-  textOption,
-  withUsage,
-} from "./command-line.ts";
+import { jsonText, printOrWrite, requireWritable } from "./command-line.ts";
 import { planHtml } from "./documents/plan-html.ts";
 import { planMarkdown } from "./documents/plan-markdown.ts";
+import { parseCommandLine } from "./options.ts";
 import { projectFolder } from "./project.ts";
-import type { StackChoice } from "./stack-file.ts";
 import { relevantOutput } from "./up/pulumi-output.ts";
 
-interface PlanOptions extends StackChoice {
-  readonly form: "html" | "markdown" | "json" | "schema";
-  readonly output: string | undefined;
-}
-
-export const planOptions = (args: readonly string[]): PlanOptions =>
-  withUsage("plan", () => {
-    const flags = { html: flagOption, markdown: flagOption, json: flagOption, schema: flagOption };
-    const options = { ...flags, output: textOption, stack: stackOption, "config-file": textOption };
-    const { values } = parseArgs({ args: [...args], options });
-    const forms = (["html", "markdown", "json", "schema"] as const).filter((form) => values[form]);
-    if (forms.length > 1) throw new Error("Specify only one of --html, --markdown, --json and --schema.");
-    return {
-      form: forms[0] ?? "markdown",
-      output: values.output,
-      stack: stackName(values.stack),
-      configFile: values["config-file"],
-    };
-  });
-
 export async function planCommand(args: readonly string[]): Promise<number> {
-  const { form, output, stack, configFile } = planOptions(args);
+  const { form, output, stack, configFile } = parseCommandLine("plan", args);
   requireWritable(output);
-  // The preview needs an absolute path, as it runs in the project's folder.
-  const previewed = stackArguments(stack, pathOption(configFile));
+  const previewed = stackArguments(stack, configFile);
   printOrWrite(form === "schema" ? planSchemaText() : planText(await previewPlan(previewed), form), output);
   return 0;
 }
@@ -63,7 +31,7 @@ const stackArguments = (stack: string | undefined, configFile: string | undefine
 
 const planSchemaText = (): string => jsonText(z.toJSONSchema(planSchema));
 
-function planText(plan: PlanDocument, form: "html" | "markdown" | "json"): string {
+function planText(plan: PlanDocument, form: string): string {
   const command = cliCommand("pulumi", "up", "--approved", plan.plan);
   if (form === "json") return jsonText(plan);
   return form === "html" ? planHtml(plan, command) : planMarkdown(plan, command);

@@ -2,7 +2,6 @@
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
-import { parseArgs } from "node:util";
 import { foldLine, pluralize } from "../providers/engine/pages/layout.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
@@ -13,18 +12,10 @@ import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { type RecordedRun, type RunSummary, summarizeRecord } from "../providers/remote/record/read.ts";
 import { formatRunDetails, formatRunList } from "../providers/remote/record/show.ts";
 import { transcriptPathIn } from "../providers/remote/record/transcript.ts";
-import {
-  flagOption,
-  pathOption,
-  printOrWrite,
-  requireWritable,
-  stackOptions,
-  stackOptionsOf,
-  textOption,
-  withUsage,
-} from "./command-line.ts";
+import { printOrWrite, requireWritable } from "./command-line.ts";
 import { recordHtml } from "./documents/record-html.ts";
 import { type RecordSources, evidenceOf } from "./evidence.ts";
+import { optionParser } from "./options.ts";
 import {
   describeUnreadLines,
   linesOfRuns,
@@ -34,36 +25,19 @@ import {
   withDetails,
 } from "./recorded-lines.ts";
 import { requireRealHosts } from "./project.ts";
-import { type StackOptions, openStack, passphraseVariable } from "./stack-settings.ts";
+import { openStack, passphraseVariable } from "./stack-settings.ts";
 import { transcriptLines } from "./transcript-file.ts";
 
 /** The limits on listed runs, and on the lines printed for one run. `--all` lifts both. */
 const maxRuns = 50;
 const maxLines = 2000;
 
-interface RecordOptions extends StackOptions {
-  readonly run: string | undefined;
-  readonly commands: boolean;
-  readonly all: boolean;
-  /** Renders one run as an HTML page for an auditor. The default is the newest run that was not just a backup. */
-  readonly html: boolean;
-  readonly output: string | undefined;
-  /** Whether to query the hosts' journals too. */
-  readonly journals: boolean;
-  readonly archive: string | undefined;
-}
+type RecordOptions = ReturnType<typeof recordOptions>;
 
-export const recordOptions = (args: readonly string[]): RecordOptions =>
-  withUsage("record", () => {
-    const switches = { commands: flagOption, all: flagOption, html: flagOption, journals: flagOption };
-    const options = { ...switches, archive: textOption, output: textOption, ...stackOptions };
-    const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
-    if (positionals.length > 1) throw new Error("Specify only one run.");
-    if (values.output !== undefined && !values.html) throw new Error("The option --output requires --html.");
-    const { commands, all, html, journals } = values;
-    const paths = { output: pathOption(values.output), archive: pathOption(values.archive) };
-    return { run: positionals[0], commands, all, html, journals, ...paths, ...stackOptionsOf(values) };
-  });
+export const recordOptions = optionParser("record", (options) => {
+  if (options.output !== undefined && !options.html) throw new Error("The option --output requires --html.");
+  return { ...options, run: options.operands[0] };
+});
 
 /** Returns the folder that contains the transcript, and the stack's settings if they are needed. */
 async function archiveAndSettings(

@@ -1,5 +1,4 @@
 /** The `recover` command rebuilds etcd from a surviving member or a backup. It needs neither pulumi nor its state. */
-import { parseArgs } from "node:util";
 import { markSetsOffSite } from "../providers/backup/off-site/apply-markers.ts";
 import { surveyCluster } from "../providers/actions/recovery/collect.ts";
 import { testRestoreIn, untestedNotes } from "../providers/backup/snapshot-record.ts";
@@ -17,43 +16,30 @@ import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { approvedPlanEnvVar, promptEnvVar } from "../providers/remote/record/origin.ts";
 import { showProgress } from "../tools/progress.ts";
 import { backupFolderOf } from "./backup/sets.ts";
-import { flagOption, pathOption, stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
+import { optionParser } from "./options.ts";
 import { inSession } from "./own-session.ts";
 import { promptToConfirm } from "./prompts.ts";
 import { recoveryFailure, recoveryPlanPage, recoverySummaryPage } from "./recover/pages.ts";
 import { applyRecovery, backUpRecovered, lockRecovery, prepareRecovery, recoverySettings } from "./recover/run.ts";
 import { surveyPage } from "./recover/survey-page.ts";
-import { openStack, type StackOptions } from "./stack-settings.ts";
+import { openStack } from "./stack-settings.ts";
 
-interface RecoverOptions extends StackOptions {
-  /** Undefined if only the survey is wanted. */
-  readonly request: RecoveryRequest | undefined;
-  readonly approved: string | undefined;
-  readonly identity: string | undefined;
-  readonly diff: boolean;
-}
+type RecoverOptions = ReturnType<typeof recoverOptions>;
 
-export const recoverOptions = (args: readonly string[]): RecoverOptions =>
-  withUsage("recover", () => {
-    const listOption = { type: "string", multiple: true, default: [] as string[] } as const;
-    const options = {
-      ...{ from: listOption, "from-member": listOption, gone: listOption, "leave-out": listOption },
-      ...{ "roll-back": flagOption, approved: textOption, identity: textOption, diff: flagOption, ...stackOptions },
-    };
-    const { values } = parseArgs({ args: [...args], options });
-    const { approved, diff, "roll-back": rollBack } = values;
-    const [gone = [], leaveOut = []] = [values.gone, values["leave-out"]].map((names) => [...new Set(names)].sort());
-    const sets = values.from.map((name) => ({ set: parseBackupSetId(name) || name }));
-    const [source, ...others] = [...sets, ...values["from-member"].map((member) => ({ member }))];
-    if (others.length > 0) throw new Error("Specify only one source, with either --from or --from-member.");
-    if (sets.some(({ set }) => !setNamePattern.test(set)))
-      throw new Error("The value of --from must be the name of a backup set, such as 20261123-101500-abc123.");
-    if (rollBack && sets.length === 0) throw new Error("The option --roll-back needs --from.");
-    if (source === undefined && (gone.length + leaveOut.length > 0 || approved !== undefined))
-      throw new Error("Specify the source, with --from or --from-member.");
-    const request = source && { source, gone, leaveOut, rollBack };
-    return { request, approved, diff, identity: pathOption(values.identity), ...stackOptionsOf(values) };
-  });
+/** `request` is undefined if only the survey is wanted. */
+export const recoverOptions = optionParser("recover", (options) => {
+  const { approved, rollBack } = options;
+  const [gone = [], leaveOut = []] = [options.gone, options.leaveOut].map((names) => [...new Set(names)].sort());
+  const sets = options.from.map((name) => ({ set: parseBackupSetId(name) || name }));
+  const [source, ...others] = [...sets, ...options.fromMember.map((member) => ({ member }))];
+  if (others.length > 0) throw new Error("Specify only one source, with either --from or --from-member.");
+  if (sets.some(({ set }) => !setNamePattern.test(set)))
+    throw new Error("The value of --from must be the name of a backup set, such as 20261123-101500-abc123.");
+  if (rollBack && sets.length === 0) throw new Error("The option --roll-back needs --from.");
+  if (source === undefined && (gone.length + leaveOut.length > 0 || approved !== undefined))
+    throw new Error("Specify the source, with --from or --from-member.");
+  return { ...options, request: source && { source, gone, leaveOut, rollBack } };
+});
 
 const identityArgs = ({ identity }: RecoverOptions): string[] => (identity ? ["--identity", identity] : []);
 

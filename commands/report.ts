@@ -1,5 +1,4 @@
 /** The read-only `report` command checks the retired hosts again, and lists the follow-up actions that remain. */
-import { parseArgs } from "node:util";
 import { type StoredRetirements, collectFollowUp, needsNoCheck } from "../providers/checks/follow-up/collect.ts";
 import { retirementsByHost } from "../providers/checks/follow-up/former-hosts.ts";
 import { type FollowUpReport, followUpReport } from "../providers/checks/follow-up/report.ts";
@@ -9,49 +8,20 @@ import { escapeControls, truncatedList } from "../providers/formats/text/quote.t
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { withProgress } from "../tools/progress.ts";
-import {
-  type DocumentFormat,
-  chosenFormat,
-  formatOptions,
-  pathOption,
-  printOrWrite,
-  renderDocument,
-  requireWritable,
-  stackOptions,
-  stackOptionsOf,
-  withUsage,
-} from "./command-line.ts";
+import { printOrWrite, renderDocument, requireWritable } from "./command-line.ts";
 import { reportHtml, reportText } from "./documents/report-page.ts";
+import { parseCommandLine } from "./options.ts";
 import { projectDriver } from "./project.ts";
-import { type StackOptions, openStack } from "./stack-settings.ts";
+import { openStack } from "./stack-settings.ts";
 import { readStoredRetirements } from "./stack-state.ts";
 
-interface ReportOptions extends StackOptions {
-  /** The hosts to report on. Empty means all retired hosts. */
-  readonly hosts: readonly string[];
-  readonly form: DocumentFormat;
-  readonly output: string | undefined;
-}
-
-export const reportOptions = (args: readonly string[]): ReportOptions =>
-  withUsage("report", () => {
-    const options = { ...formatOptions, ...stackOptions };
-    const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
-    return {
-      hosts: positionals,
-      form: chosenFormat(values),
-      output: pathOption(values.output),
-      ...stackOptionsOf(values),
-    };
-  });
-
 export async function reportCommand(args: readonly string[]): Promise<number> {
-  const options = reportOptions(args);
+  const options = parseCommandLine("report", args);
   requireWritable(options.output);
   const settings = await openStack(options);
   const stored = await readStoredRetirements(process.env["PULUMI_STACK"] ?? "");
   const session = new Session(retirementChain, settings, await projectDriver());
-  const check = () => checkRetiredHosts(session, stored, options.hosts).finally(() => session.close());
+  const check = () => checkRetiredHosts(session, stored, options.operands).finally(() => session.close());
   const report = await (options.quiet ? check() : withProgress("checking the retired hosts", check));
   printOrWrite(renderDocument(options.form, report, { text: reportText, html: reportHtml }), options.output);
   return report.done ? 0 : 1;

@@ -2,7 +2,6 @@
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
-import { parseArgs } from "node:util";
 import { fetchFiles } from "../providers/backup/off-site/apply-fetch.ts";
 import { tryOffSite } from "../providers/backup/off-site/collect.ts";
 import { type VerifiedBackup, probeFiles, readBackup, restoreFiles } from "../providers/backup/restore/apply.ts";
@@ -38,42 +37,17 @@ import { RunRecord } from "../providers/remote/record/run-record.ts";
 import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 import { withProgress } from "../tools/progress.ts";
 import { backupFolderOf, folderWithMasters } from "./backup/sets.ts";
-import { flagOption, pathOption, stackOptions, stackOptionsOf, textOption, withUsage } from "./command-line.ts";
+import { resolveUserPath, optionParser } from "./options.ts";
 import { promptToConfirm } from "./prompts.ts";
-import { type StackOptions, openStack } from "./stack-settings.ts";
+import { openStack } from "./stack-settings.ts";
 
-interface RestoreOptions extends StackOptions {
-  readonly host: string;
-  readonly from: string;
-  readonly files: readonly string[];
-  readonly list: boolean;
-  readonly yes: boolean;
-  readonly skipLinks: boolean;
-  readonly otherMachine: boolean;
-  readonly address: string | undefined;
-  readonly sha256: string | undefined;
-}
+type RestoreOptions = ReturnType<typeof restoreOptions>;
 
-export const restoreOptions = (args: readonly string[]): RestoreOptions =>
-  withUsage("restore", () => {
-    const options = {
-      ...{ host: textOption, from: textOption, address: textOption, sha256: textOption, ...stackOptions },
-      ...{ list: flagOption, yes: flagOption, "skip-links": flagOption, "other-machine": flagOption },
-      files: { type: "string", multiple: true, default: [] as string[] },
-    } as const;
-    // In `--files a b c`, the positional arguments belong to `--files`.
-    const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
-    if (positionals.length > 0 && values.files.length === 0)
-      throw new Error(`Unexpected argument "${positionals[0] ?? ""}". To select files, list them after --files.`);
-    const { host, address, sha256 } = values;
-    const from = setNamePattern.test(values.from ?? "") ? values.from : pathOption(values.from);
-    if (host === undefined || from === undefined) throw new Error("The options --host and --from are required.");
-    if (sha256 !== undefined && !/^[0-9a-f]{64}$/.test(sha256))
-      throw new Error("The value of --sha256 must be 64 lower-case hexadecimal digits.");
-    const named = { host, from, address, sha256, ...stackOptionsOf(values) };
-    const flags = { list: values.list, yes: values.yes, skipLinks: values["skip-links"] };
-    return { ...named, ...flags, otherMachine: values["other-machine"], files: [...values.files, ...positionals] };
-  });
+export const restoreOptions = optionParser("restore", ({ host = "", from = "", ...options }) => {
+  if (options.sha256 !== undefined && !/^[0-9a-f]{64}$/.test(options.sha256))
+    throw new Error("The value of --sha256 must be 64 lower-case hexadecimal digits.");
+  return { ...options, host, from: setNamePattern.test(from) ? from : resolveUserPath(from) };
+});
 
 export async function restoreCommand(args: readonly string[]): Promise<number> {
   const options = restoreOptions(args);

@@ -29,7 +29,7 @@ export interface HostToSave {
   readonly login?: LogInSettings;
 }
 
-export function parseHostToSave({ host, login }: { host?: string; login?: string }): HostToSave | undefined {
+export function parseHostToSave({ host, login }: Record<"host" | "login", string | undefined>): HostToSave | undefined {
   if (host === undefined && login === undefined) return undefined;
   const [, name = "", address = ""] = /^([^=]*)=(.*)$/.exec(host ?? "") ?? [];
   if (!isHostName(name) || !isAddress(address))

@@ -2,12 +2,13 @@
 import { relative } from "node:path";
 import {
   type CommandHelp,
+  type CommandName,
   type HelpTable,
   helpByName,
   isOwnCommand,
   stackHelp,
-  stackUsage,
 } from "../../commands/help-texts.ts";
+import { synopsisOf } from "../../commands/help.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 
 export const commandReferencePath = "docs/reference/commands.md";
@@ -23,7 +24,8 @@ function renderMarkdownTable(columns: readonly [string, string], table: HelpTabl
 
 const renderOptions = (options: HelpTable): string => renderMarkdownTable(["Option", "Description"], options);
 const linkedSummary = ({ what, manual }: CommandHelp): string => `[${what}](${relative("docs/reference", manual)}).`;
-const hasStackOptions = ({ usage }: CommandHelp): boolean => usage.includes(stackUsage);
+const hasStackOptions = ({ options }: CommandHelp): boolean =>
+  Object.keys(stackHelp()).every((term) => term in options);
 
 const everyOption = Object.values(helpByName).flatMap(({ options }) => Object.entries(options));
 /** These mean the same for every command that has them. */
@@ -34,15 +36,16 @@ const commonOptions = Object.fromEntries(
   ]),
 );
 
-function renderCommand(name: string, help: CommandHelp): string[] {
-  const { description, usage, options, exitStatus = {} } = help;
+function renderCommand(name: CommandName): string[] {
+  const help = helpByName[name];
+  const { description, options, exitStatus = {} } = help;
   const sharedOptions = hasStackOptions(help) ? stackHelp() : {};
   const isOwn = (option: string, text: string): boolean => !(option in sharedOptions) && commonOptions[option] !== text;
   const statuses = Object.entries(exitStatus).map(([status, meaning]) => `- Exit status ${status}: ${meaning}`);
   return [
     `## ${name}`,
     ...[linkedSummary(help), ...description].map(escapeMarkdown),
-    `\`\`\`\nnpx openshift-masters ${name} ${usage.replace(stackUsage, "").trimEnd()}\n\`\`\``,
+    `\`\`\`\n${synopsisOf(name, `npx openshift-masters ${name}`, sharedOptions)}\n\`\`\``,
     renderOptions(filterKeys(options, isOwn)),
     ...(statuses.length === 0 ? [] : [escapeMarkdown(statuses.join("\n"))]),
   ];
@@ -75,7 +78,7 @@ export function commandReference(): string {
       ),
       "-s, --stack <name>": "The stack to use. Defaults to PULUMI_STACK, or else to the project's only stack.",
     }),
-    ...commands.filter(([name]) => isOwnCommand(name)).flatMap(([name, help]) => renderCommand(name, help)),
+    ...Object.keys(helpByName).filter(isOwnCommand).flatMap(renderCommand),
   ];
   return `${blocks.join("\n\n")}\n`;
 }

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { diagnosisText } from "../../commands/doctor/page.ts";
 import { drillHtml, drillProblems, drillText } from "../../commands/documents/drill-page.ts";
-import { drillOptions } from "../../commands/drill.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
 import { Catalogue } from "../../providers/backup/store/catalogue.ts";
 import {
@@ -43,11 +42,6 @@ const common = {
 };
 const passed: DrillReport = { ...common, result: "passed", booted };
 const failed: DrillReport = { ...common, result: "failed", cause: "a.db is damaged" };
-
-test("invalid arguments produce the usage message", () => {
-  for (const words of [["a", "b"], ["--html", "--json"], ["--yes"]])
-    assert.throws(() => drillOptions(words), /Usage:\n.*drill/);
-});
 
 test("the page shows the backup's age, differences and expiring certificates, and escapes text from hosts", () => {
   const text = drillText(passed);

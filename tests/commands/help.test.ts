@@ -2,14 +2,12 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { backupCommandOptions } from "../../commands/backup.ts";
-import { doctorOptions } from "../../commands/doctor.ts";
-import { drillOptions } from "../../commands/drill.ts";
-import { helpByName, pulumiCommandHelp } from "../../commands/help-texts.ts";
-import { lockOptions } from "../../commands/lock.ts";
-import { planOptions } from "../../commands/plan.ts";
+import { helpByName, isOwnCommand, pulumiCommandHelp } from "../../commands/help-texts.ts";
+import { parseCommandLine } from "../../commands/options.ts";
 import { recordOptions } from "../../commands/record.ts";
 import { recoverOptions } from "../../commands/recover.ts";
 import { restoreOptions } from "../../commands/restore.ts";
+import { ownValue } from "../../providers/formats/collections.ts";
 import { codeFolder } from "../../providers/formats/text/own-command.ts";
 import { assertHelpEnding, cliOutput } from "./help.ts";
 
@@ -28,11 +26,18 @@ test("`help` lists every command, and accepts a command's name", () => {
 
 test("each command accepts the arguments of its example", () => {
   const readers = {
-    ...{ doctor: doctorOptions, plan: planOptions, record: recordOptions, backup: backupCommandOptions },
-    ...{ drill: drillOptions, restore: restoreOptions, lock: lockOptions, recover: recoverOptions },
+    record: recordOptions,
+    backup: backupCommandOptions,
+    restore: restoreOptions,
+    recover: recoverOptions,
   };
-  for (const name of Object.keys(readers) as (keyof typeof readers)[])
-    assert.doesNotThrow(() => readers[name](helpByName[name].example.split(" ")), name);
+  for (const name of Object.keys(helpByName).filter(isOwnCommand)) {
+    const args = helpByName[name].example.split(" ");
+    assert.doesNotThrow(
+      () => ownValue<(args: string[]) => unknown>(readers, name)?.(args) ?? parseCommandLine(name, args),
+      name,
+    );
+  }
 });
 
 test("[slow] a refusal links to the command's page for a usage error, and otherwise to the page about its reason", () => {

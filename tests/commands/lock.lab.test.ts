@@ -4,7 +4,6 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
-import { lockOptions } from "../../commands/lock.ts";
 import { sh } from "../../providers/formats/text/quote.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { probeHostLock } from "../../providers/remote/lock/inspect.ts";
@@ -82,12 +81,6 @@ async function startLockOwner(): Promise<{ run: LockRun; link: FreezableLink }> 
   assert.equal(answer.did, "locked", answer.why);
   return { run, link };
 }
-
-it("requires `show` or `clear`", () => {
-  assert.deepEqual(lockOptions(["show"]), { verb: "show", stack: undefined, configFile: undefined, quiet: false });
-  for (const args of [[], ["free"], ["show", "clear"], ["--force", "clear"]])
-    assert.throws(() => lockOptions(args), { name: "Refusal", message: /Usage:\n {2}npm run lock -- show \| clear/ });
-});
 
 it("both subcommands report a free lock", async () => {
   assert.deepEqual(await runLockCli("show"), { code: 0, output: `${name}: free\n` });

@@ -53,7 +53,7 @@ const mistakes: [words: string, says: RegExp][] = [
   ],
   ["drill --output missing/drill.txt", /^Error: Could not write the output file \S+missing\/drill\.txt \(ENOENT\)/],
   ["plan --schema --output /dev/full", /^Error: Could not write the output file \/dev\/full \(ENOSPC\)/],
-  ["plan --schema --output folder", /^Error: Could not write the output file folder \(EISDIR\)/],
+  ["plan --schema --output folder", /^Error: Could not write the output file \S+folder \(EISDIR\)/],
   [
     `restore --host m0 --from gone.tar --sha256 ${"0".repeat(64)}`,
     /^Error: Could not read the archive \S+gone\.tar\.\s+ENOENT/m,

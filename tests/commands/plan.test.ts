@@ -5,8 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseApprovedOption, upApproved } from "../../commands/approved.ts";
-import { doctorOptions } from "../../commands/doctor.ts";
-import { planOptions } from "../../commands/plan.ts";
 import { planFileVariable, refusalUnlessApproved } from "../../providers/engine/lifecycle/approval.ts";
 import { planDocument } from "../../providers/engine/pages/document.ts";
 import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
@@ -14,22 +12,6 @@ import { planOf } from "../engine/pages/plan.ts";
 import { mastersOf, removalPlanOf } from "../support/world.ts";
 
 const split = (text: string): string[] => text.split(" ").filter(Boolean);
-
-test("parses the format, the output file and the stack", () => {
-  assert.deepEqual(planOptions([]), { form: "markdown", output: undefined, stack: undefined, configFile: undefined });
-  assert.deepEqual(planOptions(split("--html --output a.html -sprod")), {
-    form: "html",
-    output: "a.html",
-    stack: "prod",
-    configFile: undefined,
-  });
-  assert.throws(
-    () => planOptions(split("--html --json")),
-    /only one of --html, --markdown, --json and --schema\. Usage:\n.*plan/,
-  );
-  assert.equal(doctorOptions(split("--json")).form, "json");
-  assert.throws(() => doctorOptions(["--yes"]), /Usage:\n.*doctor/);
-});
 
 test("--approved is removed from pulumi's arguments, and requires a preview", () => {
   for (const words of ["up --approved 7f3a --yes", "up --approved=7f3a --yes"])

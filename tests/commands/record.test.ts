@@ -26,7 +26,7 @@ test("handles an empty record and an invalid argument", () => {
   const { status, stdout } = runRecord("--cwd", writeProject({ "Pulumi.prod.yaml": stackText() }));
   assert.deepEqual([status, /^The audit record \(\S+\) is empty/.test(stdout)], [0, true]);
   assert.throws(() => recordOptions(["--what"]), { name: "Refusal", message: /Usage:\n {2}npm run record/ });
-  assert.throws(() => recordOptions(["a", "b"]), { name: "Refusal", message: /Specify only one run/ });
+  assert.throws(() => recordOptions(["a", "b"]), { name: "Refusal", message: /Unexpected argument "b"/ });
 });
 
 test("shows a run as in progress if its process exists, and as killed if the pid is reused or on another machine", () => {

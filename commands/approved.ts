@@ -112,13 +112,14 @@ const withoutRevision = (title: string): string => title.replace(/ at revision \
 
 /** @throws Refusal if the file was not written by `plan --json` */
 export function readPlanFile(path: string): PlanDocument {
-  const text = readFileSync(path, "utf8");
+  // `trim` also removes a byte order mark.
+  const text = readFileSync(path, "utf8").trim();
   try {
     return planSchema.parse(JSON.parse(text));
   } catch {
     throw new Refusal("usage", {
       summary: `${path} is not a valid plan file.`,
-      fix: `Use a file written by \`${cliCommand("plan", "--json")}\`.`,
+      fix: `Use a file written by \`${cliCommand("plan", "--json")}\`, and saved as UTF-8.`,
     });
   }
 }

@@ -43,7 +43,8 @@ test("a preview that produces a different plan is refused, and the differences a
     return planDocument(planOf(world, change, mastersOf(4)), new Date());
   };
   const [approved, other] = [of([]), of(["authority-lost"])];
-  writeFileSync(file, JSON.stringify(approved));
+  // PowerShell adds a byte order mark.
+  writeFileSync(file, `\uFEFF${JSON.stringify(approved)}\r\n`);
   const messages: string[] = [];
   t.mock.method(console, "error", (text: string) => messages.push(text));
   let used = "";

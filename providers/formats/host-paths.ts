@@ -1,8 +1,13 @@
 /** Works with a host's paths as text, without following links. */
-import { posix } from "node:path";
 
 /** Returns an absolute path without `.`, `..`, or repeated and trailing slashes. A relative path starts at `folder`. */
-export const resolveHostPath = (path: string, folder = "/"): string => posix.resolve("/", folder, path);
+export function resolveHostPath(path: string, folder = "/"): string {
+  const parts: string[] = [];
+  for (const part of (path.startsWith("/") ? path : `${folder}/${path}`).split("/"))
+    if (part === "..") parts.pop();
+    else if (part !== "" && part !== ".") parts.push(part);
+  return `/${parts.join("/")}`;
+}
 
 export const parentFolder = (path: string): string => path.replace(/\/[^/]*$/, "") || "/";
 

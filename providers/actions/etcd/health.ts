@@ -13,7 +13,7 @@ import { isLeaving, leavingMembers, stayingAs, staysAs } from "../../engine/mode
 import { type PreflightResult, catchRefusals } from "../../engine/model/check-result.ts";
 import { currentEtcdMembers, memberRemovalInput, observedMembers, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { isReachable } from "../../formats/facts.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -188,7 +188,7 @@ function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
 const refuseUnresponsive = (survey: MemberSurvey, { hosts }: World, change: Change): Refusal[] =>
   Object.entries(survey.members)
     .filter(([name, { status }]) => status === undefined && staysAs(name, change, "etcd"))
-    .filter(([name]) => isReachable(hosts[name]) && hosts[name].etcd?.healthy === true)
+    .filter(([name]) => ifReachable(hosts[name])?.etcd?.healthy === true)
     .map(
       ([name, { url, seen }]) =>
         new Refusal(

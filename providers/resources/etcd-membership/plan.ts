@@ -137,7 +137,8 @@ function planLeaderHandover(
   const facts = leavingMasterFacts(world, change, name);
   // A stopped member cannot hand over leadership. Its removal waits until another member is the leader.
   if (member?.leader !== true || facts === undefined || !runsEtcd(facts)) return noHandover;
-  const newLeader = currentMembers.find((candidate) => candidate.healthy && staysAs(candidate.name, change, "etcd"));
+  // A removal is planned only if every member that keeps its role is healthy.
+  const newLeader = currentMembers.find((candidate) => staysAs(candidate.name, change, "etcd"));
   const { etcdctl = "", status } = facts.etcd ?? {};
   const oldVersion = Object.entries({ etcd: status?.version ?? "", etcdctl }).find(
     ([, version]) => !hasMoveLeader(version),

@@ -1,9 +1,10 @@
 /** Tests the etcd health checks other than quorum, and the full list of reasons not to remove a member. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { checkEtcdHealth, etcdRefusals } from "../../../providers/actions/etcd/health.ts";
+import { checkEtcdHealth, etcdRefusals, refuseExpiringCerts } from "../../../providers/actions/etcd/health.ts";
 import type { MemberSurvey, SurveyedMember } from "../../../providers/cluster/etcd/member-survey.ts";
-import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
+import { withLeaving, withMembersMarkedDown } from "../../../providers/engine/model/change-edits.ts";
+import { requireMasterFacts } from "../../../providers/engine/model/planner.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { EndpointHash } from "../../../providers/formats/etcd/etcdctl-output.ts";
 import { asEtcdMembers } from "../../../providers/formats/roles.ts";
@@ -271,6 +272,51 @@ describe("etcd's health", () => {
     });
 });
 
+describe("expiring certificates", () => {
+  const [peer, etcdCa, api] = ["/etc/etcd/peer.crt", "/etc/etcd/ca.crt", "/etc/origin/master/master.server.crt"];
+  const withOnly = (state: World, n: number, paths: readonly string[], seconds = 0): World =>
+    withMaster(state, master(n), { certificates: paths.map((path) => ({ path, ends: probedAt + seconds })) });
+
+  it("are renewed with the playbooks for those of the same host and kind", () => {
+    const { refusals = [] } = checkEtcdHealth(withOnly(withOnly(world, 0, [etcdCa, peer, api]), 1, [peer]), change);
+    const [newCa, newCertificates] = ["openshift-etcd/redeploy-ca", "openshift-etcd/redeploy-certificates"];
+    assert.deepEqual(
+      refusals.map(({ message }) => message.match(/(?<=playbooks\/)[^.]+/g)),
+      [
+        [newCa, newCertificates],
+        [newCa, newCertificates],
+        ["openshift-master/redeploy-certificates"],
+        [newCertificates],
+      ],
+    );
+  });
+
+  it("count only for the API on a master whose member does not run", () => {
+    const { refusals, notes } = checkEtcdHealth(
+      withOnly(world, 1, [peer, api]),
+      withMembersMarkedDown(change, [master(1)]),
+    );
+    assert.deepEqual([refusals?.map(({ about }) => about), notes], [[`${master(1)} ${api}`], []]);
+  });
+
+  it("are not reported for an unreachable host", () =>
+    assert.deepEqual(checkEtcdHealth(unreachable(world, master(1)), change).notes, []));
+
+  it("prevent a join only in their last 7 days, and not if their expiry is unknown", () => {
+    const refusalsAt = (seconds: number) =>
+      refuseExpiringCerts(master(1), requireMasterFacts(withOnly(world, 1, [peer], seconds), master(1)));
+    assert.deepEqual(
+      [7 * day, 7 * day - 1, day].map((seconds) =>
+        refusalsAt(seconds).map(({ message }) => /in \d \w+/.exec(message)?.[0]),
+      ),
+      [[], ["in 6 days"], ["in 1 day"]],
+    );
+  });
+});
+
+it("different minor versions are not noted as harmless patch versions", () =>
+  assert.deepEqual(checkEtcdHealth(withSurvey({ 2: surveyedMember(2, { version: "3.3.27" }) }), change).notes, []));
+
 describe("if two of four masters leave only etcd", () => {
   const leaving = asEtcdMembers({ [master(2)]: masterAddress(2), [master(3)]: masterAddress(3) });
   const twoLeave = withLeaving(changeWithout(4, []), leaving);
@@ -353,4 +399,9 @@ describe("every reason not to remove a member now", () => {
       /^It is not safe to remove master-3\.example\.com from etcd before master-4\.example\.com\. .* 3 of 4 members are healthy, and one more failure breaks quorum/,
     ]);
   });
+});
+
+it("an unhealthy member's missing answer is left to the check of its health", () => {
+  const state = withSurvey({ 1: surveyedMember(1, { dead: "refused" }) }, withUnhealthyMember(1));
+  assert.deepEqual(checkEtcdHealth(state, change).transient, []);
 });

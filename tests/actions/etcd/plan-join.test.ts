@@ -5,6 +5,7 @@ import { planJoiningHosts } from "../../../providers/actions/etcd/plan-join.ts";
 import { defaultEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
 import { withRejoining } from "../../../providers/engine/model/change-edits.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
+import type { RecoveryRecord } from "../../../providers/formats/recovery-record.ts";
 import { FactsUnavailable } from "../../../providers/formats/text/refusal.ts";
 import {
   changeWithout,
@@ -73,6 +74,23 @@ describe("rejoining etcd", () => {
       "mv -T /srv/wal /srv/wal.removed-<run>",
       "mv -T /var/lib/etcd/member /var/lib/etcd/member.removed-<run>",
     ]);
+  });
+
+  it("makes etcd.conf refer to the existing cluster, and names the host if that is not possible", () => {
+    const [step] = planJoiningHosts(stopped, change);
+    assert.ok(step?.do === "edit");
+    assert.match(step.edit.after, /^ETCD_INITIAL_CLUSTER_STATE=existing$/m);
+    assert.match(step.title, /STATE=existing/);
+    assert.deepEqual(step.takesOut, []);
+    const computed = withFile(stopped, host, "etcdConf", (text) => `${text}ETCD_INITIAL_CLUSTER=$(cat peers)\n`);
+    assert.throws(() => planJoiningHosts(computed, change), { name: "Refusal", message: /^master-3\S+: \/etc\/etcd/ });
+  });
+
+  it("records the last recovery on the host before it joins, as the origin of its new data", () => {
+    const record = { id: "recovery", phase: "finished", members: [master(0)], lost: {} } as unknown as RecoveryRecord;
+    const [copy, last] = planJoiningHosts(withMaster(stopped, master(0), { recovery: record }), change).slice(-2);
+    assert.ok(copy?.do === "copy-recovery");
+    assert.deepEqual([copy.host, copy.record.dataAfter, last?.do], [host, {}, "join-member"]);
   });
 
   it("needs the member list, unless no master rejoins", () => {

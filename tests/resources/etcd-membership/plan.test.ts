@@ -2,20 +2,23 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { decideRemovals } from "../../../providers/cluster/etcd/quorum.ts";
+import { withAdopted, withRejoining } from "../../../providers/engine/model/change-edits.ts";
 import { leavingHostNames, stayingMasters } from "../../../providers/engine/model/change-hosts.ts";
 import { memberOfHost, matchingMembers, observedMembers } from "../../../providers/engine/model/members.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
-import type { World } from "../../../providers/engine/model/world.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { Refusal, FactsUnavailable } from "../../../providers/formats/text/refusal.ts";
-import { hasMoveLeader, planMembership } from "../../../providers/resources/etcd-membership/plan.ts";
+import { hasMoveLeader, planEtcdConfEdits, planMembership } from "../../../providers/resources/etcd-membership/plan.ts";
 import {
+  changeWithout,
   healthyWorld,
   master,
   memberIdOf,
   removalPlanOf,
   unreachable,
   withEtcd,
+  withFile,
   withMaster,
   worldAfter,
   etcdConfText,
@@ -52,6 +55,8 @@ const unstarted = (n: number) => (world: World) =>
       member.id === memberIdOf(n) ? { ...member, name: "", clientURLs: [], started: false } : member,
     ),
   }));
+const asService = (n: number) => (world: World) =>
+  withMaster(world, master(n), { pods: [], etcdService: { unit: "etcd", active: true, enabled: true, stale: false } });
 const noData = (n: number) => (world: World) => withMaster(world, master(n), { etcdData: false });
 
 interface PlanCase {
@@ -300,6 +305,17 @@ describe("the titles of the steps", () => {
       title(four)[0],
       `transfer etcd leadership from ${master(3)} to member ${memberIdOf(0)} (${master(0)})`,
     ));
+  it("each removal shows the member's name, and how many members it leaves", () =>
+    assert.deepEqual(
+      planMembership(healthyWorld(5), changeWithout(5, [3, 4])).flatMap(
+        (step) => /\((\S+), .* has (\d) healthy/.exec(step.title)?.slice(1) ?? [],
+      ),
+      [master(3), "4", master(4), "3"],
+    ));
+  it("the step that stops a leader's service shows the command that disables it", () => {
+    const [stop] = planMembership(asService(3)(healthyWorld(4, [], 3)), changeWithout(4, [3]));
+    assert.deepEqual([stop?.do, stop?.commands], ["stop-leader", ["systemctl disable --now etcd.service"]]);
+  });
   it("the step that stops the leader shows the commands that disable the pod", () => {
     const { change } = removalPlanOf(4, [3]);
     const [stop] = planMembership(three(healthyWorld(4, [master(3)], 3)), change);
@@ -361,6 +377,30 @@ describe("retiring one of four masters", () => {
         return true;
       },
     ));
+});
+
+describe("the edits of ETCD_INITIAL_CLUSTER", () => {
+  const [world, retiring] = [healthyWorld(4), changeWithout(4, [3])];
+  const editOn = (n: number, state: World, change: Change) =>
+    planEtcdConfEdits(state, change).flatMap((step) => (step.do === "edit" && step.host === master(n) ? step : []))[0];
+
+  const spellings: Record<string, [World, (text: string) => string]> = {
+    "under another name": [world, (text) => text.replace(`${master(3)}=`, "etcd-3=")],
+    "in a form that only systemd reads": [asService(0)(world), (text) => text.replace("_CLUSTER=", "_CLUSTER = ")],
+  };
+  for (const [how, [state, respell]] of Object.entries(spellings))
+    it(`remove a member that is listed ${how}`, () => {
+      const step = editOn(0, withFile(state, master(0), "etcdConf", respell), retiring);
+      assert.deepEqual([step?.edit.after, step?.takesOut], [respell(etcdConfText(0, 3)), [master(3)]]);
+    });
+
+  it("never add an adopted master to its own file", () => {
+    const state = withFile(world, master(3), "etcdConf", () => etcdConfText(3, 3));
+    assert.equal(editOn(3, state, withAdopted(changeWithout(4, []), [master(3)])), undefined);
+  });
+
+  it("leave out the only master that joins, whose file is written by the join", () =>
+    assert.equal(editOn(2, world, withRejoining(retiring, [master(2)])), undefined));
 });
 
 describe("matching etcd members to hosts", () => {
@@ -431,6 +471,10 @@ describe("when the etcd leader leaves", () => {
       (step) => (step.do === "move-leader" ? [[step.host, step.member, step.to]] : []),
     );
     assert.deepEqual(moves, [[master(1), memberIdOf(1), memberIdOf(2)]]);
+  });
+  it("does not move leadership to a member that is still joining", () => {
+    const joining = withRejoining(changeWithout(4, [3], all), [master(1), master(2)]);
+    assert.equal(planMembership(removed(0)(world), joining)[0]?.do, "stop-leader");
   });
   it("refuses, like Preflight, if a remaining member is unhealthy", () =>
     assert.throws(() => planMembership(withEtcd(world, { healthy: false }, master(0)), change), {

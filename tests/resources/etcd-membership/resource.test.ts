@@ -3,7 +3,13 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { defaultEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
 import { actionOf } from "../../../providers/engine/lifecycle/session.ts";
-import { withAdopted, withMembersMarkedDown, withRejoining } from "../../../providers/engine/model/change-edits.ts";
+import {
+  withAdopted,
+  withMembersMarkedDown,
+  withRejoining,
+  withReturning,
+} from "../../../providers/engine/model/change-edits.ts";
+import type { ReturningMaster } from "../../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
@@ -13,6 +19,7 @@ import {
   etcdConfText,
   healthyWorld,
   master,
+  masterAddress,
   memberIdOf,
   unreachable,
   withEtcd,
@@ -153,4 +160,23 @@ describe("the outputs", () => {
       const { etcd } = etcdMembership.liveOutputs(state, change);
       assert.deepEqual([etcd?.leader, etcd?.faultTolerance], [leader, faultTolerance]);
     });
+});
+
+describe("a master that returns", () => {
+  const returned = { address: masterAddress(3), roles: ["master", "etcd", "node"] } as unknown as ReturningMaster;
+  const returning = withReturning(changeWithout(3, []), { [host]: returned });
+
+  it("is added to the etcd.conf files that lack it", () => {
+    const state = withFile(world, master(1), "etcdConf", () => etcdConfText(1, 3));
+    assert.deepEqual(
+      etcdMembership.restores["config files"](state, returning).map((step) => [
+        step.host,
+        step.do === "edit" && step.edit.after,
+      ]),
+      [[master(1), etcdConfText(1, 4)]],
+    );
+  });
+
+  it("is among the members in the outputs afterwards", () =>
+    assert.equal(etcdMembership.outputsAfterReturn(world, returning).etcd?.members[host]?.id, member));
 });

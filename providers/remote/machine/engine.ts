@@ -5,7 +5,7 @@ import { pulumiCli } from "../../formats/text/own-command.ts";
 import { errorCode } from "../host/errors.ts";
 
 /** The engine's address is the provider's first argument, `127.0.0.1:port`. In tests there is no such argument. */
-const addressMatch = /^([\d.]+):(\d+)$/.exec(process.argv[2] ?? "");
+export const engineAddress = (): string | undefined => /^[\d.]+:\d+$/.exec(process.argv[2] ?? "")?.[0];
 
 /**
  * After the engine dies, output goes to a broken pipe. If that error were not handled here, Pulumi's own handler would
@@ -13,10 +13,10 @@ const addressMatch = /^([\d.]+):(\d+)$/.exec(process.argv[2] ?? "");
  */
 for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
 
-export const engineAddress = (): string | undefined => addressMatch?.[0];
-
-export const isEngineAlive = async (): Promise<boolean> =>
-  addressMatch === null || !(await refusesConnections(addressMatch[1] ?? "", Number(addressMatch[2])));
+export async function isEngineAlive(): Promise<boolean> {
+  const [host, port] = engineAddress()?.split(":") ?? [];
+  return host === undefined || !(await refusesConnections(host, Number(port)));
+}
 
 /**
  * Only a refusal proves that nothing listens. There is no timer, because it would fire first after this process has

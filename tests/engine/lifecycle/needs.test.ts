@@ -1,5 +1,7 @@
 /** Tests how a step waits for its needs. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { describe, it } from "node:test";
 import { awaitNeeds } from "../../../providers/engine/lifecycle/needs.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
@@ -91,16 +93,37 @@ describe("waiting for a step's needs", () => {
     assert.deepEqual([sleepsOf(events), (error as Error).message], [[1, 3], "cancelled"]);
   });
 
-  it("refuses for the first need, once every check has ended, even if a later check throws", async () => {
+  it("ends after the pause in which pulumi has exited", async (t) => {
+    const { argv } = process;
+    const engine = createServer().listen(0, "127.0.0.1");
+    await once(engine, "listening");
+    process.argv = ["node", "provider", `127.0.0.1:${(engine.address() as AddressInfo).port}`];
+    t.after(() => (process.argv = argv));
+    await once(engine.close(), "close");
+    const [events, error] = await eventsOf(
+      () => unmet(50),
+      () => met,
+    );
+    assert.deepEqual(sleepsOf(events), [1]);
+    assert.match(String(error), /The pulumi process has exited/);
+  });
+
+  it("refuses only once every check has ended", async () => {
     let hasEnded = false;
+    const slow = async (): Promise<NeedVerdict> => {
+      await new Promise(setImmediate);
+      hasEnded = true;
+      return met;
+    };
+    const [, error] = await eventsOf(() => unmet(), slow);
+    assert.deepEqual([codeOf(error), hasEnded], ["api-not-ready", true]);
+  });
+
+  it("refuses for the first need, even if a later check throws", async () => {
     const [, error] = await eventsOf(
       () => unmet(),
-      async () => {
-        await new Promise(setImmediate);
-        hasEnded = true;
-        throw new Error("no facts");
-      },
+      () => assert.fail("no facts"),
     );
-    assert.deepEqual([codeOf(error), hasEnded], ["api-not-ready", true]);
+    assert.equal(codeOf(error), "api-not-ready");
   });
 });

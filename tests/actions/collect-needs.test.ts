@@ -4,10 +4,12 @@ import { describe, it } from "node:test";
 import { needRules } from "../../providers/actions/collect-needs.ts";
 import type { BalancerFacts } from "../../providers/cluster/haproxy/facts.ts";
 import type { NeedRule, StepContext } from "../../providers/engine/lifecycle/session.ts";
-import type { Need, RecheckedNeed } from "../../providers/engine/model/need.ts";
-import type { World } from "../../providers/engine/model/world.ts";
+import type { Need, NeedVerdict, RecheckedNeed } from "../../providers/engine/model/need.ts";
+import { requireMasterFacts } from "../../providers/engine/model/planner.ts";
+import type { Change, World } from "../../providers/engine/model/world.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { ifReachable } from "../../providers/formats/facts.ts";
+import { refusalTexts } from "../../providers/formats/text/refusal.ts";
 import {
   master,
   memberIdOf,
@@ -21,18 +23,29 @@ import {
 const { world, change } = removalPlanOf(4, [3]);
 const [host, member, balancer] = [master(3), memberIdOf(3), "lb-1.example.com"];
 
+const storedMachine = { ...requireMasterFacts(world, host).identity, machineId: "stored" };
+
+/** @param backedUp the ID of the only machine that has a backup */
+function verdictOn(need: Need<RecheckedNeed>, facts: World, own: Change = change, backedUp = ""): Promise<NeedVerdict> {
+  const verifiedBackups = (_session: unknown, name: string, machine?: { machineId: string }) =>
+    Promise.resolve(name === host && machine?.machineId === backedUp ? ["master"] : []);
+  const session = {
+    collectFacts: () => Promise.resolve({ world: facts, change: own }),
+    hosts: (wanted: object) => Promise.resolve(filterKeys(facts.hosts, (name) => name in wanted)),
+    facts: { balancer: (name: string) => Promise.resolve(facts.balancers[name]) },
+    driver: { probes: { verifiedBackups } },
+  };
+  const sharedFacts = { identities: { [host]: { machine: storedMachine } } };
+  const { check } = needRules[need.is] as NeedRule<RecheckedNeed>;
+  return check({ session, change: own, sharedFacts } as unknown as StepContext, need);
+}
+
 /** Each case has the codes of the reasons why the need is not met. */
 function describeNeed(need: Need<RecheckedNeed>, cases: Readonly<Record<string, readonly [World, ...string[]]>>): void {
   describe(need.is, () => {
     for (const [when, [facts, ...codes]] of Object.entries(cases))
       it(`is ${codes.length === 0 ? "met" : "not met"} if ${when}`, async () => {
-        const session = {
-          collectFacts: () => Promise.resolve({ world: facts, change }),
-          hosts: (wanted: object) => Promise.resolve(filterKeys(facts.hosts, (name) => name in wanted)),
-          facts: { balancer: (name: string) => Promise.resolve(facts.balancers[name]) },
-        };
-        const { check } = needRules[need.is] as NeedRule<RecheckedNeed>;
-        const { reasons } = await check({ session, change } as unknown as StepContext, need);
+        const { reasons } = await verdictOn(need, facts);
         assert.deepEqual(
           reasons.map(({ code }) => code),
           codes,
@@ -112,3 +125,54 @@ describeNeed(
     "the stats socket has stopped responding": [{ ...world, balancers: { [balancer]: withoutStats } }, "server-down"],
   },
 );
+
+describe("if two members leave", () => {
+  const { world: five, change: two } = removalPlanOf(5, [3, 4]);
+  const codesOn = async (facts: World): Promise<string[]> =>
+    (await verdictOn({ is: "quorum after removal", host, member }, facts, two)).reasons.map(({ code }) => code);
+
+  it("the planned one may not go before one that has died", async () =>
+    assert.deepEqual(await codesOn(withEtcd(five, { healthy: false }, master(4))), ["removal-order"]));
+
+  it("a removal that is done needs nothing, even if the next one would be refused", async () => {
+    const removed = withEtcd(five, ({ members }) => ({ members: members.toSpliced(3, 1) }));
+    assert.deepEqual(await codesOn(withEtcd(removed, { healthy: false }, master(1))), []);
+  });
+});
+
+it("a backup must be of the machine that answers, or else of the stored one", async () => {
+  const { machineId } = requireMasterFacts(world, host).identity;
+  const isMet = async ([facts, backedUp]: readonly [World, string]): Promise<boolean> =>
+    (await verdictOn({ is: "backup and CAs kept", host }, facts, change, backedUp)).reasons.length === 0;
+  const off = unreachable(world, host);
+  const cases = [
+    [world, machineId],
+    [world, "stored"],
+    [off, machineId],
+    [off, "stored"],
+  ] as const;
+  assert.deepEqual(await Promise.all(cases.map(isMet)), [true, false, false, true]);
+});
+
+describe("the reason names what must be repaired", () => {
+  const cases: [Need<RecheckedNeed>, World, RegExp][] = [
+    [
+      { is: "quorum while stopped", host, member },
+      withUnhealthy(1, 3),
+      /etcd is unhealthy on master-1\.example\.com\./,
+    ],
+    [
+      { is: "etcd ready for member", host },
+      withEtcd(withoutLast, { healthy: false }, master(1)),
+      /^master-3\S+ cannot join .* master-1/,
+    ],
+    [
+      { is: "other master in pools", balancer, host },
+      withServers("DOWN", "DOWN", "DOWN", "UP"),
+      /^On lb-1\S+ no server/,
+    ],
+  ];
+  for (const [need, facts, reason] of cases)
+    it(`for "${need.is}"`, async () =>
+      assert.match(refusalTexts((await verdictOn(need, facts)).reasons).join(), reason));
+});

@@ -22,7 +22,6 @@ import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
 import { stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { currentEtcdMembers, hasMember, memberRemovalInput } from "../../engine/model/members.ts";
-import { noHostLeaves } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { isReachable } from "../../formats/facts.ts";
@@ -39,10 +38,6 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   const allMembers = currentEtcdMembers(world, change);
   if (allMembers === undefined) return {};
   const hostGoneRefusals = refuseCountIfGone(allMembers, unreachableMemberIds(world, change, before), change);
-  if (noHostLeaves(change)) {
-    const notes = [describeTolerance(quorumState(allMembers))];
-    return { refusals: hostGoneRefusals.map(withUndoAdvice), notes, routine: notes };
-  }
   const currentQuorum = quorumState(allMembers);
   const { reasons, removals } = decideRemovals(memberRemovalInput(allMembers, change));
   const quorumAfter = quorumState(allMembers.filter((member) => !isLeaving(member.name, change)));
@@ -124,7 +119,7 @@ function refuseCountIfGone(
 ): Refusal[] {
   if (goneMemberIds.length === 0) return [];
   const left = allMembers.filter(({ id, name }) => !goneMemberIds.includes(id) && !isLeaving(name, change));
-  const goneNames = allMembers.filter(({ id }) => goneMemberIds.includes(id)).map(({ id, name }) => name || id);
+  const goneNames = allMembers.filter(({ id }) => goneMemberIds.includes(id)).map(({ name }) => name);
   return refuseRiskyCount(left.length, change.settings.acknowledge).map(({ code, explanation, risks }) => {
     const details = [
       `This count assumes that you also accept the risk \`host-gone\` for each unreachable host being retired: ${escapeControls(goneNames.join(", "))}.`,
@@ -174,7 +169,7 @@ export function describeTolerance(before: QuorumState, after = before): string {
   // Without a quorum the tolerance is negative, which is shown as zero.
   const [oldTolerance = 0, newTolerance = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));
   const failures = newTolerance === 0 ? "no member failure" : pluralize(newTolerance, "member failure");
-  if (before.members === after.members && oldTolerance === newTolerance)
+  if (before.members === after.members)
     return `etcd has ${pluralize(after.members, "member")} (quorum ${after.quorum}) and tolerates ${failures}.`;
   const comparisonText = newTolerance === oldTolerance ? ", the same as now" : ` (before this change: ${oldTolerance})`;
   return `etcd goes from ${before.members} to ${pluralize(after.members, "member")} (quorum ${after.quorum}). It will tolerate ${failures}${comparisonText}.`;

@@ -84,6 +84,15 @@ describe("the members", () => {
       );
     });
 
+  it("can be declared under their own name in either list", () =>
+    assert.deepEqual(
+      checkMembers(withExtra({ name: "x" }), change, mastersOf(4), [], []).refusals?.[0]?.remedies.slice(0, 2),
+      [
+        { do: "declare", host: "x", list: "masters" },
+        { do: "declare", host: "x", list: "etcd.hosts" },
+      ],
+    ));
+
   it("must each have their own endpoint in their manifest", () => {
     const state = withFile(world, master(1), "manifest", () => etcdManifestText(`https://${masterAddress(0)}:2379`));
     assert.deepEqual(

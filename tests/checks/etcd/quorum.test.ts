@@ -9,6 +9,7 @@ import { leavingHosts, stayingHosts } from "../../../providers/engine/model/chan
 import type { PreflightResult } from "../../../providers/engine/model/check-result.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { asEtcdMembers, withoutEtcdRole } from "../../../providers/formats/roles.ts";
+import type { Remedy } from "../../../providers/formats/text/refusal.ts";
 import { checkedRefusals } from "../../support/preflight.ts";
 import {
   changeWithout,
@@ -102,6 +103,13 @@ describe("the quorum check", () => {
     "there are two masters, and none leaves": [four, leavingOnlyEtcd(withEtcdHosts(changeWithout(4, []), 0, 1), 3)],
     "a member has an alarm, which another check refuses": [withAlarmOf(four, 1), changeWithout(4, [3])],
     "the quorum is lost": [withUnhealthy(five, 2, 3, 4), changeWithout(5, [2, 3, 4], [few, even]), "quorum-lost"],
+    "the quorum is lost, and a remaining member is unhealthy": [
+      withUnhealthy(five, 2, 3, 4),
+      changeWithout(5, [3, 4]),
+      "quorum-lost",
+      "survivor-unhealthy",
+    ],
+    "an undeclared master is powered off in a later run": [poweredOff(three, master(2)), changeWithout(2, [])],
     "the quorum is lost, but no member is left to remove": [
       withUnhealthy(withMembers(four, 0, 1, 2), 1, 2),
       changeWithout(4, [3]),
@@ -190,34 +198,36 @@ describe("the check for a last master or member", () => {
     it(`${last === "" ? "passes" : "refuses"} if ${when}`, () => {
       const { refusals = [] } = checkLastMaster(world, change, {}, [], [], resumed);
       assert.deepEqual(
-        refusals.map(({ risks, explanation }) => [risks, explanation.summary]),
-        last === "" ? [] : [[["one-master"], `${master(0)} would be the only ${last}.`]],
+        refusals.map(({ risks, explanation, message }) => [
+          risks,
+          explanation.summary,
+          message.includes("put it back"),
+        ]),
+        last === "" ? [] : [[["one-master"], `${master(0)} would be the only ${last}.`, true]],
       );
     });
 });
 
 describe("an alarm", () => {
   const retiring = changeWithout(4, [3]);
-  const cases: Record<string, [World, Change, code: string, offersPowerOff: boolean]> = {
-    "while no member is removed": [withAlarmOf(four, 1), changeWithout(4, []), "etcd-alarm", false],
-    "of a remaining member": [withAlarmOf(four, 1), retiring, "member-alarm", false],
-    "of a leaving member": [withAlarmOf(four, 3), retiring, "member-alarm", true],
+  const cases: Record<string, [World, Change, code: string, ...remedies: string[]]> = {
+    "while no member is removed": [withAlarmOf(four, 1), changeWithout(4, []), "etcd-alarm", `repair ${master(1)}`],
+    "of a remaining member": [withAlarmOf(four, 1), retiring, "member-alarm", `repair ${master(1)}`],
+    "of a leaving member": [withAlarmOf(four, 3), retiring, "member-alarm", `repair ${master(3)}`, `save ${master(3)}`],
     "of a leaving member that is unreachable": [
       unreachable(withAlarmOf(four, 3), master(3)),
       retiring,
       "member-alarm",
-      false,
+      "disarm",
     ],
-    "of a member that was removed": [withAlarmOf(four, 5), retiring, "etcd-alarm", false],
+    "of a member that was removed": [withAlarmOf(four, 5), retiring, "etcd-alarm", "disarm"],
   };
   for (const [which, [world, change, ...expected]] of Object.entries(cases))
     it(`${which} is refused as ${expected[0]}`, () => {
       const { refusals = [] } = checkAlarms(world, change, {}, [], diagnoseCluster({ world, change }));
+      const brief = (remedy: Remedy): string => [remedy.do, ...("hosts" in remedy ? remedy.hosts : [])].join(" ");
       assert.deepEqual(
-        refusals.map(({ code, message }) => [
-          code,
-          message.includes(`host-gone:${master(3)}`) || /\bpower\b/i.test(message),
-        ]),
+        refusals.map(({ code, remedies }) => [code, ...remedies.map(brief)]),
         [expected],
       );
     });

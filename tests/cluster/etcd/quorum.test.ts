@@ -7,6 +7,7 @@ import {
   faultTolerance,
   maxMemberLag,
   quorum,
+  unverifiedQuorum,
 } from "../../../providers/cluster/etcd/quorum.ts";
 import { refusalTexts } from "../../../providers/formats/text/refusal.ts";
 import { fc } from "../../support/fast-check.ts";
@@ -92,7 +93,7 @@ for (const [spec, leaving, acknowledge, removals, before, after] of ACCEPTED) {
 }
 
 const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: string[], reasons: RegExp[]][] = [
-  ["both risks at once", "a* b c", ["c"], [], [/`below-three-masters`/, /`even-members`/]],
+  ["both risks at once", "a* b c", ["c"], [], [/^Only 2 masters .*`below-three-masters`/, /`even-members`/]],
   ["a risk that is not acknowledged", "a* b c", ["c"], ["even-members"], [/`below-three-masters`/]],
   [
     "an even count",
@@ -102,6 +103,8 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     [/4 etcd members tolerates no more failures than a cluster of 3, .*`even-members`/],
   ],
   ["the last member", "a*", ["a"], BOTH_RISKS, [/last etcd member/]],
+  ["the last member, without offering any risk", "a*", ["a"], [], [/last etcd member/]],
+  ["mixed versions, listing only the known ones", "a*=3.3.27 b c d!", ["d"], [], [/c \(c\) runs 3\.2\.32\nUpgrade/]],
   ["all members", "a* b c", ["a", "b", "c"], BOTH_RISKS, [/last etcd member/]],
   [
     "an unhealthy remaining member",
@@ -308,6 +311,29 @@ test("refuses a planned order that would lose fault tolerance, and suggests the 
     "It is not safe to remove d from etcd before e. Both members are being removed, and e is not healthy. If d is removed first, 3 of 4 members are healthy, and one more " +
       "failure breaks quorum. If e is removed first, etcd keeps quorum even if another member fails. Run `pulumi up` again. The new plan will use the safer order.",
   ]);
+});
+
+test("suggests a member that the planned order has not removed by then", () => {
+  const order = ["e", "d", "f"];
+  const { reasons } = decideRemovals({
+    members: cluster("a* b c d e! f!"),
+    leaving: order,
+    planned: order,
+    acknowledge: [],
+  });
+  assert.match(refusalTexts(reasons).join(), /^It is not safe to remove d from etcd before f\./);
+});
+
+test("accepts an unhealthy remaining member that is acknowledged as down", () => {
+  const members = cluster("a* b c! d").map((each) => (each.healthy ? each : { ...each, down: true as const }));
+  assert.deepEqual(decideRemovals({ members, leaving: ["d"], acknowledge: [] }).order, ["d"]);
+});
+
+test("a quorum is unverified only if the members that could not be queried would complete it", () => {
+  const isUnverified = (spec: string): boolean =>
+    unverifiedQuorum(cluster(spec).map((each) => (each.name === "u" ? { ...each, isUnknown: true } : each))) !==
+    undefined;
+  assert.deepEqual(["a b u!", "a b! u!", "a b! c! u!"].map(isUnverified), [false, true, false]);
 });
 
 test("accepts a lag of exactly the limit, and checks the lag only for remaining members", () => {

@@ -191,7 +191,7 @@ function* refuseSource(survey: RecoverySurvey, { buildFrom, record, copy }: Reco
   if ("member" in buildFrom) {
     const { member } = buildFrom;
     if (copy !== undefined && !record.request.leaveOut.includes(member)) return;
-    const own = rankSources(survey).copies.find(({ kind, name }) => kind === "member" && name === member);
+    const own = rankSources(survey).copies.find(({ name }) => name === member);
     yield new Refusal("recovery-source-unusable", {
       summary: `${member} cannot be the source: ${copy ? "it is left out" : whyNoSource(member, own, survey)}`,
       fix: [fix, (own?.excluded === undefined && own?.howToUse) || ""],

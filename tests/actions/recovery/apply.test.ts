@@ -259,10 +259,10 @@ describe("a step that waits", () => {
   beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"] }));
   afterEach(() => mock.timers.reset());
 
-  /** Gives these answers in turn, and then repeats the last one. Each takes 20 s. */
+  /** Gives these answers in turn, and then repeats the last one. Each takes 28 s. */
   function inTurn<T>(answers: readonly T[]): () => T {
     let count = 0;
-    return () => (mock.timers.tick(20_000), answers[Math.min(count++, answers.length - 1)] ?? assert.fail());
+    return () => (mock.timers.tick(28_000), answers[Math.min(count++, answers.length - 1)] ?? assert.fail());
   }
 
   type Parts = Record<string, FakePart>;
@@ -393,15 +393,15 @@ describe("a step that waits", () => {
         "does not trust the restored data",
         [rowsPart(node(m0, 1), node(m2, 1))],
         { [m0]: /no heartbeat/, [m1]: /no Node/ },
-        6,
+        5,
       ],
       [
         "reports why one is not Ready",
         [1, 2].map((second) => rowsPart(node(m0, second, "False", "no network"), node(m1, second, "False"))),
         { [m0]: /no network/, [m1]: /NotReady/ },
-        6,
+        5,
       ],
-      ["reports a failed query", [["refused", 1]], { [m0]: /refused/, [m1]: /refused/ }, 6],
+      ["reports a failed query", [["refused", 1]], { [m0]: /refused/, [m1]: /refused/ }, 5],
     ];
     for (const [title, lists, expected, polls] of cases)
       it(title, async () => {

@@ -5,6 +5,7 @@ import { planCutOff } from "../../../providers/actions/recovery/plan-cut-off.ts"
 import { masterPaths } from "../../../providers/cluster/paths.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
+import { loneServerRisk } from "../../../providers/formats/haproxy/refusals.ts";
 import { editsOfStep } from "../../../providers/engine/pages/steps.ts";
 import {
   recoveryInputOf,
@@ -14,6 +15,7 @@ import {
   worldWithoutQuorum,
 } from "../../support/recovery-survey.ts";
 import {
+  changeWithout,
   master,
   masterAddress,
   mastersOf,
@@ -159,7 +161,26 @@ describe("what a recovery cannot change is left to the user", () => {
 
   it("but an error that is no refusal is not hidden", () => {
     const input = recoveryInputOf(surveyOf(worldWithoutQuorum), fromMember);
-    const world = withMaster(input.world, m0, { unreadable: [undefined as never] });
-    assert.throws(() => planCutOff({ ...input, world }), TypeError);
+    const balancers = new Proxy({}, { get: () => assert.fail("a bug") });
+    assert.throws(() => planCutOff({ ...input, world: { ...input.world, balancers } }), /a bug/);
   });
+});
+
+it("a flanneld that knows only a member that is left out gets the others instead", () => {
+  const world = withFile(worldWithoutQuorum, m0, "flanneld", (text) => text.replace(/(?<=ENDPOINTS=).*,/, ""));
+  assert.ok(
+    listsAfter(world, { ...fromMember, leaveOut: [m2] })
+      .slice(3)
+      .includes("edit master-0: master-0 master-1"),
+  );
+});
+
+it("the last server of another pool is removed only if that is acknowledged", () => {
+  const pool = `backend metrics\n    server only ${masterAddress(2)}:9100\n`;
+  const world = withHaproxyConfig(thirdIsOff, lb0, (text) => text + pool);
+  const manualSteps = (acknowledge: string[]): number => {
+    const survey = surveyOf(world, { change: changeWithout(3, [], acknowledge) });
+    return planCutOff(recoveryInputOf(survey, withoutThird)).manual.length;
+  };
+  assert.deepEqual([manualSteps([]), manualSteps([loneServerRisk("metrics")])], [1, 0]);
 });

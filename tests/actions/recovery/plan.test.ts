@@ -356,6 +356,18 @@ describe("the steps of a recovery", () => {
     ]);
   });
 
+  it("take no host out of a list when they edit etcd.conf", () =>
+    assert.deepEqual(
+      only("edit", planOf(worldWithoutQuorum)).flatMap(({ takesOut }) => takesOut),
+      [],
+    ));
+
+  it("are refused with the host's name if an etcd.conf cannot be edited", () => {
+    const world = withFile(worldWithoutQuorum, m1, "etcdConf", (text) => text.replace("CLUSTER=", "CLUSTER=$OTHERS,"));
+    for (const state of [world, withRecordedRecovery(world, { phase: "joining", isRestored: true })])
+      assert.throws(() => planOf(state), { name: "Refusal", message: /^master-1\S+ \S+etcd\.conf: / });
+  });
+
   it("add each other member through the first", () => {
     const steps = only("add-member", planOf(withService(worldWithoutQuorum, m2)));
     assert.deepEqual(

@@ -92,6 +92,12 @@ describe("a new recovery", () => {
     });
   });
 
+  it("lists a set's recovery that no host knows", () => {
+    const { id } = finishedRecovery;
+    const { record } = scopeOf(worldWithoutQuorum, fromMember, { sets: [snapshotSetOf(1, { recovery: id })] });
+    assert.deepEqual(record.earlier, [{ id, state: "restored" }]);
+  });
+
   it("lists the recoveries of the hosts, and then those that only this cluster's sets name", () => {
     const [older, newer, foreign] = ["20251202-030000-aaaaaa", "20251203-030000-bbbbbb", "20251204-030000-cccccc"];
     const sets = [
@@ -246,6 +252,11 @@ describe("a host that a recovery has cut off", () => {
     const { hosts } = withRecordedRecovery(isOff, { ...record, members: [m0, m1] });
     return { ...world, hosts: { ...hosts, [m2]: world.hosts[m2] ?? assert.fail() } };
   };
+  it("is not lost if it becomes a member", () => {
+    const { record } = scopeOf(withRecordedRecovery(worldWithoutQuorum, { lost }), fromSet);
+    assert.deepEqual([record.members, record.lost], [[m0, m1, m2], {}]);
+  });
+
   const { members, ...state } = unfinished;
   const cases = [
     ["stays lost while that recovery goes on", recordedWhileOff(isOff, state), lost],

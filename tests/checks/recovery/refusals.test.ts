@@ -112,7 +112,9 @@ describe("a recovery without an unreachable master", () => {
       ]));
 
   it("is refused if a survivor could not check the master's ports", () =>
-    assert.deepEqual(codesOf(withPortCheck({ unknown: "curl: command not found" }), request), ["host-check-failed"]));
+    assertRefusals(refusalsOf(withPortCheck({ unknown: "no curl" }), request), [
+      /^host-check-failed: .*master-1.*no curl/,
+    ]));
 
   it("is refused while the master accepts a login, although its ports are closed", () => {
     const hosts = { ...world.hosts, [master(2)]: { unreachable: "Input/output error", answered: {} } };
@@ -183,6 +185,12 @@ describe("after a gone host has come back, the check", () => {
   );
   checkCases([
     ["the unfinished recovery", contested, fromMember, /^gone-host-revived: master-2/],
+    [
+      "that host for its unreadable data, not for the other cluster's quorum",
+      surveyOf(contested, { disks: { [m2]: { unknown: "damaged" } } }),
+      recoveryRequestFrom({ member: m2 }),
+      /^recovery-source-unusable: .*damaged/,
+    ],
     ["a new recovery from that host", contested, recoveryRequestFrom({ member: m2 })],
     [
       "that host after a finished recovery",
@@ -196,6 +204,11 @@ describe("after a gone host has come back, the check", () => {
 describe("the check of the members that are not declared", () => {
   const damaged = (world: World): World =>
     withFile(world, m1, "etcdConf", (text) => text.replace("CLUSTER=", "CLUSTER=no-url,"));
+  const ofService = withMaster(
+    withFile(worldWithoutQuorum, m1, "etcdConf", (text) => text.replace("CLUSTER=", "CLUSTER = ").replace(",", ", ")),
+    m1,
+    ({ nodeService }) => ({ pods: ["apiserver.yaml"], ...(nodeService && { etcdService: nodeService }) }),
+  );
   const undeclared = surveyOf(
     { ...worldWithoutQuorum, hosts: filterKeys(worldWithoutQuorum.hosts, (name) => name !== m2) },
     { change: changeWithout(2, []) },
@@ -218,6 +231,7 @@ describe("the check of the members that are not declared", () => {
       fromMember,
       /^gone-not-confirmed: .*does not\. .*Otherwise, add master-2\S+ \(192/,
     ],
+    ["a service's etcd.conf that only systemd can read", ofService, fromSet],
     ["one that is named as gone", undeclared, { ...fromMember, gone: [m2] }],
     [
       "a declared one with the reason why it does not answer",
@@ -384,7 +398,11 @@ describe("the check of what each host can do", () => {
   const wrongUrl = withFile(valid, m0, "etcdConf", (text) =>
     text.replace(/(?<=ADVERTISE_PEER_URLS=).*/, "https://localhost:2380"),
   );
-  const [noWayAround, gone, leaveOut] = [/^(?!.*Or )/, /^host-check-failed: .*--gone master-/, /--leave-out master-1/];
+  const [noWayAround, gone, leaveOut] = [
+    /^(?!.*Or )/,
+    /^host-check-failed: Could not check whether master-.*--gone master-/,
+    /--leave-out master-1/,
+  ];
   const cases: readonly (readonly [
     string,
     World,
@@ -427,4 +445,16 @@ describe("the check of what each host can do", () => {
       const fitness = mapValues(found, (facts) => ({ needs: [], steps: [], facts }));
       assertRefusals(refuseUnfitHosts(recoveryInputOf(surveyOf(world), request), fitness), expected);
     });
+});
+
+it("a host whose kubelet is stopped cannot start its member", () => {
+  const world = withMaster(worldWithoutQuorum, m1, ({ nodeService }) => ({
+    nodeService: nodeService && { ...nodeService, active: false },
+  }));
+  const needs = [{ is: "pod can start", host: m1, manifest: "etcd.yaml" }] as const;
+  const facts = { space: {}, manifests: {}, hungMounts: [], missingFiles: {} };
+  const input = recoveryInputOf(surveyOf(world), fromMember);
+  assertRefusals(refuseUnfitHosts(input, { [m1]: { needs, steps: [], facts } }), [
+    /^node-service-stopped: .* on master-1/,
+  ]);
 });

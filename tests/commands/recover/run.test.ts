@@ -9,6 +9,7 @@ import {
   recoverySettings,
 } from "../../../commands/recover/run.ts";
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
+import { RefusedCheck } from "../../../providers/engine/lifecycle/check.ts";
 import type { Probes } from "../../../providers/engine/lifecycle/probes.ts";
 import { Session, type Driver } from "../../../providers/engine/lifecycle/session.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
@@ -19,7 +20,7 @@ import { simulatedDriver } from "../../../simulator/driver/driver.ts";
 import { Interrupter } from "../../harness/interruption.ts";
 import { adoptedStack } from "../../harness/prepared-stacks.ts";
 import { fromSet } from "../../simulation/recoveries.ts";
-import { finishedRecovery } from "../../support/recovery-survey.ts";
+import { finishedRecovery, recoveryRequestFrom, snapshotBackup } from "../../support/recovery-survey.ts";
 import { changeWithout, master } from "../../support/world.ts";
 
 const [m0, m1, m2] = [master(0), master(1), master(2)];
@@ -110,6 +111,36 @@ describe("before a roll-back", () => {
     const { prepare } = await createSession(t, { probes: { profile: () => Promise.resolve({ unknown: "timeout" }) } });
     await assert.doesNotReject(prepare());
   });
+});
+
+it("every API server must have the keys of the snapshot", async (t) => {
+  const keys = [{ name: "old" }];
+  const verifySnapshotSet = () => Promise.resolve({ ...snapshotBackup, keys });
+  const { session, prepare } = await createSession(t, { probes: { verifySnapshotSet } });
+  const profile = t.mock.method(session.driver.probes, "profile");
+  const error: unknown = await prepare().catch((refused: unknown) => refused);
+  assert.ok(error instanceof RefusedCheck);
+  assert.deepEqual(
+    error.errors.map(({ code }) => code),
+    Array(3).fill("encryption-key-lost"),
+  );
+  assert.deepEqual(
+    profile.mock.calls.map(({ arguments: [, , query] }) => query.certificates),
+    [[], [], []],
+  );
+});
+
+it("a recovery from a member's data needs no backup before it", async (t) => {
+  const { session } = await createSession(t, { facts: () => isSilent });
+  const { steps } = await prepareRecovery(session, recoveryRequestFrom({ member: m0 }));
+  assert.equal(steps[0]?.do, "copy-programs");
+});
+
+it("a continued recovery keeps the ID of the plan that was approved", async (t) => {
+  const request = recoveryRequestFrom({ member: m0 });
+  const recovery = { ...finishedRecovery, request, phase: "begun", isRestored: false, plan: "approved" } as const;
+  const { session } = await createSession(t, { facts: () => ({ recovery }) });
+  assert.equal((await prepareRecovery(session, request)).input.record.plan, "approved");
 });
 
 it("the plan is checked again only with the lock", async (t) => {

@@ -272,18 +272,20 @@ describe("a step that waits", () => {
   /** Notes each query of a member and each change, in their order. */
   function createMembers(views: Record<string, readonly Parts[]>, answers = ["Member 1 added to cluster 2"]) {
     const [log, viewOn, answer] = [[] as string[], mapValues(views, inTurn), inTurn(answers)];
-    const names = new Map([
+    const names = [
+      ["member list", "query"],
+      [`mv -T ${masterPaths.disabled}/etcd.yaml`, "start pod"],
       [startJoiningServiceScript, "start service"],
       [firstStartScript(lateFlannelCommands), "start flanneld"],
-    ]);
+      ["systemctl enable flanneld.service", "enable flanneld"],
+    ] as const;
     const { apply } = createHosts((host, script) => {
-      const note = (text: string) => void log.push(`${host.slice(7, 8)}: ${text}`);
-      if (script.includes("member list")) return (note("query"), { stdout: probeOutput(viewOn[host]?.() ?? {}) });
-      const change = /e3 member (.*)/.exec(script)?.[1]?.replaceAll("'", "");
-      if (change !== undefined) return (note(change), { stdout: answer() });
-      if (script.includes(`mv -T ${masterPaths.disabled}/etcd.yaml`)) return note("start pod");
-      if (names.has(script) || script.startsWith("systemctl")) note(names.get(script) ?? script);
-      return undefined;
+      const isQuery = script.includes("member list");
+      const change = isQuery ? undefined : /e3 member (.*)/.exec(script)?.[1]?.replaceAll("'", "");
+      const name = names.find(([part]) => script.includes(part))?.[1] ?? change;
+      if (name !== undefined) log.push(`${host.slice(7, 8)}: ${name}`);
+      if (isQuery) return { stdout: probeOutput(viewOn[host]?.() ?? {}) };
+      return change === undefined ? undefined : { stdout: answer() };
     });
     return { log, apply };
   }
@@ -358,7 +360,7 @@ describe("a step that waits", () => {
     it(`enables flanneld last, on a host ${isMember ? "with" : "without"} a member`, async () => {
       const { log, apply } = createMembers({ [m1]: [down, joined] });
       assert.equal(await withFakeClock(() => apply("start-flannel", { isMember })), undefined);
-      assert.deepEqual(log, ["1: start flanneld", ...waits, "1: systemctl enable flanneld.service"]);
+      assert.deepEqual(log, ["1: start flanneld", ...waits, "1: enable flanneld"]);
     });
 
   it("points to the pod's log if the member does not come back after flanneld's start", async () => {

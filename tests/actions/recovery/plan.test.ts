@@ -25,14 +25,14 @@ import {
 import { master, masterAddress, probedAt, unreachable, withFile, withMaster } from "../../support/world.ts";
 
 const [m0, m1, m2] = [master(0), master(1), master(2)];
-const [fromMember, fromSet] = [
+const [fromMember, fromBackupSet] = [
   recoveryRequestFrom({ member: m0 }),
   recoveryRequestFrom({ set: snapshotSetOf(1).name }),
 ];
 const [withoutThird, thirdIsOff] = [{ ...fromMember, gone: [m2] }, unreachable(worldWithoutQuorum, m2)];
 const peerOf = (n: number) => ({ name: master(n), peerURLs: [`https://${masterAddress(n)}:2380`] });
 
-const planOf = (world: World, request = fromMember, found: Partial<RecoverySurvey> = {}): Step[] =>
+const plannedIn = (world: World, request = fromMember, found: Partial<RecoverySurvey> = {}): Step[] =>
   planRecovery(recoveryInputOf(surveyOf(world, found), request));
 
 const only = <Kind extends keyof Steps>(kind: Kind, steps: readonly Step[]): Step<Kind>[] =>
@@ -59,7 +59,7 @@ function subjectOf(step: Step): string {
 }
 
 /** One line for each run of equal steps. `&` comes before a step that starts together with the previous one. */
-function outlineOf(steps: readonly Step[]): string[] {
+function orderLines(steps: readonly Step[]): string[] {
   const lines: string[] = [];
   let previous = "";
   for (const step of steps) {
@@ -105,7 +105,7 @@ describe("the order of a recovery without a master", () => {
     "record-recovery begun on 0",
     "record-recovery built on 0",
   ];
-  const setWithoutThird = { ...fromSet, gone: [m2] };
+  const setWithoutThird = { ...fromBackupSet, gone: [m2] };
   const cases: readonly (readonly [string, World, RecoveryRequest, string[]])[] = [
     [
       "a member's data is copied once everything has stopped",
@@ -167,13 +167,13 @@ describe("the order of a recovery without a master", () => {
     ],
   ];
   for (const [title, world, request, expected] of cases)
-    it(title, () => assert.deepEqual(outlineOf(planOf(world, request)), expected));
+    it(title, () => assert.deepEqual(orderLines(plannedIn(world, request)), expected));
 });
 
 it("a member that is left out is stopped before any data is replaced, and keeps its data", () => {
-  const steps = planOf(worldWithoutQuorum, { ...fromMember, leaveOut: [m2] });
+  const steps = plannedIn(worldWithoutQuorum, { ...fromMember, leaveOut: [m2] });
   assert.deepEqual(
-    outlineOf(steps).filter((line) => /stop|replace|fence|add-member/.test(line)),
+    orderLines(steps).filter((line) => /stop|replace|fence|add-member/.test(line)),
     [
       "stop: stop-pods apiserver.yaml,controller.yaml on 0 & 1 & 2",
       "stop: stop-pods etcd.yaml on 0 & 1 & 2",
@@ -186,7 +186,7 @@ it("a member that is left out is stopped before any data is replaced, and keeps 
 
 it("empty machines are recorded before they get any file, and start flannel between etcd and the API", () => {
   const world = [0, 1, 2].reduce((state, n) => withMasterToRebuild(state, n), worldWithoutQuorum);
-  assert.deepEqual(outlineOf(planOf(world, fromSet, { disks: {} })).slice(0, -5), [
+  assert.deepEqual(orderLines(plannedIn(world, fromBackupSet, { disks: {} })).slice(0, -5), [
     "record-recovery begun on 0",
     "set up: restore-master on 0 & 1 & 2",
     ...[0, 1, 2].flatMap((n) => [`set up: renew-kubeconfig on ${n}`, `set up: start-node-service on ${n}`]),
@@ -209,7 +209,7 @@ it("empty machines are recorded before they get any file, and start flannel betw
 
 it("in the phase `joining`, an API server is stopped only if its list of members changes", () => {
   const joining = withRecordedRecovery(thirdIsOff, { phase: "joining", isRestored: true, members: [m0, m1] });
-  const stopsIn = (world: World): string[] => outlineOf(only("stop-pods", planOf(world, withoutThird)));
+  const stopsIn = (world: World): string[] => orderLines(only("stop-pods", plannedIn(world, withoutThird)));
   const edited = withFile(joining, m0, "masterConfig", (text) =>
     text.replace(/.*master-2.*\n/, "").replace("masterCount: 3", "masterCount: 2"),
   );
@@ -226,7 +226,7 @@ describe("the steps of a recovery", () => {
   it("record a gone host as cut off only from the point of no return, with a growing sequence number", () => {
     const lost = { [m2]: { address: masterAddress(2), since: probedAt } };
     assert.deepEqual(
-      only("record-recovery", planOf(thirdIsOff, withoutThird)).map(({ hosts, record }) => [
+      only("record-recovery", plannedIn(thirdIsOff, withoutThird)).map(({ hosts, record }) => [
         hosts,
         record.sequence,
         record.lost,
@@ -238,13 +238,13 @@ describe("the steps of a recovery", () => {
   it("keep the time at which an earlier recovery cut a host off", () => {
     const earlier = { address: masterAddress(2), since: 1, isSettled: true };
     const world = interrupted({ lost: { [m2]: earlier } });
-    assert.deepEqual(only("record-recovery", planOf(world, withoutThird)).at(-1)?.record.lost, { [m2]: earlier });
+    assert.deepEqual(only("record-recovery", plannedIn(world, withoutThird)).at(-1)?.record.lost, { [m2]: earlier });
   });
 
   it("check the ports of each gone host from every survivor and load balancer", () => {
     const ports = { [m2]: [2379, 2380, 8443].map((port) => `${masterAddress(2)}:${port}`) };
     const expected = [["lb-0.example.com", "lb-1.example.com", m0, m1], ports];
-    const fences = only("check-fence", planOf(thirdIsOff, withoutThird));
+    const fences = only("check-fence", plannedIn(thirdIsOff, withoutThird));
     assert.deepEqual(
       fences.map((step) => [step.observers, step.ports]),
       [expected, expected],
@@ -258,7 +258,7 @@ describe("the steps of a recovery", () => {
       etcdData: false,
       trust: { etcd: [], openshift: [] },
     });
-    const steps = planOf(world);
+    const steps = plannedIn(world);
     assert.deepEqual(only("check-fence", steps), []);
     assert.deepEqual(Object.keys(only("record-recovery", steps).at(-1)?.record.lost ?? {}), [m2]);
   });
@@ -266,7 +266,7 @@ describe("the steps of a recovery", () => {
   it("stop a pod that has a manifest or an open port, and wait for that port", () => {
     const stopped = withStoppedPods(withRecordedRecovery(worldWithoutQuorum), 0, 1, 2);
     const listening = withMaster(stopped, m0, { listeners: [{ port: 8444, since: 1 }] });
-    const steps = only("stop-pods", planOf(withMaster(listening, m1, { pods: ["apiserver.yaml", "etcd.yaml"] })));
+    const steps = only("stop-pods", plannedIn(withMaster(listening, m1, { pods: ["apiserver.yaml", "etcd.yaml"] })));
     assert.deepEqual(
       steps.map(({ host, manifests, ports }) => [host, manifests, ports]),
       [
@@ -284,9 +284,12 @@ describe("the steps of a recovery", () => {
   it("build the first member under the source's name, from the source", () => {
     for (const [request, n, backup, command] of [
       [recoveryRequestFrom({ member: m1 }), 1, undefined, /--force-new-cluster/],
-      [fromSet, 0, snapshotBackup, /snapshot restore/],
+      [fromBackupSet, 0, snapshotBackup, /snapshot restore/],
     ] as const) {
-      const [{ title, commands, ...step } = assert.fail()] = only("build-member", planOf(worldWithoutQuorum, request));
+      const [{ title, commands, ...step } = assert.fail()] = only(
+        "build-member",
+        plannedIn(worldWithoutQuorum, request),
+      );
       assert.match(String(commands), command, title);
       assert.deepEqual(step, {
         ...{ do: "build-member", line: "build", ...(backup ? {} : { beside: true }), host: master(n), id: "new" },
@@ -298,8 +301,8 @@ describe("the steps of a recovery", () => {
 
   it("save and build from the renamed data, if that is the source", () => {
     const path = `/var/lib/etcd/member.before-recovery-${finishedRecovery.id}-after-none`;
-    const world = withRecordedRecovery(worldWithoutQuorum, { request: fromSet, phase: "built" });
-    const steps = planOf(world, fromMember, { disks: {}, copies: { [m0]: { byPath: { [path]: diskAt(500) } } } });
+    const world = withRecordedRecovery(worldWithoutQuorum, { request: fromBackupSet, phase: "built" });
+    const steps = plannedIn(world, fromMember, { disks: {}, copies: { [m0]: { byPath: { [path]: diskAt(500) } } } });
     const [[backup], [build]] = [only("backup", steps), only("build-member", steps)];
     assert.deepEqual([backup?.data?.folders.member, build?.folders.member, build?.folder], [path, path, path]);
   });
@@ -316,14 +319,14 @@ describe("the steps of a recovery", () => {
         "etcdConf",
         (text) => `${text}ETCD_QUOTA_BACKEND_BYTES=${value}\n`,
       );
-      assert.equal(only("build-member", planOf(world))[0]?.quotaBytes, bytes);
+      assert.equal(only("build-member", plannedIn(world))[0]?.quotaBytes, bytes);
     });
 
   it("put the new data only on the first member, and name each old folder after its history", () => {
     const { id } = finishedRecovery;
     const steps = only(
       "replace-data",
-      planOf(withMaster(thirdIsOff, m1, { recovery: finishedRecovery }), withoutThird),
+      plannedIn(withMaster(thirdIsOff, m1, { recovery: finishedRecovery }), withoutThird),
     );
     const commands = ["mv -T /var/lib/etcd/member /var/lib/etcd/member.before-recovery-<run>"];
     assert.deepEqual(
@@ -334,13 +337,13 @@ describe("the steps of a recovery", () => {
       ],
     );
     assert.deepEqual(
-      only("replace-data", planOf(thirdIsOff, withoutThird)).map(({ after }) => after),
+      only("replace-data", plannedIn(thirdIsOff, withoutThird)).map(({ after }) => after),
       [undefined, undefined],
     );
   });
 
   it("list only the members so far in each etcd.conf, and all of them once they have joined", () => {
-    const edits = only("edit", planOf(worldWithoutQuorum)).map(({ host, edit }) => [
+    const edits = only("edit", plannedIn(worldWithoutQuorum)).map(({ host, edit }) => [
       host,
       parseInitialCluster(edit.after)
         .map(({ name }) => name)
@@ -358,18 +361,18 @@ describe("the steps of a recovery", () => {
 
   it("take no host out of a list when they edit etcd.conf", () =>
     assert.deepEqual(
-      only("edit", planOf(worldWithoutQuorum)).flatMap(({ takesOut }) => takesOut),
+      only("edit", plannedIn(worldWithoutQuorum)).flatMap(({ takesOut }) => takesOut),
       [],
     ));
 
   it("are refused with the host's name if an etcd.conf cannot be edited", () => {
     const world = withFile(worldWithoutQuorum, m1, "etcdConf", (text) => text.replace("CLUSTER=", "CLUSTER=$OTHERS,"));
     for (const state of [world, withRecordedRecovery(world, { phase: "joining", isRestored: true })])
-      assert.throws(() => planOf(state), { name: "Refusal", message: /^master-1\S+ \S+etcd\.conf: / });
+      assert.throws(() => plannedIn(state), { name: "Refusal", message: /^master-1\S+ \S+etcd\.conf: / });
   });
 
   it("add each other member through the first", () => {
-    const steps = only("add-member", planOf(withService(worldWithoutQuorum, m2)));
+    const steps = only("add-member", plannedIn(withService(worldWithoutQuorum, m2)));
     assert.deepEqual(
       steps.map((step) => [step.joining, step.through, step.throughUrls, step.isService, step.commands?.length]),
       [
@@ -386,7 +389,7 @@ describe("the steps of a recovery", () => {
       [withMaster(enabled, m0, { disabledPods: ["etcd.yaml"] }), [m0]],
       [withRecordedRecovery(withService(worldWithoutQuorum, m0, false)), []],
     ] as const) {
-      const steps = planOf(world);
+      const steps = plannedIn(world);
       assert.deepEqual(
         only("stop-etcd-service", steps).map(({ host }) => host),
         stops,
@@ -397,7 +400,7 @@ describe("the steps of a recovery", () => {
 
   it("start only the pods that were enabled, and use the API of a master that has one", () => {
     const world = withMaster(thirdIsOff, m0, { pods: ["controller.yaml", "etcd.yaml"] });
-    const steps = planOf(world, withoutThird);
+    const steps = plannedIn(world, withoutThird);
     assert.deepEqual(
       only("enable-manifest", steps).map(({ host, manifest, port }) => [host, manifest, port]),
       [
@@ -418,7 +421,7 @@ describe("the steps of a recovery", () => {
   });
 
   it("restart the kubelets that answer, and go on if one of them fails", () => {
-    const steps = only("restart-kubelet", planOf(unreachable(thirdIsOff, "node-0.example.com"), withoutThird));
+    const steps = only("restart-kubelet", plannedIn(unreachable(thirdIsOff, "node-0.example.com"), withoutThird));
     assert.deepEqual(
       steps.map(({ host, apart }) => [host, apart]),
       [

@@ -30,7 +30,7 @@ import {
 
 const [m0, m1, m2] = [master(0), master(1), master(2)];
 const [member, set] = [{ member: m0 }, { set: snapshotSetOf(1).name }];
-const [fromMember, fromSet] = [recoveryRequestFrom(member), recoveryRequestFrom(set)];
+const [fromMember, fromBackupSet] = [recoveryRequestFrom(member), recoveryRequestFrom(set)];
 const bothPods = ["apiserver.yaml", "controller.yaml"];
 const stopped = withStoppedPods(worldWithoutQuorum, 0, 1, 2);
 const positionAt = (revision: number) => ({ revision: String(revision), clusterId: "c1", recovery: undefined });
@@ -70,9 +70,9 @@ describe("a new recovery", () => {
     const config = settingsWith(mastersOf(3));
     const masters = { ...config.masters, [m2]: { address: masterAddress(2), etcd: false } };
     const change = { ...surveyOf(stopped).change, settings: checkSettings({ ...config, masters }) };
-    assert.deepEqual(scopeOf(worldWithoutQuorum, fromSet, { change }).record.members, [m0, m1, m2]);
+    assert.deepEqual(scopeOf(worldWithoutQuorum, fromBackupSet, { change }).record.members, [m0, m1, m2]);
     const empty = [0, 1, 2].reduce((state, n) => withMasterToRebuild(state, n), worldWithoutQuorum);
-    const { members, rebuilt, pods } = scopeOf(empty, fromSet, { change }).record;
+    const { members, rebuilt, pods } = scopeOf(empty, fromBackupSet, { change }).record;
     assert.deepEqual([members, rebuilt, pods[m2]], [[m0, m1], [m0, m1, m2], bothPods]);
   });
 
@@ -134,10 +134,10 @@ describe("a request during an unfinished recovery", () => {
   const behind = { base: positionAt(499) };
   const cases = [
     ["continues in the recorded phase", recorded(built), fromMember, [true, "built", undefined, all]],
-    ["begins anew with another source", recorded(joining), fromSet, [false, "begun", set, all]],
+    ["begins anew with another source", recorded(joining), fromBackupSet, [false, "begun", set, all]],
     [
       "begins anew if the first member is left out",
-      recorded({ ...joining, request: fromSet }),
+      recorded({ ...joining, request: fromBackupSet }),
       recoveryRequestFrom(set, { leaveOut: [m0] }),
       [false, "begun", set, [m1, m2]],
     ],
@@ -161,8 +161,8 @@ describe("a request during an unfinished recovery", () => {
     ],
     [
       "does not build again from a backup",
-      recorded({ ...built, request: fromSet, base: positionAt(1) }, firstRuns),
-      fromSet,
+      recorded({ ...built, request: fromBackupSet, base: positionAt(1) }, firstRuns),
+      fromBackupSet,
       [true, "built", undefined, all],
     ],
     [
@@ -191,7 +191,7 @@ describe("a request during an unfinished recovery", () => {
     ],
     [
       "forces the first member again without one that may have been added",
-      recorded({ ...joining, request: fromSet }),
+      recorded({ ...joining, request: fromBackupSet }),
       recoveryRequestFrom(set, { leaveOut: [m1] }),
       [true, "begun", member, [m0, m2]],
     ],
@@ -253,7 +253,7 @@ describe("a host that a recovery has cut off", () => {
     return { ...world, hosts: { ...hosts, [m2]: world.hosts[m2] ?? assert.fail() } };
   };
   it("is not lost if it becomes a member", () => {
-    const { record } = scopeOf(withRecordedRecovery(worldWithoutQuorum, { lost }), fromSet);
+    const { record } = scopeOf(withRecordedRecovery(worldWithoutQuorum, { lost }), fromBackupSet);
     assert.deepEqual([record.members, record.lost], [[m0, m1, m2], {}]);
   });
 

@@ -49,7 +49,7 @@ import {
 const [m0, m1, m2] = [master(0), master(1), master(2)];
 const [set, member] = [{ set: snapshotSetOf(1).name }, { member: master(0) }];
 
-const [fromSet, fromMember] = [recoveryRequestFrom(set), recoveryRequestFrom(member)];
+const [fromBackupSet, fromMember] = [recoveryRequestFrom(set), recoveryRequestFrom(member)];
 
 const refusalsOf = (survey: RecoverySurvey, request: RecoveryRequest): Refusal[] =>
   refuseRecovery(survey, decideScope(survey, request, "new"));
@@ -137,8 +137,12 @@ describe("the check of the named hosts", () =>
 
 describe("while etcd has a quorum, the check", () => {
   const [quorum, doctor] = [/^quorum-present: etcd has a quorum/, /^quorum-present: .*doctor/];
-  const unfinished = withRecordedRecovery(worldWithQuorum, { request: fromSet });
-  const restored = withRecordedRecovery(worldWithQuorum, { request: fromSet, phase: "joining", isRestored: true });
+  const unfinished = withRecordedRecovery(worldWithQuorum, { request: fromBackupSet });
+  const restored = withRecordedRecovery(worldWithQuorum, {
+    request: fromBackupSet,
+    phase: "joining",
+    isRestored: true,
+  });
   const rebuilding = withMasterToRebuild(worldWithQuorum, 2);
   const { change } = surveyOf(worldWithQuorum);
   const acknowledge = [`machine-changed:${m2}:${ifReachable(rebuilding.hosts[m2])?.identity.machineId ?? ""}`];
@@ -155,16 +159,21 @@ describe("while etcd has a quorum, the check", () => {
     ["a member of the quorum, which ends an unfinished recovery", unfinished, fromMember],
     ["a member outside the quorum", withCrashedMembers(unfinished, 0), fromMember, quorum],
     ["a member without data", surveyOf(unfinished, { disks: {} }), fromMember, quorum],
-    ["the backup of an unfinished recovery", unfinished, fromSet, /^quorum-present: .*end the unfinished recovery/],
+    [
+      "the backup of an unfinished recovery",
+      unfinished,
+      fromBackupSet,
+      /^quorum-present: .*end the unfinished recovery/,
+    ],
     [
       "that backup even if it is built",
-      withRecordedRecovery(worldWithQuorum, { request: fromSet, phase: "built" }),
-      fromSet,
+      withRecordedRecovery(worldWithQuorum, { request: fromBackupSet, phase: "built" }),
+      fromBackupSet,
       quorum,
     ],
-    ["that backup after the point of no return", restored, fromSet],
+    ["that backup after the point of no return", restored, fromBackupSet],
     ["a member of the quorum, if a master must be rebuilt", confirmed, fromMember],
-    ["a backup, if a master must be rebuilt", confirmed, fromSet, /^quorum-present: .*To rebuild the masters/],
+    ["a backup, if a master must be rebuilt", confirmed, fromBackupSet, /^quorum-present: .*To rebuild the masters/],
     ["a member of one of several clusters", clustersOfOne, fromMember],
   ]);
 });
@@ -217,13 +226,13 @@ describe("the check of the members that are not declared", () => {
     [
       "an etcd.conf that does not show them",
       damaged(worldWithoutQuorum),
-      fromSet,
+      fromBackupSet,
       /^initial-member-invalid: master-1\S+ \S+etcd\.conf/,
     ],
     [
       "that file if a member lists them",
       damaged(withCrashedMembers(worldWithQuorum, 1, 2)),
-      { ...fromSet, rollBack: true },
+      { ...fromBackupSet, rollBack: true },
     ],
     [
       "one that is not named as gone",
@@ -231,7 +240,7 @@ describe("the check of the members that are not declared", () => {
       fromMember,
       /^gone-not-confirmed: .*does not\. .*Otherwise, add master-2\S+ \(192/,
     ],
-    ["a service's etcd.conf that only systemd can read", ofService, fromSet],
+    ["a service's etcd.conf that only systemd can read", ofService, fromBackupSet],
     ["one that is named as gone", undeclared, { ...fromMember, gone: [m2] }],
     [
       "a declared one with the reason why it does not answer",
@@ -298,18 +307,23 @@ describe("the check of the source", () => {
       recoveryRequestFrom({ set: snapshotSetOf(2).name }),
       unusable("no etcd snapshot"),
     ],
-    ["a set with another CA", surveyOf(worldWithoutQuorum, foreign), fromSet, /^recovery-other-cluster: Backup set/],
+    [
+      "a set with another CA",
+      surveyOf(worldWithoutQuorum, foreign),
+      fromBackupSet,
+      /^recovery-other-cluster: Backup set/,
+    ],
     [
       "for the lack of members rather than for the set's CA",
       surveyOf(withStoppedPods(worldWithoutQuorum, 0, 1, 2), foreign),
-      fromSet,
+      fromBackupSet,
       /^recovery-no-host: No surviving host has etcd/,
       /^recovery-no-host: No surviving host has the API server/,
     ],
     [
       "a source that is gone once the member is built",
-      surveyOf(withRecordedRecovery(worldWithoutQuorum, { request: fromSet, phase: "built" }), { sets: [] }),
-      fromSet,
+      surveyOf(withRecordedRecovery(worldWithoutQuorum, { request: fromBackupSet, phase: "built" }), { sets: [] }),
+      fromBackupSet,
     ],
     [
       "an API server without its configuration",
@@ -338,7 +352,7 @@ describe("the check of the snapshot's encryption keys", () => {
     const survey = surveyOf(worldWithoutQuorum, {
       change: { ...change, settings: { ...change.settings, acknowledge } },
     });
-    return refuseMissingKeys(decideScope(survey, fromSet, "new"), keys, { [m0]: found });
+    return refuseMissingKeys(decideScope(survey, fromBackupSet, "new"), keys, { [m0]: found });
   };
   const cases: readonly (readonly [string, NeededKey[], ...RegExp[]])[] = [
     ["accepts the same value under any name", [saved("old", "hash2")]],
@@ -376,7 +390,7 @@ describe("the check of this machine's space", () => {
     ["accepts twice the size of the member's data", worldWithoutQuorum, fromMember, 2 * copyBytes],
     ["refuses less", worldWithoutQuorum, fromMember, 2 * copyBytes - 1, /^disk-space: .* of master-0/],
     ["accepts a disk whose free space is unknown", worldWithoutQuorum, fromMember, undefined],
-    ["needs none for a backup", worldWithoutQuorum, fromSet, 0],
+    ["needs none for a backup", worldWithoutQuorum, fromBackupSet, 0],
     ["needs none once the member is built", built, fromMember, 0],
   ];
   for (const [title, world, request, freeBackupBytes, ...expected] of cases)
@@ -389,7 +403,7 @@ describe("the check of this machine's space", () => {
 describe("the check of what each host can do", () => {
   const fit: FitnessFacts = { space: {}, manifests: {}, hungMounts: [], missingFiles: {} };
   const free = (bytes: number) => ({ ...fit, space: { "/var/lib/etcd": { bytes, inodes: 1000 } } });
-  const [failed, alone] = [{ unknown: "timeout" }, { ...fromSet, leaveOut: [m1, m2] }];
+  const [failed, alone] = [{ unknown: "timeout" }, { ...fromBackupSet, leaveOut: [m1, m2] }];
   const valid = Object.keys(mastersOf(3)).reduce(
     (world, name) => withMaster(world, name, { certificates: [] }),
     worldWithoutQuorum,
@@ -428,7 +442,7 @@ describe("the check of what each host can do", () => {
     ["needs no space on a host that is left out", valid, alone, { [m1]: free(0) }],
     ["expects no member to answer", valid, fromMember, { [m1]: { ...fit, isCutOff: true } }],
     ["offers no way around the source", valid, fromMember, { [m0]: failed, [m1]: failed }, noWayAround, gone],
-    ["offers a way around the first member of a restore", valid, fromSet, { [m0]: failed }, gone],
+    ["offers a way around the first member of a restore", valid, fromBackupSet, { [m0]: failed }, gone],
     ["offers no way around the only member", valid, alone, { [m0]: failed }, noWayAround],
     [
       "refuses a member's expired certificate",

@@ -38,7 +38,7 @@ describe("transferring the leadership", () => {
       1,
     ],
     "does nothing if another member leads already": [(etcd) => (etcd.leader = 1), [], 1],
-    "waits for the end of an election": [(etcd) => [(etcd.leader = undefined), etcd.elect()], [], 0],
+    "waits for the end of an election": [(etcd) => Object.assign(etcd, { leader: undefined }).elect(), [], 0],
     "waits until a remaining member is healthy": [
       (etcd) => {
         for (const n of [0, 1, 2]) etcd.host(n).ill = "slow disk";

@@ -483,7 +483,10 @@ describe("a member whose state has changed since the plan was made", () => {
 
   it("is asked once to give up a new leadership, even if it is elected again", async () => {
     const etcd = fourMembers();
-    etcd.after = (what) => void (what === move && setTimeout(() => (etcd.leader = 3), 1500));
+    etcd.after = (what) => {
+      if (what === move) setTimeout(() => (etcd.leader = 3), 1500);
+      return undefined;
+    };
     assert.deepEqual(await commandsOfRemoval(etcd, () => (etcd.leader = 3)), [
       [transfer, 0],
       [removal, 2],

@@ -35,8 +35,9 @@ export function keyFilesIn(manifest: unknown): KeyFile[] {
   return entries.flatMap(({ path, type, size }) => {
     const isEncryption = encryptionFiles.includes(`/${path}`) || /encryption-config(?:\.\w+)?$/.test(path);
     const role = isEncryption ? "encryption" : caKeyPattern.exec(path)?.[0];
-    const hash = role !== undefined && (size > 0 || type === "link") ? contentHash(byPath, path) : "";
-    return role === undefined || hash === "" ? [] : { path: `/${path}`, role, id: sha256Hex(`${role} ${hash}`) };
+    if (role === undefined || (size === 0 && type !== "link")) return [];
+    const hash = contentHash(byPath, path);
+    return hash === "" ? [] : { path: `/${path}`, role, id: sha256Hex(`${role} ${hash}`) };
   });
 }
 

@@ -94,15 +94,11 @@ function splitClones(sets: LinkedSets): LinkedSets[] {
     .map((kind) => groups.filter((group) => group.some((set) => set[kind] !== undefined)))
     .find(({ length }) => length > 1);
   if (clones === undefined) return [sets];
-  const placed = new Set(clones.flat());
   const hostsOfClones = clones.map((clone) => [...new Set(clone.flatMap(({ hosts }) => hosts))]);
   const cloneOf = ({ hosts }: SetEvidence): string =>
     hostsOfClones.flatMap((names, index) => (overlaps(hosts, names) ? index : [])).join();
-  const unplaced = groupBy(
-    sets.filter((set) => !placed.has(set)),
-    cloneOf,
-  );
-  return clones.map((clone, index) => [...clone, ...(unplaced.get(String(index)) ?? [])]);
+  const byHosts = groupBy(sets, cloneOf);
+  return clones.map((clone, index) => [...clone, ...(byHosts.get(String(index)) ?? [])]);
 }
 
 const hostNamesOf = ({ settings, host }: OwnerClues): string[] =>

@@ -78,7 +78,7 @@ export function backupSetsToKeep(
 /** Returns the archives that have the last copy of a key. */
 export const lastKeyHolders = <T extends BackupCopy>(copies: readonly T[], now: number): Set<T> =>
   lastHolders(
-    backupSetsOf(copies, now).flatMap(({ files, isFutureDated }) => (isFutureDated ? [] : files)),
+    backupSetsOf(copies, now).flatMap(({ files }) => files),
     ({ keys = [] }) => keys.map(({ id }) => id),
     ({ verified }) => verified,
   );

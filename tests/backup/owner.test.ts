@@ -36,6 +36,19 @@ const cases: Record<string, [sets: Evidence[], expected: string, clues?: OwnerCl
     "unclear own unclear own",
     { keys: ["1"] },
   ],
+  "one set with a stack's mark is enough to tell a clone": [
+    [set("a1", { stack: copiedStack }), set("a1", { stack: ours, ...here }), set("a1", here)],
+    "unclear own own",
+  ],
+  "the hosts' CA chooses among clones, although a newer set has our masters": [
+    [set("b2", { stack: ours }), set("a1", { stack: copiedStack }), set("a1", { stack: ours })],
+    "foreign unclear own",
+    { keys: ["1"] },
+  ],
+  "without a clone, a retired host's archive is ours": [
+    [set("a1", { stack: ours }), set("a", { hosts: ["gone"] })],
+    "own own",
+  ],
   "a lone archive goes with the clone that has its host": [
     [
       set("a1", { stack: copiedStack, hosts: ["c0", "m0"] }),
@@ -72,6 +85,14 @@ const cases: Record<string, [sets: Evidence[], expected: string, clues?: OwnerCl
     "foreign foreign own",
   ],
   "a name alone is not enough against an address": [[set("b2", elsewhere)], "unclear"],
+  "even if only one of our masters has an IP address": [
+    [set("b2", elsewhere)],
+    "unclear",
+    { settings: stackOf({ m0: "m0.example.com", m1: "192.0.2.2" }) },
+  ],
+  "but it is if none has": [[set("b2", elsewhere)], "own", { settings: stackOf({ m0: "m0.example.com" }) }],
+  "a run's own set is ours wherever it was taken": [[set("b2", elsewhere)], "own", { set: "0" }],
+  "and even without keys": [[set("", { clusterId: "z" })], "own", { set: "0" }],
   "older sets of two clusters that look alike are unclear": [[set("b2", here), set("a1", here)], "unclear unclear"],
   "until a run knows its own set": [[set("b2", here), set("a1", here)], "foreign own", { set: "1" }],
   "or the hosts' CA": [[set("b2", { stack: ours }), set("a1")], "foreign own", { keys: ["1"] }],

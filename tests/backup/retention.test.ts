@@ -5,18 +5,24 @@ import {
   globSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   utimesSync,
   writeFileSync,
 } from "node:fs";
 import { basename, join } from "node:path";
 import { describe, test } from "node:test";
+import { applyPrune } from "../../providers/backup/apply-prune.ts";
 import { probeBackupStatus } from "../../providers/backup/collect-status.ts";
+import { pruneStep } from "../../providers/backup/retention.ts";
 import { keepSets, keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
 import { isIntactLocally } from "../../providers/backup/store/stored-sets.ts";
 import { setUnsignedMark } from "../../providers/backup/store/unsigned-files.ts";
+import type { StepContext } from "../../providers/engine/lifecycle/session.ts";
+import { withStaying } from "../../providers/engine/model/change-edits.ts";
 import { scheduleOf } from "../../providers/engine/model/schedule.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
+import { asMasters } from "../../providers/formats/roles.ts";
 import { etcdSnapshot } from "../../providers/resources/etcd-snapshot/resource.ts";
 import { masterBackup } from "../../providers/resources/master-backup/resource.ts";
 import { fc } from "../support/fast-check.ts";
@@ -37,6 +43,20 @@ test("both resources prune last, after their other steps and the drill have fini
   ]);
 });
 
+test("the step follows the settings, and spares a host that is out of service", async () => {
+  const site = new BackupSite(9);
+  await site.store([1, 2, 3]);
+  const { change } = removalPlanOf(4, [3]);
+  const settings = { ...change.settings, backup: { ...change.settings.backup, directory: site.directory, keep: 2 } };
+  const context = {
+    change: withStaying({ ...change, settings }, asMasters({ m0: "192.0.2.1", m1: "192.0.2.2" })),
+    session: { ...site.folder, set: setOfDay(3), host: (name: string) => site.host(name) },
+    log: () => undefined,
+  };
+  await applyPrune(context as unknown as StepContext, pruneStep(settings.backup, ["m1"]));
+  assert.deepEqual([site.days("master", "m0"), site.days("master", "m1")], [onBothSides(2, 3), onBothSides(1, 2, 3)]);
+});
+
 test("a recovery's source is kept until it is released, and a member's data is never deleted", async () => {
   const site = new BackupSite(1);
   await site.store([1]);
@@ -45,7 +65,7 @@ test("a recovery's source is kept until it is released, and a member's data is n
   await site.store([3]);
   await site.night(4);
   assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 4));
-  rmSync(keptSetsPath(site.archive, setOfDay(2)));
+  renameSync(keptSetsPath(site.archive, setOfDay(2)), keptSetsPath(site.archive, "released"));
   await site.night(5);
   assert.deepEqual([site.days("etcd-snapshot"), existsSync(data.archive)], [onBothSides(5), true]);
 });
@@ -236,6 +256,15 @@ test("the hosts are pruned even if the local copies are moved elsewhere every da
   assert.deepEqual(site.days("master", "m0"), { here: [4], there: [3, 4] });
 });
 
+test("an empty file on a host does not count, even if this machine has no copy to compare it with", async () => {
+  const site = new BackupSite(2);
+  await site.store([1, 2]);
+  writeFileSync(site.file("master", "m0", 2).path, "");
+  rmSync(site.archive, { recursive: true });
+  await site.night(3);
+  assert.deepEqual(site.days("master", "m0").there, [1, 2, 3]);
+});
+
 test("a file with another name, without a manifest, or of another size is neither counted nor removed", async () => {
   const site = new BackupSite(2);
   await site.store([1, 2]);
@@ -291,6 +320,18 @@ describe("a host without room", () => {
     assert.deepEqual(setsLeft(site, "path"), sets);
     assert.deepEqual(setsLeft(site, "path", "m1"), [...setsLeft(site, "archive").slice(1)]);
     assert.equal(setsLeft(site, "archive").length, 5);
+  });
+
+  test("needs room for a snapshot only if it is a member of etcd, and counts what has expired", async () => {
+    const site = new BackupSite(3);
+    await site.store([1, 2, 3, 4]);
+    const paths = [1, 2, 3, 4].map(
+      (day) => storeBackup({ ...site.where, bytes: 2048 }, "master", "m2", setOfDay(day)).path,
+    );
+    site.room = 7;
+    await site.prune(setOfDay(4));
+    assert.deepEqual(paths.map(existsSync), [false, false, true, true]);
+    assert.deepEqual(site.days("master", "m1").there, [4]);
   });
 
   test("keeps this run's set, a drilled set, and what is damaged here", async () => {
@@ -407,6 +448,24 @@ describe("hashing", () => {
       assert.equal(Math.floor((bytesRead() - before) / bytes), 2);
     }
     assert.match(site.warnings.at(-1) ?? "", /are damaged .* and 9 more/);
+  });
+
+  test("covers two older sets besides the new one, and leaves no marks of deleted sets", async () => {
+    const site = new BackupSite(3);
+    const marks = () => readdirSync(join(site.archive, "_checks")).sort();
+    await site.store([1], { hosts: ["m0"] });
+    await site.night(2, { hosts: ["m0"] });
+    assert.deepEqual(marks(), [setOfDay(1), setOfDay(2)]);
+    const files = [1, 2].map((day) => site.file("master", "m0", day));
+    for (const { archive } of files) damageFile(archive);
+    await site.night(3, { hosts: ["m0"] });
+    assert.deepEqual(
+      files.map((file) => site.isKnownDamaged(file)),
+      [true, true],
+    );
+    site.keep = 1;
+    await site.night(4, { hosts: ["m0"] });
+    assert.deepEqual([marks(), readdirSync(join(site.archive, "m0")).length], [[setOfDay(4)], 4 * 2]);
   });
 
   test("gets to a set whose last check has a date in the future", async () => {

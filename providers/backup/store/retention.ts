@@ -119,7 +119,7 @@ async function checkInRotation(
   return { copies, hashedSets: due.map(({ name }) => name) };
 }
 
-function warnAboutIgnored(copies: readonly LocalCopy[], { current, now, catalogue, warn }: PruneOptions): void {
+function warnAboutIgnored(copies: readonly LocalCopy[], { now, catalogue, warn }: PruneOptions): void {
   for (const text of catalogue.describeUnclear()) warn(text);
   for (const text of describeLostKeys(copies)) warn(text);
   const futureSets = backupSetsOf(copies, now).flatMap(({ name, isFutureDated }) => (isFutureDated ? name : []));
@@ -128,7 +128,7 @@ function warnAboutIgnored(copies: readonly LocalCopy[], { current, now, catalogu
       `${catalogue.archive} contains backup sets that are dated in the future: ${truncatedList(futureSets, 3)}. They do not count toward \`backup.keep\`, and are not deleted automatically. ` +
         "Check this machine's clock. If the clock is correct, delete these backup sets manually, on this machine and on the hosts.",
     );
-  const damagedFiles = copies.flatMap((file) => (file.verified || file.set === current ? [] : file.archive));
+  const damagedFiles = copies.flatMap((file) => (file.verified ? [] : file.archive));
   if (damagedFiles.length > 0)
     warn(
       `These backup files are damaged (they do not match their .json manifests), so they do not count toward \`backup.keep\`: ${truncatedList(damagedFiles, 3)}. ` +

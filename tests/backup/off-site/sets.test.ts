@@ -75,6 +75,7 @@ describe("with remoteKeep: 2 on day 9", () => {
     { path: `${setOfDay(day)}/00000000-${ownCa}/${marker}.age`, bytes: 1 },
   ];
   const both = { masters: ["m0", "m1"] };
+  const withKey = { labels: ["keys-01234567.age"] };
   const cases: Record<string, [uploads: Record<number, RemoteObject[]>, kept: number[]]> = {
     "the newest two sets stay": [{}, [8, 9]],
     "incomplete, damaged and unfinished sets do not count": [
@@ -96,6 +97,19 @@ describe("with remoteKeep: 2 on day 9", () => {
       { 1: uploadOn(1, both), 2: marked(2, "drilled-1"), 4: marked(4, "drilled-2", uploadOn(4, { ...both, key })) },
       [1, 2, 4, 8, 9],
     ],
+    "a damaged set replaces neither a host's last archive nor the last drilled set": [
+      { 1: uploadOn(1, both), 2: marked(2, "drilled-1"), 4: marked(4, "drilled-2", uploadOn(4, both).slice(1)) },
+      [1, 2, 4, 8, 9],
+    ],
+    "a key's last set stays, and so does a later one that is damaged or forged": [
+      {
+        1: uploadOn(1, withKey),
+        2: uploadOn(2, withKey),
+        3: uploadOn(3, withKey).slice(1),
+        4: uploadOn(4, { ...withKey, key }),
+      },
+      [2, 3, 4, 8, 9],
+    ],
     "a recovery's set stays": [{ 3: marked(3, `kept-${setOfDay(4)}`) }, [3, 8, 9]],
     "sets from the future neither count nor expire": [{ 900: uploadOn(900) }, [8, 9, 900]],
   };
@@ -103,7 +117,12 @@ describe("with remoteKeep: 2 on day 9", () => {
     test(title, () => {
       const nights = Object.fromEntries([1, 2, 3, 4, 5, 6, 7, 8, 9].map((day) => [day, uploadOn(day)]));
       const sets = setsIn(...Object.values<RemoteObject[]>({ ...nights, ...uploads }));
-      const isExpired = offSiteExpiry(sets, { keep: 2, current: setOfDay(9), keptSets: [] });
+      // The order of the sets must not matter.
+      const isExpired = offSiteExpiry([...sets.slice(2), ...sets.slice(0, 2)], {
+        keep: 2,
+        current: setOfDay(9),
+        keptSets: [],
+      });
       assert.deepEqual(
         sets.flatMap(({ name }) => (isExpired(name) ? [] : name)).sort(),
         kept.map((day) => setOfDay(day)),

@@ -19,25 +19,25 @@ import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { planBackups } from "../../../providers/backup/plan.ts";
 import { findReasonNotToDestroy } from "../../../providers/checks/destroying-credentials.ts";
-import { destroyFilesScript } from "../../../providers/cluster/credentials/destroy-script.ts";
+import { destroyFilesScript, plannedShredCommands } from "../../../providers/cluster/credentials/destroy-script.ts";
 import { hashedFilesScript, parseHashedFiles } from "../../../providers/cluster/credentials/facts.ts";
 import { destroyableCredentials } from "../../../providers/cluster/credentials/table.ts";
 import { masterPaths } from "../../../providers/cluster/paths.ts";
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
-import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
+import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, KnownIdentities, World } from "../../../providers/engine/model/world.ts";
 import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { machineOf, systemUuidPath } from "../../../providers/formats/machines.ts";
-import { asEtcdMembers } from "../../../providers/formats/roles.ts";
+import { asEtcdMembers, asNodes } from "../../../providers/formats/roles.ts";
 import type { Refusal } from "../../../providers/formats/text/refusal.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { readLocalMachine } from "../../../providers/remote/machine/local-host.ts";
 import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
 import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
-import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
+import { planReport, planVerification } from "../../../providers/resources/retirement-report/plan.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
 import {
   changeWithout,
@@ -364,6 +364,7 @@ describe("on a host that only records its scripts", () => {
   const refused = async (why: RegExp, situation?: Situation): Promise<void> => {
     await assert.rejects(destroyRecorded(key, situation), (error: Refusal) => {
       assert.equal(error.code, "credentials-kept");
+      assert.match(error.message, /^The credentials on master-3\S+ were not destroyed/);
       assert.match(error.message, why);
       assert.match(
         error.message,
@@ -443,6 +444,7 @@ describe("on a host that only records its scripts", () => {
       archived(key, { entries });
       await destroyRecorded(key);
       assert.deepEqual(scripts(), isDestroyed ? [destroying(key)] : []);
+      assert.equal(lines.at(-1)?.endsWith(`no backup archive has a copy: ${caKey}`), !isDestroyed);
     });
   it("the intact archives add up, and an altered one adds nothing", async () => {
     const [config, user] = [{ [masterConfig]: "config" }, { [kubeconfig]: "user" }];
@@ -491,7 +493,7 @@ describe("on a host that only records its scripts", () => {
   });
   it("nothing is destroyed unless fresh facts show that the host has left", async () => {
     archived(key);
-    await refused(/credentials on master-3\S+ were not destroyed[^]*the host is still an etcd member/, {
+    await refused(/the host is still an etcd member/, {
       world: before.world,
     });
     await refused(/the host is unreachable/, { world: unreachable(retiredChange, name) });
@@ -652,7 +654,39 @@ describe("the plan", () => {
     const withoutNode = withCluster(before.world, ({ nodes }) => ({
       nodes: nodes.filter((node) => node.name !== name),
     }));
-    assert.deepEqual(kinds(withoutNode, change), ["destroy-credentials", "report"]);
+    const [first, second] = planReport(withoutNode, leavesEtcd(change), resourceChain);
+    assert.deepEqual([first?.do, second?.do === "report" && second.as], ["destroy-credentials", "etcd"]);
+    assert.deepEqual(first?.commands, plannedShredCommands(destroyableCredentials(name, "/backup", "etcd")));
+  });
+  it("only reports on a node, which has no backup", () => {
+    const leavesAsNode = withLeaving(change, asNodes({ [name]: masterAddress(3) }));
+    assert.deepEqual(
+      planReport(before.world, leavesAsNode, resourceChain).map((step) => step.do === "report" && step.as),
+      ["node"],
+    );
+  });
+  it("only the first report runs beside the verification, and a master's names no role", () => {
+    const steps = planReport(before.world, changeWithout(4, [2, 3]), resourceChain);
+    assert.deepEqual(
+      steps.map((step) => [step.host, step.beside, "as" in step]),
+      [
+        [master(2), true, false],
+        [name, undefined, false],
+      ],
+    );
+  });
+  it("the verification counts from the start of an API server only, and needs a master", () => {
+    const since = 2e9;
+    const listeners = [
+      { port: 2379, since: since + 1 },
+      { port: 8443, since },
+    ];
+    const world = withMaster(before.world, master(1), { listeners });
+    assert.deepEqual(
+      planVerification(world, change).map((step) => "since" in step && step.since),
+      [since],
+    );
+    assert.deepEqual(planVerification(world, withStaying(change, {})), []);
   });
   it("only the leaving host's backup includes credentials outside the usual folders", () => {
     const backups = (of: Change) => planBackups(before.world, of).map((step) => step.withCredentials === true);

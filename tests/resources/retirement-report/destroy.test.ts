@@ -500,7 +500,7 @@ describe("on a host that only records its scripts", () => {
   });
   it("nothing is destroyed on the machine that runs this program", async () => {
     const local = await readLocalMachine();
-    const own = { ...local, machineId: local.machineId || machine };
+    const own = { ...local, machineId: local.machineId || machine, hostname: local.hostname ?? "" };
     archived(key, own);
     const world = withMaster(retiredChange, name, ({ identity }) => ({ identity: { ...identity, ...own } }));
     await refused(/pulumi is running on the retired host itself/, { world, known: { [name]: { machine: own } } });

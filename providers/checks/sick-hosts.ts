@@ -20,7 +20,7 @@ import { type HostAddresses, ifKnown, ifReachable } from "../formats/facts.ts";
 import { explanationText } from "../formats/text/explained-error.ts";
 import { escapeAsOneLine, truncatedList } from "../formats/text/quote.ts";
 import { type Advice, noAdvice, powerOffAdvice, retireEtcdHostAdvice, retireMasterAdvice } from "./broken-hosts.ts";
-import { refusalOf } from "./diagnosis/refusals.ts";
+import { refusalOf } from "./finding-refusals.ts";
 
 export const checkSickHosts: PreflightCheck = (world, change, before) =>
   mergeCheckResults([

@@ -6,7 +6,7 @@ import { diagnosisText } from "../../commands/doctor/page.ts";
 import { sicknesses } from "../../simulator/model/sicknesses.ts";
 import { examineHosts } from "../../providers/actions/fitness/collect.ts";
 import { diagnoseCluster } from "../../providers/checks/diagnosis/diagnose.ts";
-import { refusalsOfCauses } from "../../providers/checks/diagnosis/refusals.ts";
+import { refusalsOfCauses } from "../../providers/checks/finding-refusals.ts";
 import { type Finding, withCauses } from "../../providers/engine/model/health/findings.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { isReachable } from "../../providers/formats/facts.ts";

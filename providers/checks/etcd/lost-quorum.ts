@@ -31,7 +31,7 @@ import { describeMachineChange } from "../../formats/machines.ts";
 import { asEtcdMembers } from "../../formats/roles.ts";
 import { cliCommand, pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { refusalOf } from "../diagnosis/refusals.ts";
+import { refusalOf } from "../finding-refusals.ts";
 
 const hasReadyApi = ({ hosts }: World): boolean =>
   Object.values(hosts).some((facts) => ifReachable(facts)?.readiness.ready);

@@ -20,7 +20,7 @@ import { verbatim } from "../../formats/text/explained-error.ts";
 import { cliCommand, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, type Remedy, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { refusalOf } from "../diagnosis/refusals.ts";
+import { refusalOf } from "../finding-refusals.ts";
 import { refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
 import { describeLostQuorum, recoverAdvice } from "./lost-quorum.ts";
 import { refuseSeparateClusters } from "./separate-clusters.ts";

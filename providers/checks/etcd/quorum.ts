@@ -31,7 +31,7 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { powerOffAdvice } from "../broken-hosts.ts";
 import { hasRetirementBegun } from "../dependents/check.ts";
-import { refusalOf } from "../diagnosis/refusals.ts";
+import { refusalOf } from "../finding-refusals.ts";
 import { unreachableMemberIds } from "../list-of-masters/undeclared-masters.ts";
 
 export const checkQuorum: PreflightCheck = (world, change, before) => {

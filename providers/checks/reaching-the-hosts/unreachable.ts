@@ -40,7 +40,7 @@ import {
   retireInsteadAdvice,
   retireMasterAdvice,
 } from "../broken-hosts.ts";
-import { refusalOf } from "../diagnosis/refusals.ts";
+import { refusalOf } from "../finding-refusals.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before, _plans, findings) => {
   const faultsAt = (name: string, ...components: HealthComponent[]): Finding[] =>

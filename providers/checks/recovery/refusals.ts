@@ -34,7 +34,7 @@ import { cliCommand, manualPathInProject } from "../../formats/text/own-command.
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import { describeSpace } from "../backups.ts";
-import { refusalOf } from "../diagnosis/refusals.ts";
+import { refusalOf } from "../finding-refusals.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
 import { fileEntries } from "../master-comparison/compare.ts";
 import { refuseRevivedHosts } from "./later-runs.ts";

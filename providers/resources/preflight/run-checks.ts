@@ -9,7 +9,7 @@ import { checkCaHandOver } from "../../checks/certificate-authorities.ts";
 import { checkCordonedMasters, checkDegradedMasters } from "../../checks/degraded-masters.ts";
 import { checkReturningKeepalived } from "../../checks/dependents/addresses.ts";
 import { checkDependents, checkReturningEgress } from "../../checks/dependents/check.ts";
-import { refusalsOfCauses } from "../../checks/diagnosis/refusals.ts";
+import { refusalsOfCauses } from "../../checks/finding-refusals.ts";
 import { diagnoseCluster } from "../../checks/diagnosis/diagnose.ts";
 import { checkDrains, checkTerminatingPods } from "../../checks/drain.ts";
 import { checkEtcdRejoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";

@@ -1,10 +1,10 @@
 /** Turns the findings that block a change into refusals. A symptom that outlives its cause is refused in the next run. */
-import type { PreflightResult } from "../../engine/model/check-result.ts";
-import { type Finding, explains, rootOf } from "../../engine/model/health/findings.ts";
-import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
-import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
-import type { Advice } from "../broken-hosts.ts";
+import type { PreflightResult } from "../engine/model/check-result.ts";
+import { type Finding, explains, rootOf } from "../engine/model/health/findings.ts";
+import { linesOfParagraphs } from "../formats/text/explained-error.ts";
+import type { RefusalCode } from "../formats/text/refusal-codes.ts";
+import { Refusal } from "../formats/text/refusal.ts";
+import type { Advice } from "./broken-hosts.ts";
 
 interface Blocking {
   readonly code: RefusalCode;

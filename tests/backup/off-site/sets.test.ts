@@ -75,6 +75,7 @@ describe("with remoteKeep: 2 on day 9", () => {
     { path: `${setOfDay(day)}/00000000-${ownCa}/${marker}.age`, bytes: 1 },
   ];
   const both = { masters: ["m0", "m1"] };
+  const resized = (upload: RemoteObject[]) => upload.map((object) => ({ ...object, bytes: 8 }));
   const withKey = { labels: ["keys-01234567.age"] };
   const cases: Record<string, [uploads: Record<number, RemoteObject[]>, kept: number[]]> = {
     "the newest two sets stay": [{}, [8, 9]],
@@ -98,20 +99,21 @@ describe("with remoteKeep: 2 on day 9", () => {
       [1, 2, 4, 8, 9],
     ],
     "a damaged set replaces neither a host's last archive nor the last drilled set": [
-      { 1: uploadOn(1, both), 2: marked(2, "drilled-1"), 4: marked(4, "drilled-2", uploadOn(4, both).slice(1)) },
+      { 1: uploadOn(1, both), 2: marked(2, "drilled-1"), 4: marked(4, "drilled-2", resized(uploadOn(4, both))) },
       [1, 2, 4, 8, 9],
     ],
     "a key's last set stays, and so does a later one that is damaged or forged": [
       {
         1: uploadOn(1, withKey),
         2: uploadOn(2, withKey),
-        3: uploadOn(3, withKey).slice(1),
+        3: resized(uploadOn(3, withKey)),
         4: uploadOn(4, { ...withKey, key }),
       },
       [2, 3, 4, 8, 9],
     ],
     "a recovery's set stays": [{ 3: marked(3, `kept-${setOfDay(4)}`) }, [3, 8, 9]],
     "sets from the future neither count nor expire": [{ 900: uploadOn(900) }, [8, 9, 900]],
+    "nor do they replace a host's last archive": [{ 1: uploadOn(1, both), 900: uploadOn(900, both) }, [1, 8, 9, 900]],
   };
   for (const [title, [uploads, kept]] of Object.entries(cases))
     test(title, () => {

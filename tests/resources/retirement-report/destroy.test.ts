@@ -303,7 +303,7 @@ describe("on a host that only records its scripts", () => {
   ];
   const key: Files = { [caKey]: "ca key" };
   const hashed = (files: Files) => Object.entries(files).map(([path, text]) => ({ path, sha256: sha256(text) }));
-  const destroying = (files: Files): string => destroyFilesScript(machineOf(machine), hashed(files));
+  const destroying = (files: Files): string => destroyFilesScript(machineOf(machine), hashed(files), root());
   const numberedKeys = (count: number): Files =>
     Object.fromEntries(Array.from({ length: count }, (_, n) => [`/etc/etcd/generated_certs/${n}.key`, `key ${n}`]));
   const archiveOfDay = (day: number, files: Files, more: object = {}): string => {
@@ -334,7 +334,7 @@ describe("on a host that only records its scripts", () => {
   function destroyRecorded(files: Files, situation: Situation = {}): Promise<void> {
     const { world = retiredChange, known = identities, searched = table, real = {}, stderr } = situation;
     const ask = (script: string) => {
-      assert.equal(script, hashedFilesScript(searched));
+      assert.equal(script, hashedFilesScript(searched, root()));
       const listing = hashed(files)
         .filter(
           ({ path }) =>
@@ -358,7 +358,11 @@ describe("on a host that only records its scripts", () => {
       host: (asked: string) => (asked === name ? { name, ask, run } : assert.fail(asked)),
     });
     const sharedFacts = { ...noSharedFacts, identities: known };
-    return destroyCredentials({ ...rest, session, sharedFacts, change: situation.change ?? change }, { host: name });
+    return destroyCredentials(
+      { ...rest, session, sharedFacts, change: situation.change ?? change },
+      { host: name },
+      root(),
+    );
   }
 
   const refused = async (why: RegExp, situation?: Situation): Promise<void> => {

@@ -1,6 +1,7 @@
 /** Predicts the pods that a drain evicts and the PodDisruptionBudgets (PDBs) that block or slow it. */
 import { type Pdb, type PdbFacts, selectsPod } from "../../cluster/api/disruption-budgets.ts";
 import { type PodFacts, controllerKey, staysOnNode } from "../../cluster/api/facts.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
@@ -102,8 +103,7 @@ export const listFirstFive = (items: readonly string[]): string => truncatedList
 /** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions, and requires 2 healthy pods (healthy now: 2 of 2)`. */
 export function describePdb(pdb: Pdb): string {
   const { allowed, healthy, desired, expected, rule } = pdb;
-  const disruptions = allowed === 1 ? "1 disruption" : `${allowed} disruptions`;
-  return `${namespacedName(pdb)}${rule === "" ? "" : ` (${rule})`} allows ${disruptions}, and requires ${desired} healthy ${desired === 1 ? "pod" : "pods"} (healthy now: ${healthy} of ${expected})`;
+  return `${namespacedName(pdb)}${rule === "" ? "" : ` (${rule})`} allows ${pluralize(allowed, "disruption")}, and requires ${pluralize(desired, "healthy pod")} (healthy now: ${healthy} of ${expected})`;
 }
 
 export function describeRemainingPods(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown): string {

@@ -149,7 +149,7 @@ function findObstacles(
     ...(kubelet ? [kubelet] : []),
     ...mountProblems(checked),
     ...configProblems(checked),
-    ...networkProblems(checked),
+    ...(facts.isCutOff ? [cutOffProblem(checked)] : []),
   ];
 }
 
@@ -267,15 +267,12 @@ function* mountProblems({ name, work, facts, node: { pods = [] } }: CheckedHost)
     };
 }
 
-function* networkProblems({ name, work, facts, host }: CheckedHost): Generator<Obstacle> {
-  if (facts.isCutOff)
-    yield {
-      code: "host-cut-off",
-      summary: `${name} cannot reach any etcd member.`,
-      details: `It could not connect to ${listPaths(peersToReach(work, host))}.`,
-      fix: `Repair the network or the firewalls between these hosts. Begin with \`iptables -S\` and \`ip route\` on ${name}.`,
-    };
-}
+const cutOffProblem = ({ name, work, host }: CheckedHost): Obstacle => ({
+  code: "host-cut-off",
+  summary: `${name} cannot reach any etcd member.`,
+  details: `It could not connect to ${listPaths(peersToReach(work, host))}.`,
+  fix: `Repair the network or the firewalls between these hosts. Begin with \`iptables -S\` and \`ip route\` on ${name}.`,
+});
 
 export const forcedClusterProblem = (name: string): Obstacle => ({
   code: "force-new-cluster",

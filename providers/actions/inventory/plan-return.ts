@@ -1,17 +1,17 @@
 /** Plans to add healthy masters that are missing from the inventory, using their lines in its backup copies. */
-import { withOnlyStaying } from "../../engine/model/change-edits.ts";
-import { caHostsAfterReturn } from "./leaving.ts";
 import { type InventoryFacts, hostVarsOf, originalHostVarsPath } from "../../cluster/inventory/facts.ts";
+import { withOnlyStaying } from "../../engine/model/change-edits.ts";
 import { returningMasters, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type MissingEntry, tryMissingEntries, namesOfEntries } from "../../engine/model/inventory.ts";
+import { type MissingEntry, inventoryHost, namesOfEntries, tryMissingEntries } from "../../engine/model/inventory.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { filterKeys, groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { caHostsAfterReturn } from "./leaving.ts";
 import { type PlannedEdit, refuseDirtyFiles } from "./plan-commit.ts";
-import { type InventoryPlan, inventorySteps, planInventory, planRemoval } from "./plan.ts";
+import { type InventoryPlan, inventorySteps, isInventoryLocal, planInventory, planRemoval } from "./plan.ts";
 import {
   type EditedInventoryFile,
   describeRestore,
@@ -79,9 +79,8 @@ function planHostVarsRestore(inventory: InventoryFacts, absentHosts: readonly Mi
     return [...savedVars].flatMap(([varsPath, [newestCopy]]) => (existingPaths.includes(varsPath) ? [] : newestCopy));
   });
   if (paths.length === 0) return [];
-  const { host } = change.settings.inventory;
   const title = `move ${paths.join(", ")} back into host_vars`;
-  return [{ do: "restore-host-vars", host: host ?? "this machine", local: host === undefined, paths, title }];
+  return [{ do: "restore-host-vars", host: inventoryHost(change), local: isInventoryLocal(change), paths, title }];
 }
 
 /** Plans only the steps that restore missing masters, and ignores any leaving hosts. */

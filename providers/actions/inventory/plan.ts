@@ -118,7 +118,7 @@ export const inventorySteps = (
   ...stepsAfter,
 ];
 
-const isInventoryLocal = ({ settings }: Change): boolean => settings.inventory.host === undefined;
+export const isInventoryLocal = ({ settings }: Change): boolean => settings.inventory.host === undefined;
 
 function moveHostVarsSteps(paths: readonly string[], change: Change): Step[] {
   if (paths.length === 0) return [];

@@ -134,7 +134,16 @@ async function applyPerHost(
   { chains, atOnce }: ScheduleStage,
 ): Promise<void> {
   const total = chains.length;
-  const { count: countHost, stop } = startHostCounter(total, progress, plan.begin);
+  let [doneCount, reportedAt] = [0, Date.now()];
+  // Progress is reported after every 10 hosts, and after 10 s without a report.
+  const report = () => {
+    reportedAt = Date.now();
+    const { size } = progress.postponed;
+    plan.begin(`processed ${doneCount} of ${total} hosts${size === 0 ? "" : `, ${size} postponed`}`);
+  };
+  const timer = setInterval(() => {
+    if (Date.now() - reportedAt >= 9500) report();
+  }, 10_000);
   plan.begin(`working on ${pluralize(total, "host")}, at most ${atOnce} at a time …`);
   try {
     await runConcurrently(chains, atOnce, async (chain) => {
@@ -149,34 +158,12 @@ async function applyPerHost(
       }
       if (progress.postponed.has(host))
         context.log(`     postponed ${host}: ${progress.postponed.get(host) ?? ""}`, "wait");
-      countHost();
+      doneCount += 1;
+      if (doneCount % 10 === 0 || doneCount === total) report();
     });
   } finally {
-    stop();
+    clearInterval(timer);
   }
-}
-
-/** Reports progress after every 10 hosts, and after 10 s without a report. */
-function startHostCounter(
-  total: number,
-  progress: StepProgress,
-  log: (text: string) => void,
-): { count: () => void; stop: () => void } {
-  let [doneCount, reportedAt] = [0, Date.now()];
-  const report = () => {
-    reportedAt = Date.now();
-    log(
-      `processed ${doneCount} of ${total} hosts${progress.postponed.size === 0 ? "" : `, ${progress.postponed.size} postponed`}`,
-    );
-  };
-  const timer = setInterval(() => {
-    if (Date.now() - reportedAt >= 9500) report();
-  }, 10_000);
-  const countHost = () => {
-    doneCount += 1;
-    if (doneCount % 10 === 0 || doneCount === total) report();
-  };
-  return { count: countHost, stop: () => clearInterval(timer) };
 }
 
 /**

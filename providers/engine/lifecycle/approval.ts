@@ -60,25 +60,16 @@ export function requirePreviewedPlan(): PlanDocument {
 export function outdatedApprovalRefusals(world: World, change: Change, isPreliminary: boolean): Refusal[] {
   if (process.env[approvedPlanEnvVar] === undefined) return [];
   const plan = requirePreviewedPlan();
+  const fix = `Review the new plan with \`${pulumiCli("preview")}\`, and approve that plan if it is correct.`;
   if ((plan.recovery ?? false) !== isPreliminary)
     return [
-      new Refusal("not-approved", {
-        summary: "A host has failed or come back since the plan was approved.",
-        fix: `Review the new plan with \`${pulumiCli("preview")}\`, and approve that plan if it is correct.`,
-      }),
+      new Refusal("not-approved", { summary: "A host has failed or come back since the plan was approved.", fix }),
     ];
-  return changedFiles(plan, world, change).map(
-    (file) =>
-      new Refusal(
-        "file-changed",
-        {
-          summary: `${file} has changed since the plan was approved.`,
-          details: "The approved plan edits this file, and is based on its earlier content.",
-          fix: `Review the new plan with \`${pulumiCli("preview")}\`, and approve that plan if it is correct.`,
-        },
-        { about: file },
-      ),
-  );
+  return changedFiles(plan, world, change).map((file) => {
+    const summary = `${file} has changed since the plan was approved.`;
+    const details = "The approved plan edits this file, and is based on its earlier content.";
+    return new Refusal("file-changed", { summary, details, fix }, { about: file });
+  });
 }
 
 export function changedFiles({ parts }: Pick<PlanDocument, "parts">, world: World, change: Change): string[] {

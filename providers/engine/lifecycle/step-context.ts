@@ -1,7 +1,7 @@
 /** Helpers that many steps use: finding a host, polling, querying the cluster, editing files and stopping services. */
 import { type ClusterFacts, type PodFacts, parseClusterFacts } from "../../cluster/api/facts.ts";
 import { endpointsProbe, nodeListProbe, podsProbe } from "../../cluster/api/probe.ts";
-import { unitCommand } from "../../cluster/commands.ts";
+import { ocAsAdmin, unitCommand } from "../../cluster/commands.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { encodeText } from "../../formats/text/encoding.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
@@ -86,6 +86,14 @@ export const fastPollAtFirst = (pauseCount: number): number => (pauseCount < 120
 
 /** The path of the copy that is saved before a file is edited. It includes the run's id, so no copy is overwritten. */
 export const savedCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
+
+/** Runs `oc` as the cluster's administrator on a master. `what` names the work in an error. */
+export const runOcOn = (
+  context: StepContext,
+  master: string,
+  args: readonly string[],
+  what: string,
+): Promise<unknown> => remoteHostOf(context, master).run(ocAsAdmin(args), { what, deadline: 60 });
 
 export const queryNodes = async (context: StepContext, host: string): Promise<ClusterFacts["nodes"]> =>
   (await queryCluster(context, host, nodeListProbe(), "nodes")).nodes;

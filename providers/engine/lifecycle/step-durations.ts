@@ -1,5 +1,6 @@
 /** Estimates the duration of a step from earlier runs on this cluster, or else from measurements with the binaries of 3.11. */
 import { median } from "../../formats/collections.ts";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import type { RecordEntry } from "../../remote/record/entries.ts";
 import type { Step } from "../model/step.ts";
 import { readTranscriptTail } from "./transcript-end.ts";
@@ -52,14 +53,8 @@ export async function loadStepEstimator(archive: string): Promise<(step: Step) =
 
 function parseDoneStep(line: string): { kind: string; seconds: number } | undefined {
   if (!line.includes('"kind":"step"') || !line.includes('"result":"done"')) return undefined;
-  try {
-    const entry = JSON.parse(line) as RecordEntry;
-    if (entry.kind !== "step" || entry.state !== "end") return undefined;
-    return {
-      kind: entry.resource === "Controllers" && entry.does === "disable-manifest" ? "leases" : entry.does,
-      seconds: entry.seconds,
-    };
-  } catch {
-    return undefined;
-  }
+  const entry = tryOrUndefined(() => JSON.parse(line) as RecordEntry);
+  if (entry?.kind !== "step" || entry.state !== "end") return undefined;
+  const kind = entry.resource === "Controllers" && entry.does === "disable-manifest" ? "leases" : entry.does;
+  return { kind, seconds: entry.seconds };
 }

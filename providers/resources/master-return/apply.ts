@@ -5,10 +5,16 @@ import { apiRestartSeconds, findListeningPid, queryReadiness } from "../../actio
 import { probeEgress } from "../../cluster/api/collect.ts";
 import { type EgressFacts, patchSubnetArgs } from "../../cluster/api/egress.ts";
 import type { ClusterNode } from "../../cluster/api/facts.ts";
-import { masterLogsCommand, ocAsAdmin, unitCommand } from "../../cluster/commands.ts";
+import { masterLogsCommand, unitCommand } from "../../cluster/commands.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { pollUntilDone, queryNodes, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
+import {
+  pollUntilDone,
+  queryNodes,
+  remoteHostOf,
+  requireChangeAllowed,
+  runOcOn,
+} from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
@@ -54,26 +60,23 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
 
 /** Restores a Node's cordon and taints (first, to keep pods off it), labels and egress IPs, then annotates it as restored. */
 export async function restoreNode(context: StepContext, step: Step<"restore-node">): Promise<void> {
-  const runOc = async (args: readonly string[]): Promise<void> => {
+  const changeNode = async (args: readonly string[]): Promise<void> => {
     await requireChangeAllowed(context);
-    const options = {
-      what: `running oc (to set the labels, taints and other settings of the Node ${step.node})`,
-      deadline: 60,
-    };
-    await remoteHostOf(context, step.host).run(ocAsAdmin(args), options);
+    const what = `running oc (to set the labels, taints and other settings of the Node ${step.node})`;
+    await runOcOn(context, step.host, args, what);
   };
   await awaitNode(context, step, "is registered", () => true);
-  for (const args of step.first) await runOc(args);
+  for (const args of step.first) await changeNode(args);
   if (step.sdn !== undefined) await awaitNetwork(context, step.sdn);
   await awaitNode(context, step, "is Ready", ({ ready }) => ready);
   if (step.egress !== undefined) {
     const nodeName = nodeNameOf(step.node, context.change);
     const { patch, taken } = planEgressRestore(nodeName, step.egress, await awaitSubnet(context, step.host, nodeName));
     for (const ip of taken) context.log(formatTakenIp(ip));
-    if (patch !== undefined) await runOc(patchSubnetArgs(nodeName, patch));
+    if (patch !== undefined) await changeNode(patchSubnetArgs(nodeName, patch));
   }
   if (step.isNewMachine) await checkPortsAndDns(context, step.node, step.host);
-  await runOc(step.last);
+  await changeNode(step.last);
 }
 
 const awaitNode = (

@@ -2,9 +2,8 @@
 import { infraWorkloadOf, workloadKey } from "../../actions/drain/capacity.ts";
 import { namespacedName } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
-import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
+import { requireChangeAllowed, runOcOn } from "../../engine/lifecycle/step-context.ts";
 import { leavingHosts } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { everyRole, forRoles, leavingNodeNames } from "../../engine/model/nodes.ts";
@@ -48,8 +47,7 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
     return;
   }
   await requireChangeAllowed(context);
-  const command = ocAsAdmin(scaleArgs({ workload, from, to }));
-  await remoteHostOf(context, host).run(command, { what: `scaling ${name}`, deadline: 60 });
+  await runOcOn(context, host, scaleArgs({ workload, from, to }), `scaling ${name}`);
   await awaitPods(context, { ...waitOptions, what: `${name} has ${pluralize(to, "pod")}` }, (all) =>
     podsOfWorkload(all).length <= to ? undefined : `${name} still has ${pluralize(podsOfWorkload(all).length, "pod")}`,
   );

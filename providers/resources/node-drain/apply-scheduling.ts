@@ -4,9 +4,8 @@ import { listFirstFive } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { probeWorkloads } from "../../cluster/api/collect-capacity.ts";
 import { controllerKey } from "../../cluster/api/facts.ts";
-import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { pollUntilDone, queryNodes, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, queryNodes, remoteHostOf, runOcOn } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { groupBy } from "../../formats/collections.ts";
@@ -58,13 +57,17 @@ export async function awaitEvictedPods(context: StepContext, step: Step<"drain" 
     });
 }
 
+/** Returns whether the Node is in the wanted state afterwards. */
+async function setCordon(context: StepContext, master: string, node: string, isCordoned: boolean): Promise<boolean> {
+  const args = ["adm", isCordoned ? "cordon" : "uncordon", nodeNameOf(node, context.change)];
+  await runOcOn(context, master, args, `running \`oc ${args.join(" ")}\``);
+  return (await queryNodes(context, master)).some(
+    ({ name, unschedulable }) => name === node && unschedulable === isCordoned,
+  );
+}
+
 export async function cordonNode(context: StepContext, step: Step<"cordon">): Promise<void> {
-  const command = ocAsAdmin(["adm", "cordon", nodeNameOf(step.node, context.change)]);
-  await remoteHostOf(context, step.host).run(command, {
-    what: `running \`oc adm cordon ${nodeNameOf(step.node, context.change)}\``,
-    deadline: 60,
-  });
-  if (!(await queryNodes(context, step.host)).some((node) => node.name === step.node && node.unschedulable))
+  if (!(await setCordon(context, step.host, step.node, true)))
     throw new ExplainedError({
       summary: `${step.node} is still schedulable after \`oc adm cordon\`.`,
       fix: `Check whether something else uncordons this Node, then run \`${pulumiCli("up")}\` again.`,
@@ -72,12 +75,7 @@ export async function cordonNode(context: StepContext, step: Step<"cordon">): Pr
 }
 
 export async function uncordonNode(context: StepContext, viaMaster: string, node: string): Promise<void> {
-  const command = ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]);
-  await remoteHostOf(context, viaMaster).run(command, {
-    what: `running \`oc adm uncordon ${nodeNameOf(node, context.change)}\``,
-    deadline: 60,
-  });
-  if (!(await queryNodes(context, viaMaster)).some((candidate) => candidate.name === node && !candidate.unschedulable))
+  if (!(await setCordon(context, viaMaster, node, false)))
     throw new ExplainedError({
       summary: `${node} is still unschedulable after \`oc adm uncordon\`.`,
       details: "Something else may be cordoning this Node.",

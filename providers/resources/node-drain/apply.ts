@@ -129,19 +129,14 @@ const drainError = (code: number, output: string): ExplainedError =>
 async function runDrain(context: StepContext, step: DrainStep): Promise<CommandResult> {
   const { node, flags, timeout } = step;
   const drainStdin = new PassThrough();
-  const runningDrain = remoteHostOf(context, step.host).run(
-    evictScript(nodeNameOf(node, context.change), flags, timeout),
-    {
-      what: `running \`oc adm drain ${nodeNameOf(node, context.change)}\``,
-      deadline: timeout + 30,
-      stdin: () => drainStdin,
-      ok: "any",
-    },
-  );
-  const drainEnd = runningDrain.then(
-    () => "ended",
-    () => "ended",
-  );
+  const nodeName = nodeNameOf(node, context.change);
+  const runningDrain = remoteHostOf(context, step.host).run(evictScript(nodeName, flags, timeout), {
+    what: `running \`oc adm drain ${nodeName}\``,
+    deadline: timeout + 30,
+    stdin: () => drainStdin,
+    ok: "any",
+  });
+  const drainEnd = Promise.allSettled([runningDrain]).then(() => "ended");
   const startedAt = Date.now();
   let reportedAt = startedAt;
   try {

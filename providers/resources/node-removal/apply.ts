@@ -1,8 +1,7 @@
 /** Stops a leaving host's node service, deletes its Node, and verifies that the Node does not register again. */
 import { recordHeartbeats } from "../../actions/collect-cluster.ts";
-import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { disableService, queryNodes, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import { disableService, queryNodes, runOcOn } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
@@ -41,11 +40,8 @@ export const stopNodeService = (context: StepContext, { host, unit }: Step<"stop
 
 export async function deleteNode(context: StepContext, step: Step<"delete-node">): Promise<void> {
   if (!isLeavingNode(step.node, context.change)) await requireMemberGone(context, step.node);
-  const command = ocAsAdmin(["delete", "node", nodeNameOf(step.node, context.change), "--ignore-not-found"]);
-  await remoteHostOf(context, step.host).run(command, {
-    what: `running \`oc delete node ${nodeNameOf(step.node, context.change)}\``,
-    deadline: 60,
-  });
+  const args = ["delete", "node", nodeNameOf(step.node, context.change)];
+  await runOcOn(context, step.host, [...args, "--ignore-not-found"], `running \`oc ${args.join(" ")}\``);
   // A kubelet that could not be stopped may register the Node again, so wait before checking that the Node is gone.
   if (step.unstopped === true) await waitSeconds(2);
   if ((await queryNodes(context, step.host)).some((node) => node.name === step.node))

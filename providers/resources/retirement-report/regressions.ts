@@ -46,6 +46,7 @@ const maxSkewSeconds = 60;
 /** The time that the scheduler gets to retry a pod that it could not schedule. */
 const secondsToReschedule = 30;
 const [maxNames, maxSentences] = [3, 12];
+const noReason = "no reason is reported";
 
 export function findRegressions(
   facts: VerificationFacts,
@@ -90,36 +91,25 @@ function nodeRegressions(
     (since > 0 && node.lastHeard > (since + maxSkewSeconds) * 1000);
   const notReadyNodes = remainingNodes.filter(({ ready }) => !ready);
   const alreadyDownNodes = notReadyNodes.filter(({ name }) => wasReadyByNode[name] === false);
-  const why = ({ message }: NodeHeartbeat): string => (message === "" ? "no reason is reported" : message);
+  const why = ({ message }: NodeHeartbeat): string => message || noReason;
+  const newlyDownNodes = notReadyNodes.filter((node) => !alreadyDownNodes.includes(node));
+  const silentNodes = remainingNodes.filter((node) => node.ready && !hasHeartbeat(node));
   return [
-    ...describeByReason(
-      notReadyNodes.filter((node) => !alreadyDownNodes.includes(node)),
-      (names, isSingle) => transientRegression(`${names} ${isSingle ? "is" : "are"} NotReady: `),
-      why,
+    ...groupsOf(newlyDownNodes, why).map(({ names, is, reason }) =>
+      transientRegression(`${names} ${is} NotReady: ${reason}`),
     ),
-    ...describeByReason(
-      alreadyDownNodes,
-      (names, isSingle) => ({
-        message: `${names} ${isSingle ? "was" : "were"} NotReady before this run, and still ${isSingle ? "is" : "are"}: `,
-        isTransient: false,
-      }),
-      why,
+    ...groupsOf(alreadyDownNodes, why).map(({ names, is, was, reason }) => ({
+      message: `${names} ${was} NotReady before this run, and still ${is}: ${reason}`,
+      isTransient: false,
+    })),
+    ...groupsOf(silentNodes).map(({ names, is }) =>
+      transientRegression(
+        `${names} ${is} marked Ready, but sent no heartbeat since the last API server restart. Check that the node service is running there.`,
+      ),
     ),
-    ...describeByReason(
-      remainingNodes.filter((node) => node.ready && !hasHeartbeat(node)),
-      (names, isSingle) => transientRegression(`${names} ${isSingle ? "is" : "are"} marked Ready, but `),
-      () => "sent no heartbeat since the last API server restart. Check that the node service is running there.",
+    ...groupsOf(nodes.length === 0 ? [] : missingNodes.map((name) => ({ name }))).map(({ names, is, was }) =>
+      transientRegression(`${names} ${was} Ready before this run, but ${is} no longer in the cluster's list of Nodes.`),
     ),
-    ...(nodes.length === 0
-      ? []
-      : describeByReason(
-          missingNodes.map((name) => ({ name })),
-          (names, isSingle) =>
-            transientRegression(
-              `${names} ${isSingle ? "was" : "were"} Ready before this run, but ${isSingle ? "is" : "are"} `,
-            ),
-          () => "no longer in the cluster's list of Nodes.",
-        )),
   ];
 }
 
@@ -132,25 +122,18 @@ function podRegressions(
     leaving.flatMap((host) => (before.pods[host] ?? []).filter(isEvictable).map(controllerKey)),
   );
   const replacements = pendingPods.filter((pod) => pod.controller !== "" && evictedControllers.has(controllerKey(pod)));
-  return describeByReason(
-    replacements.map((pod) => ({ ...pod, name: escapeControls(`${pod.namespace}/${pod.name}`) })),
-    (names, isSingle, { isScheduled, reason }) => ({
-      message: `${names} (replacing ${isSingle ? "an evicted pod" : "evicted pods"}) ${isSingle ? "is" : "are"} Pending: `,
-      isTransient: isScheduled || reason === "" || elapsedSeconds < secondsToReschedule,
-    }),
-    ({ reason }) => (reason === "" ? "no reason is reported" : reason),
-  );
+  const named = replacements.map((pod) => ({ ...pod, name: escapeControls(`${pod.namespace}/${pod.name}`) }));
+  return groupsOf(named, ({ reason }) => reason || noReason).map(({ names, is, reason, first }) => ({
+    message: `${names} (replacing ${is === "is" ? "an evicted pod" : "evicted pods"}) ${is} Pending: ${reason}`,
+    isTransient: first.isScheduled || first.reason === "" || elapsedSeconds < secondsToReschedule,
+  }));
 }
 
-/** Writes one sentence for all items with the same reason, because a cluster may lose 300 Nodes at once. */
-function describeByReason<T extends { readonly name: string }>(
-  items: readonly T[],
-  sentenceStart: (names: string, isSingle: boolean, first: T) => Regression,
-  reason: (item: T) => string,
-): Regression[] {
-  return [...groupBy(items, reason)].map(([why, group]) => {
+/** Groups the items with the same reason for one sentence, because a cluster may lose 300 Nodes at once. */
+function groupsOf<T extends { readonly name: string }>(items: readonly T[], reasonOf: (item: T) => string = () => "") {
+  return [...groupBy(items, reasonOf)].map(([reason, group]) => {
     const names = group.map(({ name }) => name);
-    const { message, isTransient } = sentenceStart(truncatedList(names, maxNames), group.length === 1, group[0]);
-    return { message: `${message}${why}`, isTransient };
+    const [is, was] = group.length === 1 ? (["is", "was"] as const) : (["are", "were"] as const);
+    return { names: truncatedList(names, maxNames), is, was, reason, first: group[0] };
   });
 }

@@ -4,15 +4,16 @@ import { z } from "zod";
 import { backupSetTime } from "../providers/backup/sets.ts";
 import { Catalogue } from "../providers/backup/store/catalogue.ts";
 import { type Ledger, isUnfinished, listOperations } from "../providers/engine/ledger/ledger.ts";
-import { parseLedger } from "../providers/engine/ledger/parse.ts";
-import { type RequestedOperation, requestsOf } from "../providers/engine/ledger/requests.ts";
-import type { OperationKind } from "../providers/engine/ledger/schema.ts";
-import { addressesOfInput } from "../providers/engine/model/inputs.ts";
+import { type RequestedKind, requestsOf } from "../providers/engine/ledger/requests.ts";
 import { checkSettings } from "../providers/formats/check-settings.ts";
+import { groupBy } from "../providers/formats/collections.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { truncatedList } from "../providers/formats/text/quote.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
+import { preflight } from "../providers/resources/preflight/resource.ts";
+import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
 import { projectFolder } from "./project.ts";
+import { ledgerInState } from "./stack-state.ts";
 
 /** Runs a pulumi command and returns its parsed JSON output. */
 export type PulumiQuery = (...args: readonly string[]) => Promise<unknown>;
@@ -21,13 +22,6 @@ const configSchema = z.record(
   z.string(),
   z.object({ value: z.string().optional(), objectValue: z.unknown().optional() }),
 );
-const stateSchema = z.object({
-  deployment: z.object({
-    resources: z
-      .array(z.object({ type: z.string(), inputs: z.record(z.string(), z.unknown()).default({}) }))
-      .default([]),
-  }),
-});
 
 /**
  * @param config the arguments that select the configuration file
@@ -35,7 +29,7 @@ const stateSchema = z.object({
  */
 export async function historyMessage(query: PulumiQuery, config: readonly string[]): Promise<string> {
   const [state, configured] = await Promise.all([query("stack", "export"), query("config", "--json", ...config)]);
-  const [first, last] = ["Preflight", "RetirementReport"].map((type) => ledgerOf(type, state));
+  const [first, last] = [preflight, retirementReport].map((kind) => ledgerInState(state, kind));
   const recovery = await unrecordedRecovery(query, configured).catch(() => undefined);
   return (
     (recovery ? `after the etcd recovery ${recovery}: ` : "") +
@@ -78,37 +72,14 @@ function parseHostSettings(configured: unknown, ...moreKeys: readonly string[]):
   });
 }
 
-function ledgerOf(type: string, state: unknown): Ledger | undefined {
-  const stored = stateSchema.parse(state).deployment.resources.find((resource) => resource.type.endsWith(`:${type}`));
-  if (stored === undefined) return undefined;
-  const inputs = Object.fromEntries(
-    Object.entries(stored.inputs).map(([key, value]) => [key.replace(/^__/, ""), value]),
-  );
-  return parseLedger(inputs, {
-    masters: addressesOfInput(inputs["masters"]),
-    etcdHosts: addressesOfInput(inputs["etcdHosts"]),
-  });
-}
-
-const requestedKinds: Readonly<Record<OperationKind, RequestedOperation["kind"]>> = {
-  retirement: "retire",
-  "member removal": "remove member",
-  "node retirement": "retire node",
-  return: "return",
-  reversal: "return",
-  replacement: "replace",
-  rejoin: "rejoin",
-  adoption: "adopt",
-};
-
-const phrases: Readonly<Record<RequestedOperation["kind"], (names: readonly string[]) => string>> = {
-  adopt: (names) => `adopt ${names.join(", ")}`,
+const phrases: Readonly<Record<RequestedKind, (names: readonly string[]) => string>> = {
+  adoption: (names) => `adopt ${names.join(", ")}`,
   return: (names) => `bring back ${names.join(", ")}`,
-  replace: (names) => `keep the masters, with a new machine for ${names.join(", ")}`,
-  retire: (names) => `retire ${names.join(", ")}`,
-  "remove member": (names) => `remove the etcd member of ${names.join(", ")}`,
+  replacement: (names) => `keep the masters, with a new machine for ${names.join(", ")}`,
+  retirement: (names) => `retire ${names.join(", ")}`,
+  "member removal": (names) => `remove the etcd member of ${names.join(", ")}`,
   rejoin: (names) => `join ${names.join(", ")} to etcd again`,
-  "retire node": (names) =>
+  "node retirement": (names) =>
     `retire ${names.length === 1 ? "the node" : `${names.length} nodes:`} ${truncatedList(names, 10)}`,
 };
 
@@ -120,20 +91,18 @@ export function describeRequests(first: Ledger | undefined, last: Ledger | undef
   const count = Object.keys(settings.masters).length;
   if (first === undefined || last === undefined) return `adopt ${count} ${count === 1 ? "master" : "masters"}`;
   const requests = requestsOf(first, settings);
+  const requested = new Set(Object.values(requests).flat());
   const finished = new Set(listOperations(last).map(({ operation }) => operation.id));
   const resumed = listOperations(first)
     .filter(
       ({ role, operation }) =>
         !finished.has(operation.id) && (isUnfinished(operation) || (role === "node" && operation.state === "done")),
     )
-    .filter(
-      ({ name, role }) =>
-        !requests.some((request) => request.name === name) && !(role === "node" && name in settings.nodes),
-    )
-    .map(({ name, operation }): RequestedOperation => ({ name, kind: requestedKinds[operation.kind] }));
-  const parts = Object.entries(phrases).flatMap(([kind, phrase]) => {
-    const names = [...requests, ...resumed].flatMap((request) => (request.kind === kind ? [request.name] : []));
-    return names.length === 0 ? [] : phrase(names.toSorted());
+    .filter(({ name, role }) => !requested.has(name) && !(role === "node" && name in settings.nodes));
+  const resumedByKind = groupBy(resumed, ({ operation: { kind } }) => (kind === "reversal" ? "return" : kind));
+  const parts = (Object.keys(phrases) as RequestedKind[]).flatMap((kind) => {
+    const names = [...requests[kind], ...(resumedByKind.get(kind) ?? []).map(({ name }) => name)];
+    return names.length === 0 ? [] : phrases[kind](names.toSorted());
   });
   return parts.length > 0 ? parts.join("; ") : "keep the masters as they are";
 }

@@ -1,6 +1,7 @@
 /** Reads the retirements from the Pulumi state, for commands that run without the engine. */
 import { z } from "zod";
 import type { StoredRetirements } from "../providers/checks/follow-up/collect.ts";
+import { type Ledger, emptyLedger } from "../providers/engine/ledger/ledger.ts";
 import { unhideProperties } from "../providers/engine/lifecycle/provider.ts";
 import { storedLedger } from "../providers/engine/lifecycle/resource-ledger.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
@@ -36,14 +37,23 @@ const stateSchema = z.object({
   }),
 });
 
+const resourcesOf = (state: unknown) => stateSchema.parse(state).deployment.resources ?? [];
+
+const findStored = (state: unknown, { type }: { readonly type: string }) =>
+  resourcesOf(state).find((resource) => resource.type === `pulumi-nodejs:dynamic/openshift:${type}`);
+
+/** Returns the ledger in a resource's inputs, or undefined if the exported state lacks that resource. */
+export function ledgerInState(state: unknown, kind: typeof preflight | typeof retirementReport): Ledger | undefined {
+  const stored = findStored(state, kind);
+  return stored && storedLedger(kind, unhideProperties(stored.inputs));
+}
+
 /** @param text the output of `pulumi stack export` */
 export function retirementsInState(text: string): StoredState {
-  const resources = stateSchema.parse(JSON.parse(text)).deployment.resources ?? [];
-  const find = ({ type }: { readonly type: string }) =>
-    resources.find((resource) => resource.type === `pulumi-nodejs:dynamic/openshift:${type}`);
+  const state: unknown = JSON.parse(text);
   return {
-    ledger: storedLedger(preflight, unhideProperties(find(preflight)?.inputs ?? {})),
-    reports: (find(retirementReport)?.outputs["report"] ?? {}) as StoredRetirements["reports"],
-    hasResources: resources.some(({ type }) => !type.startsWith("pulumi:")),
+    ledger: ledgerInState(state, preflight) ?? emptyLedger,
+    reports: (findStored(state, retirementReport)?.outputs["report"] ?? {}) as StoredRetirements["reports"],
+    hasResources: resourcesOf(state).some(({ type }) => !type.startsWith("pulumi:")),
   };
 }

@@ -18,7 +18,10 @@ import { etcdName, masterName, nodeName, quickUp } from "../simulation/support.t
 const [m2, m3, node0, node1] = [masterName(2), masterName(3), nodeName(0), nodeName(1)];
 
 const exported = ({ state }: Stack): unknown => ({
-  resources: Object.entries(state.resources).map(([label, { inputs }]) => ({ type: `openshift:${label}`, inputs })),
+  resources: Object.entries(state.resources).map(([label, { inputs }]) => ({
+    type: `pulumi-nodejs:dynamic/openshift:${label}`,
+    inputs,
+  })),
 });
 
 /** Computes the message from the output that `pulumi config --json` and `pulumi stack export` would give. */

@@ -238,10 +238,8 @@ describe("haproxy on a node", () => {
   it("deleting the node's line retires it only if the host was already declared in both lists", () => {
     const { config } = installed().deleteLine(infra, "nodes");
     const { address } = site.infra(0);
-    const retired = (record: Ledger["hosts"][string]): string[] =>
-      requestsOf({ ...emptyLedger, hosts: { [infra]: record } }, checkSettings({ ...config }))
-        .filter(({ kind }) => kind === "retire node")
-        .map(({ name }) => name);
+    const retired = (record: Ledger["hosts"][string]): readonly string[] =>
+      requestsOf({ ...emptyLedger, hosts: { [infra]: record } }, checkSettings({ ...config }))["node retirement"];
     assert.deepEqual(retired({ node: { address }, sharedBalancer: address }), [infra]);
     assert.deepEqual(retired({ node: { address } }), []);
   });

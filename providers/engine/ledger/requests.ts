@@ -6,6 +6,7 @@ import { confirmsMachine } from "../../formats/machines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type Settings, declaredHosts, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { type Ledger, isUnfinished, declaredHostsIn, removalsOn } from "./ledger.ts";
+import type { OperationKind } from "./schema.ts";
 import { sharedBalancerState } from "./shared-balancers.ts";
 
 type MasterSettings = Pick<Settings, "masters">;
@@ -44,13 +45,11 @@ export function acknowledgedMachines(name: string, { acknowledge }: Pick<Setting
   return acknowledge.filter((entry) => entry.startsWith(prefix)).map((entry) => entry.slice(prefix.length));
 }
 
-export interface RequestedOperation {
-  readonly name: string;
-  readonly kind: "retire" | "retire node" | "remove member" | "rejoin" | "return" | "replace" | "adopt";
-}
+/** Only the cluster shows whether a return is a reversal. */
+export type RequestedKind = Exclude<OperationKind, "reversal">;
 
-/** Returns the operations (retire, adopt, …) that the user requested by editing the settings since the last `up`. */
-export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperation[] {
+/** Returns the hosts for which the user requested each kind of operation, by editing the settings since the last `up`. */
+export function requestsOf(ledger: Ledger, settings: Settings): Record<RequestedKind, readonly string[]> {
   const added = addedMasters(ledger, settings);
   const [masterRemovals, memberRemovals] = [removalsOn(ledger, "master"), removalsOn(ledger, "etcd")];
   const isReplaced = (name: string): boolean => {
@@ -59,21 +58,18 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
   };
   const losesMember = (name: string): boolean =>
     !added.includes(name) && !(name in memberRemovals) && ledger.hosts[name]?.identity?.member !== undefined;
-  const hostsByKind: Record<RequestedOperation["kind"], readonly string[]> = {
-    retire: Object.keys(deletedMasters(ledger, settings)),
-    "retire node": settings.retireNodes ? withoutMovedNodes(deletedNodes(ledger, settings), ledger, settings) : [],
-    "remove member": [
+  return {
+    retirement: Object.keys(deletedMasters(ledger, settings)),
+    "node retirement": settings.retireNodes ? withoutMovedNodes(deletedNodes(ledger, settings), ledger, settings) : [],
+    "member removal": [
       ...Object.keys(deletedEtcdHosts(ledger, settings)),
       ...mastersWithoutEtcd(settings).filter(losesMember),
     ],
     rejoin: rejoinCandidates(ledger, settings).filter((name) => name in memberRemovals),
     return: added.filter((name) => name in masterRemovals),
-    replace: Object.keys(settings.masters).filter(isReplaced),
-    adopt: added.filter((name) => !(name in masterRemovals)),
+    replacement: Object.keys(settings.masters).filter(isReplaced),
+    adoption: added.filter((name) => !(name in masterRemovals)),
   };
-  return Object.entries(hostsByKind).flatMap(([kind, hosts]) =>
-    hosts.map((name) => ({ name, kind }) as RequestedOperation),
-  );
 }
 
 /** Omits the nodes that are now declared under a new name, or in a role that they did not have before. */

@@ -45,13 +45,11 @@ import { RawJson } from "./store/local-archive.ts";
 import { receiveFile } from "./store/receive.ts";
 import { readEntries } from "./store/tar-entries.ts";
 import {
-  type ComparedCopies,
   checkCounts,
   compareWithHost,
   discardOnFailure,
-  finalizeOnHost,
+  finalizeBackup,
   parseHostOutput,
-  storedCopyOf,
   verifyStreamed,
 } from "./store/verify-copy.ts";
 import { formatMB } from "./store/write-file.ts";
@@ -113,7 +111,7 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
 }
 
 async function streamArchive(host: RemoteHost, options: ArchiveOptions): Promise<BackupRecord> {
-  const started = Date.now();
+  const takenAt = new Date().toISOString();
   const initialPlace = backupLocation(options.kind, host.name, options);
   options.log(`${host.name}: counting the files in ${options.content.paths.join(", ")}`);
   const what = `preparing the backup ${initialPlace.path}`;
@@ -130,60 +128,40 @@ async function streamArchive(host: RemoteHost, options: ArchiveOptions): Promise
       `${host.name}: archiving and downloading ${prepared.count} files and folders (at most ${formatMB(prepared.announced)})`,
     );
     const listing = listWhileStreaming(prepared.ending === "tar.gz");
-    let comparison: ComparedCopies = { sha256: "" };
-    const received = await receiveFile(
-      host,
-      fileTransferOf(host, options, place, prepared, listing.tap),
-      async (download) => {
-        const hostCounts = parseHostOutput(host, `creating ${place.path}`, () => parseArchiveCounts(download.stderr));
-        for (const note of hostCounts.notes) options.log(`${host.name}: ${note}`);
-        const tarListing = await listing.done;
-        checkCounts(host, place, tarListing, hostCounts);
-        const { noHostCopy } = options;
-        comparison =
-          noHostCopy === undefined
-            ? await compareWithHost(host, download, place)
-            : { sha256: await verifyStreamed(host, download), noHostCopy };
-        await finalizeOnHost(host, place, comparison);
-        return buildManifest(
-          host,
-          options,
-          place,
-          prepared,
-          hostCounts,
-          tarListing,
-          storedCopyOf(place, download, comparison),
-          started,
-        );
-      },
-    ).catch(async (error: unknown) => {
+    const transfer = {
+      ...options,
+      script: streamArchiveScript(place, prepared.ending, options),
+      what: `creating the backup ${place.path}`,
+      announced: prepared.announced,
+      into: join(options.archive, host.name, place.file),
+      tap: listing.tap,
+    };
+    const record = await receiveFile(host, transfer, async (download) => {
+      const hostCounts = parseHostOutput(host, `creating ${place.path}`, () => parseArchiveCounts(download.stderr));
+      for (const note of hostCounts.notes) options.log(`${host.name}: ${note}`);
+      const tarListing = await listing.done;
+      checkCounts(host, place, tarListing, hostCounts);
+      const { noHostCopy } = options;
+      const comparison =
+        noHostCopy === undefined
+          ? await compareWithHost(host, download, place)
+          : { sha256: await verifyStreamed(host, download), noHostCopy };
+      const result: BackupRecord = {
+        ...(await finalizeBackup(host, place, download, comparison)),
+        files: tarListing.files,
+        takenAt,
+        ...(prepared.unreadable.length > 0 && { unreadable: prepared.unreadable }),
+      };
+      return { result, manifest: buildManifest(host, options, place, prepared, hostCounts, tarListing, result) };
+    }).catch(async (error: unknown) => {
       // If the tar was unreadable, report the tar parser's error instead of the broken stream.
       throw await listing.failure(host, place, error);
     });
-    const { entries, files } = await listing.done;
-    options.log(
-      `${host.name}: verified ${received.archive} (${entries} files and folders, ${formatMB(received.bytes)})`,
-    );
-    return backupRecord(storedCopyOf(place, received, comparison), prepared, files, started);
+    const { entries } = await listing.done;
+    options.log(`${host.name}: verified ${record.archive} (${entries} files and folders, ${formatMB(record.bytes)})`);
+    return record;
   });
 }
-
-const fileTransferOf = (
-  host: RemoteHost,
-  options: ArchiveOptions,
-  place: BackupLocation,
-  prepared: PreparedArchive,
-  tap: PassThrough,
-) => ({
-  script: streamArchiveScript(place, prepared.ending, options),
-  what: `creating the backup ${place.path}`,
-  announced: prepared.announced,
-  into: join(options.archive, host.name, place.file),
-  encryption: options.encryption,
-  owner: options.owner,
-  log: options.log,
-  tap,
-});
 
 interface TarListing {
   readonly entries: number;
@@ -231,18 +209,6 @@ function listWhileStreaming(isCompressed: boolean) {
   return { tap, done: listingDone, failure: errorToReport };
 }
 
-const backupRecord = (
-  copy: StoredCopy,
-  { unreadable }: PreparedArchive,
-  files: number,
-  started: number,
-): BackupRecord => ({
-  ...copy,
-  files,
-  takenAt: new Date(started).toISOString(),
-  ...(unreadable.length > 0 && { unreadable }),
-});
-
 function buildManifest(
   host: RemoteHost,
   options: ArchiveOptions,
@@ -250,8 +216,7 @@ function buildManifest(
   prepared: PreparedArchive,
   hostCounts: ArchiveCounts,
   tarListing: TarListing,
-  received: StoredCopy,
-  started: number,
+  record: BackupRecord,
 ): object {
   return {
     format: 1,
@@ -260,10 +225,10 @@ function buildManifest(
     ...prepared.machine,
     run: options.run,
     position: options.position,
-    ...backupRecord(received, prepared, hostCounts.files, started),
-    seconds: (Date.now() - started) / 1000,
+    ...record,
+    seconds: (Date.now() - Date.parse(record.takenAt)) / 1000,
     encrypted: options.encryption === undefined ? undefined : { recipient: options.encryption.recipient },
-    restore: manualRestoreCommands(place, received),
+    restore: manualRestoreCommands(place, record),
     paths: prepared.paths,
     absent: prepared.absent,
     leftOut: options.leftOut ?? [],

@@ -142,12 +142,13 @@ async function copyProgram(
     into: path,
     log,
   };
-  await receiveFile(host, transfer, async (download) => {
-    if ((await download.sha256()) === sha256) return { format: 1, ...metadata, bytes };
+  const program = await receiveFile(host, transfer, async (download) => {
+    if ((await download.sha256()) === sha256)
+      return { manifest: { format: 1, ...metadata, bytes }, result: { ...metadata, path } };
     throw new Refusal("backup-altered", {
       summary: `The downloaded ${name} binary does not have the SHA-256 hash of the original on ${host.name} (${sha256}).`,
     });
   });
   await chmod(path, 0o700);
-  return { ...metadata, path };
+  return program;
 }

@@ -1,6 +1,7 @@
 /** Checks whether an archive is safe to restore. Its content is untrusted: it came from a host and may be altered. */
 import { isInVolumeFolder } from "../../cluster/paths.ts";
 import { type ArchiveEntry, withoutSelfLinks } from "../../formats/archive-entries.ts";
+import { groupBy } from "../../formats/collections.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 
 export interface ArchiveFacts {
@@ -74,24 +75,17 @@ function duplicateProblems(entries: readonly ArchiveEntry[]): string[] {
 }
 
 function manifestProblems(entries: readonly ArchiveEntry[], manifestEntries: readonly ArchiveEntry[]): string[] {
-  const listedCounts = countEntries(manifestEntries);
-  const counts = countEntries(entries);
-  const surplusPaths = (countsA: ReadonlyMap<string, number>, countsB: ReadonlyMap<string, number>) =>
-    [...countsA].filter(([key, count]) => (countsB.get(key) ?? 0) < count).map(([key]) => key.split("\0")[0] ?? "");
+  const [archived, listed] = [groupBy(entries, comparisonKey), groupBy(manifestEntries, comparisonKey)];
+  const surplusPaths = (own: typeof archived, other: typeof archived): string[] =>
+    [...own].flatMap(([key, { length }]) => ((other.get(key)?.length ?? 0) < length ? key.split("\0", 1) : []));
   return [
-    ...surplusPaths(counts, listedCounts).map((path) =>
+    ...surplusPaths(archived, listed).map((path) =>
       formatProblem(path, "it is in the archive, but the manifest has no matching entry"),
     ),
-    ...surplusPaths(listedCounts, counts).map((path) =>
+    ...surplusPaths(listed, archived).map((path) =>
       formatProblem(path, "it is in the manifest, but the archive has no matching entry"),
     ),
   ];
-}
-
-function countEntries(entries: readonly ArchiveEntry[]): ReadonlyMap<string, number> {
-  const counts = new Map<string, number>();
-  for (const entry of entries) counts.set(comparisonKey(entry), (counts.get(comparisonKey(entry)) ?? 0) + 1);
-  return counts;
 }
 
 const comparisonKey = ({ path, type, mode, uid, gid, size, sha256 = "", target = "" }: ArchiveEntry): string =>

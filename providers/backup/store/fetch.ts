@@ -6,7 +6,7 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import type { BackupOptions } from "../apply-archive.ts";
 import type { StoredCopy } from "../snapshot-record.ts";
 import { type ReceivedFile, receiveFile } from "./receive.ts";
-import { type ComparedCopies, compareWithHost, finalizeOnHost, storedCopyOf } from "./verify-copy.ts";
+import { type ComparedCopies, compareWithHost, finalizeBackup } from "./verify-copy.ts";
 
 /**
  * Compares the local copy with the host's, once, and returns their SHA-256.
@@ -33,37 +33,28 @@ export async function fetchBackup(
   { kind, location, bytes, verify }: BackupToFetch,
 ): Promise<StoredCopy> {
   const transfer = {
+    ...options,
     script: downloadBackupScript(location),
     what: `downloading ${location.path}`,
     announced: bytes,
     into: join(options.archive, host.name, location.file),
-    encryption: options.encryption,
-    owner: options.owner,
-    log: options.log,
   };
-  let result: ComparedCopies = { sha256: "" };
-  const localCopy = await receiveFile(host, transfer, async (download) => {
+  return receiveFile(host, transfer, async (download) => {
     let comparison: Promise<ComparedCopies> | undefined;
-    const compare: CompareCopies = async (sha256 = download.sha256) => {
-      result = await (comparison ??= compareWithHost(host, { bytes: download.bytes, sha256 }, location));
-      return result.sha256;
-    };
-    const extraFields = await verify(download, compare);
-    await compare();
-    await finalizeOnHost(host, location, result);
-    const encryptionFields =
-      options.encryption === undefined ? {} : { encrypted: { recipient: options.encryption.recipient } };
-    const takenAt = new Date().toISOString();
-    return {
+    const compareOnce = (sha256 = download.sha256): Promise<ComparedCopies> =>
+      (comparison ??= compareWithHost(host, { bytes: download.bytes, sha256 }, location));
+    const extraFields = await verify(download, async (hashLocalCopy) => (await compareOnce(hashLocalCopy)).sha256);
+    const copy = await finalizeBackup(host, location, download, await compareOnce());
+    const manifest = {
       format: 1,
       kind,
       host: host.name,
       run: options.run,
-      ...storedCopyOf(location, download, result),
-      takenAt,
-      ...encryptionFields,
+      ...copy,
+      takenAt: new Date().toISOString(),
+      encrypted: options.encryption && { recipient: options.encryption.recipient },
       ...extraFields,
     };
+    return { manifest, result: copy };
   });
-  return storedCopyOf(location, localCopy, result);
 }

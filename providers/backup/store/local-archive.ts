@@ -1,6 +1,6 @@
 /** Reads, hashes and writes local archives and their manifests. Files have mode 0600, and folders 0700. */
 import { createHash } from "node:crypto";
-import { chmod, lstat, mkdir, open, readFile, readdir, rename, rm, statfs } from "node:fs/promises";
+import { chmod, lstat, mkdir, open, readFile, readdir, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { ArchiveState, LocalBackup } from "../../formats/archive-entries.ts";
 import { filterKeys } from "../../formats/collections.ts";
@@ -16,8 +16,7 @@ const maxHashedBytes = 256 * 1024 * 1024;
 export async function archiveState(record: LocalBackup): Promise<ArchiveState> {
   const { sha256, bytes } = record.stored ?? record;
   const stats = await lstat(record.archive).catch((error: unknown) => {
-    if (error instanceof Error && "code" in error && ["ENOENT", "ENOTDIR"].includes(String(error.code)))
-      return undefined;
+    if (["ENOENT", "ENOTDIR"].includes(errorCode(error))) return undefined;
     throw error;
   });
   if (stats === undefined) return "gone";
@@ -93,13 +92,7 @@ export async function writeManifest(
   const path = manifestPath(archive);
   const tempPath = partPath(path, owner);
   await rm(tempPath, { force: true });
-  const file = await open(tempPath, "wx", 0o600);
-  try {
-    await file.writeFile(formatJsonLines({ ...content, owner }));
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await writeFile(tempPath, formatJsonLines({ ...content, owner }), { flag: "wx", mode: 0o600, flush: true });
   await onWritten();
   await rename(tempPath, path);
 }

@@ -62,25 +62,24 @@ const bytesPerDiskCheck = 32 * 2 ** 20;
 
 /**
  * Downloads a file. It gets its final name only after the command has succeeded and `verify` has returned.
- * @param verify checks the download and returns its manifest. If it throws, the file is discarded.
+ * @param verify checks the download, and returns its manifest and the result. If it throws, the file is discarded.
  * @throws RemoteError if the transfer or a local write fails; Refusal if less than twice the file's size is free
  */
-export async function receiveFile(
+export async function receiveFile<T>(
   host: RemoteHost,
   transfer: FileTransfer,
-  verify: (download: ReceivedFile) => Promise<object>,
-): Promise<ReceivedFile> {
+  verify: (download: ReceivedFile) => Promise<{ manifest: object; result: T }>,
+): Promise<T> {
   const archive = `${transfer.into}${transfer.encryption === undefined ? "" : ".age"}`;
   const part = partPath(archive, transfer.owner);
   await makePrivateFolder(dirname(archive));
   await removePartialFiles(archive, transfer.owner);
   await requireLocalSpace(dirname(archive), transfer.into, transfer.announced);
   try {
-    const download = await downloadToFile(host, transfer, archive, part);
-    const manifest = await verify(download);
+    const { manifest, result } = await verify(await downloadToFile(host, transfer, archive, part));
     await writeManifest(archive, manifest, () => rename(part, archive), transfer.owner);
     await syncFolderOf(archive);
-    return download;
+    return result;
   } finally {
     await rm(part, { force: true });
     await rm(partPath(manifestPath(archive), transfer.owner), { force: true });
@@ -141,7 +140,7 @@ async function downloadToFile(
             freeSpaceAdvice,
           );
       }
-      if (transfer.tap !== undefined && !writeToTap(transfer.tap, chunk)) await waitForDrain(transfer.tap);
+      if (transfer.tap !== undefined) await writeToTap(transfer.tap, chunk);
       yield chunk;
     }
     transfer.tap?.end();
@@ -193,12 +192,9 @@ const hasNoLocalWriteError = (writeResult: PromiseSettledResult<void>): boolean 
 const tapClosedError = (): Error =>
   new Error("the local machine stopped processing the archive in the middle of the download");
 
-function writeToTap(tap: Writable, chunk: Uint8Array): boolean {
+async function writeToTap(tap: Writable, chunk: Uint8Array): Promise<void> {
   if (tap.destroyed) throw tap.errored ?? tapClosedError();
-  return tap.write(chunk);
-}
-
-async function waitForDrain(tap: Writable): Promise<void> {
+  if (tap.write(chunk)) return;
   const abortController = new AbortController();
   try {
     await Promise.race([

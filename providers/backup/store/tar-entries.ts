@@ -72,8 +72,9 @@ async function readTarEntry(
     if (isCaptured && bytesSeen < captureLimit) capturedChunks.push(chunk.subarray(0, captureLimit - bytesSeen));
     bytesSeen += chunk.length;
   };
-  const isFullyRead =
-    sparseSize === undefined ? await readPlainBody(body, onChunk) : await readSparseBody(body, sparseSize, onChunk);
+  let isFullyRead = true;
+  if (sparseSize === undefined) for await (const chunk of body) onChunk(chunk);
+  else isFullyRead = await readSparseBody(body, sparseSize, onChunk);
   if (isCaptured) listener.captured?.(path, Buffer.concat(capturedChunks));
   return {
     path,
@@ -85,11 +86,6 @@ async function readTarEntry(
     ...(type === "file" && isFullyRead ? { sha256: hash.digest("hex") } : {}),
     ...(type === "symlink" || type === "link" ? { target: header.linkname } : {}),
   };
-}
-
-async function readPlainBody(body: AsyncIterable<Buffer>, onChunk: (chunk: Buffer) => void): Promise<boolean> {
-  for await (const chunk of body) onChunk(chunk);
-  return true;
 }
 
 /**

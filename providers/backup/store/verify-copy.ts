@@ -39,14 +39,17 @@ export async function compareWithHost(
   return { sha256: local, ...(noHostCopy !== undefined && { noHostCopy }) };
 }
 
-/** Gives the host's copy its final name, if there is one. */
-export async function finalizeOnHost(
+/** Gives the host's copy, if any, its final name. Returns what the Pulumi state and the manifest say about the backup. */
+export async function finalizeBackup(
   host: RemoteHost,
   place: BackupLocation,
-  { noHostCopy }: ComparedCopies,
-): Promise<void> {
-  if (noHostCopy !== undefined) return;
-  await host.run(finalizeBackupScript(place), { what: `renaming the finished backup to ${place.path}`, deadline: 60 });
+  { archive, stored, bytes }: ReceivedFile,
+  comparison: ComparedCopies,
+): Promise<StoredCopy> {
+  const hasHostCopy = comparison.noHostCopy === undefined;
+  const options = { what: `renaming the finished backup to ${place.path}`, deadline: 60 };
+  if (hasHostCopy) await host.run(finalizeBackupScript(place), options);
+  return { path: hasHostCopy ? place.path : "", archive, ...comparison, bytes, ...(stored && { stored }) };
 }
 
 /** Returns the SHA-256 of an archive that the host did not store. @throws RemoteError if the host sent other bytes */
@@ -61,19 +64,6 @@ export async function verifyStreamed(host: RemoteHost, download: ReceivedFile): 
     remedy: `Run the same command again. If the error repeats, check the network connection to ${host.name}.`,
   });
 }
-
-/** Returns the paths, size and hash of a finished backup, as stored in the Pulumi state and the manifest. */
-export const storedCopyOf = (
-  place: BackupLocation,
-  { archive, stored, bytes }: Omit<ReceivedFile, "sha256">,
-  comparison: ComparedCopies,
-): StoredCopy => ({
-  path: comparison.noHostCopy === undefined ? place.path : "",
-  archive,
-  ...comparison,
-  bytes,
-  ...(stored === undefined ? {} : { stored }),
-});
 
 /** Checks that the local archive has as many entries as were counted on the host. @throws RemoteError */
 export function checkCounts(

@@ -104,11 +104,9 @@ const splitPemBlocks = (text: string): string[] =>
   text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
 
 export const parsePemCertificates = (text: string): X509Certificate[] =>
-  splitPemBlocks(text).flatMap((pem) => tryParseCertificate(pem) ?? []);
+  splitPemBlocks(text).flatMap((pem) => tryOrUndefined(() => parseCertificate(pem)) ?? []);
 
 const parseCertificate = memoizeRecent(64, (pem) => new X509Certificate(pem));
-
-const tryParseCertificate = (pem: string): X509Certificate | undefined => tryOrUndefined(() => parseCertificate(pem));
 
 /** Returns the certificate's expiry date in seconds since the epoch, or undefined if it cannot be parsed. */
 export function expiryOf({ validTo }: X509Certificate): number | undefined {

@@ -31,8 +31,8 @@ function valuesAt(value: unknown, keys: readonly string[]): unknown[] {
   return hasKey ? valuesAt((value as Record<string, unknown>)[key], remainingKeys) : [];
 }
 
-const identityProviderKeys = (keys: string): string[] =>
-  keys.split(" ").map((key) => `oauthConfig.identityProviders.provider.${key}`);
+const keysBelow = (section: string, keys: string): string[] => keys.split(" ").map((key) => `${section}.${key}`);
+const identityProviderKeys = (keys: string): string[] => keysBelow("oauthConfig.identityProviders.provider", keys);
 
 export const identityProviderNames = (masterConfig: string): string[] =>
   valuesAt(parseMasterSettings(masterConfig), ["oauthConfig", "identityProviders", "name"]).map(String);
@@ -62,8 +62,6 @@ const identityCertificateKeys = identityProviderKeys("ca clientCA certFile");
 const identitySecretKeys = identityProviderKeys(
   "file keyFile bindPassword.file bindPassword.keyFile clientSecret.file clientSecret.keyFile",
 );
-
-const keysBelow = (section: string, keys: string): string[] => keys.split(" ").map((key) => `${section}.${key}`);
 
 /** The settings whose files the API server validates or loads when it starts. */
 const startupFileKeys = [

@@ -14,10 +14,11 @@ import {
 import { allWithRole } from "../engine/model/change-hosts.ts";
 import { deviationsOf, etcdGroupList, keepsControllersOff, poolsList } from "../engine/model/deviations.ts";
 import { identityOf, nodeNameOf } from "../engine/model/identity.ts";
+import { isInInventoryGroup } from "../engine/model/inventory.ts";
 import { hasMember } from "../engine/model/members.ts";
 import { identityAtBalancer } from "../engine/model/pools.ts";
 import { isCutOff } from "../engine/model/recovered-cluster.ts";
-import type { Change, World } from "../engine/model/world.ts";
+import { type Change, type World, observedNode } from "../engine/model/world.ts";
 import { isAddressOf } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
 import { hostAndPort, parseInitialCluster } from "../formats/etcd/conf.ts";
@@ -25,7 +26,6 @@ import { type FileFacts, ifReachable, isReachable } from "../formats/facts.ts";
 import { dropEndpoint } from "../formats/flanneld.ts";
 import { hostServerEntries } from "../formats/haproxy/edit.ts";
 import { parseHostsEntries } from "../formats/hosts-file.ts";
-import { hostsInGroupOrder } from "../formats/inventory/files.ts";
 import { dropMasterFromConfig, dropNoProxy } from "../formats/master-config.ts";
 import { quote, truncatedList } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
@@ -36,7 +36,7 @@ interface ObservedList {
   readonly list: string;
   readonly host: string;
   readonly role: "master" | "etcd";
-  readonly has: (name: string) => boolean;
+  readonly has: (name: string) => boolean | undefined;
 }
 
 function* readableLists(world: World, change: Change): Generator<ObservedList> {
@@ -73,9 +73,7 @@ function* readableLists(world: World, change: Change): Generator<ObservedList> {
     const has = (name: string) => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)).length > 0;
     yield { list: poolsList, host, role: "master", has };
   }
-  const { inventory } = world;
-  if (!isReachable(inventory)) return;
-  const has = (name: string) => hostsInGroupOrder(inventory.texts.read(), "etcd", [identity(name)]).length > 0;
+  const has = (name: string) => isInInventoryGroup(identity(name), "etcd", world);
   yield { list: etcdGroupList, host: "", role: "etcd", has };
 }
 
@@ -109,7 +107,7 @@ export function withDeviations(ledger: Ledger, storedLedger: Ledger, world: Worl
     // A host that the state does not know was found half retired.
     if (!record || last?.id === operation.id) return undefined;
     if (last?.kind === "node retirement") return { deviations: last.deviations };
-    const node = ifReachable(world.cluster)?.nodes.find((candidate) => candidate.name === name);
+    const node = observedNode(name, world);
     const earlier = last?.kind === "retirement" || (isReturn(last) && isUnfinished(last)) ? last : undefined;
     if (earlier && node?.returned !== (earlier.left ?? "0")) return { deviations: earlier.deviations };
     const facts = ifReachable(world.hosts[name]);

@@ -19,7 +19,7 @@ import {
   mergeCheckResults,
 } from "../engine/model/check-result.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
-import { type Change, type World, cannotBeDrained, isAcknowledgedGone } from "../engine/model/world.ts";
+import { type Change, type World, cannotBeDrained, isAcknowledgedGone, observedNodes } from "../engine/model/world.ts";
 import { ifKnown, ifReachable, isReachable } from "../formats/facts.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
@@ -35,7 +35,7 @@ export const checkDrains: PreflightCheck = (world, change) => {
     const podRiskResult = { refusals: refuseRiskyPods(name, evictable, change.settings.acknowledge) };
     // Another check refuses an unreachable host. Report its pods too, so the user can acknowledge all risks at once.
     if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [podRiskResult];
-    const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
+    const nodes = observedNodes(world);
     const deletesPods = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
     if ((evictable.length === 0 && !deletesPods) || cannotBeDrained(name, world, change)) return [podRiskResult];
     const result = checkDrainDryRun(name, pods, world, change);
@@ -84,12 +84,14 @@ function withBlockersAsNotes({ transient, notes, ...result }: PreflightResult): 
   };
 }
 
+type RefusalText = Record<"summary" | "details" | "fix", string>;
+
 function refuseRiskyPods(name: string, evictable: readonly PodFacts[], acceptedRisks: readonly string[]): Refusal[] {
   const refuse = (
     code: RefusalCode,
     risk: string,
     pods: readonly PodFacts[],
-    { summary, details, fix }: Record<"summary" | "details" | "fix", string>,
+    { summary, details, fix }: RefusalText,
   ) => {
     if (pods.length === 0 || acceptedRisks.includes(risk)) return [];
     const explanation = {
@@ -124,17 +126,19 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
   const transient: Refusal[] = [];
   const notes = [note];
   const result = { refusals, transient, notes, routine: [note] };
+  const refuse = (code: RefusalCode, { summary, details, fix }: RefusalText, about = name): Refusal =>
+    new Refusal(code, { summary, details: [details, ...cordonNote], fix }, { about });
   if ("unknown" in facts) {
     const explanation = {
       summary: `Could not check whether a PodDisruptionBudget (PDB) blocks the drain of ${name}.`,
-      details: [capitalizeReason(facts.unknown), ...cordonNote],
+      details: capitalizeReason(facts.unknown),
       fix:
         world.budgets === undefined
           ? "Run the same command again. If the error repeats, report a bug in openshift-masters."
           : "Make sure that `oc get poddisruptionbudget --all-namespaces` works on the masters, then try again.",
     };
     if (pods.some((pod) => isEvictable(pod) || (isFinished(pod) && pod.owner === "Job")))
-      transient.push(new Refusal("pdb-query-failed", explanation, { about: name }));
+      transient.push(refuse("pdb-query-failed", explanation));
     return result;
   }
   const jobPods = pods.filter((pod) => isCountedByJob(pod, facts));
@@ -143,43 +147,34 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
   for (const { pod, budgets = [] } of multiPdbPods) {
     const explanation = {
       summary: `${name} cannot be drained, because a pod matches more than one PDB.`,
-      details: [
-        `The pod ${namespacedName(pod)} is selected by ${budgets.length} PodDisruptionBudgets (${listFirstFive(budgets.map(namespacedName))}). The eviction API never evicts such a pod.`,
-        ...cordonNote,
-      ],
+      details: `The pod ${namespacedName(pod)} is selected by ${budgets.length} PodDisruptionBudgets (${listFirstFive(budgets.map(namespacedName))}). The eviction API never evicts such a pod.`,
       fix: "Change the selectors of these PDBs so that only one of them selects the pod.",
     };
-    refusals.push(new Refusal("drain-impossible", explanation, { about: `${name} ${namespacedName(pod)}` }));
+    refusals.push(refuse("drain-impossible", explanation, `${name} ${namespacedName(pod)}`));
   }
   for (const { budget, pods: held } of blockingPdbs) {
     const explanation = {
       summary: `A PodDisruptionBudget (PDB) would block the drain of ${name}.`,
-      details: [
-        `The PDB ${describePdb(budget)}.${emptySelectorNote(budget)} The pods that it protects on ${name} are: ${listFirstFive(held.map(namespacedName))}.`,
-        ...cordonNote,
-      ],
+      details: `The PDB ${describePdb(budget)}.${emptySelectorNote(budget)} The pods that it protects on ${name} are: ${listFirstFive(held.map(namespacedName))}.`,
       fix: pdbRemedy(budget),
     };
-    transient.push(new Refusal("drain-blocked", explanation, { about: `${name} ${namespacedName(budget)}` }));
+    transient.push(refuse("drain-blocked", explanation, `${name} ${namespacedName(budget)}`));
   }
   if (jobPods.length > 0) {
     const explanation = {
       summary: `Draining ${name} would make running Jobs repeat completed work.`,
-      details: [
-        `These pods have succeeded, but their Job is still running: ${listFirstFive(jobPods.map(namespacedName))}. The drain would delete these pods, and the Job would then run their work again.`,
-        ...cordonNote,
-      ],
+      details: `These pods have succeeded, but their Job is still running: ${listFirstFive(jobPods.map(namespacedName))}. The drain would delete these pods, and the Job would then run their work again.`,
       fix: "Wait until the Job finishes. If repeating the work is harmless, delete these pods manually instead.",
     };
-    transient.push(new Refusal("jobs-repeated", explanation, { about: name }));
+    transient.push(refuse("jobs-repeated", explanation));
   }
   if (unlabeledPods.length > 0) {
     const explanation = {
       summary: `Could not check whether a PodDisruptionBudget (PDB) blocks the drain of ${name}.`,
-      details: [`The labels of these pods could not be read: ${listFirstFive(unlabeledPods)}.`, ...cordonNote],
+      details: `The labels of these pods could not be read: ${listFirstFive(unlabeledPods)}.`,
       fix: "Run the same command again.",
     };
-    transient.push(new Refusal("pod-labels-unknown", explanation, { about: name }));
+    transient.push(refuse("pod-labels-unknown", explanation));
   }
   for (const { budget, pods: held } of slowPdbs)
     notes.push(

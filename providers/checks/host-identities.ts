@@ -26,7 +26,7 @@ import {
 } from "../engine/model/change-hosts.ts";
 import { allEtcdHosts } from "../engine/model/identity.ts";
 import { memberOfHost, stayingEtcd } from "../engine/model/members.ts";
-import type { Change, KnownIdentities, World } from "../engine/model/world.ts";
+import { type Change, type KnownIdentities, type World, observedNode, observedNodes } from "../engine/model/world.ts";
 import { filterKeys, mapValues } from "../formats/collections.ts";
 import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../formats/facts.ts";
 import {
@@ -150,16 +150,13 @@ const validIdentity = (fields: Identity): Identity =>
 export function currentIdentities(world: World, change: Change): KnownIdentities {
   const hosts = { ...allWithRole(change, "master"), ...allEtcdHosts(change), ...returningMasters(change) };
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
-  const nodes = new Map(
-    (isReachable(world.cluster) ? world.cluster.nodes : []).map(({ name, created = 0 }) => [name, created]),
-  );
   const machines = observedMachines(world);
   const names = [...Object.keys(world.hosts).filter((name) => name in hosts), ...Object.keys(world.balancers)];
   return Object.fromEntries(
     names.map((name) => {
       const machine = wellFormedMachine(machines[name]);
       const member = name in hosts ? undefinedIfRefused(() => memberOfHost(name, change, members)?.id) : undefined;
-      const node = name in hosts ? (nodes.get(name) ?? 0) : 0;
+      const node = name in hosts ? (observedNode(name, world)?.created ?? 0) : 0;
       return [name, validIdentity({ machine, member, node: node > 0 ? String(node) : undefined })];
     }),
   );
@@ -216,16 +213,15 @@ function machineToStore(
   const ids = withoutHostname(seen);
   const hasTwin =
     Object.values(observedMachines(world)).some((other) => isCloneOf(seen, other) && isSameMachine(other, ids)) ||
-    (ifReachable(world.cluster)?.nodes ?? []).filter(({ machine }) => isSameMachine(machine, ids)).length > 1;
+    observedNodes(world).filter(({ machine }) => isSameMachine(machine, ids)).length > 1;
   return { ...(describeMachineChange(seen, stored) === undefined && stored), ...(hasTwin ? seen : ids) };
 }
 
 /** Returns a leaving master's identity. If its machine was being replaced, the machine id is taken from its Node. */
-export function retiringIdentity(name: string, ledger: Ledger, { cluster }: World): Identity {
+export function retiringIdentity(name: string, ledger: Ledger, world: World): Identity {
   const { identity = {}, operations: { master } = {} } = ledger.hosts[name] ?? {};
   if (master?.kind !== "replacement" || !isUnfinished(master)) return identity;
-  const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
-  return validIdentity({ ...identity, machine: node?.machine ?? identity.machine });
+  return validIdentity({ ...identity, machine: observedNode(name, world)?.machine ?? identity.machine });
 }
 
 /**

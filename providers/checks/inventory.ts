@@ -28,9 +28,9 @@ import {
 } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import { noHostLeaves } from "../engine/model/planner.ts";
-import type { Change, World } from "../engine/model/world.ts";
+import { type Change, type World, observedNode } from "../engine/model/world.ts";
 import { canonicalAddress, withoutReusedAddresses } from "../formats/addresses.ts";
-import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
+import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { isWithin } from "../formats/host-paths.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../formats/inventory/files.ts";
 import { hostsWithTemplatedAddress } from "../formats/inventory/model/host-names.ts";
@@ -275,8 +275,7 @@ function hiddenHostNotes(inventories: Inventories, world: World, change: Change,
   ];
   if (reasons.length > 0) return reasons.map((reason) => formatNote(unlistedHosts, reason));
   // A retirement deletes the Node before it edits the inventory, so a host without a Node may rightly be missing.
-  const nodeNames = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
-  const nodes = unlistedHosts.filter((name) => leavesAsNode(name, change) && nodeNames.has(name));
+  const nodes = unlistedHosts.filter((name) => leavesAsNode(name, change) && observedNode(name, world));
   const remedy = "If a node being retired is listed under another name, remove it from the inventory manually.";
   return nodes.length === 0 ? [] : [formatNote(nodes, remedy)];
 }

@@ -6,6 +6,7 @@ import { allWithRole, stayingAs } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, capitalizeReason, catchRefusals } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import { clusterPlanners } from "../engine/model/resource-plans.ts";
+import { observedNodes } from "../engine/model/world.ts";
 import { pluralize } from "../engine/pages/layout.ts";
 import { formatHosts } from "../engine/pages/outline.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
@@ -30,10 +31,10 @@ export const checkUnreachableNodes: PreflightCheck = (world) => ({
 export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
   const steps = undefinedIfRefused(() => planFlannel(world, change)) ?? [];
   const removedHosts = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
-  if (removedHosts.length === 0 || !isReachable(world.cluster)) return {};
+  if (removedHosts.length === 0) return {};
   const declared = Object.keys(allWithRole(change, "node")).map((name) => identityOf(name, change));
   const knownAliases = new Set(declared.flatMap(({ name, addresses }) => [name, ...addresses]).map(canonicalAddress));
-  const undeclaredNodes = world.cluster.nodes
+  const undeclaredNodes = observedNodes(world)
     .filter(
       ({ name, address = "", addresses = [] }) =>
         ![name, address, ...addresses].some((alias) => knownAliases.has(canonicalAddress(alias))),

@@ -8,7 +8,7 @@ import { leavesAs, loginsOf } from "../../engine/model/change-hosts.ts";
 import { type Dependent, type Dependents, type Loss, joinDependents } from "../../engine/model/dependent.ts";
 import { isIdentifyingName } from "../../engine/model/host-names.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
-import type { Change, World } from "../../engine/model/world.ts";
+import { type Change, type World, observedNode } from "../../engine/model/world.ts";
 import { canonicalAddress, isIpLiteral, mayBeSameHost } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifKnown, ifReachable } from "../../formats/facts.ts";
@@ -183,8 +183,8 @@ function findStorageGroups(name: string, { inventory }: World, change: Change): 
   }));
 }
 
-function aliasesOf(name: string, { cluster, hosts }: World, change: Change): string[] {
-  const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
+function aliasesOf(name: string, world: World, change: Change): string[] {
+  const { hosts } = world;
   const { hostname = "", fullName = "", addresses = [] } = ifReachable(hosts[name])?.identity ?? {};
   // Some addresses, such as that of the docker bridge, are the same on every host.
   const isSharedAddress = (address: string): boolean =>
@@ -195,7 +195,7 @@ function aliasesOf(name: string, { cluster, hosts }: World, change: Change): str
     name,
     ...identityOf(name, change).addresses,
     loginsOf(change)[name]?.sshAddress ?? "",
-    ...(node?.addresses ?? []),
+    ...(observedNode(name, world)?.addresses ?? []),
     hostname,
     fullName,
     ...addresses.filter((address) => !isSharedAddress(address)),

@@ -11,9 +11,8 @@ import { ocCommand } from "../../cluster/commands.ts";
 import { leavesAs } from "../../engine/model/change-hosts.ts";
 import type { Dependent, Dependents, Loss } from "../../engine/model/dependent.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
-import type { Change, World } from "../../engine/model/world.ts";
+import { type Change, type World, observedNodes } from "../../engine/model/world.ts";
 import { commonPrefixLength } from "../../formats/addresses.ts";
-import { ifReachable } from "../../formats/facts.ts";
 
 export function findEgressProjects(name: string, world: World, change: Change): Partial<Dependents> {
   const { egress } = world;
@@ -70,9 +69,9 @@ export function findEgressProjects(name: string, world: World, change: Change): 
   return { found: dependents };
 }
 
-function remainingSubnets({ subnets }: EgressFacts, { cluster }: World, change: Change): HostSubnet[] {
+function remainingSubnets({ subnets }: EgressFacts, world: World, change: Change): HostSubnet[] {
   const subnetsByName = new Map(subnets.map((subnet) => [subnet.name, subnet]));
-  return (ifReachable(cluster)?.nodes ?? [])
+  return observedNodes(world)
     .filter(({ name, ready }) => ready && !leavesAs(name, change, "node"))
     .toSorted((a, b) => Number(a.master === true) - Number(b.master === true))
     .flatMap(({ name, called = name }) => subnetsByName.get(called) ?? []);

@@ -8,8 +8,8 @@ import { workingBalancers } from "../../engine/model/health/pools.ts";
 import { stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { currentEtcdMembers, stayingEtcd } from "../../engine/model/members.ts";
 import { isApiBalancer } from "../../engine/model/pools.ts";
-import type { Observation } from "../../engine/model/world.ts";
-import { ifReachable, isReachable } from "../../formats/facts.ts";
+import { type Observation, observedNodes } from "../../engine/model/world.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { describeEtcdctlCalls } from "../broken-hosts.ts";
@@ -117,6 +117,6 @@ function failedBalancers({ world, change }: Observation): Finding[] {
 }
 
 const failedNodes = ({ world }: Observation): Finding[] =>
-  (ifReachable(world.cluster)?.nodes ?? []).flatMap(({ name, ready, master }) =>
+  observedNodes(world).flatMap(({ name, ready, master }) =>
     ready || master === true || name in world.hosts ? [] : notReadyFault(escapeAsOneLine(name), name),
   );

@@ -14,10 +14,9 @@ import { isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { isIdentifyingName } from "../../engine/model/host-names.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
-import type { Change, World } from "../../engine/model/world.ts";
+import { type Change, type World, observedNodes } from "../../engine/model/world.ts";
 import { addressMatcher } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
-import { ifReachable } from "../../formats/facts.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
@@ -52,7 +51,7 @@ export function findClusterUse(name: string, world: World, change: Change, clean
   if (hasMember(name, world, cleanupChange) && !leavesAs(name, change, "etcd"))
     return "the retired host still runs an etcd member";
   const matchesHost = addressMatcher(identityOf(name, cleanupChange));
-  const isUsed = ifReachable(world.cluster)?.nodes.some(
+  const isUsed = observedNodes(world).some(
     (node) =>
       !leavesAs(node.name, change, "node") &&
       [node.name, node.called ?? "", node.address ?? ""].filter(isIdentifyingName).some(matchesHost),

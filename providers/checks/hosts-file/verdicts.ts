@@ -7,10 +7,10 @@ import { identityOf } from "../../engine/model/identity.ts";
 import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
 import { editOfHostFile } from "../../engine/model/planner.ts";
 import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
-import type { Change, World } from "../../engine/model/world.ts";
+import { type Change, type World, observedNodes } from "../../engine/model/world.ts";
 import { canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
-import { type FileFacts, type FileReplacement, ifReachable, isReachable } from "../../formats/facts.ts";
+import { type FileFacts, type FileReplacement, isReachable } from "../../formats/facts.ts";
 import { type HostsEntry, parseHostsEntries, withRestoredEntries } from "../../formats/hosts-file.ts";
 import { withCleanupHostsLeaving } from "./due.ts";
 
@@ -123,7 +123,7 @@ export function findRestorations(world: World, change: Change): Record<string, F
 }
 
 /** Returns a function that finds the host of an /etc/hosts entry. An entry that may refer to another host has none. */
-export function entryOwnerFinder({ cluster }: World, change: Change): (entry: HostsEntry) => string | undefined {
+export function entryOwnerFinder(world: World, change: Change): (entry: HostsEntry) => string | undefined {
   const owners = new Map<string, Set<string>>();
   const addOwner = (host: string, aliases: readonly (string | undefined)[]): void => {
     const fullAliases = aliases.flatMap((alias) => (alias ? [canonicalAddress(alias)] : []));
@@ -134,7 +134,7 @@ export function entryOwnerFinder({ cluster }: World, change: Change): (entry: Ho
     if (addressInChange(name, change) !== undefined)
       addOwner(name, [name, ...identityOf(name, change).addresses, loginsOf(change)[name]?.sshAddress]);
   for (const name of Object.keys(change.settings.loadBalancers)) addOwner(name, [name]);
-  for (const { name, called, address, addresses = [] } of ifReachable(cluster)?.nodes ?? [])
+  for (const { name, called, address, addresses = [] } of observedNodes(world))
     addOwner(name, [name, called, address, ...addresses]);
   const ownersOf = (alias: string): string[] => [...(owners.get(canonicalAddress(alias)) ?? [])];
   return ({ address, names }) => {

@@ -11,8 +11,8 @@ import { masterPaths } from "../../cluster/paths.ts";
 import { leavingMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { bracketIpv6, canonicalAddress, defaultApiPort, isIpLiteral } from "../../formats/addresses.ts";
-import { isReachable } from "../../formats/facts.ts";
+import { bracketIpv6, canonicalAddress, defaultApiPort, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { parseYamlValue } from "../../formats/parse-yaml.ts";
 import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 
@@ -21,6 +21,15 @@ interface ApiServer {
   readonly facts: MasterFacts;
   readonly settings: z.infer<typeof masterConfigSchema>;
 }
+
+const apiServersOf = ({ hosts }: World, change: Change): ApiServer[] =>
+  stayingMasters(change).flatMap((name) => {
+    const facts = hosts[name];
+    return isReachable(facts) ? { name, facts, settings: apiSettings(facts) } : [];
+  });
+
+const searchesOf = ({ leftovers }: World) =>
+  Object.values(leftovers?.hosts ?? {}).flatMap((facts) => ifReachable(facts) ?? []);
 
 /** A URL at which clients reach the API. */
 export interface ApiRoute {
@@ -33,20 +42,17 @@ export interface ApiRoute {
 }
 
 /** Lists the internal and public URLs that the remaining hosts use, once for each different answer of their resolvers. */
-export function apiRoutes({ hosts, leftovers }: World, change: Change): ApiRoute[] {
-  const searches = Object.values(leftovers?.hosts ?? {}).flatMap((facts) => (isReachable(facts) ? facts : []));
+export function apiRoutes(world: World, change: Change): ApiRoute[] {
+  const searches = searchesOf(world);
   const normalize = (url = ""): string[] =>
     url.startsWith("https:") && URL.canParse(url) ? [urlWithPort(new URL(url))] : [];
   const inKubeconfigs = searches
     .flatMap(({ kubeconfigs = [] }) => kubeconfigs)
     .filter(({ path }) => path.startsWith(`${masterPaths.nodeFolder}/`) || masterKubeconfigs.includes(path))
     .flatMap(({ server }) => normalize(server));
-  const configured = stayingMasters(change).flatMap((name) => {
-    const facts = hosts[name];
-    if (!isReachable(facts)) return [];
-    const { masterPublicURL, oauthConfig } = apiSettings(facts);
-    return [masterPublicURL, oauthConfig.masterPublicURL, oauthConfig.masterURL].flatMap((url) => normalize(url));
-  });
+  const configured = apiServersOf(world, change).flatMap(({ settings: { masterPublicURL, oauthConfig } }) =>
+    [masterPublicURL, oauthConfig.masterPublicURL, oauthConfig.masterURL].flatMap((url) => normalize(url)),
+  );
   const records = searches.flatMap(({ api = [] }) => api);
   return [...new Set([...inKubeconfigs, ...configured])].flatMap((url) => {
     const [host, port] = [bareHostname(new URL(url)), Number(new URL(url).port || 443)];
@@ -62,10 +68,7 @@ const masterKubeconfigs: readonly string[] = [masterPaths.adminKubeconfig, maste
 
 /** Returns a function that picks a host's API URL: a shared URL, else the host's own API, else a placeholder. */
 export function apiUrlChooser(world: World, change: Change): (host: string) => ApiUrl {
-  const masters = stayingMasters(change).flatMap((name): ApiServer[] => {
-    const facts = world.hosts[name];
-    return isReachable(facts) ? [{ name, facts, settings: apiSettings(facts) }] : [];
-  });
+  const masters = apiServersOf(world, change);
   const commonUrl = sharedApiUrl(masters, world, change);
   return (host) => {
     const url = commonUrl ?? ownApiUrl(masters.find(({ name }) => name === host));
@@ -88,8 +91,7 @@ function sharedApiUrl(masters: readonly ApiServer[], world: World, change: Chang
   const isValidOnAllMasters = (host: string) =>
     masters.length > 0 && !isLeavingHost(host, world, change) && masters.every((master) => servesCertFor(host, master));
   const validUrls = candidates.filter((url) => isValidOnAllMasters(bareHostname(url)));
-  const masterNames = new Set(stayingMasters(change).flatMap((name) => namesOf(name, change)));
-  const bestUrl = validUrls.find((url) => !masterNames.has(canonicalAddress(bareHostname(url)))) ?? validUrls[0];
+  const bestUrl = validUrls.find((url) => !isAnyOf(stayingMasters(change), bareHostname(url), change)) ?? validUrls[0];
   return bestUrl && urlWithPort(bestUrl);
 }
 
@@ -107,36 +109,26 @@ const urlWithPort = ({ protocol, hostname, port }: URL): string =>
   `${protocol}//${hostname}:${port === "" ? 443 : port}`;
 
 const kubeconfigUrls = (name: string, { leftovers }: World): string[] => {
-  const facts = leftovers?.hosts[name];
-  const files = isReachable(facts) ? (facts.kubeconfigs ?? []) : [];
+  const files = ifReachable(leftovers?.hosts[name])?.kubeconfigs ?? [];
   return files.flatMap(({ path, server }) => (path === masterPaths.adminKubeconfig ? [server] : []));
 };
 
 const balancerUrls = ({ balancers }: World, { settings }: Change): string[] =>
   Object.entries(settings.loadBalancers).flatMap(([name, entry]) => {
     if (entry.kind !== "haproxy") return [`https://${bracketIpv6(name)}:${entry.apiPort}`];
-    const facts = balancers[name];
-    const api = `https://${apiThroughBalancer(entry, isReachable(facts) ? facts : undefined)}`;
+    const api = `https://${apiThroughBalancer(entry, ifReachable(balancers[name]))}`;
     const port = URL.canParse(api) ? new URL(api).port : "";
     return [api, `https://${bracketIpv6(name)}:${port === "" ? defaultApiPort : port}`];
   });
 
-const namesOf = (name: string, change: Change): string[] =>
-  [name, ...identityOf(name, change).addresses].map(canonicalAddress);
+const isAnyOf = (hosts: readonly string[], address: string, change: Change): boolean =>
+  hosts.some((name) => isAddressOf(identityOf(name, change), address));
 
 /** Matches a leaving master's name or address, or a DNS name that resolves only to leaving masters. */
-function isLeavingHost(host: string, { leftovers }: World, change: Change): boolean {
-  const leavingNames = new Set(leavingMasters(change).flatMap((name) => namesOf(name, change)));
-  const dnsRecords = Object.values(leftovers?.hosts ?? {}).flatMap((facts) =>
-    isReachable(facts) ? (facts.api ?? []) : [],
-  );
-  return (
-    leavingNames.has(canonicalAddress(host)) ||
-    dnsRecords.some(
-      ({ name, addresses }) =>
-        name === host && addresses.every((address) => leavingNames.has(canonicalAddress(address))),
-    )
-  );
+function isLeavingHost(host: string, world: World, change: Change): boolean {
+  const isLeaving = (address: string): boolean => isAnyOf(leavingMasters(change), address, change);
+  const dnsRecords = searchesOf(world).flatMap(({ api = [] }) => api);
+  return isLeaving(host) || dnsRecords.some(({ name, addresses }) => name === host && addresses.every(isLeaving));
 }
 
 /** Checks that the API serves the cluster's own certificate for `host`, and that this certificate is valid for `host`. */
@@ -153,18 +145,15 @@ const certNameCovers = (name: string, host: string): boolean =>
   (name.startsWith("*.") && canonicalAddress(name).slice(1) === canonicalAddress(host).replace(/^[^.]+/, ""));
 
 const optionalText = z.string().optional().catch(undefined);
-const noNamedCertificates: { names: string[] }[] = [];
 const masterConfigSchema = z.object({
   masterPublicURL: optionalText,
-  oauthConfig: z
-    .object({ masterURL: optionalText, masterPublicURL: optionalText })
-    .catch({ masterURL: undefined, masterPublicURL: undefined }),
+  oauthConfig: z.object({ masterURL: optionalText, masterPublicURL: optionalText }).catch({}),
   servingInfo: z
     .object({
       certFile: optionalText,
-      namedCertificates: z.array(z.object({ names: z.array(z.string()).catch([]) })).catch(noNamedCertificates),
+      namedCertificates: z.array(z.object({ names: z.array(z.string()).catch([]) })).catch([]),
     })
-    .catch({ certFile: undefined, namedCertificates: noNamedCertificates }),
+    .catch({ namedCertificates: [] }),
 });
 
 /** Parses the API's names from master-config.yaml. Another check refuses a file that cannot be parsed. */

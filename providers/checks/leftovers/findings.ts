@@ -15,8 +15,8 @@ import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/mo
 import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import { leavingPatterns } from "../../engine/model/search-patterns.ts";
 import type { Step } from "../../engine/model/step.ts";
-import type { Change, World } from "../../engine/model/world.ts";
-import { addressMatcher, canonicalAddress, hostApiPort } from "../../formats/addresses.ts";
+import { type Change, type World, observedNode } from "../../engine/model/world.ts";
+import { addressMatcher, hostApiPort } from "../../formats/addresses.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { quote } from "../../formats/text/quote.ts";
@@ -139,17 +139,14 @@ function apiNameFindings(
   change: Change,
   patterns: ReadonlyMap<string, HostPatterns>,
 ): Leftover[] {
-  const leaving = leavingHostNames(change).map((name) => ({
-    name,
-    own: new Set([name, ...identityOf(name, change).addresses].map(canonicalAddress)),
-  }));
+  const leaving = leavingHostNames(change).map((name) => ({ name, isOwn: addressMatcher(identityOf(name, change)) }));
   return Object.entries(hosts).flatMap(([hostName, facts]) =>
     (isReachable(facts) ? (facts.api ?? []) : []).flatMap(({ name, addresses }): Leftover[] =>
       leaving.flatMap((host): Leftover[] => {
-        const leavingIps = addresses.filter((address) => host.own.has(canonicalAddress(address)));
+        const leavingIps = addresses.filter(host.isOwn);
         const isOwnName = findMatchingLines(name, patterns.get(host.name)?.short ?? "$^").length > 0;
-        if (leavingIps.length === 0 || isOwnName || host.own.has(canonicalAddress(name))) return [];
-        const others = addresses.filter((address) => !leaving.some((each) => each.own.has(canonicalAddress(address))));
+        if (leavingIps.length === 0 || isOwnName || host.isOwn(name)) return [];
+        const others = addresses.filter((address) => !leaving.some(({ isOwn }) => isOwn(address)));
         const place = { leaving: host.name, on: hostName, what: `DNS name ${name}`, isDnsName: true, lines: [] };
         const asks = clientUsingName({ name, leaving: host.name }, hostName, facts, change);
         if (asks === undefined) return [];
@@ -203,9 +200,8 @@ function objectFinding(mention: ObjectMention, removals: RemovalSteps): Leftover
 }
 
 function nodeFindings(world: World, change: Change, removals: RemovalSteps): Leftover[] {
-  const nodeNamesInCluster = isReachable(world.cluster) ? world.cluster.nodes.map(({ name }) => name) : [];
   return leavingPatterns(world, change)
-    .filter(({ name }) => nodeNamesInCluster.includes(name))
+    .filter(({ name }) => observedNode(name, world))
     .map(({ name }) => ({
       leaving: name,
       on: "the cluster",

@@ -8,11 +8,10 @@ import {
   mergeCheckResults,
   trueUnlessRefused,
 } from "../../engine/model/check-result.ts";
-import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
 import { formatRetirementDate } from "../../engine/model/returns.ts";
-import type { Change, Observation, World } from "../../engine/model/world.ts";
+import { type Change, type Observation, type World, observedNode } from "../../engine/model/world.ts";
 import { isAddressOf, stripSchemeAndPort } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
@@ -59,7 +58,7 @@ function doubtsAboutMove(
   { world, change }: Observation,
 ): string[] {
   if (!isReachable(world.hosts[name])) return [`${name} cannot be reached at its new address`];
-  const { node } = clusterTraceOf(name, world, change);
+  const node = observedNode(name, world);
   if (!isAddressOf({ name: node?.address ?? "", addresses: node?.addresses ?? [] }, newAddress))
     return [`no Node of ${name} has the address ${newAddress}`];
   // The master may have both addresses, or another master may have the old one by now.
@@ -142,6 +141,5 @@ function refuseReusedName(name: string, retirement: Retirement, change: Change, 
 export function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
   const etcdSource = stayingEtcd(world, change);
   if (etcdSource === undefined || matchingMembers(name, change, etcdSource.etcd.members).length > 0) return false;
-  const { cluster } = world;
-  return hadMember || (isReachable(cluster) && !cluster.nodes.some((node) => node.name === name));
+  return hadMember || (isReachable(world.cluster) && observedNode(name, world) === undefined);
 }

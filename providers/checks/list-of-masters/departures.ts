@@ -36,14 +36,20 @@ import {
 import { type Successor, successorOf } from "../../engine/model/declared-hosts.ts";
 import { type ClusterTrace, clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { identityOf } from "../../engine/model/identity.ts";
+import { isInInventoryGroup } from "../../engine/model/inventory.ts";
 import { isCutOff } from "../../engine/model/recovered-cluster.ts";
 import { type ResourcePlans, removalPlanners } from "../../engine/model/resource-plans.ts";
-import type { Change, RemainingReference, World } from "../../engine/model/world.ts";
+import {
+  type Change,
+  type RemainingReference,
+  type World,
+  observedNode,
+  observedNodes,
+} from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
-import { canonicalAddress } from "../../formats/addresses.ts";
+import { addressMatcher, canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
-import { namesInInventory } from "../../formats/inventory/files.ts";
 import { type MachineIdentity, describeMachineChange } from "../../formats/machines.ts";
 import { type ClusterHosts, addressesOf, asMasters } from "../../formats/roles.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
@@ -98,10 +104,9 @@ export function decideRetirements(input: DecisionInput, queriedChange: Change): 
       if (verdict === undefined)
         return earlierRetirement && { ...earlierRetirement, state: input.hasUnreachableHosts ? "waiting" : "done" };
       if (verdict === "over") return earlierRetirement && { ...earlierRetirement, state: "superseded" };
-      const retirement = newRetirement(name, address, { ...input, change });
+      const retirement = newRetirement(name, address, input);
       // A recovery stores nothing, so only the Node shows that it has reversed the earlier retirement.
-      const returned = clusterTraceOf(name, world, change).node?.returned;
-      if (returned === (earlierRetirement?.left ?? "0")) return retirement;
+      if (observedNode(name, world)?.returned === (earlierRetirement?.left ?? "0")) return retirement;
       return { ...retirement, ...earlierRetirement, state: "open" };
     },
   );
@@ -114,9 +119,9 @@ export function decideRetirements(input: DecisionInput, queriedChange: Change): 
   };
 }
 
-function newRetirement(name: string, address: string, { ledger, world, change, newId }: DecisionInput): Retirement {
+function newRetirement(name: string, address: string, { ledger, world, newId }: DecisionInput): Retirement {
   const { identity, operations: { master: lastOperation } = {} } = ledger.hosts[name] ?? {};
-  const { node } = clusterTraceOf(name, world, change);
+  const node = observedNode(name, world);
   const unfinishedReturn = isReturn(lastOperation) && isUnfinished(lastOperation) ? lastOperation : undefined;
   // If the master's return was interrupted, its Node may still lack its labels and egress IPs, so use the stored ones.
   const interruptedReturn = node?.returned === unfinishedReturn?.left ? undefined : unfinishedReturn;
@@ -355,25 +360,15 @@ const refuseMoved = (name: string, successor: Successor): Refusal =>
     { about: name, remedies: [{ do: "undo-edit", hosts: [successor.name, name] }] },
   );
 
-const findSuccessorNode = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>
-  node ??
-  ifReachable(cluster)?.nodes.find((other) => canonicalAddress(other.address ?? "") === canonicalAddress(address));
+const findSuccessorNode = ({ node }: ClusterTrace, world: World, address: string): ClusterNode | undefined =>
+  node ?? observedNodes(world).find((other) => canonicalAddress(other.address ?? "") === canonicalAddress(address));
 
 function findMasterReferences(name: string, world: World, change: Change): RemainingReference[] {
   const identity = identityOf(name, change);
-  const aliases = new Set([name, ...identity.addresses].map(canonicalAddress));
   const isInPool = undeclaredSightings(world, change, stayingAs(change, "master")).some(
-    (sighting) =>
-      sighting.place === "server" &&
-      [sighting.name, sighting.address].some((alias) => alias !== undefined && aliases.has(alias)),
+    ({ place, name: alias = "", address = "" }) =>
+      place === "server" && [alias, address].some(addressMatcher(identity)),
   );
-  const isInInventory = undefinedIfRefused(() => {
-    if (!isReachable(world.inventory)) return false;
-    const inventories = world.inventory.texts.read();
-    const names = namesInInventory(inventories, identity);
-    return ["masters", "etcd", "nodes"].some((group) =>
-      (inventories.resolved.groups.get(group)?.hosts ?? []).some((host) => names.has(host)),
-    );
-  });
-  return [...(isInPool ? (["server"] as const) : []), ...(isInInventory === true ? (["group"] as const) : [])];
+  const isInInventory = ["masters", "etcd", "nodes"].some((group) => isInInventoryGroup(identity, group, world));
+  return [...(isInPool ? (["server"] as const) : []), ...(isInInventory ? (["group"] as const) : [])];
 }

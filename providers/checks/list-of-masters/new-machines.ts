@@ -8,7 +8,7 @@ import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { lostMemberOf, lostMemberRemoval, pendingArchive } from "../../engine/model/returns.ts";
-import type { Change, World } from "../../engine/model/world.ts";
+import { type Change, type World, observedNode } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { isSameMachine, machineConfirmation } from "../../formats/machines.ts";
@@ -182,7 +182,7 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
         ...refuseMissing("images that a master needs", images, tagWarnings),
       ],
       transient:
-        clusterTraceOf(name, world, change).node?.ready === true
+        observedNode(name, world)?.ready === true
           ? [new Refusal("restore-still-alive", stillRunning, { about: name })]
           : [],
       notes: notesOnArchive(name, world),

@@ -11,13 +11,13 @@ import {
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
 import { poolsList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { identityOf, nodeNameOf, stayingEtcdHosts } from "../../engine/model/identity.ts";
+import { isInInventoryGroup } from "../../engine/model/inventory.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import { identityAtBalancer, isApiBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
-import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { clientUrls, masterCountOf } from "../../formats/master-config.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
@@ -119,13 +119,10 @@ function missingFlannelNotes(name: string, { hosts }: World, change: Change): st
 
 /** Reports a master that has an etcd member but is missing from the inventory's [etcd] group, as after a scale-up. */
 function etcdGroupAdvice(name: string, world: World, change: Change): string[] {
-  const { hosts, inventory } = world;
-  if (!isReachable(hosts[name]) || !isReachable(inventory) || !staysAs(name, change, "etcd")) return [];
-  const listedHosts = undefinedIfRefused(() =>
-    hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]),
-  );
+  if (!isReachable(world.hosts[name]) || !staysAs(name, change, "etcd")) return [];
   const needsManualEdit =
-    listedHosts?.length === 0 && undefinedIfRefused(() => planInventoryReturn(world, change))?.length === 0;
+    isInInventoryGroup(identityOf(name, change), "etcd", world) === false &&
+    undefinedIfRefused(() => planInventoryReturn(world, change))?.length === 0;
   return needsManualEdit ? [`Add ${name} to the [etcd] group of the inventory, because it runs an etcd member.`] : [];
 }
 

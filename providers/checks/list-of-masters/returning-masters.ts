@@ -88,10 +88,7 @@ export const checkReturns: PreflightCheck = (world, change, _before, plans) => {
   if (!hasOperation(change, "return")) return {};
   const [peer = ""] = stayingMasters(change).filter((name) => isReachable(world.hosts[name]));
   const hosts = Object.keys(returningHosts(change)).flatMap((name) => {
-    const [facts, peerFacts] = [
-      ifReachable<MasterFacts>(world.hosts[name]),
-      ifReachable<MasterFacts>(world.hosts[peer]),
-    ];
+    const [facts, peerFacts] = [ifReachable(world.hosts[name]), ifReachable(world.hosts[peer])];
     if (facts === undefined || peerFacts === undefined) return [];
     const host = { name, facts, peer, peerFacts, hasEtcd: hasRole(returningHosts(change), name, "etcd") };
     const gapNotes = keptGapNotes(name, change);

@@ -27,6 +27,7 @@ import { hasMember } from "../../engine/model/members.ts";
 import { isOutOfPool } from "../../engine/model/pools.ts";
 import { isCutOff } from "../../engine/model/recovered-cluster.ts";
 import type { Step } from "../../engine/model/step.ts";
+import { observedNode } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { type MachineIdentity, describeMachineChange, machineOf } from "../../formats/machines.ts";
@@ -72,8 +73,8 @@ export const decideUnfinishedReturns = (input: DecisionInput, activeReturns: Ret
   });
 
 /** Checks whether a returning master's Node has been restored. That is the last step of a return on the host. */
-const isNodeBack = (name: string, { left: retiredAt }: ReturnOperation, { world, change }: DecisionInput): boolean =>
-  clusterTraceOf(name, world, change).node?.returned === retiredAt;
+const isNodeBack = (name: string, { left: retiredAt }: ReturnOperation, { world }: DecisionInput): boolean =>
+  observedNode(name, world)?.returned === retiredAt;
 
 function isFreshMachine(name: string, { world }: DecisionInput): boolean {
   const facts = ifReachable(world.hosts[name]);
@@ -85,7 +86,7 @@ function decideRetiredReturn(name: string, retirement: Retirement, input: Decisi
   const { identity = {} } = ledger.hosts[name] ?? {};
   const hadMember = retirement.hadMember === true || identity.member !== undefined;
   const wasOut = hasLeftCluster(name, world, change, hadMember) || hasRegisteredAgain(name, identity, input);
-  if (wasOut && clusterTraceOf(name, world, change).node?.master === false) return undefined;
+  if (wasOut && observedNode(name, world)?.master === false) return undefined;
   const { address, left: retiredAt = "0", marks, egress, deviations } = retirement;
   const operation: ReturnOperation = {
     ...newReturn(name, address, hadMember, input),
@@ -189,7 +190,7 @@ function isInService(name: string, input: DecisionInput): boolean {
     [apiPod.manifest, controllersPod.manifest].every((manifest) => facts.pods.includes(manifest)) &&
     (!staysAs(name, change, "etcd") || facts.etcd?.healthy === true) &&
     facts.nodeService?.active === true &&
-    clusterTraceOf(name, world, change).node?.unschedulable === false &&
+    observedNode(name, world)?.unschedulable === false &&
     !isDisabledInPools(name, input)
   );
 }

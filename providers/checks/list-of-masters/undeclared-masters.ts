@@ -11,7 +11,7 @@ import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.t
 import { escapeControls, quote } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { addMasterEntryAdvice, explanationAsNote } from "./advice.ts";
-import { type UndeclaredHost, describeSightings, sightingListItems } from "./undeclared/hosts.ts";
+import { type UndeclaredHost, describeSightings, isSeenIn, sightingListItems } from "./undeclared/hosts.ts";
 import {
   type UndeclaredVerdict,
   classifyUndeclared,
@@ -79,8 +79,6 @@ const unknownMasters = (world: World, change: Change, before: HostAddresses): Un
     (host) => isListedAsMaster(host) || (retiredNameOf(host, change) !== undefined && isActiveInCluster(host)),
   );
 
-const isEtcdMember = ({ sightings }: UndeclaredHost): boolean => sightings.some(({ place }) => place === "member");
-
 const retiredNameOf = ({ name, addresses }: UndeclaredHost, change: Change): string | undefined =>
   Object.entries(retiredMasters(change)).find(([retiredName, address]) =>
     name === "" ? addresses.includes(canonicalAddress(address)) : retiredName === name,
@@ -95,7 +93,8 @@ function checkUnknownMasters(world: World, change: Change, before: HostAddresses
 /** Finds the masters that work without an entry. `diagnoseCluster` reports an etcd member that was never retired. */
 export const findActiveUndeclared = (world: World, change: Change, before: HostAddresses): Finding[] =>
   unknownMasters(world, change, before)
-    .filter((host) => isActiveInCluster(host) && (!isEtcdMember(host) || retiredNameOf(host, change) !== undefined))
+    .filter(isActiveInCluster)
+    .filter((host) => !isSeenIn(host, "member") || retiredNameOf(host, change) !== undefined)
     .flatMap((host) => findingOn(host, change));
 
 function findingOn(host: UndeclaredHost, change: Change): Finding[] {
@@ -103,7 +102,7 @@ function findingOn(host: UndeclaredHost, change: Change): Finding[] {
   if (name === undefined)
     return isActiveInCluster(host) ? [{ code: "master-undeclared", host: "", explanation: unknownMaster(host) }] : [];
   const address = host.addresses[0] ?? retiredMasters(change)[name] ?? name;
-  if (isEtcdMember(host)) return [refuseActiveAgain(host, name, address)];
+  if (isSeenIn(host, "member")) return [refuseActiveAgain(host, name, address)];
   return [{ code: "retired-master-active", host: name, explanation: reappearance(host, name, address) }];
 }
 

@@ -19,16 +19,16 @@ import { sharesRole } from "../../engine/model/change-hosts.ts";
 import { declaredEntries } from "../../engine/model/declared-hosts.ts";
 import { realNodeName } from "../../engine/model/foreign-machines.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
+import { isInInventoryGroup } from "../../engine/model/inventory.ts";
 import type { NodeBindings } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, groupBy, mapValues } from "../../formats/collections.ts";
-import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
-import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
+import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { describeMachineChange, isSameMachine } from "../../formats/machines.ts";
 import { manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { type NodeIndex, bindDeclaredNodes, nodeIndexOf, storedNodeFields } from "./known-nodes.ts";
 
 export interface NodeDecision {
@@ -195,11 +195,8 @@ function decideNode(
   return replacedVerdict("its Node object was recreated after the last run");
 }
 
-function otherRoleInInventory(name: string, { address }: NodeBinding, { inventory }: World): string | undefined {
-  const isInGroup = (group: string): boolean =>
-    isReachable(inventory) &&
-    undefinedIfRefused(() => hostsInGroupOrder(inventory.texts.read(), group, [{ name, addresses: [address] }]))
-      ?.length === 1;
+function otherRoleInInventory(name: string, { address }: NodeBinding, world: World): string | undefined {
+  const isInGroup = (group: string) => isInInventoryGroup({ name, addresses: [address] }, group, world);
   return isInGroup("nodes") ? undefined : ["lb", "nfs"].find(isInGroup);
 }
 

@@ -5,7 +5,7 @@ import { type MasterFacts, isFreshInstall } from "../../cluster/master/facts.ts"
 import { apiPod } from "../../cluster/paths.ts";
 import { addressMatcher, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
-import { ifReachable, isReachable } from "../../formats/facts.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { describeMachineChange } from "../../formats/machines.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -21,7 +21,7 @@ import {
 import { identityOf } from "./identity.ts";
 import { hasMember, matchingMembers, stayingEtcd } from "./members.ts";
 import { isLeavingNode, leavingNodeNames } from "./nodes.ts";
-import type { Change, KnownIdentities, World } from "./world.ts";
+import { type Change, type KnownIdentities, type World, observedNode, observedNodes } from "./world.ts";
 
 /** Marks a leaving host as unreachable if another machine has its address, or if the host has been repurposed. */
 export function withoutForeignMachines(world: World, change: Change, knownIds: KnownIdentities): World {
@@ -38,7 +38,7 @@ export function withoutForeignMachines(world: World, change: Change, knownIds: K
 export function withObservedReuse(world: World, change: Change): Change {
   const names = [...retiringHosts(change), ...leavingNodeNames(change)];
   if (names.length === 0) return change;
-  const readyNodesAt = nodeFinder((ifReachable(world.cluster)?.nodes ?? []).filter(({ ready }) => ready));
+  const readyNodesAt = nodeFinder(observedNodes(world).filter(({ ready }) => ready));
   const entries = names.flatMap((name) => {
     const facts = world.hosts[name];
     const { addresses, reused } = identityOf(name, change);
@@ -115,7 +115,7 @@ export interface ClusterTrace {
 export function clusterTraceOf(name: string, world: World, change: Change): ClusterTrace {
   const { cluster } = world;
   const etcdMembers = stayingEtcd(world, change)?.etcd.members ?? [];
-  const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
+  const node = observedNode(name, world);
   // A master that was given a new address serves at that of its Node.
   const nodeAddresses = node?.ready === true ? addressesOfNode(node) : [];
   const isOwnAddress = addressMatcher({
@@ -145,12 +145,12 @@ export function nodeFinder(nodes: readonly ClusterNode[]): (address: string) => 
   return (address) => [...new Set(byAddress.get(canonicalAddress(address))?.map(({ node }) => node))];
 }
 
-export const nodesMatchingHostName = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
-  (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, realNodeName(node)));
+export const nodesMatchingHostName = (identity: IdentityFacts, world: World): ClusterNode[] =>
+  observedNodes(world).filter((node) => hasHostName(identity, realNodeName(node)));
 
 /** If a leaving host's Node is Ready at another address, says how to retire the host there. */
 export function movedHostAdvice(name: string, world: World, change: Change): string[] {
-  const { ready = false, address = "", addresses = [] } = clusterTraceOf(name, world, change).node ?? {};
+  const { ready = false, address = "", addresses = [] } = observedNode(name, world) ?? {};
   const stored = addressInChange(name, change) ?? name;
   if (!ready || ![address, stored].every(isIpLiteral) || isAddressOf({ name: address, addresses }, stored)) return [];
   return [

@@ -1,5 +1,7 @@
 /** Finds the declared masters that are missing from the Ansible inventory. */
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
+import type { HostIdentity } from "../../formats/addresses.ts";
+import { isReachable } from "../../formats/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { hasRole, withRole } from "../../formats/roles.ts";
@@ -16,7 +18,7 @@ import {
 } from "./change-hosts.ts";
 import { etcdGroupList, wasUnlisted } from "./deviations.ts";
 import { identityOf } from "./identity.ts";
-import type { Change } from "./world.ts";
+import type { Change, World } from "./world.ts";
 
 export type DeclaredHosts = KnownHosts & Partial<Pick<Change, "settings">>;
 
@@ -66,5 +68,11 @@ export const tryMissingEntries = ({ texts }: InventoryFacts, change: DeclaredHos
 /** Returns the masters that `[masters]` or `[etcd]` lacks, or none if the inventory cannot be parsed. */
 export const missingMasters = (inventory: InventoryFacts, change: DeclaredHosts): string[] =>
   namesOfEntries(tryMissingEntries(inventory, change));
+
+/** Undefined if the inventory cannot be read or parsed, or if the host is ambiguous in it. */
+export const isInInventoryGroup = (host: HostIdentity, group: string, { inventory }: World): boolean | undefined =>
+  isReachable(inventory)
+    ? undefinedIfRefused(() => hostsInGroupOrder(inventory.texts.read(), group, [host]).length > 0)
+    : undefined;
 
 export const inventoryHost = ({ settings }: Change): string => settings.inventory.host ?? "this machine";

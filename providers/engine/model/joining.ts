@@ -4,7 +4,7 @@ import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type HostIdentity, bracketIpv6, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { type EtcdPeer, hostAndPort, hostOfUrl, parseOwnMember } from "../../formats/etcd/conf.ts";
-import { type FileFacts, type HostAddresses, ifReachable } from "../../formats/facts.ts";
+import type { FileFacts, HostAddresses } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -25,7 +25,7 @@ import { wasUnlisted } from "./deviations.ts";
 import { identityOf, nodeNameOf, stayingEtcdHosts } from "./identity.ts";
 import { type ListEditor, editOfHostFile, fileEditStep, requireMasterFacts } from "./planner.ts";
 import type { Step } from "./step.ts";
-import type { Change, World } from "./world.ts";
+import { type Change, type World, observedNode } from "./world.ts";
 
 /** Reads a host's member name and URLs from its etcd.conf. @throws Refusal if that is missing or for another host */
 export function joiningMember(name: string, world: World, change: Change): EtcdPeer {
@@ -115,10 +115,8 @@ export function noProxyItems(items: readonly string[], name: string, change: Cha
 }
 
 /** True once a returning master's Node has been restored. The Node is then left alone, even if someone edits it. */
-export const isNodeRestored = (name: string, { cluster }: World, change: Change): boolean =>
-  ifReachable(cluster)?.nodes.some(
-    (node) => node.name === name && node.returned === (returningHosts(change)[name]?.left ?? ""),
-  ) === true;
+export const isNodeRestored = (name: string, world: World, change: Change): boolean =>
+  observedNode(name, world)?.returned === (returningHosts(change)[name]?.left ?? "");
 
 /**
  * Undoes a retirement's edit of a file, using the newest saved copy that lists the retired hosts. Returns that copy if

@@ -1,16 +1,15 @@
 /** The patterns that find references to the leaving hosts. */
 import { type HostPatterns, hostPatterns, etcdUrlPatterns } from "../../cluster/host/patterns.ts";
 import { mapValues } from "../../formats/collections.ts";
-import { isReachable } from "../../formats/facts.ts";
 import { leavesAs, leavingAs, leavingHosts, stayingHosts } from "./change-hosts.ts";
 import { identityOf } from "./identity.ts";
 import { isLeavingNode } from "./nodes.ts";
-import type { Change, World } from "./world.ts";
+import { type Change, type World, observedNode } from "./world.ts";
 
 /** True if the host only leaves etcd, and is declared in another role or has a Node. */
-export const keepsAnotherRole = (name: string, { cluster }: World, change: Change): boolean =>
+export const keepsAnotherRole = (name: string, world: World, change: Change): boolean =>
   !leavesAs(name, change, "master", "node") &&
-  (name in stayingHosts(change) || (isReachable(cluster) && cluster.nodes.some((node) => node.name === name)));
+  (name in stayingHosts(change) || observedNode(name, world) !== undefined);
 
 export function leavingPatterns(world: World, change: Change): { name: string; words: HostPatterns }[] {
   const { settings } = change;

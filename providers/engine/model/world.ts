@@ -2,7 +2,7 @@
 import type { CapacityFacts } from "../../cluster/api/capacity-facts.ts";
 import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { EgressFacts } from "../../cluster/api/egress.ts";
-import type { ClusterFacts } from "../../cluster/api/facts.ts";
+import type { ClusterFacts, ClusterNode } from "../../cluster/api/facts.ts";
 import type { SdnFacts } from "../../cluster/api/sdn.ts";
 import type { StorageFacts } from "../../cluster/api/storage.ts";
 import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
@@ -133,6 +133,13 @@ export type Planner = (world: World, change: Change) => Step[];
  */
 export type RemainingReference = "server" | "group";
 
+/** Empty if the cluster could not be queried, so a missing Node proves nothing by itself. */
+export const observedNodes = ({ cluster }: Pick<World, "cluster">): readonly ClusterNode[] =>
+  ifReachable(cluster)?.nodes ?? [];
+
+export const observedNode = (name: string, world: Pick<World, "cluster">): ClusterNode | undefined =>
+  observedNodes(world).find((node) => node.name === name);
+
 /** True if a leaving host accepts no login and is acknowledged as gone. The steps on that host are then skipped. */
 export const isAcknowledgedGone = (name: string, world: World, change: Change): boolean =>
   !isReachable(world.hosts[name]) &&
@@ -142,7 +149,7 @@ export const isAcknowledgedGone = (name: string, world: World, change: Change): 
 /** True for a host that is acknowledged as gone, unless it is a node whose kubelet still reports Ready. */
 export const cannotBeDrained = (name: string, world: World, change: Change): boolean =>
   isAcknowledgedGone(name, world, change) &&
-  !(isLeavingNode(name, change) && ifReachable(world.cluster)?.nodes.some((node) => node.name === name && node.ready));
+  !(isLeavingNode(name, change) && observedNodes(world).some((node) => node.name === name && node.ready));
 
 /** The `acknowledge` entry that lets a run continue although a remaining etcd member is down. */
 export const memberDownRisk = (name: string): string => `member-down:${name}`;

@@ -1,19 +1,18 @@
 /** Detects whether an undeclared master is half retired. Signs that ordinary maintenance could cause are not enough. */
-import type { ClusterNode } from "../../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import type { FileCopy } from "../../../cluster/host/kept-copies.ts";
 import { type MasterFacts, isManifestDisabled } from "../../../cluster/master/facts.ts";
 import { apiPod, etcdPod } from "../../../cluster/paths.ts";
 import { stayingMasters } from "../../../engine/model/change-hosts.ts";
 import { identityAtBalancer, haproxyNames, isApiBalancer } from "../../../engine/model/pools.ts";
-import type { Change, World } from "../../../engine/model/world.ts";
-import { canonicalAddress, mayBeSameHost } from "../../../formats/addresses.ts";
+import { type Change, type World, observedNode } from "../../../engine/model/world.ts";
+import { isAddressOf, mayBeSameHost } from "../../../formats/addresses.ts";
 import { ifKnown, isReachable } from "../../../formats/facts.ts";
 import { HaproxyConfig } from "../../../formats/haproxy/config.ts";
 import { apiLines, serverEntries } from "../../../formats/haproxy/edit.ts";
 import { addressPart } from "../../../formats/haproxy/servers.ts";
 import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
-import type { UndeclaredHost } from "./hosts.ts";
+import { type UndeclaredHost, isSeenIn } from "./hosts.ts";
 
 /** Checks whether the API's manifest is in `disabled/`. A retirement moves it there early in its work on the host. */
 export const isApiDisabled = (facts: MasterFacts): boolean => isManifestDisabled(facts, apiPod.manifest);
@@ -34,19 +33,16 @@ const hasApiPool = (facts: BalancerFacts, change: Change): boolean =>
  * run saves backups, so a server line in a backup is not enough: that run must also have retired the host.
  */
 export function findRemovalEvidence(undeclared: UndeclaredHost, world: World, change: Change): Record<string, string> {
-  const aliases = new Set([undeclared.name, ...undeclared.addresses].map(canonicalAddress));
   const names = [undeclared.name, ...undeclared.sightings.flatMap(({ name }) => name ?? [])];
   const isFromRetirement = ({ left = [] }: FileCopy) =>
     left.some((retired) => names.some((name) => mayBeSameHost(retired, name)));
-  const nodeCreatedAt = nodeOf(undeclared, world)?.created ?? 0;
+  const nodeCreatedAt = observedNode(undeclared.name, world)?.created ?? 0;
   // A backup copy that is older than the Node concerns an earlier master with that name, so it is ignored.
   const isRemovalEvidence = (file: FileCopy) =>
     nodeCreatedAt <= file.at &&
     isFromRetirement(file) &&
     falseIfRefused(() =>
-      serverEntries(new HaproxyConfig([file])).some((entry) =>
-        aliases.has(canonicalAddress(addressPart(entry.address))),
-      ),
+      serverEntries(new HaproxyConfig([file])).some((entry) => isAddressOf(undeclared, addressPart(entry.address))),
     );
   return Object.fromEntries(
     balancersLackingHost(undeclared, world, change).flatMap((name) => {
@@ -56,12 +52,9 @@ export function findRemovalEvidence(undeclared: UndeclaredHost, world: World, ch
   );
 }
 
-export const nodeOf = ({ name }: UndeclaredHost, world: World): ClusterNode | undefined =>
-  isReachable(world.cluster) ? world.cluster.nodes.find((node) => node.name === name) : undefined;
-
 /** Checks that the host has no etcd member but once had one. Some masters never run etcd. */
-export const hasLostMember = ({ sightings }: UndeclaredHost, host: MasterFacts): boolean =>
-  !sightings.some(({ place }) => place === "member") && (host.etcdData || host.disabledPods.includes(etcdPod.manifest));
+export const hasLostMember = (undeclared: UndeclaredHost, host: MasterFacts): boolean =>
+  !isSeenIn(undeclared, "member") && (host.etcdData || host.disabledPods.includes(etcdPod.manifest));
 
 /** A cordon, a disabled haproxy server or a stopped API alone is not enough, since an administrator may have done it. */
 export function isRetirementBegun(
@@ -71,14 +64,13 @@ export function isRetirementBegun(
   change: Change,
 ): boolean {
   if (Object.keys(findRemovalEvidence(undeclared, world, change)).length > 0) return true;
-  const hasNode = undeclared.sightings.some(({ place }) => place === "node");
   const hasPools = haproxyNames(change).some((name) => isApiBalancer(name, world, change));
   const hasSecondSign =
     hasLostMember(undeclared, host) ||
-    !hasNode ||
+    !isSeenIn(undeclared, "node") ||
     (hasPools
       ? balancersLackingHost(undeclared, world, change).length > 0
-      : nodeOf(undeclared, world)?.unschedulable === true);
+      : observedNode(undeclared.name, world)?.unschedulable === true);
   return isApiDisabled(host) && hasSecondSign;
 }
 

@@ -9,6 +9,9 @@ export interface UndeclaredHost {
   readonly sightings: readonly Sighting[];
 }
 
+export const isSeenIn = ({ sightings }: UndeclaredHost, ...places: readonly Sighting["place"][]): boolean =>
+  sightings.some(({ place }) => places.includes(place));
+
 const nameSources = ["node", "masters", "new", "server", "member", "etcd", "initial-cluster", "client-url"] as const;
 
 /** Groups the references by host. The hosts are returned in the order of their first appearance. */

@@ -11,7 +11,7 @@ import { balancerWarning } from "../../../engine/model/declared-hosts.ts";
 import { isTraceUnknown } from "../../../engine/model/foreign-machines.ts";
 import { missingMasters } from "../../../engine/model/inventory.ts";
 import { stayingEtcd } from "../../../engine/model/members.ts";
-import type { Change, World } from "../../../engine/model/world.ts";
+import { type Change, type World, observedNode } from "../../../engine/model/world.ts";
 import { canonicalAddress } from "../../../formats/addresses.ts";
 import { type HostAddresses, describeUnreachable, hasAnswered, isReachable } from "../../../formats/facts.ts";
 import { isAddress, isHostName } from "../../../formats/settings.ts";
@@ -27,13 +27,13 @@ import {
   hasLostMember,
   isApiDisabled,
   isRetirementBegun,
-  nodeOf,
 } from "./half-retired.ts";
 import {
   type UndeclaredHost,
   describeSightings,
   findContradictions,
   groupSightingsByHost,
+  isSeenIn,
   sightingListItems,
 } from "./hosts.ts";
 import { type SightingPlace, undeclaredSightings } from "./sightings.ts";
@@ -54,9 +54,6 @@ const declaredMasters = (change: Change): HostAddresses => ({
   ...stayingAs(change, "master"),
   ...returningMasters(change),
 });
-
-const isSeenIn = ({ sightings }: UndeclaredHost, ...places: readonly SightingPlace[]): boolean =>
-  sightings.some(({ place }) => places.includes(place));
 
 /** Checks whether anything lists the host as a master. Being an etcd member is not enough. */
 export const isListedAsMaster = (host: UndeclaredHost): boolean =>
@@ -138,7 +135,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   if (!isReachable(host)) {
     const reason = host === undefined ? noFactsReason : `Cause: ${host.unreachable}`;
     // A machine that accepts a login, or whose kubelet still reports to the cluster, is not gone.
-    if (hasAnswered(host) || nodeOf(undeclared, world)?.ready === true)
+    if (hasAnswered(host) || observedNode(undeclared.name, world)?.ready === true)
       return refuseIfActive("undeclared-running", [declare, { do: "power-off", hosts }, { do: "repair", hosts }], {
         summary: `The master ${label} is running, but is not in the stack configuration.`,
         details: [
@@ -304,7 +301,7 @@ function signsOfMaintenance(host: UndeclaredHost, world: World, change: Change, 
   const pools = balancersLackingHost(host, world, change);
   return [
     ...(isSeenIn(host, "member") ? [] : ["it is not an etcd member"]),
-    ...(nodeOf(host, world)?.unschedulable === true ? ["its Node is cordoned"] : []),
+    ...(observedNode(host.name, world)?.unschedulable === true ? ["its Node is cordoned"] : []),
     ...(pools.length === 0 ? [] : [`it is missing from the haproxy backend on ${pools.join(", ")}`]),
     ...(isApiOff ? [`its apiserver.yaml is in ${masterPaths.disabled}`] : []),
   ];

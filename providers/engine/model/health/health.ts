@@ -18,7 +18,7 @@ import { addressInChange, stayingMasters, staysAs } from "../change-hosts.ts";
 import { identityOf, nodeNameOf, stayingEtcdHosts } from "../identity.ts";
 import { hasMember } from "../members.ts";
 import { isCutOff } from "../recovered-cluster.ts";
-import type { Change, Observation, World } from "../world.ts";
+import { type Change, type Observation, type World, observedNode } from "../world.ts";
 import { type Finding, type HealthComponent, componentOf } from "./findings.ts";
 import { findPoolFaults } from "./pools.ts";
 
@@ -209,12 +209,8 @@ function sdnFaults({ host, world: { sdn }, change }: CheckedHost): Finding[] {
 }
 
 /** Lists the cordoned masters. A cordon is not a fault, because some clusters keep their masters unschedulable. */
-export function cordonedMasters({ cluster }: World, change: Change): string[] {
-  const cordonedNames = new Set(
-    ifReachable(cluster)?.nodes.flatMap(({ name, unschedulable }) => (unschedulable ? name : [])),
-  );
-  return stayingMasters(change).filter((name) => cordonedNames.has(name));
-}
+export const cordonedMasters = (world: World, change: Change): string[] =>
+  stayingMasters(change).filter((name) => observedNode(name, world)?.unschedulable);
 
 const startHint = (manifest: string): string =>
   `If nobody disabled that pod on purpose, run \`${enableManifestCommand(manifest)}\` on that host.`;

@@ -134,6 +134,11 @@ test("sets dated in the future are reported, and are neither counted nor deleted
   await site.night(3);
   assert.deepEqual(site.days("master", "m0"), onBothSides(400, 401, 2, 3));
   assert.match(site.warnings.at(-1) ?? "", new RegExp(`dated in the future: ${setOfDay(401)}, ${setOfDay(400)}\\.`));
+  // Their age is unknown, so they are hashed first.
+  assert.deepEqual(
+    readdirSync(join(site.archive, "_checks")).sort(),
+    [3, 400, 401].map((day) => setOfDay(day)),
+  );
 });
 
 test("a damaged archive does not count, even if its size is correct", async () => {
@@ -145,6 +150,14 @@ test("a damaged archive does not count, even if its size is correct", async () =
   assert.match(site.warnings.join(), new RegExp(`do not match their \\.json manifests.*/m0-${setOfDay(2)}`));
   await site.night(4);
   assert.deepEqual(site.days("master", "m0"), onBothSides(3, 4));
+});
+
+test("a truncated archive does not count, even if it is not due for a check", async () => {
+  const site = new BackupSite(4);
+  await site.store([1, 2, 3, 4], { hosts: ["m0"] });
+  writeFileSync(site.file("master", "m0", 4).archive, "half");
+  await site.night(5, { hosts: ["m0"] });
+  assert.deepEqual(site.days("master", "m0").here, [1, 2, 3, 4, 5]);
 });
 
 test("a set with one damaged file does not replace an older set that is intact", async () => {
@@ -420,14 +433,15 @@ describe("a key that vanishes", () => {
   test("keeps an older archive too, if the last one is damaged and not due for a check", async () => {
     const site = new BackupSite(6);
     site.keyFiles["m0"] = { [etcdCa]: "key" };
-    await site.store([1, 2, 3, 4, 5, 6]);
+    // An archive from the future has the key too, but replaces none.
+    await site.store([400, 1, 2, 3, 4, 5, 6]);
     damageFile(site.file("master", "m0", 6).archive);
     site.keyFiles["m0"] = {};
     await site.take(setOfDay(7), {});
     site.keep = 1;
     await keepSets(site.archive, setOfDay(3), [setOfDay(1), setOfDay(2)]);
     await site.prune(setOfDay(7));
-    assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2, 5, 6, 7));
+    assert.deepEqual(site.days("master", "m0"), onBothSides(400, 1, 2, 5, 6, 7));
   });
 });
 

@@ -7,12 +7,11 @@ import { declaredInputs } from "../providers/engine/lifecycle/declared-resources
 import type { StoredSnapshot } from "../providers/engine/lifecycle/probes.ts";
 import type { ResourceKind } from "../providers/engine/lifecycle/resource-definition.ts";
 import type { LocalBackup } from "../providers/formats/archive-entries.ts";
-import { Refusal } from "../providers/formats/text/refusal.ts";
 import { triggersInput } from "../providers/resources/standalone-backup/resource.ts";
 import { addLockUser, afterEarlierLockUsers } from "./declaration-order.ts";
 import type { ControlPlaneSettings } from "./given-settings.ts";
 import { ProgramSettings } from "./program-settings.ts";
-import { asRunError } from "./stack-settings.ts";
+import { settingsError } from "./stack-settings.ts";
 
 export abstract class DynamicResource extends pulumi.CustomResource {
   /** @param shortType the last word of the resource's type, which also selects its provider */
@@ -65,13 +64,11 @@ function declareStandalone(
   options: pulumi.CustomResourceOptions,
 ): [pulumi.Inputs, pulumi.CustomResourceOptions] {
   if (kind.lost === undefined)
-    throw asRunError(
-      new Refusal("settings", {
-        summary: `${kind.type} cannot be used without a ControlPlane.`,
-        details: "It is only safe after the control plane's checks and backups, and in the order of its other steps.",
-        fix: "Declare a ControlPlane. To depend on this resource, use the control plane's property for it.",
-      }),
-    );
+    throw settingsError({
+      summary: `${kind.type} cannot be used without a ControlPlane.`,
+      details: "It is only safe after the control plane's checks and backups, and in the order of its other steps.",
+      fix: "Declare a ControlPlane. To depend on this resource, use the control plane's property for it.",
+    });
   const settings = new ProgramSettings(given, { inventory: "{}" });
   const provider = settings.createProvider(`${name}-${kind.name ?? ""}-settings`, {
     ...(options.parent && { parent: options.parent }),

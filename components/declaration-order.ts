@@ -1,7 +1,6 @@
 /** Tracks what a program has declared so far. */
 import * as pulumi from "@pulumi/pulumi";
-import { Refusal } from "../providers/formats/text/refusal.ts";
-import { asRunError } from "./stack-settings.ts";
+import { settingsError } from "./stack-settings.ts";
 
 interface Declarations {
   controlPlane?: string;
@@ -23,13 +22,11 @@ function declarations(): Declarations {
 export function claimControlPlane(name: string): void {
   const { controlPlane } = declarations();
   if (controlPlane !== undefined)
-    throw asRunError(
-      new Refusal("settings", {
-        summary: `The program declares a second ControlPlane, "${name}", beside "${controlPlane}".`,
-        details: "A stack has one cluster, because its state, backups, plan and commands refer to only one.",
-        fix: "Use a separate stack for each cluster.",
-      }),
-    );
+    throw settingsError({
+      summary: `The program declares a second ControlPlane, "${name}", beside "${controlPlane}".`,
+      details: "A stack has one cluster, because its state, backups, plan and commands refer to only one.",
+      fix: "Use a separate stack for each cluster.",
+    });
   declarations().controlPlane = name;
 }
 

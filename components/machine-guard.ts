@@ -1,12 +1,11 @@
 /** The resource that keeps a host's machine until the host is retired. */
 import * as pulumi from "@pulumi/pulumi";
-import { Refusal } from "../providers/formats/text/refusal.ts";
-import { refuseOtherMachine } from "../providers/resources/machine-guard/refusals.ts";
 import { isReleased } from "../providers/resources/machine-guard/collect.ts";
+import { refuseOtherMachine } from "../providers/resources/machine-guard/refusals.ts";
 import { machineGuardType } from "../providers/resources/machine-guard/resource.ts";
 import { DynamicResource } from "./chain-resource.ts";
 import { ControlPlane, providerOptionOf } from "./control-plane.ts";
-import { asRunError } from "./stack-settings.ts";
+import { asRunError, settingsError } from "./stack-settings.ts";
 
 export interface MachineGuardArgs {
   readonly controlPlane: ControlPlane;
@@ -41,10 +40,8 @@ const valueOrUnknown = (id: pulumi.Output<string>): Promise<unknown> => pulumi.r
 function checkArgs(name: string, { controlPlane, host, machine }: Partial<MachineGuardArgs> = {}): MachineGuardArgs {
   if (controlPlane instanceof ControlPlane && typeof host === "string" && pulumi.CustomResource.isInstance(machine))
     return { controlPlane, host, machine };
-  throw asRunError(
-    new Refusal("settings", {
-      summary: `The MachineGuard "${name}" has invalid arguments.`,
-      fix: "Pass the ControlPlane as `controlPlane`, a plain name as `host`, and as `machine` the machine's own resource, not a component.",
-    }),
-  );
+  throw settingsError({
+    summary: `The MachineGuard "${name}" has invalid arguments.`,
+    fix: "Pass the ControlPlane as `controlPlane`, a plain name as `host`, and as `machine` the machine's own resource, not a component.",
+  });
 }

@@ -6,7 +6,7 @@ import { readSettings, refuseUnknownKeys, unknownKeys } from "../providers/forma
 import { settingsSource } from "../providers/formats/config-yaml.ts";
 import { findInlineKeys } from "../providers/formats/inline-keys.ts";
 import { type Settings, settingKeys } from "../providers/formats/settings.ts";
-import { explanationText } from "../providers/formats/text/explained-error.ts";
+import { type Explanation, explanationText } from "../providers/formats/text/explained-error.ts";
 import type { ManualLocation } from "../providers/formats/text/refusal-codes.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
@@ -34,6 +34,9 @@ export function asRunError(refusal: unknown, location?: ManualLocation): unknown
   });
 }
 
+export const settingsError = (explanation: Explanation, location?: ManualLocation): unknown =>
+  asRunError(new Refusal("settings", explanation), location);
+
 export interface StackSettings {
   readonly settings: Settings;
   /** Returns the value of an `openshift-masters:` key as JSON text. */
@@ -56,19 +59,15 @@ export function stackSettings(
   const { args, cwd = "." } = findEngineProcess() ?? {};
   const verb = args?.verb;
   const configFile = resolve(cwd, args?.value("config-file") || stackFileOf(project, pulumi.getStack()));
-  refuseMistakes(
-    verb,
-    withRunError(() => [project.file, configFile].flatMap((file) => misplacedSettingsIn(file))),
-  );
+  const misplaced = withRunError(() => [project.file, configFile].flatMap((file) => misplacedSettingsIn(file)));
+  refuseMistakes(verb, misplaced);
   withRunError(() => refuseUnknownKeys(Object.keys(pulumi.runtime.allConfig())));
   const unread = unknownKeys(Object.keys(given).map((key) => `openshift-masters:${key}`));
   if (unread.length > 0)
-    throw asRunError(
-      new Refusal("settings", {
-        summary: `Unknown setting in the Pulumi program: ${unread.join(", ")}.`,
-        fix: `Use one of these settings: ${settingKeys.join(", ")}.`,
-      }),
-    );
+    throw settingsError({
+      summary: `Unknown setting in the Pulumi program: ${unread.join(", ")}.`,
+      fix: `Use one of these settings: ${settingKeys.join(", ")}.`,
+    });
   const config = new pulumi.Config("openshift-masters");
   const source = { ...settingsSource(configFile, () => rereadConfigText(configFile)), programKeys: Object.keys(given) };
   const withValues: StackSettings["withValues"] = (known, hasPlaceholders) => {
@@ -80,21 +79,18 @@ export function stackSettings(
   ignoreProjectSecrets(folder, settings);
   const missing = missingCommandPlugin(settings, process.env);
   if (missing?.cannotDownload === true)
-    throw asRunError(
-      new Refusal("settings", {
+    throw settingsError(
+      {
         summary: 'Pulumi is not allowed to download the missing plugin "command".',
         details: "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION is set.",
         fix: missing.message,
-      }),
+      },
       "docs/how-to/use-another-load-balancer.md#install-the-command-plugin",
     );
-  if (missing !== undefined)
-    void pulumi.log.warn(
-      explanationText({
-        summary: missing.message,
-        details: "A failed download changes nothing on the hosts.",
-      }),
-    );
+  if (missing !== undefined) {
+    const details = "A failed download changes nothing on the hosts.";
+    void pulumi.log.warn(explanationText({ summary: missing.message, details }));
+  }
   return { settings, read, withValues };
 }
 

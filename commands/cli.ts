@@ -28,17 +28,6 @@ const commands: Readonly<Record<OwnCommandName, () => Promise<SubcommandRun>>> =
   lock: async () => (await import("./lock.ts")).lockCommand,
 };
 
-const version = (): string => `openshift-masters ${packageVersion()}\n`;
-
-const texts: Readonly<Record<string, () => string>> = {
-  "": generalHelp,
-  help: generalHelp,
-  "--help": generalHelp,
-  "-h": generalHelp,
-  version,
-  "--version": version,
-};
-
 function printText(text: string): number {
   process.stdout.write(text);
   return 0;
@@ -47,8 +36,8 @@ function printText(text: string): number {
 async function runCommandLine(): Promise<number> {
   const allArgs = beginCommand(process.argv.slice(2));
   const commandLine = allArgs.join(" ");
-  const text = Object.hasOwn(texts, commandLine) ? texts[commandLine] : undefined;
-  if (text !== undefined) return printText(text());
+  if (["", "help", "--help", "-h"].includes(commandLine)) return printText(generalHelp());
+  if (["version", "--version"].includes(commandLine)) return printText(`openshift-masters ${packageVersion()}\n`);
   // As with pulumi, options may come before the command.
   const at = new PulumiArgs(allArgs).verbIndex;
   const [verb = "", args] = [allArgs[at], allArgs.toSpliced(at, 1)];

@@ -1,6 +1,6 @@
 /** Renders the `--help` text of each command, and the error with which a command fails. */
 import { renderError } from "../providers/engine/pages/error-page.ts";
-import { wrapText } from "../providers/engine/pages/layout.ts";
+import { wrapHanging, wrapText } from "../providers/engine/pages/layout.ts";
 import { groupBy } from "../providers/formats/collections.ts";
 import { ExplainedError } from "../providers/formats/text/explained-error.ts";
 import { cliCommand, commandStart, manualLink } from "../providers/formats/text/own-command.ts";
@@ -57,7 +57,7 @@ function exampleOf(name: CommandName): string {
 function renderTable(heading: string, table: HelpTable): string {
   const indent = Math.max(...Object.keys(table).map((term) => term.length)) + 4;
   const rows = Object.entries(table).flatMap(([term, text]) =>
-    wrapText(text, helpColumns - indent).map((line, row) => (row === 0 ? `  ${term}` : "").padEnd(indent) + line),
+    wrapHanging(text, `  ${term}`.padEnd(indent), " ".repeat(indent), helpColumns),
   );
   return [`${heading}:`, ...rows].join("\n");
 }

@@ -1,5 +1,6 @@
 /** The `plan` command runs a preview and renders it as a document. */
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { z } from "zod";
 import { planFileVariable } from "../providers/engine/lifecycle/approval.ts";
@@ -19,17 +20,14 @@ import { relevantOutput } from "./up/pulumi-output.ts";
 export async function planCommand(args: readonly string[]): Promise<number> {
   const { form, output, stack, configFile } = parseCommandLine("plan", args);
   requireWritable(output);
-  const previewed = stackArguments(stack, configFile);
-  printOrWrite(form === "schema" ? planSchemaText() : planText(await previewPlan(previewed), form), output);
+  const previewed = [
+    ...(stack === undefined ? [] : ["--stack", stack]),
+    ...(configFile === undefined ? [] : ["--config-file", configFile]),
+  ];
+  const text = form === "schema" ? jsonText(z.toJSONSchema(planSchema)) : planText(await previewPlan(previewed), form);
+  printOrWrite(text, output);
   return 0;
 }
-
-const stackArguments = (stack: string | undefined, configFile: string | undefined): string[] => [
-  ...(stack === undefined ? [] : ["--stack", stack]),
-  ...(configFile === undefined ? [] : ["--config-file", configFile]),
-];
-
-const planSchemaText = (): string => jsonText(z.toJSONSchema(planSchema));
 
 function planText(plan: PlanDocument, form: string): string {
   const command = cliCommand("pulumi", "up", "--approved", plan.plan);
@@ -51,9 +49,7 @@ const previewPlan = (stack: readonly string[]): Promise<PlanDocument> =>
       });
       for (const stream of [child.stdout, child.stderr])
         stream.setEncoding("utf8").on("data", (part: string) => (text += part));
-      const code = await new Promise<number | null>((resolve, reject) =>
-        child.on("error", reject).on("close", resolve),
-      );
+      const [code] = (await once(child, "close")) as [number | null];
       if (code === 0) return;
       throw new Refusal("change-refused", {
         summary: "The preview failed, so no plan was written.",

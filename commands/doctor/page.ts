@@ -9,6 +9,7 @@ import {
   formatUtcMinute,
   pluralize,
   shortNames,
+  toPage,
   wrapBullets,
   wrapText,
 } from "../../providers/engine/pages/layout.ts";
@@ -18,9 +19,9 @@ import { cliCommand, manualPathInProject, pulumiCli } from "../../providers/form
 import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
 import type { ManualLocation } from "../../providers/formats/text/refusal-codes.ts";
 import { alignColumns } from "../../providers/remote/record/show.ts";
+import { html, htmlList, htmlPage, htmlTable, prose } from "../documents/html.ts";
 import type { Diagnosis, HostState, Problem, RetirementAnswer } from "./diagnosis.ts";
 import { driftSections, limitLines } from "./drift.ts";
-import { html, htmlList, htmlPage, htmlTable, prose } from "../documents/html.ts";
 import { describePendingRemovals, hasOneMaster, verdictOf } from "./verdict.ts";
 
 const columnTitles = ["", "can retire?", "fault", "API", "etcd", "pools", "cert expiry", "last backup"] as const;
@@ -220,7 +221,7 @@ export function diagnosisText(diagnosis: Diagnosis): string {
     ...(verbatim ? lines : wrapBullets(lines, 2)),
   ]);
   const explanation = [...renderParagraphs(firstProblemParagraphs(diagnosis), textColumns - 2), ...manualOf(diagnosis)];
-  const lines = [
+  return toPage([
     ...wrapText(summary, textColumns),
     ...wrapText(next ?? "", textColumns),
     ...explanation.map((line) => `  ${line}`.trimEnd()),
@@ -228,8 +229,7 @@ export function diagnosisText(diagnosis: Diagnosis): string {
     ...wrapText(diagnosis.standing, textColumns),
     ...fitTable([columnTitles, ...rowsOf(diagnosis)]),
     ...sections,
-  ];
-  return `${lines.map((line) => escapeControls(line)).join("\n")}\n`;
+  ]);
 }
 
 export function diagnosisHtml(diagnosis: Diagnosis): string {

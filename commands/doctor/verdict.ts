@@ -20,18 +20,13 @@ export function topicsNeedingAttention(diagnosis: Diagnosis): string[] {
 
 export const hasOneMaster = ({ hosts }: Diagnosis): boolean => hosts.length === 1;
 
-export interface Verdict {
-  readonly summary: string;
-  readonly next?: string | undefined;
-}
-
 /** A name keeps its case. */
 const asClause = (sentence: string): string =>
   sentence.replace(/^(?=(?:The|An?|Files|Could) )./, (letter) => letter.toLowerCase());
 
 const inWords = (items: readonly string[]): string => new Intl.ListFormat("en-GB").format(items);
 
-export function verdictOf(diagnosis: Diagnosis): Verdict {
+export function verdictOf(diagnosis: Diagnosis): { summary: string; next?: string | undefined } {
   const { problems, pending, masters } = diagnosis;
   if (problems[0] !== undefined) {
     const { code, outage, summary, fix } = problems[0];

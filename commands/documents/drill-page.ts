@@ -6,13 +6,14 @@ import {
   formatUtcMinute,
   labelledItems,
   pluralize,
+  toPage,
   truncateItems,
   wrapBullets,
 } from "../../providers/engine/pages/layout.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
-import { escapeAsOneLine, escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
-import { emptyMarkup, html, htmlList, htmlPage, htmlTable, prose } from "./html.ts";
+import { escapeAsOneLine, truncatedList } from "../../providers/formats/text/quote.ts";
+import { emptyMarkup, html, htmlList, htmlPage, htmlRow, htmlTable, prose } from "./html.ts";
 import { backupsTable } from "./record-html.ts";
 
 type LabelledLines = readonly [label: string, lines: readonly string[]];
@@ -112,7 +113,7 @@ export function drillText(report: DrillReport): string {
     ...wrapBullets(prerequisiteLines(booted, 3), 6),
   ];
   const facts = factsOf(report).flatMap(([label, lines]) => labelledItems(label, lines));
-  return `${[titleOf(report), "", ...facts, ...(details ?? [])].map((line) => escapeControls(line)).join("\n")}\n`;
+  return toPage([titleOf(report), "", ...facts, ...(details ?? [])]);
 }
 
 /** Returns the problems to print on stderr, so that cron mails them even if the report is never opened. */
@@ -126,22 +127,9 @@ export function drillProblems(report: DrillReport): string {
 export function drillHtml(report: DrillReport): string {
   const { booted, made, files } = report;
   const facts = [["date", [formatUtcMinute(made)]] as const, ...factsOf(report)].flatMap(([label, lines]) =>
-    lines.map(
-      (line) =>
-        html`<tr>
-          <th scope="row">${label}</th>
-          <td>${prose(escapeAsOneLine(line))}</td>
-        </tr>`,
-    ),
+    lines.map((line) => htmlRow(label, prose(escapeAsOneLine(line)))),
   );
-  const objects = (booted?.objects ?? []).map(
-    (object) =>
-      html`<tr>
-        <th scope="row">${object.kind}</th>
-        <td>${object.backup}</td>
-        <td>${liveCountCell(object)}</td>
-      </tr>`,
-  );
+  const objects = (booted?.objects ?? []).map((object) => htmlRow(object.kind, object.backup, liveCountCell(object)));
   const details =
     booted === undefined
       ? emptyMarkup

@@ -47,6 +47,12 @@ export function htmlList(title: string, items: readonly string[]): Markup {
     </ul> `;
 }
 
+export const htmlRow = (heading: string, ...cells: readonly MarkupValue[]): Markup =>
+  html`<tr>
+    <th scope="row">${heading}</th>
+    ${cells.map((cell) => html`<td>${cell}</td>`)}
+  </tr>`;
+
 /** @param numberColumn the heading of an additional last column, which is right-aligned */
 export function htmlTable(columns: readonly string[], rows: readonly Markup[], numberColumn?: string): Markup {
   const headings = columns.map((column) => html`<th scope="col">${column}</th>`);

@@ -11,6 +11,12 @@ export function planHtml(plan: PlanDocument, command: string): string {
     parts.length === 0
       ? emptyMarkup
       : html`<br />Takes about ${formatDuration(seconds, "estimate")}${prose(formatUndoHint(plan))}.`;
+  const howToApply = html`<h2>Apply this plan</h2>
+    <pre>${command}</pre>
+    <p>
+      This command first checks that the plan is still the same. If a file, command or host differs from this document,
+      nothing is changed.
+    </p>`;
   const body = html`<h1>${title}</h1>
     ${plan.continues === undefined ? emptyMarkup : html`<p>${plan.continues}</p>`}
     ${warnings.map((warning) => html`<p class="cut"><strong>Warning:</strong> ${prose(warning)}</p>`)}
@@ -18,17 +24,7 @@ export function planHtml(plan: PlanDocument, command: string): string {
     <p>Plan <code>${plan.plan}</code>, created <time datetime="${made}">${formatUtcMinute(made)}</time></p>
     ${clusterDrawing(plan)} ${parts.length === 0 ? emptyMarkup : stepsTable(plan)}
     ${htmlList("Manual steps", plan.leftToYou)}${htmlList("Notes", plan.toKnow)}
-    ${htmlList("Accepted risks", plan.accepted)} ${parts.length === 0 ? emptyMarkup : stepDetails(plan)}
-    ${
-      parts.length === 0
-        ? emptyMarkup
-        : html`<h2>Apply this plan</h2>
-            <pre>${command}</pre>
-            <p>
-              This command first checks that the plan is still the same. If a file, command or host differs from this
-              document, nothing is changed.
-            </p>`
-    }`;
+    ${htmlList("Accepted risks", plan.accepted)} ${parts.length === 0 ? emptyMarkup : [stepDetails(plan), howToApply]}`;
   return htmlPage(title, body);
 }
 
@@ -75,15 +71,8 @@ const maxNodeBoxes = 12;
 
 /** Draws the cluster before and after the change, with one box for each host. */
 function clusterDrawing({ cluster, title }: PlanDocument): Markup {
-  const {
-    balancers,
-    masters,
-    etcd,
-    membersLeave = [],
-    membersJoin = [],
-    mastersReturn = [],
-    nodesLeave = [],
-  } = cluster;
+  const { balancers, masters, etcd } = cluster;
+  const { membersLeave = [], membersJoin = [], mastersReturn = [], nodesLeave = [] } = cluster;
   const all = [...balancers, ...masters.map(({ name }) => name), ...etcd, ...nodesLeave];
   const short = new Map(shortNames(all).map((name, at) => [all[at], name]));
   const row = (label: string, items: readonly Markup[]): Markup =>

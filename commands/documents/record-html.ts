@@ -6,7 +6,7 @@ import { labelOfStatus } from "../../providers/remote/record/entries.ts";
 import { type RecordedRun, describeRunEnd } from "../../providers/remote/record/read.ts";
 import { changesOfRun, describeRunUser } from "../../providers/remote/record/show.ts";
 import { type RecordVerification, describeUnreadLines } from "../recorded-lines.ts";
-import { type Markup, emptyMarkup, html, htmlPage, htmlTable, prose } from "./html.ts";
+import { type Markup, emptyMarkup, html, htmlPage, htmlRow, htmlTable, prose } from "./html.ts";
 
 /** A backup that a run took, as described by its manifest. */
 export interface RunBackup extends Readonly<LocalBackup> {
@@ -99,13 +99,7 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
   return html`<h2>Run ${run.run}</h2>
     <table>
       <tbody>
-        ${facts.map(
-          ([what, value]) =>
-            html`<tr>
-              <th scope="row">${what}</th>
-              <td>${escapeAsOneLine(value)}</td>
-            </tr>`,
-        )}
+        ${facts.map(([what, value]) => htmlRow(what, escapeAsOneLine(value)))}
       </tbody>
     </table>
     <h3>Steps of ${run.run}</h3>

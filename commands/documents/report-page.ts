@@ -2,16 +2,16 @@
 import type { FollowUpAction } from "../../providers/checks/follow-up/action.ts";
 import type { FollowUpReport, ReportedHost } from "../../providers/checks/follow-up/report.ts";
 import {
-  pluralize,
-  wrapBullets,
   formatUtcMinute,
-  pageColumns,
+  pluralize,
   shortNames,
-  wrapText,
+  toPage,
+  wrapBullets,
+  wrapHanging,
 } from "../../providers/engine/pages/layout.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
-import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
-import { emptyMarkup, html, htmlPage, htmlTable, prose } from "./html.ts";
+import { truncatedList } from "../../providers/formats/text/quote.ts";
+import { emptyMarkup, html, htmlPage, htmlRow, htmlTable, prose } from "./html.ts";
 
 const stateLabels: Readonly<Record<ReportedHost["state"], string>> = {
   checked: "checked for remaining manual steps",
@@ -58,39 +58,28 @@ function scopeOf({ retired, on }: FollowUpAction, { hosts, actions }: FollowUpRe
   ];
 }
 
-const indented = (text: string, first: string, rest: string): string[] =>
-  wrapText(text, pageColumns - rest.length).map((line, at) => `${at === 0 ? first : rest}${line}`);
-
 export function reportText(report: FollowUpReport): string {
   const hosts = report.hosts.flatMap((host) =>
-    indented(`${host.name} (${host.address}): ${statusOf(host)}`, "  ", "    "),
+    wrapHanging(`${host.name} (${host.address}): ${statusOf(host)}`, "  ", "    "),
   );
   const actions = report.actions.flatMap((action, at) => [
     "",
-    ...indented(action.title, `${at + 1}. `, "   "),
-    ...scopeOf(action, report).flatMap((line) => indented(line, "   ", "       ")),
+    ...wrapHanging(action.title, `${at + 1}. `, "   "),
+    ...scopeOf(action, report).flatMap((line) => wrapHanging(line, "   ", "       ")),
     ...wrapBullets(action.details, 3),
     // Commands are never wrapped, so that they can be pasted.
     ...(action.commands.length === 0 ? [] : ["", ...action.commands.map((command) => `     ${command}`)]),
   ]);
-  const lines = [
+  return toPage([
     headlineOf(report),
     ...(hosts.length === 0 ? [] : ["", ...hosts]),
     ...actions,
-    ...forgottenNotes(report).flatMap((note) => ["", ...indented(note, "", "")]),
-  ];
-  return `${lines.map((line) => escapeControls(line)).join("\n")}\n`;
+    ...forgottenNotes(report).flatMap((note) => ["", ...wrapHanging(note, "", "")]),
+  ]);
 }
 
 export function reportHtml(report: FollowUpReport): string {
-  const rows = report.hosts.map(
-    (host) =>
-      html`<tr>
-        <th scope="row">${host.name}</th>
-        <td>${host.address}</td>
-        <td>${prose(statusOf(host))}</td>
-      </tr> `,
-  );
+  const rows = report.hosts.map((host) => htmlRow(host.name, host.address, prose(statusOf(host))));
   const actions = report.actions.map((action, at) => {
     const items = [...scopeOf(action, report), ...action.details].map((item) => html`<li>${prose(item)}</li>`);
     return html`<h2>${at + 1}. ${prose(action.title)}</h2>

@@ -93,12 +93,10 @@ export async function collectHostAddresses(
       const { address, guess } = clusterAddress(host, cluster, firstMasterIp);
       const isSameRoute = await hasSameRoute(host, address, routes);
       return kinds.map((kind): HostLine => ({
-        ...{
-          kind,
-          name,
-          address: address.toLowerCase(),
-          logIn: { ...(!isSameRoute && { sshAddress: reached }), ...logIn },
-        },
+        kind,
+        name,
+        address: address.toLowerCase(),
+        logIn: { ...(!isSameRoute && { sshAddress: reached }), ...logIn },
         guess: unreachable === undefined ? guess : "Verify this address, because the host could not be reached.",
         unreachable,
       }));

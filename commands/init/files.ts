@@ -77,18 +77,13 @@ export function configText({ inventory, ssh, comments, hosts, notes }: ProjectSe
       ? ""
       : `${indent.slice(2)}${key}:\n${members.map((host) => `${indent}${hostLineText(host)}\n`).join("")}`;
   const ofKind = (wanted: InventoryGroup): HostLine[] => hosts.filter(({ kind }) => kind === wanted);
-  const [masters, etcd, loadBalancers, nodes] = [
-    ofKind("masters"),
-    ofKind("etcd"),
-    ofKind("loadBalancers"),
-    ofKind("nodes"),
-  ];
+  const [etcd, loadBalancers, nodes] = [ofKind("etcd"), ofKind("loadBalancers"), ofKind("nodes")];
   const sshLines = Object.entries(ssh)
     .filter(([, value]) => value !== false)
     .map(([key, value]) => `    ${key}: ${yamlFlow(value)}${yamlComment(comments[key])}\n`);
   return `${configHeader}${notes.map((note) => `${yamlComment(note).trim()}\n`).join("")}config:
   openshift-masters:ssh:
-${sshLines.join("")}${group("openshift-masters:masters", masters)}${
+${sshLines.join("")}${group("openshift-masters:masters", ofKind("masters"))}${
     loadBalancers.length === 0
       ? "  openshift-masters:loadBalancers: {} # The inventory has no hosts in [lb]. If the masters are behind a load balancer, add it here.\n"
       : group("openshift-masters:loadBalancers", loadBalancers)

@@ -1,6 +1,6 @@
 /** Lists a cluster's hosts from its Ansible inventory. */
 import { dirname, resolve } from "node:path";
-import { groupBy } from "../../providers/formats/collections.ts";
+import { groupBy, ownValue } from "../../providers/formats/collections.ts";
 import type { Environment } from "../../providers/formats/inventory/ansible-cfg.ts";
 import type { Inventories } from "../../providers/formats/inventory/files.ts";
 import { ansibleHostValue, declarationsOfName } from "../../providers/formats/inventory/model/host-names.ts";
@@ -10,7 +10,6 @@ import { truncatedList } from "../../providers/formats/text/quote.ts";
 import { envWithoutSecrets } from "../../providers/remote/machine/local-host.ts";
 import type { SshTarget } from "../../providers/remote/ssh/settings.ts";
 import { type AnsibleAccess, ansibleAccess } from "./ansible-log-in.ts";
-import { renderTemplates } from "./templates.ts";
 
 /** Pairs each host list in the configuration with its group in the inventory. */
 const groupOfKind = [
@@ -92,4 +91,16 @@ export const scaleUpNotes = ({ resolved: { groups } }: Inventories): string[] =>
     const names = (groups.get(`new_${group}`)?.hosts ?? []).filter((name) => !established.has(name));
     if (names.length === 0) return [];
     return `${truncatedList(names, 4)}: Not imported, because hosts in [new_${group}] may not be installed yet. If the scale-up has finished, move each host to [${group}] in the inventory and add it to the stack configuration.`;
+  });
+
+const envLookup = /^lookup\(\s*(["'])(?:ansible\.builtin\.)?env\1\s*,\s*(["'])(\w+)\2\s*\)$/;
+
+/**
+ * Replaces `{{ name }}` and `{{ lookup('env', 'NAME') }}`. Other expressions are left unchanged. So is the lookup of an
+ * unset environment variable, because it may be set where Ansible runs.
+ */
+const renderTemplates = (value: string, variables: Environment, environment: Environment): string =>
+  value.replaceAll(/\{\{([^{}]*)\}\}/g, (written, inner: string) => {
+    const [, , , name] = envLookup.exec(inner.trim()) ?? [];
+    return (name === undefined ? ownValue(variables, inner.trim()) : ownValue(environment, name)) ?? written;
   });

@@ -85,11 +85,8 @@ async function withHostKeys(hosts: readonly RoutedHost[], settings: SshSettings,
 }
 
 async function importHosts(source: InventorySource, options: SetupOptions, report: Report) {
-  const {
-    settings,
-    comments,
-    hosts: listed,
-  } = await chooseSsh([...source.hosts, ...(source.host ? [source.host] : [])], options);
+  const withInventoryHost = [...source.hosts, ...(source.host ? [source.host] : [])];
+  const { settings, comments, hosts: listed } = await chooseSsh(withInventoryHost, options);
   report(notesOnHosts(listed, ({ notTaken }) => notTaken));
   const all = await findRoutes(listed, settings, source.resolve);
   const [withAliases, [admin]] = [all.slice(0, source.hosts.length), all.slice(source.hosts.length)];
@@ -97,11 +94,8 @@ async function importHosts(source: InventorySource, options: SetupOptions, repor
   requireDeclarableNames(routed);
   report(notesOnHosts(routed, ({ route }) => (route === undefined ? [] : ignoredOnRoute(route))));
   const declared = admin && routed.find((host) => machineKey(host) === machineKey(admin) || host.name === admin.name);
-  const { ssh, failureOf } = await withHostKeys(
-    [...routed, ...(admin && !declared ? [admin] : [])],
-    settings,
-    options.yes,
-  );
+  const scanned = admin && !declared ? [...routed, admin] : routed;
+  const { ssh, failureOf } = await withHostKeys(scanned, settings, options.yes);
   const hosts = await withProgress("querying the hosts for their IP addresses", () =>
     collectHostAddresses(routed, ssh, failureOf),
   );

@@ -15,7 +15,14 @@ import {
 } from "../../providers/checks/recovery/advice.ts";
 import type { StepProgress } from "../../providers/engine/lifecycle/apply-steps.ts";
 import { unfinishedRecovery } from "../../providers/engine/model/recovered-cluster.ts";
-import { labelledItems, pageColumns, pluralize, wrapBullets, wrapText } from "../../providers/engine/pages/layout.ts";
+import {
+  labelledItems,
+  pageColumns,
+  pluralize,
+  toPage,
+  wrapBullets,
+  wrapText,
+} from "../../providers/engine/pages/layout.ts";
 import { formatHosts, formatStepHosts } from "../../providers/engine/pages/outline.ts";
 import type { LocalBackup } from "../../providers/formats/archive-entries.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
@@ -26,11 +33,8 @@ import {
   verbatim,
 } from "../../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
-import { escapeControls } from "../../providers/formats/text/quote.ts";
 import { combinedError } from "../../providers/remote/machine/concurrently.ts";
 import type { RecoveryPlan } from "./run.ts";
-
-export const toPage = (lines: readonly string[]): string => `${lines.map((line) => escapeControls(line)).join("\n")}\n`;
 
 export const pageSection = (title: string, items: readonly string[]): string[] =>
   items.length === 0 ? [] : ["", `${title}:`, ...wrapBullets(items, 2)];

@@ -21,7 +21,7 @@ import {
 import { refuseRevivedHosts } from "../../providers/checks/recovery/later-runs.ts";
 import { noHostRefusal, signsOfLife, whyNoSource } from "../../providers/checks/recovery/refusals.ts";
 import { contestedHosts, revivedHosts, unfinishedRecovery } from "../../providers/engine/model/recovered-cluster.ts";
-import { formatUtcMinute, pageColumns, truncateItems, wrapText } from "../../providers/engine/pages/layout.ts";
+import { formatUtcMinute, pageColumns, toPage, truncateItems, wrapText } from "../../providers/engine/pages/layout.ts";
 import { ownValue } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { recoverCommandLine } from "../../providers/formats/recovery-record.ts";
@@ -29,7 +29,7 @@ import type { SnapshotSet } from "../../providers/formats/snapshot-sets.ts";
 import { joinSentences, verbatim } from "../../providers/formats/text/explained-error.ts";
 import { escapeAsOneLine } from "../../providers/formats/text/quote.ts";
 import { refusalTexts } from "../../providers/formats/text/refusal.ts";
-import { pageSection, toPage } from "./pages.ts";
+import { pageSection } from "./pages.ts";
 
 function describeHost(name: string, survey: RecoverySurvey, { copies }: Ranking): string {
   const facts = ownValue(survey.world.hosts, name);
@@ -137,16 +137,15 @@ export function surveyPage(survey: RecoverySurvey, now: number, options: readonl
   const unsearched = Object.entries(survey.copies).flatMap(([name, copies]) =>
     "unknown" in copies ? `${name} could not be searched: ${escapeAsOneLine(copies.unknown)}` : [],
   );
-  const [record, contested, choices] = [
-    unfinishedRecovery(world),
-    contestedHosts(world),
-    recoveryChoices(survey, ranking),
-  ];
+  const record = unfinishedRecovery(world);
+  const contested = contestedHosts(world);
+  const choices = recoveryChoices(survey, ranking);
   const hosts = Object.keys({ ...world.hosts, ...missingHosts(survey), ...doubtfulHosts(survey) });
   const unsigned = unsignedRequest(survey, choices);
   const clusters = clustersToChooseFrom(survey).map((names) => describeCluster(names, world));
   const status = clusters.length > 0 ? "The hosts run separate etcd clusters." : quorumTexts[quorumStatus(survey)];
   const paragraph = (text: string): string[] => ["", ...wrapText(text, pageColumns)];
+  const command = (request: RecoveryChoice["request"]) => ["", verbatim(recoverCommandLine(request, ...options))];
   return toPage([
     `${contested.length > 0 ? "There are two clusters. Wipe neither until you have chosen one." : status} Nothing was changed.`,
     ...(record ? [`The recovery ${record.id} is not finished.`] : []),
@@ -174,18 +173,13 @@ export function surveyPage(survey: RecoverySurvey, now: number, options: readonl
         )
       : []),
     ...(choices.length === 0 && !unsigned ? paragraph(describeNoChoice(survey, ranking)) : []),
-    ...choices.flatMap((choice) => [
-      ...paragraph(describeChoice(choice, survey, ranking)),
-      "",
-      verbatim(recoverCommandLine(choice.request, ...options)),
-    ]),
+    ...choices.flatMap((choice) => [...paragraph(describeChoice(choice, survey, ranking)), ...command(choice.request)]),
     ...(unsigned
       ? [
           ...paragraph(
             `${describeUnsigned(unsigned.source.set)} Run this only if nobody else could write to the remote, or name an older set. Its files run as root.`,
           ),
-          "",
-          verbatim(recoverCommandLine(unsigned, ...options)),
+          ...command(unsigned),
         ]
       : []),
   ]);

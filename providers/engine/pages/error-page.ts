@@ -10,7 +10,7 @@ import {
 import { manualLink } from "../../formats/text/own-command.ts";
 import { type ManualLocation, manualLocationByCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal, acknowledgeLine, missingRisks } from "../../formats/text/refusal.ts";
-import { pluralize, wrapText } from "./layout.ts";
+import { pluralize, wrapHanging } from "./layout.ts";
 
 /** Pulumi indents what it prints for us by this many columns. */
 export const pulumiIndent = 4;
@@ -24,11 +24,7 @@ export function renderParagraphs(lines: readonly string[], columns: number): str
     const previous = lines[at - 1];
     const gap = previous !== undefined && isVerbatim(previous) !== isVerbatim(line) ? [""] : [];
     if (isVerbatim(line)) return [...gap, line];
-    const hangingIndent = isListItem(line) ? "  " : "";
-    return [
-      ...gap,
-      ...wrapText(line, columns - hangingIndent.length).map((part, row) => (row === 0 ? "" : hangingIndent) + part),
-    ];
+    return [...gap, ...wrapHanging(line, "", isListItem(line) ? "  " : "", columns)];
   });
 }
 
@@ -53,7 +49,7 @@ export function renderExplanation(
   const [headline = "", ...restOfSummary] = linesOfParagraphs(summary);
   const body = [[...restOfSummary, ...linesOfParagraphs(details), ...quotedOutput(output)], linesOfParagraphs(fix)];
   return joinBlocks([
-    wrapText(`${label}: ${headline}`, columns - 2).map((line, row) => (row === 0 ? line : `  ${line}`)),
+    wrapHanging(`${label}: ${headline}`, "", "  ", columns),
     ...body.map((lines) => renderParagraphs(lines, columns - 2).map((line) => (line === "" ? "" : `  ${line}`))),
     reference.map((line) => `  ${line}`),
   ]);

@@ -1,5 +1,6 @@
 /** Lays out text for a terminal of 80 columns. */
 import { disarmProse } from "../../formats/text/invocation.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 
 /** The width of the printed text. Pulumi indents the text by four more columns. */
 export const pageColumns = 75;
@@ -17,6 +18,12 @@ export function wrapText(text: string, width: number): string[] {
   }
   return lines;
 }
+
+/** Wraps text after the prefix `first`. The other lines begin with `rest`, which counts towards the width of all. */
+export const wrapHanging = (text: string, first: string, rest: string, width = pageColumns): string[] =>
+  wrapText(text, width - rest.length).map((line, at) => (at === 0 ? first : rest) + line);
+
+export const toPage = (lines: readonly string[]): string => `${lines.map((line) => escapeControls(line)).join("\n")}\n`;
 
 /** Continues a line that is too long with a deeper indentation. A line that fits keeps its spacing. */
 export function foldLine(line: string, width: number): string {
@@ -79,9 +86,7 @@ export const daysBetween = (from: string, to: string): number =>
 
 /** Formats a wrapped bullet list. @param indent the number of columns before the dash */
 export const wrapBullets = (items: readonly string[], indent: number): string[] =>
-  items.flatMap((item) =>
-    wrapText(item, pageColumns - indent - 2).map((part, at) => `${" ".repeat(indent)}${at === 0 ? "-" : " "} ${part}`),
-  );
+  items.flatMap((item) => wrapHanging(item, `${" ".repeat(indent)}- `, " ".repeat(indent + 2)));
 
 export const truncateItems = (items: readonly string[], limit: number, whereToFind: string): string[] =>
   items.length <= limit ? [...items] : [...items.slice(0, limit), `and ${items.length - limit} more: ${whereToFind}`];

@@ -214,19 +214,17 @@ function headline(plan: Plan, leavingNames: readonly string[]): string {
   const retiringNames = leavingNames.filter((name) => retiringHosts(change).includes(name));
   const roleSuffix = (name: string): string => (leavingMembers(change).includes(name) ? ", an etcd host" : "");
   const etcdOnlyNames = leavingNames.filter((name) => !retiringNames.includes(name));
-  const halfRestoredNames = halfRestoredMasters(change);
   const adoptedNames = newlyAdoptedMasters(change, before);
   const isResumed = (name: string): boolean => plan.resumed?.includes(name) === true;
   const verb = (names: readonly string[], first: string, again: string): string =>
     names.every(isResumed) ? `Continue ${again}` : first;
+  const retiring = retiringNames.map((name) => nameAndAddress(name) + roleSuffix(name));
+  const sentence = (opening: string, hosts: readonly string[]): string[] =>
+    hosts.length === 0 ? [] : [`${opening} ${hosts.join(", ")}`];
   const sentences = [
-    ...(halfRestoredNames.length === 0 ? [] : [`Finish restoring ${halfRestoredNames.join(", ")}`]),
-    ...(adoptedNames.length === 0 ? [] : [`${verb(adoptedNames, "Adopt", "adopting")} ${adoptedNames.join(", ")}`]),
-    ...(retiringNames.length === 0
-      ? []
-      : [
-          `${verb(retiringNames, "Retire", "retiring")} ${retiringNames.map((name) => nameAndAddress(name) + roleSuffix(name)).join(", ")}`,
-        ]),
+    ...sentence("Finish restoring", halfRestoredMasters(change)),
+    ...sentence(verb(adoptedNames, "Adopt", "adopting"), adoptedNames),
+    ...sentence(verb(retiringNames, "Retire", "retiring"), retiring),
     ...nodesHeadline(change, verb(leavingNodeNames(change), "Retire", "retiring")),
     ...etcdOnlyNames.map(
       (name) => `${verb([name], "Remove", "removing")} ${nameAndAddress(name)} from etcd, but keep it as a master`,

@@ -2,7 +2,7 @@
 import { formatDuration } from "../../formats/text/duration.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { doneSoFar } from "./done-so-far.ts";
-import { labelledItems, pageColumns, truncateLines, wrapSegments, wrapText } from "./layout.ts";
+import { labelledItems, pageColumns, truncateLines, wrapHanging, wrapSegments, wrapText } from "./layout.ts";
 import { type Plan, dependentsInChange, goneMasterWarnings, outlineOf } from "./outline.ts";
 import { degradedLines, dependentLines } from "./summary-page.ts";
 
@@ -12,8 +12,7 @@ const timeWidth = 8;
 /** 40 lines, without the footer and the empty lines. */
 const maxBodyLines = 37;
 
-const wrapWithIndent = (text: string): string[] =>
-  wrapText(text, pageColumns - 1).map((line, index) => (index === 0 ? line : `  ${line}`));
+const wrapWithIndent = (text: string): string[] => wrapHanging(text, "", "  ", pageColumns + 1);
 
 /**
  * Renders the plan summary in 80 columns. The rows of steps are shortened to fit 40 lines. Nothing below them is, because

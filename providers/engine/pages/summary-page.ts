@@ -3,7 +3,7 @@ import { formatDuration } from "../../formats/text/duration.ts";
 import { cliCommand, withPlainCommands } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { type HostReport, summarizeFollowUp } from "./follow-up.ts";
-import { labelledItems, pageColumns, pluralize, truncateItems, wrapText } from "./layout.ts";
+import { labelledItems, pluralize, truncateItems, wrapHanging } from "./layout.ts";
 
 export interface RunSummaryInput {
   readonly retired: readonly string[];
@@ -96,7 +96,7 @@ export function renderRunSummary(summary: RunSummaryInput): string {
   const { stepCount, seconds, status, troubles, backupDir, warnings } = summary;
   return [
     `${headlineOf(summary)}: ${pluralize(stepCount, "step")} in ${formatDuration(seconds)}`,
-    ...wrapText(status, pageColumns - 2).map((line) => `  ${line}`),
+    ...wrapHanging(status, "  ", "  "),
     ...degradedLines(summary.degraded ?? []),
     ...labelledItems("problems", troubles),
     ...labelledItems("notes", summary.notes ?? []),

@@ -21,7 +21,7 @@ import {
   withMaster,
 } from "../support/world.ts";
 
-const etcd = (serial: string, more?: Partial<CaFacts>) => caFactsAt("/etc/etcd/ca/serial", serial, more);
+const etcdCopy = (serial: string, more?: Partial<CaFacts>) => caFactsAt("/etc/etcd/ca/serial", serial, more);
 const openshift = (serial: string, more?: Partial<CaFacts>) =>
   caFactsAt("/etc/origin/master/ca.serial.txt", serial, more);
 const [noKey, foreign] = [{ key: false }, { certificate: [sha256OfText("foreign")] }];
@@ -63,28 +63,28 @@ const numberOf = (host = ""): string => /\d/.exec(host)?.[0] ?? "-";
 describe("the holder, the hosts that get a copy, and the host that takes over", () => {
   const cases: Record<string, [Situation, string]> = {
     "nobody has the CA": [{}, "- > ; -"],
-    "the first host leaves": [{ held: { 0: etcd("01") } }, "0 > 1; 1"],
-    "the first host leaves, and has been overtaken": [{ held: { 0: etcd("01"), 1: etcd("02") } }, "1 > ; 1"],
-    "a holder in the middle leaves": [{ leaving: [2, 3], held: { 2: etcd("02"), 3: etcd("01") } }, "2 > 0; 0"],
-    "an outdated copy leaves": [{ leaving: [3], held: { 1: etcd("02"), 3: etcd("01") } }, "1 > ; -"],
-    "nobody leaves": [{ leaving: [], held: { 1: etcd("02") } }, "1 > ; -"],
-    "a serial that is no number does not count": [{ held: { 0: etcd("0x") } }, "- > ; -"],
+    "the first host leaves": [{ held: { 0: etcdCopy("01") } }, "0 > 1; 1"],
+    "the first host leaves, and has been overtaken": [{ held: { 0: etcdCopy("01"), 1: etcdCopy("02") } }, "1 > ; 1"],
+    "a holder in the middle leaves": [{ leaving: [2, 3], held: { 2: etcdCopy("02"), 3: etcdCopy("01") } }, "2 > 0; 0"],
+    "an outdated copy leaves": [{ leaving: [3], held: { 1: etcdCopy("02"), 3: etcdCopy("01") } }, "1 > ; -"],
+    "nobody leaves": [{ leaving: [], held: { 1: etcdCopy("02") } }, "1 > ; -"],
+    "a serial that is no number does not count": [{ held: { 0: etcdCopy("0x") } }, "- > ; -"],
     "nor does the successor's copy without a key": [
-      { held: { 0: etcd("01"), 1: { ...etcd("01"), ...noKey } } },
+      { held: { 0: etcdCopy("01"), 1: { ...etcdCopy("01"), ...noKey } } },
       "0 > 1; 1",
     ],
     "a certificate is recognized by any of its hashes": [
-      { held: { 0: etcd("01"), 1: etcd("01", { certificate: [sha256OfText("bundle"), ca.etcd] }) } },
+      { held: { 0: etcdCopy("01"), 1: etcdCopy("01", { certificate: [sha256OfText("bundle"), ca.etcd] }) } },
       "0 > ; 1",
     ],
-    "an archive without the key is passed over": [{ dead: { 0: [etcd("02", noKey), etcd("01")] } }, "0 > 1; 1"],
-    "an archive whose serial is no number is not used": [{ dead: { 0: [etcd("0x")] } }, "- > ; -"],
+    "an archive without the key is passed over": [{ dead: { 0: [etcdCopy("02", noKey), etcdCopy("01")] } }, "0 > 1; 1"],
+    "an archive whose serial is no number is not used": [{ dead: { 0: [etcdCopy("0x")] } }, "- > ; -"],
     "one remaining host with the archive's CA is enough": [
-      { dead: { 0: [etcd("09")] }, held: { 1: etcd("01", foreign), 2: etcd("01") } },
+      { dead: { 0: [etcdCopy("09")] }, held: { 1: etcdCopy("01", foreign), 2: etcdCopy("01") } },
       "0 > 1; 1",
     ],
     "a leaving host's other CA does not disqualify an archive": [
-      { leaving: [0, 3], dead: { 0: [etcd("09")] }, held: { 3: etcd("01", foreign) } },
+      { leaving: [0, 3], dead: { 0: [etcdCopy("09")] }, held: { 3: etcdCopy("01", foreign) } },
       "0 > 1; 1",
     ],
     "a lost serial is generated": [
@@ -121,10 +121,13 @@ describe("the holder, the hosts that get a copy, and the host that takes over", 
 
 describe("the holder after the change", () => {
   const cases: Record<string, [Situation, string]> = {
-    "is the host that gets the copy": [{ held: { 0: etcd("01") } }, "1"],
-    "is the present one if nothing is copied": [{ leaving: [3], held: { 2: etcd("01") } }, "2"],
-    "is unknown if a remaining host is unreachable": [{ held: { 0: etcd("01") }, dead: { 3: [] } }, "-"],
-    "of etcd's CA is unknown while a member is down": [{ leaving: [3], held: { 2: etcd("01") }, memberDown: 0 }, "-"],
+    "is the host that gets the copy": [{ held: { 0: etcdCopy("01") } }, "1"],
+    "is the present one if nothing is copied": [{ leaving: [3], held: { 2: etcdCopy("01") } }, "2"],
+    "is unknown if a remaining host is unreachable": [{ held: { 0: etcdCopy("01") }, dead: { 3: [] } }, "-"],
+    "of etcd's CA is unknown while a member is down": [
+      { leaving: [3], held: { 2: etcdCopy("01") }, memberDown: 0 },
+      "-",
+    ],
     "of OpenShift's CA does not depend on a member": [
       { name: "openshift", leaving: [3], held: { 2: openshift("01") }, memberDown: 0 },
       "2",
@@ -136,17 +139,20 @@ describe("the holder after the change", () => {
 
 describe("refusals", () => {
   const cases: Record<string, [Situation, codes: string[]]> = {
-    "a leaving host's serial is no number": [{ held: { 0: etcd("0x") } }, ["ca-serial"]],
-    "a remaining host's serial does not matter": [{ held: { 0: etcd("01"), 2: etcd("0x") } }, []],
-    "the only copy has no key": [{ held: { 0: etcd("0x", noKey) } }, ["ca-incomplete"]],
-    "an incomplete copy does not matter beside a complete one": [{ held: { 0: etcd("01", noKey), 1: etcd("01") } }, []],
-    "the target has no openssl": [{ held: { 0: etcd("01") }, withoutOpenssl: 1 }, ["openssl-missing"]],
+    "a leaving host's serial is no number": [{ held: { 0: etcdCopy("0x") } }, ["ca-serial"]],
+    "a remaining host's serial does not matter": [{ held: { 0: etcdCopy("01"), 2: etcdCopy("0x") } }, []],
+    "the only copy has no key": [{ held: { 0: etcdCopy("0x", noKey) } }, ["ca-incomplete"]],
+    "an incomplete copy does not matter beside a complete one": [
+      { held: { 0: etcdCopy("01", noKey), 1: etcdCopy("01") } },
+      [],
+    ],
+    "the target has no openssl": [{ held: { 0: etcdCopy("01") }, withoutOpenssl: 1 }, ["openssl-missing"]],
     "two copies of an untrusted CA are refused once": [
-      { held: { 0: etcd("01", foreign), 1: etcd("01", foreign) } },
+      { held: { 0: etcdCopy("01", foreign), 1: etcdCopy("01", foreign) } },
       ["ca-untrusted"],
     ],
     "a third copy is compared with each of the others": [
-      { held: { 0: etcd("01"), 1: etcd("01", foreign), 2: etcd("01", foreign) } },
+      { held: { 0: etcdCopy("01"), 1: etcdCopy("01", foreign), 2: etcdCopy("01", foreign) } },
       ["ca-duplicate", "ca-untrusted"],
     ],
   };
@@ -167,7 +173,7 @@ describe("the notes of a refresh", () => {
     return caDriftNotes(world, change, { etcd: master(0) }, skipped).join();
   };
   test("name the file that the holder has lost, unless it was not asked", () => {
-    assert.match(notesOn({ 0: etcd("01", noKey) }), /no longer has the ca\.key of etcd's CA/);
+    assert.match(notesOn({ 0: etcdCopy("01", noKey) }), /no longer has the ca\.key of etcd's CA/);
     assert.equal(notesOn({}, [master(0)]), "");
   });
   test("say how to test and remove a second serial file of OpenShift's CA", () =>

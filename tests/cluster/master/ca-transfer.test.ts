@@ -22,14 +22,14 @@ const before = {
   "ca/serial": "01",
   "generated_certs/a": "old",
 };
-const treeDigest = sha256Hex(
+const etcdCaDigest = sha256Hex(
   Object.entries(etcdCa)
     .map(([path, text]) => `${sha256Hex(text)}  ${path}\n`)
     .join(""),
 );
 
 const scripts = {
-  etcd: [installEtcdCaShell, etcdCa, treeDigest],
+  etcd: [installEtcdCaShell, etcdCa, etcdCaDigest],
   serial: [installSerialShell, { "ca.serial.txt": "0A" }, sha256Hex("0A")],
   folder: [installFolderShell, { "logging/ca.key": "key" }, ""],
 } as const;
@@ -39,7 +39,7 @@ const openssl = `case $* in
   *-subject) echo CN=openshift-masters-proof-r1 ;;
   *-pubkey) echo key ;; esac`;
 
-interface Fault {
+interface TransferFault {
   /** More files of the source and of the target. */
   readonly sent?: Files;
   readonly there?: Files;
@@ -48,7 +48,11 @@ interface Fault {
   readonly answer?: string;
 }
 
-async function install(t: TestContext, kind: keyof typeof scripts, { sent, there, hasLink, answer = "" }: Fault = {}) {
+async function install(
+  t: TestContext,
+  kind: keyof typeof scripts,
+  { sent, there, hasLink, answer = "" }: TransferFault = {},
+) {
   const host = new FakeShellHost(["tar", "find", "mkdir", "sha256sum", "xargs", "wc", "du"]);
   t.after(() => host.remove());
   const [script, files, digest] = scripts[kind];
@@ -74,7 +78,7 @@ test("etcd's CA replaces the old one, which is kept beside any earlier copy", as
   const there = { "ca.before-r1/serial": "00" };
   const { stdout, files } = await install(t, "etcd", { there });
   const kept = { "ca.before-r1.1/serial": "01", "generated_certs.before-r1/a": "old" };
-  assert.deepEqual([stdout, files], [`digest ${treeDigest}\n`, { ...before, ...there, ...etcdCa, ...kept }]);
+  assert.deepEqual([stdout, files], [`digest ${etcdCaDigest}\n`, { ...before, ...there, ...etcdCa, ...kept }]);
 });
 
 test("the serial replaces the old one, which is kept", async (t) => {
@@ -90,7 +94,7 @@ test("an additional CA is installed, but replaces nothing", async (t) => {
   assert.deepEqual([code, files], [0, { ...before, ...there }]);
 });
 
-const faults: [keyof typeof scripts, string, Fault, RegExp][] = [
+const faults: [keyof typeof scripts, string, TransferFault, RegExp][] = [
   ["etcd", "the files have changed", { sent: { "ca/serial": "0B" } }, /expected checksum/],
   ["etcd", "the CA cannot sign", { answer: "'x509 -req'*) exit 1 ;;" }, /could not sign/],
   ["etcd", "the cluster does not trust the CA", { answer: "verify*) echo error 20; exit ;;" }, /does not trust/],

@@ -69,36 +69,48 @@ export class ControlPlane extends pulumi.ComponentResource {
     const settings = programSettings.draft;
     claimControlPlane(name);
     super("openshift:cluster:ControlPlane", name, {}, afterEarlierLockUsers(options));
+    const providers: pulumi.ProviderResource[] = [];
+    const addProvider = (
+      make: (options: pulumi.CustomResourceOptions) => pulumi.ProviderResource,
+    ): pulumi.ProviderResource => {
+      const created = make({ parent: this, dependsOn: providers.slice(-1) });
+      providers.push(created);
+      return created;
+    };
     // Pulumi looks for the plugin when this provider is registered, so it is declared first, and only if needed.
     const hasCommandPool = Object.values(settings.loadBalancers).some(({ kind }) => kind === "command");
-    const commands = hasCommandPool ? { provider: new Provider("command", {}, { parent: this, dependsOn: [] }) } : {};
-    const afterCommands = { parent: this, dependsOn: commands.provider ? [commands.provider] : [] };
+    const commands = hasCommandPool ? { provider: addProvider((options) => new Provider("command", {}, options)) } : {};
     const provider =
-      Object.keys(given).length === 0 ? {} : { provider: programSettings.createProvider("settings", afterCommands) };
+      Object.keys(given).length === 0
+        ? {}
+        : { provider: addProvider((options) => programSettings.createProvider("settings", options)) };
     providerOptions.set(this, provider);
-    const lastProvider = provider.provider ?? commands.provider;
 
     const order = resourceDependencies(retirementChain, settings);
     const byLabel = new Map<string, pulumi.Resource>();
-    const inOrder = (label: string): pulumi.CustomResourceOptions => {
+    const createInOrder = <R extends pulumi.Resource>(
+      label: string,
+      make: (options: pulumi.CustomResourceOptions) => R,
+    ): R => {
       const earlier = (order.get(label) ?? []).flatMap((other) => byLabel.get(other) ?? []);
-      return { parent: this, dependsOn: earlier.length === 0 && lastProvider ? [lastProvider] : earlier };
+      const created = make({ parent: this, dependsOn: earlier.length > 0 ? earlier : providers.slice(-1) });
+      byLabel.set(label, created);
+      return created;
     };
     const pools: Record<string, classes.LoadBalancerPool | CommandPool> = {};
     for (const kind of retirementChain.kinds(settings))
       if (kind === classes.LoadBalancerPool.kind)
-        for (const [loadBalancer, entry] of Object.entries(settings.loadBalancers)) {
-          const label = resourceLabel(kind, { loadBalancer });
-          pools[loadBalancer] =
+        for (const [loadBalancer, entry] of Object.entries(settings.loadBalancers))
+          pools[loadBalancer] = createInOrder(resourceLabel(kind, { loadBalancer }), (options) =>
             entry.kind === "haproxy"
-              ? new classes.LoadBalancerPool(loadBalancer, programSettings, { ...inOrder(label), ...provider })
-              : new CommandPool(loadBalancer, programSettings, { ...inOrder(label), ...commands });
-          byLabel.set(label, pools[loadBalancer]);
-        }
-      else {
-        const ownOptions = { ...inOrder(kind.type), ...provider };
-        byLabel.set(kind.type, new (classForKind(kind))(kind.name ?? kind.type, programSettings, ownOptions));
-      }
+              ? new classes.LoadBalancerPool(loadBalancer, programSettings, { ...options, ...provider })
+              : new CommandPool(loadBalancer, programSettings, { ...options, ...commands }),
+          );
+      else
+        createInOrder(
+          kind.type,
+          (options) => new (classForKind(kind))(kind.name ?? kind.type, programSettings, { ...options, ...provider }),
+        );
 
     const resource = <Class extends ResourceClass<unknown>>({ kind }: Class) =>
       byLabel.get(kind.type) as InstanceType<Class>;

@@ -1,10 +1,10 @@
 /** The step that deletes old backups once this run's backup set can replace them. */
+import pLimit from "p-limit";
 import type { BackupFolder } from "../engine/lifecycle/probes.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
 import { messageOf } from "../formats/text/explained-error.ts";
-import { createLimiter } from "../remote/machine/concurrently.ts";
 import { Catalogue } from "./store/catalogue.ts";
 import { type PruneOptions, removeExpiredBackups } from "./store/retention.ts";
 
@@ -31,7 +31,7 @@ export async function pruneBackups(request: PruneRequest): Promise<void> {
 }
 
 /** Two resources can prune backups at the same time, so this limiter runs the calls one after another. */
-const pruneLimiter = createLimiter(1);
+const pruneLimiter = pLimit(1);
 
 export function applyPrune(context: StepContext, { outOfService }: Step<"prune">): Promise<void> {
   const { session, change, log } = context;

@@ -41,23 +41,6 @@ export async function withBackgroundTasks(
   if (failures.length > 0) throw combinedError(failures);
 }
 
-/** Returns a function that runs the tasks passed to it in order of arrival, at most `concurrency` at a time. */
-export function createLimiter(concurrency: number): <T>(work: () => Promise<T>) => Promise<T> {
-  const waiters: (() => void)[] = [];
-  let freeSlots = concurrency;
-  return async (work) => {
-    if (freeSlots > 0) freeSlots -= 1;
-    else await new Promise<void>((wake) => waiters.push(wake));
-    try {
-      return await work();
-    } finally {
-      const wakeNext = waiters.shift();
-      if (wakeNext === undefined) freeSlots += 1;
-      else wakeNext();
-    }
-  };
-}
-
 /** One cause, such as a held lock, fails every running task with the same message, which is kept once. */
 export function combinedError(failures: readonly unknown[]): unknown {
   const byMessage = new Map(failures.map((failure) => [messageOf(failure), failure]));

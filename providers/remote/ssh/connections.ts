@@ -3,11 +3,12 @@
  * lost. Host keys are always verified, the agent is never forwarded, and commands time out both here and on the host.
  */
 import type { Duplex } from "node:stream";
+import pLimit from "p-limit";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { faultAfterSend } from "../fault-injection/inject.ts";
 import { HostKeyMismatch, NoConnection } from "../host/errors.ts";
 import type { RemoteHost } from "../host/host.ts";
-import { createLimiter, runConcurrently } from "../machine/concurrently.ts";
+import { runConcurrently } from "../machine/concurrently.ts";
 import { Journal } from "../record/journal.ts";
 import { NeedsGroupExchange, openConnection, openTunnel } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
@@ -32,9 +33,9 @@ export class ConnectionPool {
   readonly #connections = new Map<string, Promise<SshConnection>>();
   readonly #identities = new Map<string, Promise<SshIdentity>>();
   /** Runs slow key exchanges one at a time. Each blocks this process for seconds, which stalls other connections. */
-  readonly #slowKexQueue = createLimiter(1);
+  readonly #slowKexQueue = pLimit(1);
   /** Limits concurrent ProxyCommand logins. They may share a bastion, whose sshd allows only 10 (MaxStartups). */
-  readonly #proxyQueue = createLimiter(5);
+  readonly #proxyQueue = pLimit(5);
   #isClosed = false;
   #journalErrorCount = 0;
   #guard: HostContext["guard"] | undefined;

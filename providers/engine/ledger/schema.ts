@@ -154,6 +154,7 @@ const kindTags = {
 
 export type OperationKind = keyof typeof kindTags;
 
+// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- the inferred result has the literal type K
 const kindSchema = <K extends OperationKind, F extends z.ZodRawShape>(kind: K, fields: F) =>
   z
     .looseObject(mapValues<string | boolean, z.ZodLiteral>(kindTags[kind], (tag) => z.literal(tag)))

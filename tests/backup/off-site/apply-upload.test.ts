@@ -65,7 +65,6 @@ async function uploadOnDay3(t: TestContext, { uploads, former = [], backup, prep
     list: succeed,
     trust: succeed,
   };
-  t.mock.method(OffSiteStore, "open", () => Promise.resolve(store));
   const settings = checkSettings({
     masters: { m0: { address: "192.0.2.1" } },
     inventory: {},
@@ -73,7 +72,10 @@ async function uploadOnDay3(t: TestContext, { uploads, former = [], backup, prep
   });
   const warnings: string[] = [];
   const [log, warn] = [() => undefined, (text: string) => warnings.push(text)];
-  const result = await uploadBackups({ archive, settings, current: setOfDay(3), signingKey, log, warn });
+  // If a test mocks a method twice, its own cleanup leaves the first mock in place.
+  const open = t.mock.method(OffSiteStore, "open", () => Promise.resolve(store));
+  const context = { archive, settings, current: setOfDay(3), signingKey, log, warn };
+  const result = await uploadBackups(context).finally(() => open.mock.restore());
   return { deleted: result?.deleted, calls, warnings };
 }
 

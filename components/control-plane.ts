@@ -3,8 +3,9 @@ import { Provider } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import { resourceDependencies } from "../providers/engine/lifecycle/declared-resources.ts";
 import type { ResourceKind } from "../providers/engine/lifecycle/resource-definition.ts";
-import { type OutputsAfterReturn, resourceLabel } from "../providers/engine/model/inputs.ts";
+import { resourceLabel } from "../providers/engine/model/inputs.ts";
 import { mapValues } from "../providers/formats/collections.ts";
+import { applyEvenIfUnknown } from "../providers/remote/library-internals.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { ChainResource, type ResourceClass } from "./chain-resource.ts";
 import { CommandPool } from "./command-pool.ts";
@@ -119,10 +120,7 @@ export class ControlPlane extends pulumi.ComponentResource {
     this.loadBalancerPools = mapValues(pools, (pool) => (pool instanceof CommandPool ? undefined : pool));
     this.etcdMembership = resource(classes.EtcdMembership);
     this.ansibleInventory = resource(classes.AnsibleInventory);
-    // The state of an earlier release lacks this output.
-    const afterwards: pulumi.Output<Partial<OutputsAfterReturn> | undefined> = resource(
-      classes.MasterReturn,
-    ).afterwards;
+    const afterwards = undefinedIfSkipped(resource(classes.MasterReturn).afterwards);
     this.masters = resource(classes.Preflight).masters.apply((declared) => Object.keys(declared ?? {}).sort());
     this.backups = this.masterBackup.backups;
     this.snapshot = this.etcdSnapshot.snapshot;
@@ -132,8 +130,8 @@ export class ControlPlane extends pulumi.ComponentResource {
         : resource(classes.CertificateAuthority).certificateAuthorities,
     );
     this.loadBalancers = pulumi
-      .all([pulumi.all(mapValues(pools, (pool) => pool.pools)), afterwards])
-      .apply(([before, returned]) => ({ ...before, ...returned?.pools }));
+      .all([pulumi.all(mapValues(pools, (pool) => undefinedIfSkipped(pool.pools))), afterwards])
+      .apply(([before, returned]) => ({ ...mapValues(before, (stored) => stored), ...returned?.pools }));
     this.etcd = afterwards.apply((returned) =>
       returned?.etcd ? pulumi.output(returned.etcd) : this.etcdMembership.etcd,
     );
@@ -145,11 +143,20 @@ export class ControlPlane extends pulumi.ComponentResource {
     this.summary = resource(classes.RetirementReport).summary;
     // Load balancers of the kind `command` are not included, because their effect cannot be read back.
     const chain = [...byLabel.values()].filter((created) => created instanceof ChainResource);
-    this.retired = pulumi.all(chain.map(({ record }) => record)).apply(mergeRetired);
+    this.retired = pulumi.all(chain.map(({ record }) => undefinedIfSkipped(record))).apply(mergeRetired);
     addLockUser(this);
     this.registerOutputs(Object.fromEntries(outputNames.map((key) => [key, this[key]])));
   }
 }
+
+/**
+ * A refresh, or an `up` with --target, skips a resource that is not in the state yet. Its outputs are then unknown, and
+ * Pulumi would store a placeholder for every output of the stack that they are merged into.
+ */
+const undefinedIfSkipped = <T>(output: pulumi.Output<T>): pulumi.Output<T | undefined> =>
+  pulumi.runtime.isDryRun()
+    ? output
+    : applyEvenIfUnknown(output, (value) => (pulumi.isUnknown(value) ? undefined : value));
 
 function classForKind(kind: ResourceKind): ResourceClass<unknown> {
   const found = Object.values(classes).find((Class) => Class.kind === kind);

@@ -1,7 +1,7 @@
 /** All uses of private parts of Pulumi, its gRPC server and ssh2. Each warns if its part is missing. */
 import { createRequire } from "node:module";
 import type { Duplex } from "node:stream";
-import type { Resource } from "@pulumi/pulumi";
+import type { Output, Resource } from "@pulumi/pulumi";
 import type { Client } from "ssh2";
 import { tryOrUndefined } from "../formats/text/explained-error.ts";
 
@@ -23,6 +23,10 @@ export async function connectEngineLog(address: string): Promise<EngineLogger> {
     await log.info(text, resource, 0, isEphemeral);
   };
 }
+
+/** Like `apply`, but also runs for an unknown value. An SDK that lacks the second argument leaves that unknown. */
+export const applyEvenIfUnknown = <T, U>(output: Output<T>, convert: (value: T) => U): Output<U> =>
+  (output as unknown as { apply(func: typeof convert, runWithUnknowns: true): Output<U> }).apply(convert, true);
 
 /** Calls `listener` when the engine sends Cancel. Pulumi's provider server ignores that request, so gRPC is patched. */
 export function onCancelRequest(listener: () => void, serverScript = process.argv[1] ?? ""): void {

@@ -64,7 +64,7 @@ for (const commit of ["3785390", "ede7d90"])
     assert.match(seen.output, / 2 to create/, "these two, and no other");
     assert.match(seen.output, /to back up every master again/, "its backups are not here");
     const after = await released.outputs();
-    for (const name of ["masters", "etcd", "backups", "certificateAuthorities", "endpoints"])
+    for (const name of ["masters", "etcd", "backups", "certificateAuthorities", "endpoints", "retired"])
       assert.deepEqual(after[name], before[name], name);
   });
 

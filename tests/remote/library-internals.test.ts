@@ -5,8 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { type TestContext, test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
 import { Client } from "ssh2";
-import { destroySshSocket, onCancelRequest } from "../../providers/remote/library-internals.ts";
+import { applyEvenIfUnknown, destroySshSocket, onCancelRequest } from "../../providers/remote/library-internals.ts";
 
 /** Returns the path of a script that has its own copy of gRPC. */
 function scriptWithGrpc(t: TestContext, source: string): string {
@@ -65,3 +66,9 @@ test("an ssh2 client that never connected causes none", (t) =>
     stderrDuring(t, () => destroySshSocket(new Client())),
     "",
   ));
+
+test("a function is applied to a value that Pulumi's SDK does not know", async () => {
+  const converted = applyEvenIfUnknown(pulumi.output(pulumi.unknown), pulumi.isUnknown);
+  const { promise, isKnown } = converted as unknown as { promise: () => Promise<unknown>; isKnown: Promise<boolean> };
+  assert.deepEqual([await isKnown, await promise()], [true, true]);
+});

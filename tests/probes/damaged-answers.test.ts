@@ -125,7 +125,7 @@ for (const scene of scenes)
       damagedBefore.add(title);
       return damagesOf(answer.stdout).map((damage) => ({ title, answer, damage }));
     });
-    for (const [title, some] of groupBy(sampleOf(cases, 71), (each) => each.title))
+    for (const [title, some] of groupBy(sampleOf(cases, 211), (each) => each.title))
       it(title, async () => {
         const problems: string[] = [];
         for (const { answer, damage } of some) {

@@ -8,14 +8,14 @@ import { isFullRun, isThorough, sampleOf } from "../support/samples.ts";
 /** The number of stories is limited, so that a faster machine cannot find violations that a slower one misses. */
 const limits = isFullRun ? { stories: 600, seconds: 300 } : { stories: isThorough ? 8 : 1 };
 
-it("finds no violation of an invariant", async (t) => {
+it("[slow] finds no violation of an invariant", async (t) => {
   const { stories, runs, found } = await searchStories({ firstSeed: 1, ...limits }, () => true);
   t.diagnostic(`${stories} stories with ${runs} runs`);
   assert.ok(runs > stories, "the stories end at their first run");
   for (const [name, [seed = 0]] of found) assert.fail(await describeFinding(seed, name));
 });
 
-it("finds no advice of `recover` that loses data", async () => {
+it("[slow] finds no advice of `recover` that loses data", async () => {
   const outages = {
     outages: true,
     ...(isFullRun ? { stories: 1500, seconds: 300 } : { stories: isThorough ? 40 : 2 }),
@@ -34,7 +34,7 @@ outageSeeds.push(505376, 505144, 503393, 600301, 600569, 702618, 704845);
 outageSeeds.push(904668, 905610, 1001502, 1000797, 1001324, 1001926, 1122924, 1144270);
 // A recovery that began without the hosts of a finished one.
 outageSeeds.push(1100565, 1100904, 1110928, 1123225, 1130820, 1131484);
-for (const seed of sampleOf(outageSeeds, 4))
+for (const seed of sampleOf(outageSeeds, 20))
   it(`finds no such advice in story ${seed}`, async () => {
     const { lines, violation } = await playSeed(seed, true);
     assert.equal(violation, undefined, lines.join("\n"));

@@ -102,7 +102,7 @@ describe("a return is abandoned, with `backup.keep: 1`", () => {
   });
 });
 
-describe("a lost archive that cannot be taken again is reported once", () => {
+describe("[slow] a lost archive that cannot be taken again is reported once", () => {
   const departures: Record<string, (stack: Stack) => Stack> = {
     "a retired master": (stack) => stack.deleteLine(m3),
     "a master with `etcd: false`": (stack) => stack.putLine(m3, { etcd: false }),

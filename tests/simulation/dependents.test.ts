@@ -167,7 +167,7 @@ describe("a hostPath mount", () => {
       cluster.pods.push(appPod("db", node1, { volumes: { ...noVolumes, writablePaths }, ...more }));
     };
 
-  it("counts as data unless it is runtime state, a log, a device or a socket", async () => {
+  it("[slow] counts as data unless it is runtime state, a log, a device or a socket", async () => {
     for (const path of ["/srv/data", "/var/logs", "/running", "/"])
       assert.match(await refusalFor(node1, mounting({ path })), /has the hostPath data of demo\/db-node-1/, path);
     for (const path of ["/run/a", "/var/run", "/var/log/a", "/dev/a", "/sys", "/proc/1", "/etc/localtime", "/a/b.sock"])

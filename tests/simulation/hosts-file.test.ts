@@ -55,7 +55,7 @@ describe("a retirement", () => {
     await assertIdle(stack);
   });
 
-  it("of nodes cleans up on the other nodes too, with one edit for each file", async () => {
+  it("[slow] of nodes cleans up on the other nodes too, with one edit for each file", async () => {
     const stack = await newStack();
     const run = await stack.deleteLine(n1).deleteLine(m3).mustUp();
     assert.equal(hostsEdits(run).length, 6);

@@ -79,7 +79,7 @@ describe("a returning master is listed in [etcd] only if it has a member", () =>
     });
 });
 
-it("the plan warns if all node lines are deleted, and shows a Node name that differs from the declared name", async () => {
+it("[slow] the plan warns if all node lines are deleted, and shows a Node name that differs from the declared name", async () => {
   const stack = await adopted();
   const { address } = stack.cluster.machine(node1);
   const others = stack.deleteLine(node1).config.nodes;

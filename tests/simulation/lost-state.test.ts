@@ -58,7 +58,7 @@ for (const [name, { before, request }] of Object.entries(requestedOperations))
     }
   });
 
-it("the plan announces the second run that finishes an etcd host's retirement", async () => {
+it("[slow] the plan announces the second run that finishes an etcd host's retirement", async () => {
   const members = [site.master(0), site.master(1), site.etcd(2)];
   const stack = await adoptedStack({ members }, { acknowledge: [...smallClusterRisks] });
   await quickUp(stack.deleteLine(site.etcd(2).name), killAt("restart-master"));

@@ -47,7 +47,7 @@ it("the summary is that of the last run with steps, also if that only took backu
   await assertNoUpdate(stack);
 });
 
-it("a second retirement of a restored master is resumed after a kill, and its plan says what is done", async () => {
+it("[slow] a second retirement of a restored master is resumed after a kill, and its plan says what is done", async () => {
   const stack = (await adoptedStack({ masters: 4 })).deleteLine(m3);
   await quickUp(stack);
   await quickUp(stack.putLine(m3));

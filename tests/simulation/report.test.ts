@@ -72,7 +72,7 @@ describe("the API's audit logs", () => {
     return stack;
   }
 
-  it("must be moved before the disk is wiped, even if the configuration that named them is destroyed", async () => {
+  it("[slow] must be moved before the disk is wiped, even if the configuration that named them is destroyed", async () => {
     const stack = await audited([m3], bothOptions);
     const { summary } = await stack.deleteLine(m3).mustUp();
     assert.match(followUpLines(summary).join(), /^ +follow-up +copy the audit logs from the retired host,(?!.*wipe)/);
@@ -133,7 +133,7 @@ it("[slow] an action disappears once it is done", async () => {
   assert.equal((await stack.report()).done, true);
 });
 
-it("three nodes share the same actions, which take three lines of the summary", async () => {
+it("[slow] three nodes share the same actions, which take three lines of the summary", async () => {
   const stack = await newStack();
   for (const name of nodes) stack.deleteLine(name);
   const { summary, notes } = await stack.mustUp();

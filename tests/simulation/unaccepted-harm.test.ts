@@ -198,7 +198,7 @@ describe("an administrator's own edit", () => {
   const restarts = async (stack: Stack): Promise<number> =>
     (await quickUp(stack)).actions.filter((action) => action.startsWith("restart")).length;
 
-  it("restarts neither an API server nor flanneld, after a retirement or a return", async () => {
+  it("[slow] restarts neither an API server nor flanneld, after a retirement or a return", async () => {
     const stack = await adoptedStack({ flannel: true });
     await quickUp(stack.deleteLine(m3));
     assert.equal(await restarts(editEverywhere(stack.copy())), 0);

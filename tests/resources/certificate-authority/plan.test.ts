@@ -559,6 +559,9 @@ describe("the first master is dead and has no archive", () => {
     );
     const begun = Number.parseInt(steps[0]?.split(" ")[1] ?? "", 16);
     assert.ok(begun > 2 ** 32 && begun < 2 ** 53, String(begun));
+    assert.deepEqual(planCaHandOvers(dead, accepting)[0]?.commands, [
+      `echo ${steps[0]?.split(" ")[1] ?? ""} >/etc/origin/master/ca.serial.txt`,
+    ]);
     assert.deepEqual(summarizeHandOvers(worldAfterPlan(dead, accepting), accepting), []);
   });
   it("after a kill, the other masters get the serial that the first one already has", () => {

@@ -50,7 +50,7 @@ floating_address() {
   local m
   balancer "$1"
   sed -i "s/bind \*:$api/bind *:443/" "$d/etc/haproxy/haproxy.cfg"
-  sed -i "s/lb-0.$domain:$api/lb-0.$domain:443/" "$o"/{master-config.yaml,admin.kubeconfig} "$d"/{root/.kube/config,etc/origin/node/node.kubeconfig}
+  sed -i "s/\(lb-0.$domain\):$api/\1:443/" "$o"/{master-config.yaml,admin.kubeconfig} "$d"/{root/.kube/config,etc/origin/node/{bootstrap,node}.kubeconfig}
   mkdir "$d/etc/keepalived"
   cat >"$d/etc/keepalived/keepalived.conf" <<X
 vrrp_instance api {
@@ -146,6 +146,6 @@ contexts:
   context: {cluster: local, user: calico}
 current-context: calico
 X
-  echo '{"master": {"session_auth_secrets": ["LABCANARYsessionauthentication00"]}}' | secret "$d/etc/ansible/facts.d/openshift.fact"
+  sed -i 's/"master": {/&"session_auth_secrets": ["LABCANARYsessionauthentication00"], /' "$d/etc/ansible/facts.d/openshift.fact"
   [ "$1" != master-0 ] || printf '[OSEv3:vars]\noreg_auth_password=LABCANARYregistry\n' | secret "$d/etc/ansible/hosts"
 }

@@ -47,7 +47,7 @@ export function openLabApi(method: Method, path: string, signal: AbortSignal, bo
   };
   const tls = { ca: labPkiFile("ca.crt"), cert: labPkiFile("admin.crt"), key: labPkiFile("admin.key") };
   return new Promise((resolve, reject) => {
-    request({ ...tls, host: labApiHost, port: 8443, method, path, headers, signal }, resolve)
+    request({ ...tls, servername: "kubernetes", host: labApiHost, port: 8443, method, path, headers, signal }, resolve)
       .on("error", reject)
       .end(content);
   });

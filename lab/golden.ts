@@ -84,6 +84,24 @@ metadata: { name: report, namespace: demo }
 spec: { minAvailable: 1, selector: { matchLabels: { app: report } } }
 `;
 
+/** Grants what 3.11's default policy does: the API server may call the kubelets, and kubelets may file and renew CSRs. */
+const policyManifest = [
+  ["system:kubelet-api-admin", "Group", "system:node-admins"],
+  ["system:node-bootstrapper", "User", "node-bootstrapper"],
+  ["system:certificates.k8s.io:certificatesigningrequests:selfnodeclient", "Group", "system:nodes"],
+]
+  .map(
+    ([role = "", kind = "", name = ""]) => `
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: { name: "lab:${name}" }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "${role}" }
+subjects: [{ apiGroup: rbac.authorization.k8s.io, kind: ${kind}, name: "${name}" }]
+`,
+  )
+  .join("");
+
 /** The options that distinguish one lab cluster from another. */
 export interface LabKind {
   readonly grace: number;
@@ -135,7 +153,10 @@ async function fillCluster(
   const manifest = join(folder, "life.yaml");
   writeFileSync(
     manifest,
-    workloadManifest + pdbManifest + masters.map((name, n) => finishedPodsManifest(node(name), n + 1)).join(""),
+    workloadManifest +
+      policyManifest +
+      pdbManifest +
+      masters.map((name, n) => finishedPodsManifest(node(name), n + 1)).join(""),
   );
   // Validation is off, because the lab's `oc` would reject topologySpreadConstraints, which a 3.11 API does not know.
   const apply = () =>

@@ -38,6 +38,8 @@ export const labKubectl = (args: readonly string[], port = 8443, server = "192.1
     join(buildOutputs.pki, "admin.kubeconfig"),
     "--server",
     `https://${server}:${port}`,
+    // The API's certificate has no address of a load balancer.
+    "--tls-server-name=kubernetes",
     ...args,
   ]);
 

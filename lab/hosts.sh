@@ -74,7 +74,7 @@ FLANNEL_ETCD_PREFIX="/openshift.com/network"
 FLANNEL_ETCD_KEY="/openshift.com/network"
 
 # Any additional options that you want to pass
-FLANNEL_OPTIONS="-iface=eth0 --etcd-cafile=/etc/origin/node/flannel.etcd-ca.crt"
+FLANNEL_OPTIONS="-iface=eth0 --etcd-cafile=/etc/origin/node/flannel.etcd-ca.crt --etcd-certfile=/etc/origin/node/flannel.etcd-client.crt --etcd-keyfile=/etc/origin/node/flannel.etcd-client.key"
 X
   # as its package has it: docker is started after it, and restarted with it
   cat >"$d/etc/systemd/system/flanneld.service" <<'X'
@@ -262,17 +262,35 @@ mounts() { # NAME=PATH…: of the stock pod, then what the lab's image does not 
   volumes "$@" lab-programs=/opt/lab lab-hosts=/etc/hosts
 }
 
+etcd_ca() { # FOLDER: the CA, with its records of this cluster's hosts only
+  local ca=$1/ca g=$1/generated_certs h serial
+  cp -a "$pki/etcd-ca/." "$ca"
+  rm "$ca"/*.old "$ca"/certs/*
+  grep -Ff <(printf "/CN=%s.$domain\n" "${hosts[@]}") "$pki/etcd-ca/index.txt" >"$ca/index.txt"
+  for serial in $(cut -f4 "$ca/index.txt"); do cp "$pki/etcd-ca/certs/$serial.pem" "$ca/certs/"; done
+  mkdir "$g"
+  for h in "${members[@]}"; do
+    cp -a "$pki/generated_certs/etcd-$h.$domain" "$g/"
+    ln "$ca/ca.crt" "$g/etcd-$h.$domain/ca.crt"
+    pack "$g/etcd-$h.$domain"
+  done
+  for h in "${masters[@]}"; do
+    mkdir "$g/openshift-master-$h.$domain"
+    cp "$pki/$h"/master.etcd-client.* "$g/openshift-master-$h.$domain/"
+    ln "$ca/ca.crt" "$g/openshift-master-$h.$domain/master.etcd-ca.crt"
+    pack "$g/openshift-master-$h.$domain"
+  done
+  chmod -R go= "$ca" "$g"
+}
+pack() { tar -czf "$1.tgz" -C "$1" .; } # FOLDER: the playbooks leave the archive in which they sent it to its host
+
 etcd() {
   local m=$1 d=$target/$1 i=${ip[$1]} f=$1.$domain g=$pki/generated_certs/etcd-$1.$domain t
-  mkdir -p "$d/etc/etcd" "$d/var/lib/etcd"
-  chmod 700 "$d/etc/etcd" "$d/var/lib/etcd"
+  mkdir -p "$d/etc/etcd/ca" "$d/var/lib/etcd"
+  chmod 700 "$d/etc/etcd" "$d/etc/etcd/ca" "$d/var/lib/etcd"
   cp "$pki/etcd-ca/ca.crt" "$d/etc/etcd/ca.crt"
   for t in peer server; do cp "$g/$t.crt" "$d/etc/etcd/$t.crt"; cp "$g/$t.key" "$d/etc/etcd/$t.key"; chmod 600 "$d/etc/etcd/$t.key"; done
-  if [ "$m" = "${members[0]}" ]; then # the CA host: the first of [etcd]
-    cp -a "$pki/etcd-ca" "$d/etc/etcd/ca"
-    cp -a "$pki/generated_certs" "$d/etc/etcd/generated_certs"
-    chmod -R go= "$d/etc/etcd/ca" "$d/etc/etcd/generated_certs"
-  fi
+  [ "$m" != "${members[0]}" ] || etcd_ca "$d/etc/etcd" # the CA host is the first of [etcd]
   cat >"$d/etc/etcd/etcd.conf" <<X
 ETCD_NAME=$f
 ETCD_LISTEN_PEER_URLS=https://$i:2380
@@ -407,28 +425,54 @@ X
   printf 'Z %s - etcd etcd\n' /etc/etcd /var/lib/etcd >"$d/etc/tmpfiles.d/lab-etcd.conf"
 }
 
+master_credentials() { # MASTER FOLDER: what the first master issues or copies for it
+  local o=$2 t
+  cp "$pki"/{ca,front-proxy-ca,service-signer,admin}.{crt,key} "$pki/admin.kubeconfig" "$pki/$1"/{master.server,openshift-master}.* "$o/"
+  cp "$pki/ca.crt" "$o/ca-bundle.crt"; cp "$pki/ca.crt" "$o/client-ca-bundle.crt"
+  cp "$pki/sa.key" "$o/serviceaccounts.private.key"; cp "$pki/sa.pub" "$o/serviceaccounts.public.key"
+  for t in crt key; do
+    cp "$pki/front-proxy.$t" "$o/aggregator-front-proxy.$t"
+    cp "$pki/proxy-client.$t" "$o/master.proxy-client.$t"
+    cp "$pki/kubelet-client.$t" "$o/master.kubelet-client.$t"
+  done
+  sed -i "s/:8443/:$api/" "$o"/*.kubeconfig
+  chmod 600 "$o"/*.key "$o"/*.kubeconfig
+}
+first_master() { # FOLDER: what only its /etc/origin has
+  local m g t
+  cp "$pki/ca.srl" "$1/master/ca.serial.txt"
+  cp "$pki/master-0"/etcd.server.* "$1/master/"
+  for m in "${masters[@]:1}"; do
+    g=$1/generated-configs/master-$m.$domain
+    install -d -m 700 "$g"
+    master_credentials "$m" "$g"
+    pack "$g"
+  done
+  for t in logging service-catalog; do mkdir -p "$1/$t"; cp "$pki/$t-ca.crt" "$1/$t/ca.crt"; install -m 600 "$pki/$t-ca.key" "$1/$t/ca.key"; done
+  echo 01 | tee "$1/logging/ca.serial.txt" >"$1/service-catalog/apiserver.serial.txt"
+}
+ansible_facts() { # MASTER
+  local f=$1.$domain
+  install -D -m 600 /dev/stdin "$target/$1/etc/ansible/facts.d/openshift.fact" <<X
+{"common": {"hostname": "$f", "ip": "${ip[$1]}"}, "master": {"api_port": "$api", "cluster_hostname": "lb-0.$domain", "loopback_api_url": "https://$f:$api"}}
+X
+}
+
 master() {
   local m=$1 d=$target/$1 i=${ip[$1]} f=$1.$domain o=$target/$1/etc/origin/master file t
-  mkdir -p "$o/named_certificates" "$d"/etc/origin/{node/pods,cloudprovider,generated-configs} "$d"/etc/containers/registries.d \
+  mkdir -p "$o/named_certificates" "$d"/etc/origin/{node/pods,cloudprovider} "$d"/etc/containers/registries.d \
     "$d"/usr/libexec/kubernetes/kubelet-plugins "$d"/var/lib/origin "$d"/etc/systemd/system \
     "$d"/root/.kube "$d"/etc/dnsmasq.d "$d"/etc/cni/net.d "$d"/usr/local/{bin,lib,sbin} "$d"/etc/profile.d
   chmod 700 "$o"
   case " ${members[*]} " in *" $m "*) etcd "$m"; etcd_pod "$m" ;; esac
-  cp "$pki/ca.crt" "$o/ca.crt"; cp "$pki/ca.crt" "$o/ca-bundle.crt"; cp "$pki/front-proxy-ca.crt" "$o/front-proxy-ca.crt"
-  cp "$pki/ca.key" "$o/ca.key" # openshift-ansible hands the CA's key to every master; only the serial is the first one's
-  [ "$m" != master-0 ] || printf '%s' "$(cat "$pki/ca.srl")" >"$o/ca.serial.txt"
-  cp "$pki/sa.key" "$o/serviceaccounts.private.key"; cp "$pki/sa.pub" "$o/serviceaccounts.public.key"
-  cp "$pki/front-proxy.crt" "$o/aggregator-front-proxy.crt"; cp "$pki/front-proxy.key" "$o/aggregator-front-proxy.key"
-  cp "$pki/proxy-client.crt" "$o/master.proxy-client.crt"; cp "$pki/proxy-client.key" "$o/master.proxy-client.key"
-  cp "$pki/service-signer.crt" "$o/service-signer.crt"; cp "$pki/service-signer.key" "$o/service-signer.key"
-  cp "$pki/kubelet-client.crt" "$o/master.kubelet-client.crt"; cp "$pki/kubelet-client.key" "$o/master.kubelet-client.key"
-  cp "$pki/openshift-master.crt" "$o/openshift-master.crt"; cp "$pki/openshift-master.key" "$o/openshift-master.key"
-  cp "$pki/admin.crt" "$o/admin.crt"; cp "$pki/admin.key" "$o/admin.key"
-  for file in master.server.crt master.server.key master.etcd-client.crt master.etcd-client.key master.etcd-client.csr openshift-master.kubeconfig; do cp "$pki/$m/$file" "$o/"; done
+  master_credentials "$m" "$o"
+  [ "$m" != master-0 ] || first_master "$d/etc/origin"
+  cp "$pki/$m"/master.etcd-client.* "$o/"
   cp "$pki/etcd-ca/ca.crt" "$o/master.etcd-ca.crt"
-  cp "$pki/admin.kubeconfig" "$o/admin.kubeconfig"; sed -i "s/:8443/:$api/" "$o/admin.kubeconfig" "$o/openshift-master.kubeconfig"; cp "$o/admin.kubeconfig" "$d/root/.kube/config"
+  for file in root/.kube/config etc/origin/node/{bootstrap,node}.kubeconfig; do cp "$o/admin.kubeconfig" "$d/$file"; done
+  ansible_facts "$m"
   # what the vendor's list names and the lab's components do not read
-  for t in etcd.server openshift-router registry; do cp "$pki/admin.crt" "$o/$t.crt"; cp "$pki/admin.key" "$o/$t.key"; done
+  for t in openshift-router registry; do cp "$pki/admin.crt" "$o/$t.crt"; cp "$pki/admin.key" "$o/$t.key"; done
   echo '{"kind":"Policy","apiVersion":"v1"}' | tee "$o/policy.json" >"$o/scheduler.json"
   # the controllers of 3.11 want a volume in it
   cat >"$o/recycler_pod.yaml" <<'X'
@@ -440,11 +484,6 @@ spec:
   containers: [{name: recycler, image: "localhost:5000/lab/pod:v1", volumeMounts: [{name: vol, mountPath: /scrub}]}]
   volumes: [{name: vol}]
 X
-  # the signers of logging and of the service catalog are the first master's alone
-  if [ "$m" = master-0 ]; then
-    for t in logging service-catalog; do mkdir -p "$d/etc/origin/$t"; cp "$pki/$t-ca.crt" "$d/etc/origin/$t/ca.crt"; cp "$pki/$t-ca.key" "$d/etc/origin/$t/ca.key"; chmod 600 "$d/etc/origin/$t/ca.key"; done
-    echo 01 | tee "$d/etc/origin/logging/ca.serial.txt" >"$d/etc/origin/service-catalog/apiserver.serial.txt"
-  fi
   echo 'developer:$apr1$lab$Zm9vYmFyYmF6cXV4cXV1eA' >"$o/htpasswd"
   # 3.11 starts with lengths that its ciphers take; openshift-ansible's are of 32 characters
   printf 'apiVersion: v1\nkind: SessionSecrets\nsecrets:\n- authentication: %s\n  encryption: %s\n' LABCANARYsessionauthentication00 LABCANARYsessionencryption000000 >"$o/session-secrets.yaml"
@@ -503,18 +542,31 @@ worker() {
   flannel "$1"
   case " ${LAB_KUBELETS-} " in *" $1 "*) ;; *) docker_unit "$1" <<<"ExecStart=/bin/sleep infinity"; return ;; esac
   mkdir -p "$d"/etc/{origin/node/pods,dnsmasq.d,cni/net.d} "$d"/var/lib/origin "$d"/usr/local/sbin
+  sed "s/:8443/:$api/" "$pki/node-bootstrapper.kubeconfig" >"$d/etc/origin/node/bootstrap.kubeconfig"
+  # as a kubelet writes it after its bootstrap
+  sed -E 's#(client-(certificate|key))-data: .*#\1: /etc/origin/node/certificates/kubelet-client-current.pem#' \
+    "$d/etc/origin/node/bootstrap.kubeconfig" >"$d/etc/origin/node/node.kubeconfig"
   node "$1" node
 }
 
 node() { # HOST ROLE: a kubelet, under the node service's name
-  local d=$target/$1 i=${ip[$1]} f n=$target/$1/etc/origin/node c=node
-  f=$(called "$1")
-  ! has short-names || c=short-node
-  sed "s/:8443/:$api/" "$pki/$1/$c.kubeconfig" >"$n/node.kubeconfig"; cp "$pki/ca.crt" "$n/client-ca.crt"; cp "$pki/ca.crt" "$n/ca.crt"
-  cp "$pki/$1/$c.crt" "$n/server.crt"; cp "$pki/$1/$c.key" "$n/server.key"
-  cp "$pki/etcd-ca/ca.crt" "$n/flannel.etcd-ca.crt"; cp "$pki/$1/master.etcd-client.crt" "$n/flannel.etcd-client.crt"; cp "$pki/$1/master.etcd-client.key" "$n/flannel.etcd-client.key"
-  cp "$pki/$1/$c.crt" "$n/system:node:$f.crt"; cp "$pki/$1/$c.key" "$n/system:node:$f.key"
-  chmod 600 "$n"/*.key "$n/node.kubeconfig"
+  local d=$target/$1 n=$target/$1/etc/origin/node kind group=$2
+  cp "$pki/ca.crt" "$n/client-ca.crt"; cp "$pki/ca.crt" "$n/ca.crt"
+  cp "$pki/etcd-ca/ca.crt" "$n/flannel.etcd-ca.crt"; cp "$pki/$1"/flannel.etcd-client.{crt,key} "$n/"
+  # The pairs that its CSRs would have brought. Without them, the kubelet files these CSRs.
+  cp -r "$pki/kubelets/$(called "$1")" "$n/certificates"
+  chmod 600 "$n"/*.key "$n"/*.kubeconfig "$n"/certificates/*
+  for kind in client server; do
+    ln -s "/etc/origin/node/certificates/$(basename "$n/certificates/kubelet-$kind"-*.pem)" "$n/certificates/kubelet-$kind-current.pem"
+  done
+  case $1 in infra-*) group=infra ;; node-*) group=compute ;; esac
+  cat >"$d/etc/sysconfig/origin-node" <<X
+OPTIONS=
+DEBUG_LOGLEVEL=1
+KUBECONFIG=/etc/origin/node/bootstrap.kubeconfig
+BOOTSTRAP_CONFIG_NAME=node-config-$group
+NO_PROXY=.cluster.local,.svc,$1.$domain,172.30.0.0/16,10.128.0.0/14
+X
   printf 'server=/cluster.local/172.30.0.1\n' | tee "$d/etc/dnsmasq.d/origin-dns.conf" >"$n/node-dnsmasq.conf"
   printf 'server=192.168.55.1\n' >"$d/etc/dnsmasq.d/origin-upstream-dns.conf"
   printf 'conf-dir=/etc/dnsmasq.d\n' >"$d/etc/dnsmasq.conf"
@@ -530,8 +582,9 @@ kind: KubeletConfiguration
 staticPodPath: /etc/origin/node/pods
 authentication: {anonymous: {enabled: false}, x509: {clientCAFile: /etc/origin/node/client-ca.crt}, webhook: {enabled: true}}
 authorization: {mode: Webhook}
-tlsCertFile: /etc/origin/node/server.crt
-tlsPrivateKeyFile: /etc/origin/node/server.key
+rotateCertificates: true
+serverTLSBootstrap: true
+featureGates: {RotateKubeletServerCertificate: true}
 cgroupDriver: cgroupfs
 failSwapOn: false
 makeIPTablesUtilChains: false
@@ -547,10 +600,6 @@ nodeStatusUpdateFrequency: 10s
 cgroupsPerQOS: false
 enforceNodeAllocatable: []
 X
-  cat >"$d/etc/cni/net.d/10-lab.conflist" <<X
-{"cniVersion":"0.3.1","name":"lab","plugins":[{"type":"bridge","bridge":"cni0","isGateway":true,"ipMasq":false,
- "ipam":{"type":"host-local","ranges":[[{"subnet":"10.128.${i##*.}.0/24"}]],"routes":[{"dst":"0.0.0.0/0"}]}}]}
-X
   runtime "$1"
   install -m 755 "$here/files/lab-node-pre" "$here/files/lab-kubelet" "$d/usr/local/sbin/"
   cat >"$d/etc/systemd/system/origin-node.service" <<X
@@ -559,8 +608,9 @@ Description=OpenShift Node
 After=docker.service network.target
 Wants=docker.service
 [Service]
+EnvironmentFile=/etc/sysconfig/origin-node
 ExecStartPre=/usr/local/sbin/lab-node-pre
-ExecStart=/usr/local/sbin/lab-kubelet --config=/etc/origin/node/node-config.yaml --kubeconfig=/etc/origin/node/node.kubeconfig --hostname-override=$f --node-ip=$i --root-dir=/var/lib/origin/openshift.local.volumes --container-runtime=docker --pod-infra-container-image=localhost:5000/lab/pod:v1 --network-plugin=cni --cni-bin-dir=/usr/lib/cni --node-labels=openshift.io/role=$2 --v=1
+ExecStart=/usr/local/sbin/lab-kubelet --config=/etc/origin/node/node-config.yaml --kubeconfig=/etc/origin/node/node.kubeconfig --bootstrap-kubeconfig=/etc/origin/node/bootstrap.kubeconfig --cert-dir=/etc/origin/node/certificates --root-dir=/var/lib/origin/openshift.local.volumes --container-runtime=docker --pod-infra-container-image=localhost:5000/lab/pod:v1 --network-plugin=cni --cni-bin-dir=/usr/lib/cni --node-labels=openshift.io/role=$2 --v=1
 KillMode=process
 Restart=always
 RestartSec=5s

@@ -5,7 +5,8 @@
 set -euo pipefail
 host=$1 address=$2 public=$3
 shift 3
-escaped() { sed 's/[.]/\\./g' <<<"$1"; }
+# Python 2, which runs Ansible on RHEL 7, escapes dashes too.
+escaped() { sed 's/[.-]/\\&/g' <<<"$1"; }
 cat <<X
 admissionConfig:
   pluginConfig:
@@ -63,7 +64,7 @@ controllerConfig:
 controllers: '*'
 corsAllowedOrigins:
 # anchor with start (\\A) and end (\\z) of the string, make the check case insensitive ((?i)) and escape hostname
-$(for origin in 127.0.0.1 localhost "$address" "$public" "$host" kubernetes.default kubernetes.default.svc.cluster.local; do echo "- ^(?i)https://$(escaped "$origin")(:|\\z)"; done)
+$(for origin in 127.0.0.1 localhost "$address" "$public" "$host" 172.30.0.1 {kubernetes,openshift}{,.default,.default.svc,.default.svc.cluster.local}; do echo "- ^(?i)https://$(escaped "$origin")(:|\\z)"; done)
 dnsConfig:
   bindAddress: 0.0.0.0:8053
   bindNetwork: tcp4

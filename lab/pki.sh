@@ -1,6 +1,7 @@
 #!/bin/bash
 # Keys and certificates of the lab, made once a machine for every host it may have: OpenShift's CA and etcd's CA, both with the
 # serial files that openshift-ansible keeps, certificates a master needs, kubeconfigs, an ssh key and host keys.
+# hosts.sh gives a cluster only what belongs to its own hosts.
 # usage: pki.sh FOLDER HOST=ADDRESS…   (FOLDER appears whole or not at all)
 set -euo pipefail
 target=$1 part=$1.part
@@ -9,118 +10,173 @@ rm -rf --one-file-system "$part"
 mkdir -p "$part"
 cd "$part"
 declare -A ip
-hosts=() masters=() balancers=() members=() workers=()
+hosts=() masters=() members=() workers=()
 for pair in "$@"; do
   name=${pair%%=*} ip[${pair%%=*}]=${pair#*=}
   hosts+=("$name")
-  case $name in master-*) masters+=("$name") members+=("$name") ;; etcd-*) members+=("$name") ;; lb-*) balancers+=("$name") ;; esac
+  case $name in master-*) masters+=("$name") members+=("$name") ;; etcd-*) members+=("$name") ;; esac
   case $name in node-* | infra-*) workers+=("$name") ;; esac
 done
-domain=example.com
+domain=example.com now=$(date +%s)
 
-key() { openssl ecparam -name prime256v1 -genkey -noout -out "$1" 2>/dev/null; }
-ca() { key "$1.key"; openssl req -x509 -new -key "$1.key" -days 1825 -out "$1.crt" -subj "/CN=$2" 2>/dev/null; }
-# cert FILE CA SUBJECT EKU [SAN]
-cert() {
+# Like those of `oc adm ca`, OpenShift's keys are in PKCS #1, and its certificates have no key identifiers.
+key() { openssl genrsa -traditional -out "$1" 2048; }
+extensions() { printf '%s\n' subjectKeyIdentifier=none authorityKeyIdentifier=none "$@"; }
+ca() { # FILE NAME
   key "$1.key"
-  openssl req -new -key "$1.key" -out "$1.csr" -subj "$3" 2>/dev/null
-  openssl x509 -req -in "$1.csr" -CA "$2.crt" -CAkey "$2.key" -CAserial "$2.srl" -CAcreateserial -days 730 -out "$1.crt" \
-    -extfile <(printf 'basicConstraints=CA:FALSE\nkeyUsage=digitalSignature,keyEncipherment\nextendedKeyUsage=%s\n%s\n' "$4" "${5:+subjectAltName=$5}") 2>/dev/null
+  openssl req -new -key "$1.key" -subj "/CN=$2" | openssl x509 -req -key "$1.key" -set_serial 1 -days 1825 -out "$1.crt" \
+    -extfile <(extensions keyUsage=critical,digitalSignature,keyEncipherment,keyCertSign basicConstraints=critical,CA:TRUE)
+  echo 01 >"$1.srl"
 }
-# kubeconfig FILE CERT SERVER
-kubeconfig() {
-  cat >"$1" <<X
+sign() { # FILE CA SUBJECT DAYS EKU [SAN]
+  openssl req -new -key "$1.key" -subj "$3" | openssl x509 -req -CA "$2.crt" -CAkey "$2.key" -CAserial "$2.srl" -days "$4" -out "$1.crt" \
+    -extfile <(extensions keyUsage=critical,digitalSignature,keyEncipherment "extendedKeyUsage=$5" basicConstraints=critical,CA:FALSE "${6:+subjectAltName=$6}")
+}
+client_cert() { key "$1.key"; sign "$1" "$2" "$3" 730 clientAuth; } # FILE CA SUBJECT
+server_cert() { # FILE NAME…: the first name in sorted order is the CN, addresses are repeated as DNS names, and the CA is appended
+  local file=$1 sorted name names="" repeated="" addresses=""
+  shift
+  mapfile -t sorted < <(printf '%s\n' "$@" | LC_ALL=C sort -u)
+  for name in "${sorted[@]}"; do
+    case $name in *[!0-9.]*) names+=",DNS:$name" ;; *) repeated+=",DNS:$name" addresses+=",IP:$name" ;; esac
+  done
+  key "$file.key"
+  sign "$file" ca "/CN=${sorted[0]}" 730 serverAuth "${names#,}$repeated$addresses"
+  cat ca.crt >>"$file.crt"
+}
+kubelet_pairs() { # FOLDER NODE ADDRESS: as a kubelet stores them, each certificate in one file with its EC key
+  local kind
+  mkdir -p "$1"
+  for kind in client server; do openssl ecparam -name prime256v1 -genkey -noout -out "$1/$kind.key"; done
+  sign "$1/client" ca "/O=system:nodes/CN=system:node:$2" 365 clientAuth
+  sign "$1/server" ca "/O=system:nodes/CN=system:node:$2" 365 serverAuth "DNS:$2,IP:$3"
+  for kind in client server; do
+    cat "$1/$kind.crt" "$1/$kind.key" >"$1/kubelet-$kind-$(date -u -d "@$now" +%F-%H-%M-%S).pem"
+    rm "$1/$kind.crt" "$1/$kind.key"
+  done
+}
+kubeconfig() { # FILE USER HOST: for the pair FILE.crt and FILE.key. Every entry is named after the server.
+  local cluster=${3//./-}:8443
+  cat >"$1.kubeconfig" <<X
 apiVersion: v1
+clusters:
+- cluster:
+    certificate-authority-data: $(base64 -w0 ca.crt)
+    server: https://$3:8443
+  name: $cluster
+contexts:
+- context:
+    cluster: $cluster
+    namespace: default
+    user: $2/$cluster
+  name: default/$cluster/$2
+current-context: default/$cluster/$2
 kind: Config
-clusters: [{name: lab, cluster: {server: "$3", certificate-authority-data: $(base64 -w0 ca.crt)}}]
-users: [{name: u, user: {client-certificate-data: $(base64 -w0 "$2.crt"), client-key-data: $(base64 -w0 "$2.key")}}]
-contexts: [{name: c, context: {cluster: lab, user: u}}]
-current-context: c
+preferences: {}
+users:
+- name: $2/$cluster
+  user:
+    client-certificate-data: $(base64 -w0 "$1.crt")
+    client-key-data: $(base64 -w0 "$1.key")
 X
 }
 
-ca ca openshift-signer
-ca front-proxy-ca front-proxy-signer
-ca service-signer openshift-service-serving-signer
+ca ca "openshift-signer@$now"
+ca front-proxy-ca "openshift-signer@$((now + 1))"
+ca service-signer "openshift-service-serving-signer@$now"
 ca logging-ca logging-signer-test
 ca service-catalog-ca service-catalog-signer
-openssl genrsa -out sa.key 2048 2>/dev/null
-openssl rsa -in sa.key -pubout -out sa.pub 2>/dev/null
+key sa.key
+openssl rsa -in sa.key -pubout -out sa.pub
 
 # etcd's CA in openshift-ansible's layout: openssl ca with index.txt and serial, and what it signed in generated_certs
 mkdir -p etcd-ca/{certs,crl,fragments} generated_certs
-ca etcd-ca/ca etcd-signer
 touch etcd-ca/index.txt
 echo 01 >etcd-ca/serial
-cat >etcd-ca/openssl.cnf <<'X'
+leaf_section() { # NAME EKU
+  printf '%s\n' "[ etcd_v3_ca_$1 ]" "basicConstraints = critical,CA:FALSE" "keyUsage = digitalSignature,keyEncipherment" \
+    "extendedKeyUsage = $2" "subjectKeyIdentifier = hash" "authorityKeyIdentifier = keyid,issuer:always"
+}
+# As on a stock host, the default CA is the system's, so signing needs `-name etcd_ca`. No command can load the file without $SAN.
+cat >etcd-ca/openssl.cnf <<X
 # /etc/etcd/ca/openssl.cnf
 [ ca ]
-default_ca = etcd_ca
-[ etcd_ca ]
-dir = /etc/etcd/ca
-database = $dir/index.txt
-new_certs_dir = $dir/certs
-certificate = $dir/ca.crt
-private_key = $dir/ca.key
-serial = $dir/serial
-default_md = sha256
-default_days = 1825
-policy = policy_any
-copy_extensions = copy
-unique_subject = no
-[ policy_any ]
+default_ca = CA_default
+[ CA_default ]
+private_key = /etc/pki/CA/private/cakey.pem
+[ policy_anything ]
 organizationName = optional
 commonName = supplied
 [ req ]
-distinguished_name = dn
-[ dn ]
+default_bits = 2048
+default_md = sha256
+distinguished_name = req_distinguished_name
+[ req_distinguished_name ]
+[ etcd_ca ]
+dir = /etc/etcd/ca
+certificate = /etc/etcd/ca/ca.crt
+private_key = /etc/etcd/ca/ca.key
+serial = /etc/etcd/ca/serial
+database = /etc/etcd/ca/index.txt
+new_certs_dir = /etc/etcd/ca/certs
+crl_dir = /etc/etcd/ca/crl
+default_md = sha256
+default_days = 1825
+policy = policy_anything
+unique_subject = no
+copy_extensions = copy
+x509_extensions = etcd_v3_ca_client
+[ etcd_v3_req ]
+basicConstraints = critical,CA:FALSE
+keyUsage = digitalSignature,keyEncipherment
+subjectAltName = \${ENV::SAN}
+[ etcd_v3_ca_self ]
+basicConstraints = critical,CA:TRUE,pathlen:0
+keyUsage = critical,digitalSignature,keyEncipherment,keyCertSign
+subjectKeyIdentifier = hash
+authorityKeyIdentifier = keyid,issuer
+$(leaf_section peer clientAuth,serverAuth)
+$(leaf_section server serverAuth,clientAuth)
+$(leaf_section client clientAuth)
 X
-# etcd_cert FILE SUBJECT EKU [SAN]
-etcd_cert() {
-  key "$1.key"
-  openssl req -new -key "$1.key" -out "$1.csr" -subj "$2" 2>/dev/null
-  sed "s#/etc/etcd/ca#$PWD/etcd-ca#" etcd-ca/openssl.cnf >signing.cnf
-  openssl ca -batch -notext -config signing.cnf -name etcd_ca -in "$1.csr" -out "$1.crt" \
-    -extfile <(printf 'basicConstraints=CA:FALSE\nkeyUsage=digitalSignature,keyEncipherment\nextendedKeyUsage=%s\n%s\n' "$3" "${4:+subjectAltName=$4}") 2>/dev/null
-  rm signing.cnf
+sed "s#/etc/etcd/ca#$PWD/etcd-ca#" etcd-ca/openssl.cnf >signing.cnf
+SAN=etcd-signer openssl req -x509 -new -nodes -config signing.cnf -extensions etcd_v3_ca_self -days 1825 \
+  -subj "/CN=etcd-signer@$now" -keyout etcd-ca/ca.key -out etcd-ca/ca.crt
+etcd_cert() { # FILE HOST peer|server|client
+  local -x SAN=IP:${ip[$2]},DNS:$2.$domain
+  mkdir -p "$(dirname "$1")"
+  openssl req -new -nodes -config signing.cnf -reqexts etcd_v3_req -subj "/CN=$2.$domain" -keyout "$1.key" -out "$1.csr"
+  openssl ca -batch -config signing.cnf -name etcd_ca -extensions "etcd_v3_ca_$3" -in "$1.csr" -out "$1.crt"
 }
 
-cert admin ca "/O=system:masters/CN=system:admin" clientAuth
-cert openshift-master ca "/O=system:masters/CN=system:openshift-master" clientAuth
-cert kubelet-client ca "/O=system:masters/CN=system:openshift-node-admin" clientAuth
-cert front-proxy front-proxy-ca "/CN=aggregator-front-proxy" clientAuth
-cert proxy-client ca "/CN=system:master-proxy" clientAuth
-balancer_ips=$(for b in "${balancers[@]}"; do printf 'IP:%s,DNS:%s.%s,' "${ip[$b]}" "$b" $domain; done)
-kubeconfig admin.kubeconfig admin "https://lb-0.$domain:8443"
+# Several groups are one multi-valued RDN, as Go encodes them.
+client_cert admin ca "/O=system:cluster-admins+O=system:masters/CN=system:admin"
+client_cert kubelet-client ca "/O=system:node-admins/CN=system:openshift-node-admin"
+client_cert front-proxy front-proxy-ca "/CN=aggregator-front-proxy"
+client_cert proxy-client ca "/CN=system:master-proxy"
+kubeconfig admin system:admin "lb-0.$domain"
+cluster_names=("lb-0.$domain" 172.30.0.1 {kubernetes,openshift}{,.default,.default.svc,.default.svc.cluster.local})
 for m in "${members[@]}"; do
-  i=${ip[$m]} f=$m.$domain g=generated_certs/etcd-$m.$domain
-  mkdir -p "$g"
-  etcd_cert "$g/server" "/CN=$f" serverAuth,clientAuth "IP:$i,DNS:$f"
-  etcd_cert "$g/peer" "/CN=$f" serverAuth,clientAuth "IP:$i,DNS:$f"
-  cp etcd-ca/ca.crt "$g/"
+  for kind in server peer; do etcd_cert "generated_certs/etcd-$m.$domain/$kind" "$m" $kind; done
 done
 for m in "${masters[@]}"; do
   i=${ip[$m]} f=$m.$domain
-  mkdir -p "$m"
-  etcd_cert "$m/master.etcd-client" "/CN=$f" clientAuth "IP:$i,DNS:$f"
-  cert "$m/master.server" ca "/CN=$f" serverAuth "IP:$i,IP:127.0.0.1,${balancer_ips}IP:172.30.0.1,DNS:$f,DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc,DNS:kubernetes.default.svc.cluster.local"
-  cert "$m/node" ca "/O=system:nodes/CN=system:node:$f" serverAuth,clientAuth "IP:$i,DNS:$f"
-  kubeconfig "$m/openshift-master.kubeconfig" openshift-master "https://$f:8443"
-  kubeconfig "$m/node.kubeconfig" "$m/node" "https://lb-0.$domain:8443"
+  etcd_cert "$m/master.etcd-client" "$m" client
+  server_cert "$m/master.server" "$f" "$i" "${cluster_names[@]}"
+  [ "$m" != master-0 ] || server_cert "$m/etcd.server" "$f" "$i" "${cluster_names[@]}"
+  client_cert "$m/openshift-master" ca "/O=system:masters+O=system:openshift-master/CN=system:openshift-master"
+  kubeconfig "$m/openshift-master" system:openshift-master "$f"
   # for a Node of the name without the domain
-  cert "$m/short-node" ca "/O=system:nodes/CN=system:node:$m" serverAuth,clientAuth "IP:$i,DNS:$m"
-  kubeconfig "$m/short-node.kubeconfig" "$m/short-node" "https://lb-0.$domain:8443"
+  kubelet_pairs "kubelets/$m" "$m" "$i"
 done
-for w in "${workers[@]}"; do
-  i=${ip[$w]} f=$w.$domain
-  mkdir -p "$w"
-  # flannel's client of etcd has the same file name as on a master
-  etcd_cert "$w/master.etcd-client" "/CN=$f" clientAuth "IP:$i,DNS:$f"
-  cert "$w/node" ca "/O=system:nodes/CN=system:node:$f" serverAuth,clientAuth "IP:$i,DNS:$f"
-  kubeconfig "$w/node.kubeconfig" "$w/node" "https://lb-0.$domain:8443"
+for h in "${masters[@]}" "${workers[@]}"; do
+  etcd_cert "$h/flannel.etcd-client" "$h" client
+  kubelet_pairs "kubelets/$h.$domain" "$h.$domain" "${ip[$h]}"
 done
-cert router ca "/CN=*.apps.$domain" serverAuth "DNS:*.apps.$domain"
+client_cert node-bootstrapper ca /CN=node-bootstrapper
+kubeconfig node-bootstrapper node-bootstrapper "lb-0.$domain"
+server_cert router "*.apps.$domain"
 ssh-keygen -q -t ed25519 -N '' -C lab -f id_ed25519
 for h in "${hosts[@]}"; do ssh-keygen -q -t ed25519 -N '' -C "root@$h" -f "hostkey-$h"; done
-find . -name '*.csr' -not -name 'master.etcd-client.csr' -delete
+rm signing.cnf
 mv -T "$part" "$target"

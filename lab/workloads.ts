@@ -178,6 +178,7 @@ export async function deployWorkloads(): Promise<void> {
   await runCommand(join(kubernetesFolder(), "kubectl"), [
     `--kubeconfig=${join(buildOutputs.pki, "admin.kubeconfig")}`,
     `--server=https://${labApiHost}:8443`,
+    "--tls-server-name=kubernetes",
     ...["create", "--validate=false", "-f", file],
   ]);
   await untilServedBy("router", ["infra-0", "infra-1"]);

@@ -47,7 +47,7 @@ func serve(listen, upstream, config string) error {
 	}
 	transport := func(http2 bool, certificates ...tls.Certificate) *http.Transport {
 		return &http.Transport{
-			TLSClientConfig:     &tls.Config{RootCAs: roots, ServerName: "localhost", Certificates: certificates},
+			TLSClientConfig:     &tls.Config{RootCAs: roots, ServerName: "kubernetes", Certificates: certificates},
 			ForceAttemptHTTP2:   http2,
 			DisableCompression:  true,
 			MaxIdleConnsPerHost: 100,

@@ -57,7 +57,7 @@ func hold(name, config string) error {
 	if err != nil {
 		return err
 	}
-	found := regexp.MustCompile(`server: "([^"]+)"`).FindSubmatch(kubeconfig)
+	found := regexp.MustCompile(`server: "?([^"\s]+)`).FindSubmatch(kubeconfig)
 	if found == nil {
 		return fmt.Errorf("openshift-master.kubeconfig names no server")
 	}

@@ -34,7 +34,7 @@ for user in ops dev; do
   install -d -m 700 -o $user -g $user /home/$user/.kube
   install -m 700 -o $user -g $user master/admin.kubeconfig /home/$user/.kube/config
 done
-sed -i 's|^clusters: .|&{name: other, cluster: {server: "https://other.example.org"}}, |' ${twoClusters}
+sed -i '/^clusters:/a - {name: other, cluster: {server: "https://other.example.org"}}' ${twoClusters}
 cp master/admin.kubeconfig master/bootstrap.kubeconfig
 cp master/admin.key master/named_certificates/shop_key
 cp master/admin.key ansible-service-broker/client_key
@@ -110,7 +110,8 @@ gridTest("the first master is retired and restored", async (runWithFaults, conte
     assert.match(caFiles, /\/etc\/etcd\/ca\/ca\.key/);
     assert.equal(await caFilesOn("master-1"), caFiles);
     for (const host of staying) assert.equal(await serialOn(host), serial, host);
-    for (const host of ["master-2", "master-3"]) assert.equal((await runScriptOn(host, "ls -d /etc/etcd/ca")).code, 2);
+    for (const host of ["master-2", "master-3"])
+      assert.equal((await runScriptOn(host, "ls /etc/etcd/ca/ca.key")).code, 2);
     await assertCaHolders(stack, "master-1");
   });
   await context.test("its credentials are destroyed, and its archive omits the volume", async () => {

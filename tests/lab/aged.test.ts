@@ -25,7 +25,7 @@ const credentials = [
   "/opt/site/ldap-password",
 ];
 const credentialList = credentials.join(" ");
-const readSecret = "oc -n demo get secret recent -o 'jsonpath={.data.word}' --server https://localhost:8443";
+const readSecret = "oc -n demo get secret recent -o 'jsonpath={.data.word}' --server https://$(hostname):8443";
 
 let project: string;
 let original: { config: string; state: string[] };
@@ -102,7 +102,10 @@ test("a backup has the configured files but no audit log, and passes its drill",
 });
 
 test("the refusals lead to a cluster that needs neither the first master's address nor its key", async () => {
-  await runAsRoot(first, "oc -n demo create secret generic recent --from-literal word=kept -s https://localhost:8443");
+  await runAsRoot(
+    first,
+    "oc -n demo create secret generic recent --from-literal word=kept -s https://$(hostname):8443",
+  );
   assert.match(await outputOn("master-1", readSecret), /no matching (?:key|prefix)/);
   editLabFile(configFile(), (text) => text.replace(/^ +master-0\.example\.com:.*\n/gm, ""));
   const forgotten = await runTool("preview", "fails");

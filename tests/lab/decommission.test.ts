@@ -752,7 +752,7 @@ test("… the report lists the remaining references to each host and the credent
   assert.equal(record.stillNamed.length, 1, record.stillNamed.join("\n"));
   assert.match(record.stillNamed[0] ?? "", /^\/etc\/hosts \(line \d+\) on .*Delete the line/);
   const admin = record.credentials.find(({ path }) => path === "/etc/origin/master/admin.kubeconfig");
-  assert.equal(admin?.subject, "CN=system:admin,O=system:masters");
+  assert.equal(admin?.subject, "CN=system:admin,O=system:cluster-admins+O=system:masters");
   assert.ok(Date.parse(admin.notAfter ?? "") > Date.now());
   for (const path of [
     "/etc/origin/master/ca.key",

@@ -97,7 +97,7 @@ async function assertBrokenSetsReported(): Promise<void> {
 
   assert.match(
     await drillFailureAfter(stack, (set) => ofMaster(set, newCaShell("etc/origin/master/ca", "stranger")), ...first),
-    /^\S+admin\.kubeconfig in the backup of master-0\S+ is signed by the wrong CA\. The certificate is signed by "openshift-signer"\. That CA is missing from the CA file \/etc\/origin\/master\/ca\.crt in the backup of master-0\S+ The CA file starts with a different CA, "stranger"/,
+    /^\S+admin\.kubeconfig in the backup of master-0\S+ is signed by the wrong CA\. The certificate is signed by "openshift-signer@\d+"\. That CA is missing from the CA file \/etc\/origin\/master\/ca\.crt in the backup of master-0\S+ The CA file starts with a different CA, "stranger"/,
   );
   await assertWrongEtcdCaReported(stack, "master-0");
 

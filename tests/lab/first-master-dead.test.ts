@@ -36,10 +36,10 @@ async function sign(name: string, address: string): Promise<void> {
   const signed = await runScriptOn(
     newFirst,
     `set -e; cd /etc/etcd/generated_certs; mkdir -p new; cd new
+    export SAN=IP:${address},DNS:${name}; config=/etc/etcd/ca/openssl.cnf
     for kind in server peer; do
-      openssl req -new -newkey rsa:2048 -nodes -keyout $kind.key -out $kind.csr -subj /CN=${name} 2>/dev/null
-      printf 'basicConstraints=CA:FALSE\\nkeyUsage=digitalSignature,keyEncipherment\\nextendedKeyUsage=serverAuth,clientAuth\\nsubjectAltName=IP:${address},DNS:${name}\\n' >$kind.ext
-      openssl ca -batch -notext -config /etc/etcd/ca/openssl.cnf -name etcd_ca -in $kind.csr -out $kind.crt -extfile $kind.ext 2>/dev/null
+      openssl req -new -config $config -reqexts etcd_v3_req -nodes -keyout $kind.key -out $kind.csr -subj /CN=${name} 2>/dev/null
+      openssl ca -batch -notext -config $config -name etcd_ca -extensions etcd_v3_ca_$kind -in $kind.csr -out $kind.crt 2>/dev/null
       openssl verify -CAfile /etc/etcd/ca.crt $kind.crt
     done`,
   );

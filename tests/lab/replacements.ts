@@ -7,14 +7,13 @@ import { restartAnnotation } from "../../providers/cluster/master/restart-annota
 import { type TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
 /**
- * Adds realistic special cases to a host: the links that a kubelet and openshift-ansible create, a file that describes
+ * Adds realistic special cases to a host: a hard link, a file of another owner, a file that describes
  * the hardware, a mounted pod volume that contains a pipe, and a configuration folder that is a mount point.
  */
 export async function addSpecialFiles(host: string): Promise<void> {
   const script = `set -e; cd /etc/origin
-mkdir -p node/certificates generated-configs/a /etc/sysconfig/network-scripts
-cp node/server.key node/certificates/kubelet-client-2026.pem && chown 12:34 node/certificates/*
-ln -s /etc/origin/node/certificates/kubelet-client-2026.pem node/certificates/kubelet-client-current.pem
+mkdir -p generated-configs/a /etc/sysconfig/network-scripts
+chown 12:34 node/certificates/kubelet-client-2*.pem
 ln master/master.server.key generated-configs/a/
 echo HWADDR=52:54:00:00:00:01 >/etc/sysconfig/network-scripts/ifcfg-eth0
 cd /var/lib/origin; volume=openshift.local.volumes/plugins/kubernetes.io/nfs/registry

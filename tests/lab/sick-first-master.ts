@@ -18,7 +18,7 @@ const [first, next] = ["master-0", "master-1"];
 /** Advances the serials of both CAs. */
 const signScript = `o=/etc/origin/master
 openssl x509 -req -in $o/master.etcd-client.csr -CA $o/ca.crt -CAkey $o/ca.key -CAserial $o/ca.serial.txt
-openssl ca -batch -config /etc/etcd/ca/openssl.cnf -in $o/master.etcd-client.csr`;
+SAN=DNS:$(hostname) openssl ca -batch -name etcd_ca -config /etc/etcd/ca/openssl.cnf -in $o/master.etcd-client.csr`;
 
 let stack: TestStack;
 let caFiles: string;

@@ -3,7 +3,7 @@ import { Failed, runCommand } from "../tools/command.ts";
 import { buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluster.ts";
 import { waitHealthy } from "./health.ts";
 import { runInHost, waitForLab } from "./hosts.ts";
-import { addressOfMaster, waitForBalancerState, waitForNodeState } from "./new-machine.ts";
+import { addressOfMaster, currentLabHosts, waitForBalancerState, waitForNodeState } from "./new-machine.ts";
 import type { Sickness } from "../simulator/model/sicknesses.ts";
 import { labHostsSoFar, savedOptions } from "./stack.ts";
 
@@ -168,7 +168,7 @@ export async function cureHost(host: string, sickness: Sickness): Promise<void> 
   if (!isSick) throw new Failed(`${host} does not have the sickness ${sickness}.`);
   await repeat(`${host} is cured of ${sickness}`, scriptsBySickness[sickness].cure);
   await run("rm -r --one-file-system $saved");
-  const hosts = labHostsSoFar();
+  const hosts = await currentLabHosts();
   await waitHealthy(hosts, savedOptions().shape);
   await waitForBalancerState(host, "UP");
   for (const master of Object.keys(hosts).filter(isMasterName)) await waitForNodeState(master, "ready");

@@ -184,6 +184,12 @@ export async function saveEtcd(host: string, folder: string, shape: readonly Sha
 export const hostExists = async (host: string): Promise<boolean> =>
   (await runCommand("bash", ["-c", `podman ps --quiet --filter name=^${containerName(host)}$`])).trim() !== "";
 
+/** Returns the names of all hosts that are running. */
+export async function runningHosts(): Promise<string[]> {
+  const containers = (await podman("ps", "--format", "{{.Names}}")).split("\n");
+  return Object.keys(everyHost).filter((host) => containers.includes(containerName(host)));
+}
+
 /** Runs a bash script inside a host, without SSH. The remaining arguments become `$1`, `$2` and so on. */
 export const runInHost = (host: string, script: string, ...args: string[]): Promise<string> =>
   podman("exec", containerName(host), "bash", "-ec", script, "lab", ...args);

@@ -1,6 +1,6 @@
 /**
  * `npm run lab -- up [--masters 3..7] [--etcd 3.2.32|3.3.25|3.4] [--shape NAME,…] [--programs FOLDER] [--tools FOLDER]
- * [--grace SECONDS] | down | reset | etcdctl32 | etcd-in-pod | lose <master> | new-machine <master> | scale-up | nodes | status
+ * [--grace SECONDS] | down | reset | etcdctl32 | etcd-in-pod | lose <master> | new-machine <master> | reboot <host> | scale-up | nodes | status
  * | break <master> <kind> | cure <master> <kind> | ssh <host> [command…] | env`
  */
 import { spawnSync } from "node:child_process";
@@ -30,7 +30,7 @@ import { checkLabHealth, isHealthy, waitHealthy } from "./health.ts";
 import { toolsFolderOf, toolsVariable } from "./host-tools.ts";
 import { containerName, hostExists, podman, removeHosts, startHosts } from "./hosts.ts";
 import { takeLab, useLab } from "./lab-lock.ts";
-import { loseMachine, newMachineFor } from "./new-machine.ts";
+import { currentLabHosts, loseMachine, newMachineFor, publishName, rebootHost } from "./new-machine.ts";
 import { addNodes, hasAddedNodes, simulateWorkers } from "./nodes.ts";
 import { type EtcdVersion, etcdVersions, programsIn, programsVariable, versionsScript } from "./programs.ts";
 import { scaleUpMaster } from "./scale-up.ts";
@@ -148,7 +148,7 @@ async function showStatus(): Promise<number> {
     const from = { path: "on PATH", download: "downloaded", build: "built here" }[origin];
     console.log(`this machine\n  pulumi (${from}): ${version}`);
   }
-  const health = await checkLabHealth(hosts, shape);
+  const health = await checkLabHealth(await currentLabHosts(), shape);
   console.log(JSON.stringify(health));
   return isHealthy(health) ? 0 : 1;
 }
@@ -173,7 +173,7 @@ async function labCommand(): Promise<number> {
     return spawnSync("ssh", labSshArgs(rest[0] ?? "", rest.slice(1)), { stdio: "inherit" }).status ?? 255;
   const { values, positionals } = parseArgs({
     args: rest,
-    allowPositionals: ["lose", "new-machine", "break", "cure"].includes(verb ?? ""),
+    allowPositionals: ["lose", "new-machine", "reboot", "break", "cure"].includes(verb ?? ""),
     options: {
       masters: { type: "string", default: "4" },
       grace: { type: "string", default: "0" },
@@ -210,8 +210,8 @@ async function labCommand(): Promise<number> {
     case "etcdctl32":
       if (savedOptions().etcd !== "3.4") showProgress("every master has the etcdctl of OpenShift 3.11 already");
       else
-        await withProgress("etcdctl 3.2.32, which OpenShift 3.11 has, on every master", () =>
-          installEtcdctl32(Object.keys(labHostsSoFar()).filter(isMasterName)),
+        await withProgress("etcdctl 3.2.32, which OpenShift 3.11 has, on every master", async () =>
+          installEtcdctl32(Object.keys(await currentLabHosts()).filter(isMasterName)),
         );
       return 0;
     case "lose":
@@ -224,9 +224,14 @@ async function labCommand(): Promise<number> {
         newMachineFor(master),
       );
       trustHostKey();
+      await publishName(master);
       showProgress(`its machine id is ${machineId}; ${stackFiles.knownHosts} has its new host key`);
       return 0;
     }
+    case "reboot":
+      await takeLab();
+      await withProgress(`rebooting ${master}`, () => rebootHost(master));
+      return 0;
     case "scale-up": {
       await takeLab();
       const added = await withProgress("one more master", scaleUpMaster);
@@ -247,7 +252,7 @@ async function labCommand(): Promise<number> {
       return 0;
     default:
       throw new Failed(
-        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--tools FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | etcd-in-pod | lose <master> | new-machine <master> | scale-up | nodes | status | break <master> <kind> | cure <master> <kind> | ssh <host> [command…] | env`,
+        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--tools FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | etcd-in-pod | lose <master> | new-machine <master> | reboot <host> | scale-up | nodes | status | break <master> <kind> | cure <master> <kind> | ssh <host> [command…] | env`,
       );
   }
 }

@@ -2,15 +2,15 @@
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Failed } from "../tools/command.ts";
-import { type LabHosts, everyHost, isMasterName, labHosts, qualifiedName, stateFolder } from "./cluster.ts";
+import { type LabHosts, everyHost, isMasterName, qualifiedName, stateFolder } from "./cluster.ts";
 import { hostExists, runInHost, startHosts, waitForLab, writeTrees } from "./hosts.ts";
-import { waitForBalancerState } from "./new-machine.ts";
+import { publishName, waitForBalancerState } from "./new-machine.ts";
 import {
   editLabFile,
   knownHostsText,
   labHostsSoFar,
   labKindOf,
-  saveMastersSoFar,
+  saveAddedMaster,
   savedOptions,
   stackFiles,
   withLineInGroup,
@@ -146,9 +146,8 @@ export async function scaleUpMaster(): Promise<string> {
   const kind = labKindOf(savedOptions());
   if (kind.shape.length > 0) throw new Failed(`Only the stock shape can be scaled up, not ${kind.shape.join()}.`);
   const before = Object.keys(labHostsSoFar());
-  const count = before.filter(isMasterName).length;
-  const added = `master-${count}`;
-  if (!(added in everyHost)) throw new Failed(`The lab has had ${count} masters, and has no address for another.`);
+  const added = Object.keys(everyHost).find((host) => isMasterName(host) && !before.includes(host));
+  if (added === undefined) throw new Failed("The lab has used the addresses of all its masters.");
   const running = await hostsWhere(before, hostExists);
   const masters = await hostsWhere(running.filter(isMasterName), (host) => hasManifest(host, "apiserver"));
   const [through] = await hostsWhere(masters, (host) => hasManifest(host, "etcd"));
@@ -160,16 +159,14 @@ export async function scaleUpMaster(): Promise<string> {
   const [name, address] = [qualifiedName(added), addressOf(added)];
   const own: Member = { name, peerUrl: `https://${address}:2380` };
   const masterCount = masters.length + 1;
-  const hosts: LabHosts = Object.fromEntries(
-    Object.entries(labHosts(count + 1)).filter(([host]) => !isMasterName(host) || [...masters, added].includes(host)),
-  );
+  const kept = Object.entries(labHostsSoFar()).filter(([host]) => !isMasterName(host) || masters.includes(host));
+  const hosts: LabHosts = { ...Object.fromEntries(kept), [added]: address };
   const trees = join(stateFolder, added, "trees");
   await writeTrees(trees, hosts, kind);
   adaptTree(join(trees, added), members, own, masterCount);
-  // Append instead of replacing the file, because static pods have it mounted.
-  await Promise.all(running.map((host) => runInHost(host, 'echo "$1" >>/etc/hosts', `${address} ${name} ${added}`)));
+  await publishName(added);
   writeFileSync(join(trees, added, "etc/hosts"), await runInHost(through, "cat /etc/hosts"));
-  saveMastersSoFar(count + 1);
+  saveAddedMaster(added);
   announceMaster(added);
 
   await addMember(through, own);

@@ -52,10 +52,14 @@ function findUnexplained(failures: readonly Failure[], current: readonly Listing
 const pkiFile = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name));
 
 /**
- * @param through the address of the API through which the Service's endpoints are watched
+ * @param through the address of the API through which the Service's endpoints are watched. With several addresses, the
+ * next one is used whenever the watch ends.
  * @param every milliseconds between two connections
  */
-export async function startServiceLoad(through: string, every = 100): Promise<{ stop(): Promise<ServiceLoadResult> }> {
+export async function startServiceLoad(
+  through: string | readonly string[],
+  every = 100,
+): Promise<{ stop(): Promise<ServiceLoadResult> }> {
   const common: RequestOptions = { ca: pkiFile("ca.crt"), servername: "kubernetes", port: 8443, agent: false };
   const admin: RequestOptions = { cert: pkiFile("admin.crt"), key: pkiFile("admin.key") };
   let requests = 0;
@@ -67,10 +71,14 @@ export async function startServiceLoad(through: string, every = 100): Promise<{ 
   let isOver = false;
   let end: () => void = () => undefined;
 
+  const apis = [through].flat();
+  let watches = 0;
+
   const watch = (): void => {
     if (isOver) return;
+    const host = apis[watches++ % apis.length];
     const path = "/api/v1/namespaces/default/endpoints?watch=true&fieldSelector=metadata.name%3Dkubernetes";
-    const outgoing = request({ ...common, ...admin, host: through, path }, (response: IncomingMessage) => {
+    const outgoing = request({ ...common, ...admin, host, path }, (response: IncomingMessage) => {
       const lines = createInterface({ input: response });
       // readline re-emits the errors of its input stream.
       lines.on("error", () => undefined);

@@ -1,5 +1,6 @@
 /** Writes the `lab` stack's configuration, key, known_hosts, inventory and state to a git-ignored folder. */
 import {
+  appendFileSync,
   chmodSync,
   copyFileSync,
   existsSync,
@@ -58,7 +59,7 @@ export interface LabOptions {
   tools?: string;
 }
 const optionsFile = join(workFolder, "lab.json");
-const mastersFile = join(workFolder, "masters-so-far");
+const mastersFile = join(workFolder, "added-masters");
 
 /** Returns the options that the running lab was started with. */
 export function savedOptions(): LabOptions {
@@ -83,14 +84,20 @@ export const labKindOf = (options: LabOptions): LabKind => {
   return { grace, shape, programs: programsOf(options) };
 };
 
-/** Returns the lab's initial hosts and the masters added since, including lost and retired ones. */
+const addedMasters = (): string[] => (existsSync(mastersFile) ? readFileSync(mastersFile, "utf8").split("\n") : []);
+
+/** Returns the lab's initial hosts and the masters' machines that were added since, including lost and retired ones. */
 export function labHostsSoFar(): LabHosts {
   const { masters, shape } = savedOptions();
-  return labHosts(existsSync(mastersFile) ? Number(readFileSync(mastersFile, "utf8")) : masters, shape);
+  const added = addedMasters();
+  return {
+    ...labHosts(masters, shape),
+    ...Object.fromEntries(Object.entries(everyHost).filter(([host]) => added.includes(host))),
+  };
 }
 
-/** Records how many masters the lab has had since its last reset. */
-export const saveMastersSoFar = (masters: number): void => writeFileSync(mastersFile, String(masters));
+/** Records that the lab has had a machine with this master's name since its last reset. */
+export const saveAddedMaster = (host: string): void => appendFileSync(mastersFile, `${host}\n`);
 
 /** Recreates the stack as it is before the first `pulumi up`, and deletes what an earlier run left. */
 export function writeStack(hosts: LabHosts, shape: readonly Shape[] = []): void {

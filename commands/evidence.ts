@@ -52,7 +52,8 @@ export function evidenceOf(
 /** Two attempts at one retirement have the same masters and etcd members, but their lists of nodes may differ. */
 function isSameRetirement({ begin: earlier }: RunSummary, { begin: later }: RunSummary): boolean {
   const hosts = (begin: RunSummary["begin"]): string => String([...(begin?.leaves ?? []), ...(begin?.members ?? [])]);
-  if (hosts(earlier) !== hosts(later) || String(earlier?.returns) !== String(later?.returns)) return false;
+  const arrivals = (begin: RunSummary["begin"]): string => String([begin?.returns, begin?.adds]);
+  if (hosts(earlier) !== hosts(later) || arrivals(earlier) !== arrivals(later)) return false;
   const [earlierNodes, laterNodes] = [earlier?.nodes ?? [], new Set(later?.nodes)];
   return (
     hosts(later) !== "" ||

@@ -74,6 +74,7 @@ function parseHostSettings(configured: unknown, ...moreKeys: readonly string[]):
 
 const phrases: Readonly<Record<RequestedKind, (names: readonly string[]) => string>> = {
   adoption: (names) => `adopt ${names.join(", ")}`,
+  addition: (names) => `add ${names.join(", ")}`,
   return: (names) => `bring back ${names.join(", ")}`,
   replacement: (names) => `keep the masters, with a new machine for ${names.join(", ")}`,
   retirement: (names) => `retire ${names.join(", ")}`,

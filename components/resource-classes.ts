@@ -9,6 +9,7 @@ import { etcdSnapshot } from "../providers/resources/etcd-snapshot/resource.ts";
 import { flannelNetwork } from "../providers/resources/flannel-network/resource.ts";
 import { hostsFile } from "../providers/resources/hosts-file/resource.ts";
 import { loadBalancerPool } from "../providers/resources/load-balancer-pool/resource.ts";
+import { masterAddition } from "../providers/resources/master-addition/resource.ts";
 import { masterBackup } from "../providers/resources/master-backup/resource.ts";
 import { masterConfig } from "../providers/resources/master-config/resource.ts";
 import { masterReturn } from "../providers/resources/master-return/resource.ts";
@@ -52,6 +53,9 @@ export class HostsFile extends resourceClass(hostsFile) {}
  * Only a ControlPlane creates it, because it is safe only after the checks, and before the API is stopped.
  */
 export class LoadBalancerPool extends resourceClass(loadBalancerPool) {}
+
+/** Builds a new master on an empty machine. */
+export class MasterAddition extends resourceClass(masterAddition) {}
 
 /** Backs up the files of every master, both on that master and on this machine. It can be used alone. */
 export class MasterBackup extends resourceClass(masterBackup) {}

@@ -35,10 +35,11 @@ const isOneName = (names: readonly string[]): boolean => !names.join(", ").inclu
 const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
 function titleOf({ run, begin }: RecordedRun): string {
-  const { leaves = [], members = [], nodes = [], returns = [], joins = [], adopts = [] } = begin ?? {};
+  const { leaves = [], members = [], nodes = [], returns = [], joins = [], adopts = [], adds = [] } = begin ?? {};
   const memberOf = (name: string): string => `the etcd member of ${name}`;
   const ofNodes = nodes.length === 0 ? [] : [`the ${isOneName(nodes) ? "node" : "nodes"} ${truncatedList(nodes, 3)}`];
   const parts = Object.entries({
+    addition: adds,
     retirement: [...leaves, ...members.map(memberOf), ...ofNodes],
     restoration: returns,
     rejoining: joins.map(memberOf),

@@ -38,6 +38,7 @@ import { probeClusterLeftovers, probeHostLeftovers, probeNodeWithLeftovers } fro
 import { factQueryOptions, probeMaster } from "../cluster/master/collect.ts";
 import { parseNodeFacts } from "../cluster/master/facts.ts";
 import { nodeProbe } from "../cluster/master/probe.ts";
+import { neighbourProbe, parseNeighbourFacts } from "../cluster/new-master/network.ts";
 import { probeMemberDisk, probeOpenPorts, probeOtherCopies } from "../cluster/recovery/collect.ts";
 import type { ProbeContext, Probes } from "../engine/lifecycle/probes.ts";
 import { type Driver, actionOf } from "../engine/lifecycle/session.ts";
@@ -97,6 +98,7 @@ const probes: Probes = {
   hostsFile: probeHostsFile,
   missingCredentials: collectCredentials,
   newMachine: collectNewMachine,
+  neighbour: (host, query) => runProbe(host, neighbourProbe(query), (stdout) => parseNeighbourFacts(stdout, query)),
   profile: probeProfile,
   hostCertificates: probeHostCertificates,
 

@@ -10,6 +10,7 @@ import {
   adoptedMasters,
   allWithRole,
   hasOperation,
+  newMasters,
   stayingHosts,
   stayingMasters,
 } from "../engine/model/change-hosts.ts";
@@ -45,6 +46,7 @@ import {
   dropMasterFromConfig,
   dropNoProxy,
   masterCountOf,
+  withMasterCount,
 } from "../formats/master-config.ts";
 import { FactsUnavailable, undefinedIfRefused } from "../formats/text/refusal.ts";
 
@@ -197,7 +199,10 @@ export function clientUrlsStep(
   toAdd = incomingMembers(change),
 ): Step | undefined {
   const editor = clientUrlsEditor(world, change, (name) => controlPlaneHostsExcept(name, change));
-  const list = editedList(host, file, change, { ...editor, toAdd });
+  // After a scale-up, the playbooks have set the count.
+  const finish = (text: string) =>
+    newMasters(change).length > 0 ? withMasterCount(text, stayingMasters(change).length) : text;
+  const list = editedList(host, file, change, { ...editor, toAdd, finish });
   return list && fileEditStep(host, list.edit, describeConfigEdit(list), list.dropped);
 }
 

@@ -238,7 +238,9 @@ export const clearReplacedIdentities = (
     const { master, etcd } = newLedger.hosts[name]?.operations ?? {};
     if (master?.kind === "retirement") return retiringIdentity(name, before, world);
     if (isReturn(master) && isUnderWay(master))
-      return validIdentity({ machine: master.kind === "replacement" ? master.machine : identity.machine });
+      return validIdentity({
+        machine: ["replacement", "addition"].includes(master.kind) ? master.machine : identity.machine,
+      });
     const wasMemberRemoved = before.hosts[name]?.operations?.etcd?.kind === "member removal";
     if (etcd?.kind === "rejoin" && (wasMemberRemoved || etcd.state === "open"))
       return validIdentity({ ...identity, member: undefined });

@@ -1,7 +1,7 @@
 /** Checks that the inventory can be parsed and lists the masters being adopted. Other findings are only notes. */
 import { findCaHolders } from "../actions/ca-holders.ts";
 import { editedInventory, leavesAsNode, leavingHostVars } from "../actions/inventory/leaving.ts";
-import { inventoryReturnNotes } from "../actions/inventory/plan-return.ts";
+import { planMissingMasters } from "../actions/inventory/plan-return.ts";
 import { findMatchingLines, hostPatterns } from "../cluster/host/patterns.ts";
 import {
   type InventoryFacts,
@@ -18,6 +18,7 @@ import {
   hasOperation,
   leavingHostNames,
   leavingMasters,
+  newMasters,
   stayingMasters,
 } from "../engine/model/change-hosts.ts";
 import {
@@ -56,7 +57,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     };
   const { inventory } = world;
   const { texts } = inventory;
-  const identities = stayingMasters(change).map((name) => identityOf(name, change));
+  const identities = [...stayingMasters(change), ...newMasters(change)].map((name) => identityOf(name, change));
   let listedMasters: readonly string[] = [];
   const parseRefusals = catchRefusals(() => {
     listedMasters = hostsInGroupOrder(texts.read(), "masters", identities);
@@ -71,7 +72,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   if (parseRefusals.length > 0) return { refusals: parseRefusals };
   const unreadFileNotes = unreadVariableNotes(texts.varsFiles);
   const unlistedRefusals = stayingMasters(change)
-    .filter((name) => !listedMasters.includes(name))
+    .filter((name) => !listedMasters.includes(name) && !newMasters(change).includes(name))
     .map((name) => {
       const scaleUpAdvice = scaleUpRemedy(texts.read(), identityOf(name, change));
       const explanation = {
@@ -88,7 +89,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       return new Refusal("master-not-listed", explanation, { about: name });
     });
   const withHostPrefix = (text: string) => (host === undefined ? "" : `On ${host}: `) + escapeAsOneLine(text);
-  const ansibleMessages = ansibleNotes(world).map(withHostPrefix);
+  const ansibleMessages = ansibleNotes(world, change).map(withHostPrefix);
   const unlistedHosts = undefinedIfRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
   // Unread inventory files are a low-priority note, because any message about a missing host lists them again.
   const routineNotes = [
@@ -101,6 +102,8 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   const orderRefusals = unclearGroups.filter(
     ({ about }) => about === "etcd" && findCaHolders(world, change, "etcd").handOvers.length > 0,
   );
+  const addsLines = [...halfRestoredMasters(change), ...newMasters(change)].length > 0;
+  const plan = addsLines || hasOperation(change, "rejoin", "return") ? planMissingMasters(world, change) : undefined;
   const notes = [
     ...[
       ...refusalTexts(unclearGroups.filter((refusal) => !orderRefusals.includes(refusal))),
@@ -109,13 +112,11 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       ...repeatedVariableNotes(texts.read()),
       ...unreadFileNotes,
       ...unlistedHosts,
-      ...(hasOperation(change, "rejoin", "return") || halfRestoredMasters(change).length > 0
-        ? inventoryReturnNotes(world, change)
-        : []),
+      ...(plan?.notes ?? []),
     ].map(withHostPrefix),
     ...ansibleMessages,
   ];
-  // A new master that the inventory lacks is refused only in the first run, or if another master leaves.
+  // An adopted master that the inventory lacks is refused only in the first run, or if another master leaves.
   const isRefused = ({ about }: Refusal): boolean =>
     before === undefined || (!(about in before) && leavingMasters(change).some((name) => name in before));
   // A half-restored master gets its lines back in this run, or else a note of its own.
@@ -123,7 +124,12 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     unlistedRefusals.filter((refusal) => !isRefused(refusal) && !halfRestoredMasters(change).includes(refusal.about)),
   );
   return {
-    refusals: [...unlistedRefusals.filter(isRefused), ...orderRefusals, ...(yamlOrder.refusals ?? [])],
+    refusals: [
+      ...unlistedRefusals.filter(isRefused),
+      ...(plan?.refusals ?? []),
+      ...orderRefusals,
+      ...(yamlOrder.refusals ?? []),
+    ],
     notes: [...unlistedNotes, ...notes],
     routine: routineNotes,
   };
@@ -280,12 +286,12 @@ function hiddenHostNotes(inventories: Inventories, world: World, change: Change,
   return nodes.length === 0 ? [] : [formatNote(nodes, remedy)];
 }
 
-function ansibleNotes({ ansible }: World): string[] {
+function ansibleNotes({ ansible }: World, change: Change): string[] {
   if (ansible === undefined || "difference" in ansible) return [];
   const editSummary =
     ansible.back === undefined
       ? "removes the hosts being retired"
-      : `adds ${ansible.back.join(", ")} again${ansible.alsoRemovesHosts ? " and removes the hosts being retired" : ""}`;
+      : `adds ${ansible.back.join(", ")}${newMasters(change).length > 0 ? "" : " again"}${ansible.alsoRemovesHosts ? " and removes the hosts being retired" : ""}`;
   return "agrees" in ansible
     ? [`\`ansible-inventory\` verified on a copy of the inventory that the planned edit only ${editSummary}.`]
     : [

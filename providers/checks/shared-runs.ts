@@ -49,6 +49,11 @@ const conflicts: readonly Conflict[] = [
   [returnKinds, ["retirement", "member removal", ...rejoinKinds, ...listingKinds], "restore-not-alone"],
   // A returning master would not be added to the files of a half-retired master. A replaced master is still in them.
   [["return", "replacement"], ["reversal"], "restore-not-alone", isReplacementInEtcdUrls],
+  [
+    ["addition"],
+    ["addition", ...returnKinds, ...rejoinKinds, "member removal", "node retirement"],
+    "addition-not-alone",
+  ],
   [["rejoin"], ["rejoin"], "join-not-alone"],
   [rejoinKinds, ["retirement", "member removal"], "join-not-alone"],
   [[...returnKinds, ...rejoinKinds], ["node retirement"], "node-not-alone"],
@@ -132,7 +137,7 @@ function asRunOperation(entry: ListedOperation, input: DecisionInput): RunOperat
   // In the first run, any retirement was begun by an earlier run whose Pulumi state is lost, so it is not new.
   const isNew = !hasStarted && !input.isFirstRun && !editsOnlyLists(operation);
   const facts = input.world.hosts[name];
-  const isLost = role === "master" && (!isReachable(facts) || isFreshInstall(facts));
+  const isLost = role === "master" && kind !== "addition" && (!isReachable(facts) || isFreshInstall(facts));
   // Undoing the removal of an unhealthy member would only lead to the advice to remove it.
   const isSick =
     (kind === "retirement" || kind === "member removal") &&
@@ -154,6 +159,7 @@ const kindTitles: Readonly<Record<OperationPhase, string>> = {
   return: "the restore",
   reversal: "the restore",
   replacement: "the replacement",
+  addition: "the addition",
   rejoin: "the etcd rejoin",
   "late rejoin": "the etcd rejoin",
   "late return": "the restore",
@@ -253,7 +259,7 @@ function refuseSameHostConflict(operations: readonly RunOperation[], { change }:
       const remedies = (["nodes", "etcd.hosts"] as const).map((list): Remedy => ({ do: "declare", host: name, list }));
       return new Refusal("node-not-alone", explanation, { about: name, remedies });
     }
-    const keepsMember = (returnKinds as readonly OperationPhase[]).includes(kind) && operation.roles.includes("etcd");
+    const keepsMember = isReturn(operation) && kind !== "late return" && operation.roles.includes("etcd");
     if (!keepsMember || !mastersWithoutEtcd(change.settings).includes(name)) return [];
     const explanation = {
       summary: `${name} cannot be restored with \`etcd: false\` while it is still an etcd member.`,

@@ -15,9 +15,11 @@ import type { FactCollectors } from "../engine/lifecycle/fact-access.ts";
 import type { ResourceKind } from "../engine/lifecycle/resource-definition.ts";
 import type { Chain, StepAction, StepActions } from "../engine/lifecycle/session.ts";
 import { applyEdit, remoteHostOf } from "../engine/lifecycle/step-context.ts";
+import { masterToBuild } from "../engine/model/additions.ts";
 import { hasOperation } from "../engine/model/change-hosts.ts";
 import { changeToPlan } from "../engine/model/declared-hosts.ts";
 import { editNeed } from "../engine/model/need.ts";
+import { afterAddition } from "../engine/model/resource-plans.ts";
 import type { World } from "../engine/model/world.ts";
 import type { Settings } from "../formats/settings.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
@@ -31,6 +33,8 @@ import { etcdSnapshot } from "./etcd-snapshot/resource.ts";
 import { flannelNetwork } from "./flannel-network/resource.ts";
 import { hostsFile } from "./hosts-file/resource.ts";
 import { loadBalancerPool } from "./load-balancer-pool/resource.ts";
+import { collectAdditionFacts } from "./master-addition/collect.ts";
+import { masterAddition } from "./master-addition/resource.ts";
 import { masterBackup } from "./master-backup/resource.ts";
 import { masterConfig } from "./master-config/resource.ts";
 import { collectReturnFacts } from "./master-return/collect.ts";
@@ -47,6 +51,7 @@ export const resourceChain: readonly ResourceKind[] = [
   preflight,
   masterBackup,
   etcdSnapshot,
+  masterAddition,
   certificateAuthority,
   controllers,
   loadBalancerPool,
@@ -84,6 +89,10 @@ const collectors: FactCollectors = {
   git: (session, world, change) => collectGitStatus(world, change, session.driver.probes),
   undeclared: collectUndeclared,
   returnFacts: collectReturnFacts,
+  // The same facts under another name, so that they are not taken from the cache after this run's backups.
+  backedUpSibling: (session, world, change) =>
+    masterToBuild(change) === undefined ? Promise.resolve({}) : collectReturnFacts(session, world, change),
+  addition: collectAdditionFacts,
   profiles: collectReturnProfiles,
   siteFiles: collectSiteFiles,
   fitness: (...args): Promise<Partial<World>> => collectFitness(retirementChain, ...args),
@@ -99,11 +108,14 @@ const kinds = ({ etcHosts }: Settings): ResourceKind[] =>
 
 export const retirementChain = {
   kinds,
-  planAll: (world, change) =>
-    declaredResources({ kinds }, change.settings).flatMap(
-      ({ kind, inputs }) =>
-        undefinedIfRefused(() => kind.plan(world, changeToPlan(kind, change), inputs, resourceChain)) ?? [],
-    ),
+  planAll: (presentWorld, presentChange) => {
+    const present = { world: presentWorld, change: presentChange };
+    const later = afterAddition(present, resourceChain);
+    return declaredResources({ kinds }, presentChange.settings).flatMap(({ kind, inputs }) => {
+      const { world, change } = kind.precedesAdoption ? present : later;
+      return undefinedIfRefused(() => kind.plan(world, changeToPlan(kind, change), inputs, resourceChain)) ?? [];
+    });
+  },
   actions: Object.assign(
     { edit: editAction, ...recoveryActions },
     ...resourceChain.map((kind) => kind.actions),

@@ -5,6 +5,7 @@ import type { Step, Steps } from "../../providers/engine/model/step.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { isDiskWritable } from "../model/machine.ts";
 import { guardSickDisks } from "../model/sickness.ts";
+import { additionSteps } from "./addition-steps.ts";
 import { etcdSteps } from "./etcd-steps.ts";
 import { fileSteps } from "./file-steps.ts";
 import { nodeSteps } from "./node-steps.ts";
@@ -21,6 +22,7 @@ const appendFinished = (scope: StepScope) => async (host: string, lines: readonl
 
 /** The compiler requires an entry for every kind of step that the product has. */
 const steps: SimulatedSteps<keyof Steps> = {
+  ...additionSteps,
   ...etcdSteps,
   ...fileSteps,
   ...nodeSteps,

@@ -14,7 +14,14 @@ import type { SetHistory } from "../../providers/formats/recovery-record.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { reportSnapshot } from "../../providers/resources/etcd-snapshot/apply.ts";
 import { retirementRecord } from "../../providers/resources/retirement-report/record.ts";
-import { backupRecordOf, completeArchivesOf, pruneArchives, restoreArchive, takeBackup } from "../model/archives.ts";
+import {
+  backupRecordOf,
+  completeArchivesOf,
+  deriveArchive,
+  pruneArchives,
+  restoreArchive,
+  takeBackup,
+} from "../model/archives.ts";
 import { type Archive, logOf } from "../model/cluster.ts";
 import { authorityOf } from "../model/install.ts";
 import { dataIn, machineIdsOf, textOf } from "../model/machine.ts";
@@ -40,6 +47,25 @@ function archiveAt({ cluster }: StepScope, path: string): Archive {
   return found;
 }
 
+function unpack(
+  scope: StepScope,
+  { host, machine: confirmed }: Step<"restore-master" | "copy-master">,
+  archive: Archive,
+) {
+  const machine = scope.connect(host);
+  if (!isSameMachine(machineIdsOf(machine), confirmed))
+    throw new Refusal("restore-other-machine", {
+      summary: `${host} is a different machine now, so no files were restored.`,
+      details: `Its machine id is ${machine.id}.`,
+    });
+  restoreArchive(machine, archive, scope.cluster.tick());
+  // The manifests are written last.
+  const { manifests } = machine;
+  machine.manifests = {};
+  scope.checkpoint();
+  machine.manifests = manifests;
+}
+
 /** The model has no host_vars or group_vars files, and no programs with which to boot a backup. */
 function notSimulated(_scope: StepScope, step: Step): never {
   throw new Error(`the step ${step.do} is not simulated`);
@@ -56,6 +82,7 @@ export const fileSteps: SimulatedSteps<
   | "destroy-credentials"
   | "restore-credentials"
   | "restore-master"
+  | "copy-master"
   | "edit-inventory"
   | "commit-inventory"
   | "move-host-vars"
@@ -116,20 +143,8 @@ export const fileSteps: SimulatedSteps<
     const { content } = archiveAt(scope, archive);
     for (const path of paths) scope.cluster.write(scope.connect(host), path, textOf(content, path));
   },
-  "restore-master": (scope, { host, archive, machine: confirmed }) => {
-    const machine = scope.connect(host);
-    if (!isSameMachine(machineIdsOf(machine), confirmed))
-      throw new Refusal("restore-other-machine", {
-        summary: `${host} is a different machine now, so no files were restored.`,
-        details: `Its machine id is ${machine.id}.`,
-      });
-    restoreArchive(machine, archiveAt(scope, archive), scope.cluster.tick());
-    // The manifests are written last.
-    const { manifests } = machine;
-    machine.manifests = {};
-    scope.checkpoint();
-    machine.manifests = manifests;
-  },
+  "restore-master": (scope, step) => unpack(scope, step, archiveAt(scope, step.archive)),
+  "copy-master": (scope, step) => unpack(scope, step, deriveArchive(archiveAt(scope, step.source), step.derivation)),
   "edit-inventory": ({ cluster, context }, { edit: { before, after } }) => {
     const { inventory } = cluster;
     if (inventory.text !== before.text)

@@ -28,7 +28,7 @@ import { describeMachineChange } from "../../providers/formats/machines.ts";
 import type { DataPosition, SetHistory } from "../../providers/formats/recovery-record.ts";
 import { ExplainedError } from "../../providers/formats/text/explained-error.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
-import { backupRecordOf, completeArchivesOf, restoreArchive, snapshotOfSet } from "../model/archives.ts";
+import { backupRecordOf, completeArchivesOf, deriveArchive, restoreArchive, snapshotOfSet } from "../model/archives.ts";
 import { type Archive, type Cluster, logOf } from "../model/cluster.ts";
 import {
   balancerFactsOf,
@@ -201,8 +201,18 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
         : { archive: found.archive, paths: [path], masterConfig: fileFacts(path, textOf(found.content, path)) },
     );
   },
-  newMachine: (_access, { name, address }, facts) => {
-    const [found] = completeArchivesOf(cluster, name);
+  neighbour: (host, { names }) =>
+    onHost(cluster, host, ({ address, unresolved = [] }) => ({
+      resolved: Object.fromEntries(
+        names.map((name) => [name, unresolved.includes(name) ? [] : [cluster.findMachine(name)?.address ?? []].flat()]),
+      ),
+      route: { source: address, device: "eth0", mtu: "1500" },
+      unusableCas: [],
+    })),
+  newMachine: (_access, { name, address }, facts, _peers, model) => {
+    const [newest] = completeArchivesOf(cluster, model?.derivation.sibling ?? name);
+    const derived = newest && model && deriveArchive(newest, model.derivation, model.live);
+    const found = derived ?? newest;
     const machine = structuredClone(cluster.machineAt(address));
     if (found === undefined || machine === undefined)
       return Promise.resolve({ archive: { unknown: "There is no intact backup archive of this host." }, facts });
@@ -219,6 +229,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
         paths: ["/etc/origin", "/etc/etcd"],
         passedOver: [],
         lacks,
+        problems: derived?.problems,
       },
       facts: { ...facts, files, manifests, disabledPods, nodeService, authority, trust, certificates },
     });

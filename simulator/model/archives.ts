@@ -2,13 +2,18 @@
 import type { BackupRecord } from "../../providers/backup/apply-archive.ts";
 import { expiredBackups } from "../../providers/backup/retention.ts";
 import { isCompleteSet } from "../../providers/backup/sets.ts";
+import { type Derivation, deriveFiles, isCopied } from "../../providers/cluster/new-master/files.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { historyOfData } from "../../providers/engine/model/recovered-cluster.ts";
 import { type BackupKind, backupLocation } from "../../providers/formats/backup-names.ts";
+import { filterKeys } from "../../providers/formats/collections.ts";
+import type { FileFacts } from "../../providers/formats/facts.ts";
+import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { type Archive, type Cluster, logOf } from "./cluster.ts";
 import { masterFactsOf } from "./facts.ts";
-import { type Machine, copyFiles, machineIdsOf, nodeUnit } from "./machine.ts";
+import { type Machine, type MachineFiles, copyFiles, machineIdsOf, noFiles, nodeUnit } from "./machine.ts";
+import { fileFacts } from "./parsed.ts";
 
 export interface BackupRequest {
   readonly kind: BackupKind;
@@ -107,6 +112,28 @@ export function restoreArchive(machine: Machine, { content }: Archive, now: numb
   machine.manifests = Object.fromEntries(Object.keys(manifests).map((name) => [name, "disabled"]));
   machine.services[nodeUnit] ??= { enabled: false, since: undefined };
   Object.assign(machine, { image, pki, keys });
+}
+
+/** Turns a sibling's archive into a new master's, with the product's own rules. @param live newer files of the sibling */
+export function deriveArchive(source: Archive, derivation: Derivation, live: readonly FileFacts[] = []) {
+  const { files, manifests, pki, keys, image } = source.content;
+  const texts = Object.entries(files).flatMap(([path, { text }]) =>
+    path === hostsFilePath ? [] : fileFacts(path, text),
+  );
+  const derived = deriveFiles(new Map([...texts, ...live].map((file) => [file.path, file])), derivation);
+  const isKept = (path: string): boolean => isCopied(path, derivation.hasEtcd);
+  const content: MachineFiles = {
+    image,
+    files: Object.fromEntries([...derived.files].map(([path, { text }]) => [path, { text, modified: 0 }])),
+    manifests: filterKeys(manifests, (name) => isKept(`${masterPaths.pods}/${name}`)),
+    keys: { ...keys, certificates: filterKeys(keys.certificates, isKept) },
+    pki: {
+      ...noFiles().pki,
+      trust: { ...pki.trust, ...(!derivation.hasEtcd && { etcd: [] }) },
+      certificates: pki.certificates.filter(({ path }) => isKept(path)),
+    },
+  };
+  return { ...source, content, problems: derived.problems };
 }
 
 export function snapshotOfSet({ archives }: Cluster, name: string): Archive & Required<Pick<Archive, "etcd" | "data">> {

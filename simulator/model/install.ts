@@ -54,7 +54,7 @@ export interface ClusterShape {
 
 const clusterCa = { openshift: sha256Hex("openshift-signer"), etcd: sha256Hex("etcd-signer") };
 export const serialPaths = { openshift: "/etc/origin/master/ca.serial.txt", etcd: "/etc/etcd/ca/serial" };
-const certificateLifetime = 20 * 365 * 86_400;
+export const certificateLifetime = 20 * 365 * 86_400;
 
 export const authorityOf = (name: keyof typeof serialPaths, serial: string): CaFacts => ({
   path: serialPaths[name],
@@ -249,7 +249,7 @@ function completeScaleUp(cluster: Cluster, added: Machine, members: readonly tex
   editHaproxies(cluster, (text) => (text.includes(line) ? text : text.replace(/(?:.*:8443 check.*\n)+/, `$&${line}`)));
 }
 
-/** Replaces a lost machine with an empty one that has the required packages. */
+/** Installs an empty machine that has the required packages. It replaces any machine at that address. */
 export function reinstall(cluster: Cluster, { name, address }: texts.NamedHost): Machine {
   const machine = cluster.addMachine(name, address);
   if (cluster.usesFlannel) machine.services.flanneld = { enabled: false, since: undefined };

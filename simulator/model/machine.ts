@@ -126,6 +126,10 @@ export interface Machine extends MachineFiles {
   missingFiles?: readonly string[];
   /** If true, the machine's `sdn` pod does not start, as when its image cannot be pulled. */
   sdnFault?: boolean;
+  /** If true, the other hosts cannot connect to the control plane's ports. Only a new master's TLS test notices. */
+  isFirewalled?: boolean;
+  /** The names that this machine cannot resolve. */
+  unresolved?: readonly string[];
   /** The lines of the file in which a master records finished operations. */
   finished?: readonly string[];
   /** The ports of programs that are unrelated to the cluster. */

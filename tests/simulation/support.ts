@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { type Stop, killAt } from "../harness/interruption.ts";
+import { type HostEntry, newMachineRisk } from "../../simulator/config.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
-import { setPower, site } from "../../simulator/model/install.ts";
+import { reinstall, setPower, site } from "../../simulator/model/install.ts";
 import { type Machine, components, isStarted } from "../../simulator/model/machine.ts";
 import type { Run, Stack } from "../harness/stack.ts";
 import { sampleOf } from "../support/samples.ts";
@@ -18,6 +19,14 @@ export const quickUp = (stack: Stack, stop?: Stop): Promise<Run> => stack.mustUp
 export function powerOff(stack: Stack, name: string): Stack {
   setPower(stack.cluster, stack.cluster.machine(name), false);
   return stack;
+}
+
+/** Installs an empty machine, declares it as a master, and confirms it. */
+export function declareNewMaster(stack: Stack, n: number, entry: Partial<HostEntry> = {}): Stack {
+  const machine = reinstall(stack.cluster, site.master(n));
+  return stack
+    .putLine(machine.name, entry, "masters")
+    .acknowledge(...stack.config.acknowledge, newMachineRisk(machine));
 }
 
 export const oneLineOf = (text: string): string => text.replace(/\s+/g, " ");

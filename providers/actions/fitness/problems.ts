@@ -69,7 +69,7 @@ const plannedText = ({ steps }: HostWork, file: FileFacts | undefined): string =
 
 function filesToStart(work: HostWork, host: MasterFacts | undefined): FitnessQuery["files"] {
   // Files that come from an archive can be checked only once they are restored, just before the pod starts.
-  if (host === undefined || hasStep(work, "restore-master", "restore-credentials")) return [];
+  if (host === undefined || hasStep(work, "restore-master", "restore-credentials", "issue-certificates")) return [];
   const { masterConfig, etcdConf } = host.files;
   return [
     { port: host.apiPort, paths: startsPod(work, apiPod) ? filesNeededByApi(masterConfig?.text ?? "") : [] },

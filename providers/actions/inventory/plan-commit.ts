@@ -1,7 +1,7 @@
 /** Plans the git commits for the setting `inventory.commit`, including edits that an earlier run did not commit. */
 import { describeGroupRemoval, leavingIdentities, maxNamesInTitle } from "./leaving.ts";
 import { type InventoryFacts, editableFiles } from "../../cluster/inventory/facts.ts";
-import { staysAs } from "../../engine/model/change-hosts.ts";
+import { newMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
@@ -36,21 +36,25 @@ export function refuseDirtyFiles(
   return new Refusal("inventory-uncommitted", explanation, { about: dirtyFile.path });
 }
 
-function describeEarlierEdit({ out: removedNames, back: restoredNames }: EditedHosts, change: Change): string {
+function describeEarlierEdit({ out: removedNames, back }: EditedHosts, change: Change): string {
+  const restoredNames = back.filter((name) => !newMasters(change).includes(name));
   const identities = leavingIdentities(withRetiredAsLeaving(change)).filter(({ name }) => removedNames.includes(name));
   return [
     ...(removedNames.length === 0 ? [] : [describeGroupRemoval(identities)]),
     ...(restoredNames.length === 0 ? [] : [describeRestore(restoredNames)]),
+    ...back.filter((name) => !restoredNames.includes(name)).map((name) => `add the new master ${name}`),
   ].join("; ");
 }
 
 function commitSubject(edits: readonly EditedHosts[], change: Change): string {
   const removedNames = [...new Set(edits.flatMap((edit) => edit.out))];
-  const restoredNames = [...new Set(edits.flatMap((edit) => edit.back))];
+  const back = groupBy([...new Set(edits.flatMap((edit) => edit.back))], (name) =>
+    newMasters(change).includes(name) ? "added" : "restored",
+  );
   const describeHosts = (names: readonly string[], what: string): string[] =>
     names.length === 0 ? [] : [`${truncatedList(names, maxNamesInTitle)} ${what}`];
   const outcome = removedNames.every((name) => staysAs(name, change, "master")) ? "removed from etcd" : "retired";
-  return [...describeHosts(removedNames, outcome), ...describeHosts(restoredNames, "restored")].join("; ");
+  return [[outcome, removedNames] as const, ...back].flatMap(([what, names]) => describeHosts(names, what)).join("; ");
 }
 
 /** Plans one commit for each git work tree. */

@@ -1,19 +1,20 @@
 /** Plans to add healthy masters that are missing from the inventory, using their lines in its backup copies. */
 import { type InventoryFacts, hostVarsOf, originalHostVarsPath } from "../../cluster/inventory/facts.ts";
 import { withOnlyStaying } from "../../engine/model/change-edits.ts";
-import { returningMasters, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
+import { newMasters, returningMasters, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type MissingEntry, inventoryHost, namesOfEntries, tryMissingEntries } from "../../engine/model/inventory.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { filterKeys, groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { type Refusal, refusalTexts, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { caHostsAfterReturn } from "./leaving.ts";
 import { type PlannedEdit, refuseDirtyFiles } from "./plan-commit.ts";
 import { type InventoryPlan, inventorySteps, isInventoryLocal, planInventory, planRemoval } from "./plan.ts";
 import {
   type EditedInventoryFile,
+  cannotAdd,
   describeRestore,
   allKnownNames,
   restoreMasters,
@@ -31,46 +32,59 @@ function isHealthyMaster(world: World, name: string, change: Change): boolean {
 const describeReturn = ({ copies, added }: EditedInventoryFile, hosts: readonly string[]): string =>
   [
     ...(copies.length === 0 ? [] : [`${describeRestore(hosts)} from ${copies.join(", ")}`]),
-    ...(added.length === 0 ? [] : [`add ${added.join(", ")} to [etcd]`]),
+    ...[...groupBy(added, ({ name }) => name)].map(
+      ([name, entries]) => `add ${name} to ${entries.map(({ group }) => `[${group}]`).join(", ")}`,
+    ),
   ].join("; ");
+
+type RestorePlan = InventoryPlan & { readonly notes: readonly string[]; readonly refusals: readonly Refusal[] };
+const noEdits: RestorePlan = { stepsBefore: [], edits: [], stepsAfter: [], notes: [], refusals: [] };
 
 /** Plans to restore missing masters in the inventory as it will be once the edits in `removals` are applied. */
 export function planRestoreAfterRemovals(
   removals: readonly PlannedEdit[],
   { inventory, world, change }: { inventory: InventoryFacts; world: World; change: Change },
   pendingEdits: UncommittedEdits,
-): InventoryPlan & { readonly notes: readonly string[] } {
+): RestorePlan {
+  const isNew = (name: string): boolean => newMasters(change).includes(name);
   const absentHosts = tryMissingEntries(inventory, change).filter(
-    ({ name }) => name in returningMasters(change) || isHealthyMaster(world, name, change),
+    ({ name }) => name in returningMasters(change) || isNew(name) || isHealthyMaster(world, name, change),
   );
-  if (absentHosts.length === 0) return { stepsBefore: [], edits: [], stepsAfter: [], notes: [] };
+  if (absentHosts.length === 0) return noEdits;
   const texts = withEditedFiles(inventory.texts, removals);
-  const { entries, files, notes } = restoreMasters(texts, absentHosts, change, caHostsAfterReturn(world, change));
+  const { entries, files, notes, refusals } = restoreMasters(
+    texts,
+    absentHosts,
+    change,
+    caHostsAfterReturn(world, change),
+  );
   const back = namesOfEntries(entries);
+  const restored = back.filter((name) => !isNew(name));
   const edits = files.map((file): PlannedEdit => ({
     path: file.path,
     text: file.text,
     out: [],
     back,
-    description: describeReturn(file, back),
+    description: describeReturn(file, restored),
   }));
   const { ansible } = world;
   const dirtyFileRefusal = refuseDirtyFiles(inventory, edits, pendingEdits, change);
   const problem =
     ansible?.back !== undefined && "difference" in ansible
-      ? `Add ${back.join(", ")} manually, in the same groups as before. According to \`ansible-inventory\`, the automatic edit would give a wrong result: ${ansible.difference}.`
+      ? `Add ${back.join(", ")} manually${back.some(isNew) ? "" : ", in the same groups as before"}. According to \`ansible-inventory\`, the automatic edit would give a wrong result: ${ansible.difference}.`
       : dirtyFileRefusal && `${dirtyFileRefusal.message} The next run then makes the edit for you.`;
-  if (problem === undefined || entries[0] === undefined)
-    return { stepsBefore: planHostVarsRestore(inventory, absentHosts, change), edits, stepsAfter: [], notes };
+  const stepsBefore = planHostVarsRestore(inventory, absentHosts, change);
+  if (problem === undefined || entries[0] === undefined) return { stepsBefore, edits, stepsAfter: [], notes, refusals };
   const note = `This run cannot add ${back.join(", ")} to [${entries[0].group}] in the inventory. ${problem}`;
-  return { stepsBefore: [], edits: [], stepsAfter: [], notes: [...notes, note] };
+  const allRefusals = [...refusals, ...back.filter(isNew).map((name) => cannotAdd(name, problem))];
+  return { ...noEdits, notes: back.every(isNew) ? notes : [...notes, note], refusals: allRefusals };
 }
 
 /** Plans to move a returning master's newest saved `host_vars` files back, unless new files have replaced them. */
 function planHostVarsRestore(inventory: InventoryFacts, absentHosts: readonly MissingEntry[], change: Change): Step[] {
   const { movedHostVars = [] } = inventory;
   const unlistedMasters = absentHosts.filter(
-    ({ name, group }) => group === "masters" && name in returningMasters(change),
+    ({ name, group }) => group === "masters" && name in returningMasters(change) && !newMasters(change).includes(name),
   );
   const paths = (movedHostVars.length === 0 ? [] : unlistedMasters).flatMap(({ name }) => {
     const names = allKnownNames(inventory.texts, identityOf(name, change));
@@ -107,11 +121,16 @@ export function withMastersInInventory(world: World, change: Change): World {
 export function inventoryReturnNotes(world: World, whole: Change, skipped: readonly string[] = []): string[] {
   const others = filterKeys(stayingHosts(whole), (name) => !skipped.includes(name));
   const change = skipped.length === 0 ? whole : withOnlyStaying(whole, others);
+  const { notes, refusals } = planMissingMasters(world, change);
+  return [...notes, ...refusalTexts(refusals)];
+}
+
+export function planMissingMasters(world: World, change: Change): RestorePlan {
   const { inventory } = world;
-  if (!isReachable(inventory) || tryMissingEntries(inventory, change).length === 0) return [];
+  if (!isReachable(inventory) || tryMissingEntries(inventory, change).length === 0) return noEdits;
   const pendingEdits = findUncommittedEdits(inventory, world, change);
   const removals = undefinedIfRefused(() => planRemoval(inventory, world, change, pendingEdits).edits) ?? [];
-  return [...planRestoreAfterRemovals(removals, { inventory, world, change }, pendingEdits).notes];
+  return planRestoreAfterRemovals(removals, { inventory, world, change }, pendingEdits);
 }
 
 export const planRemovalAndReturn: Planner = (world, change) => {

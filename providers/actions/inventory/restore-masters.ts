@@ -1,6 +1,6 @@
 /** Adds missing masters to the inventory's text, using their lines in the backup copies that earlier edits made. */
 import type { InventoryFileFacts } from "../../cluster/inventory/facts.ts";
-import { staysAs } from "../../engine/model/change-hosts.ts";
+import { newMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { etcdGroupList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type MissingEntry, namesOfEntries, wantsNoEtcdMember } from "../../engine/model/inventory.ts";
@@ -23,7 +23,9 @@ import { detectInventoryFormat } from "../../formats/inventory/model/inventory.t
 import { etcdOnlyGroups } from "../../formats/inventory/model/leave-group.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { joinSentences } from "../../formats/text/explained-error.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { addMaster } from "./add-master.ts";
 
 export type InventoryFileTexts = InventoryTexts<InventoryFileFacts>;
 
@@ -146,8 +148,8 @@ export function allKnownNames(texts: InventoryFileTexts, host: HostIdentity): Se
 export interface EditedInventoryFile extends FileText {
   /** The paths of the backup copies that the restored lines come from. */
   readonly copies: readonly string[];
-  /** The masters that get a new line in `[etcd]`, because no backup copy has a line for them. */
-  readonly added: readonly string[];
+  /** The lines that are newly written, because the master is new or no backup copy has them. */
+  readonly added: readonly MissingEntry[];
 }
 
 export interface RestoredInventory {
@@ -156,6 +158,8 @@ export interface RestoredInventory {
   readonly files: readonly EditedInventoryFile[];
   /** The reasons why some masters cannot be restored. */
   readonly notes: readonly string[];
+  /** The reasons why some new masters cannot be added. */
+  readonly refusals: readonly Refusal[];
 }
 
 /** Adds the missing masters to the inventory's text. @param caHolders the hosts that must be first in their groups */
@@ -165,10 +169,11 @@ export function restoreMasters(
   change: Change,
   caHolders: readonly GroupFirstHost[],
 ): RestoredInventory {
-  const [entries, notes]: [MissingEntry[], string[]] = [[], []];
+  const [entries, notes, refusals]: [MissingEntry[], string[], Refusal[]] = [[], [], []];
   const restoredFiles: (RestoredFile & MissingEntry)[] = [];
   let currentTexts = texts;
-  for (const name of namesOfEntries(missingHosts))
+  const isNew = (name: string): boolean => newMasters(change).includes(name);
+  for (const name of namesOfEntries(missingHosts).filter((each) => !isNew(each)))
     for (const group of ["masters", "etcd"] as const) {
       const problem = `${name} is a configured master, but is missing from [${group}] in the inventory.`;
       try {
@@ -187,17 +192,37 @@ export function restoreMasters(
         break;
       }
     }
+  // Only a restored line can displace a group's first host.
+  const firstHosts = entries.length === 0 ? [] : caHolders;
+  for (const name of namesOfEntries(missingHosts).filter(isNew))
+    try {
+      const { after, lines, notes: manualSteps } = addMaster(currentTexts.read(), name, change);
+      for (const { path, text } of after.files)
+        for (const { group, file = path } of lines) if (file === path) restoredFiles.push({ path, text, name, group });
+      entries.push(...lines.map(({ group }) => ({ name, group })));
+      notes.push(...manualSteps);
+      currentTexts = withEditedFiles(currentTexts, after.files);
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      refusals.push(cannotAdd(name, error.message));
+    }
   const parsedFiles =
     entries.length === 0
       ? []
-      : sortMastersFileLast(currentTexts.planEdits([], caHolders).after, namesOfEntries(entries), change);
+      : sortMastersFileLast(currentTexts.planEdits([], firstHosts).after, namesOfEntries(entries), change);
   const files = parsedFiles.flatMap(({ path, text }) => {
     const matching = restoredFiles.filter((source) => source.path === path);
     const copies = [...new Set(matching.flatMap(({ copy }) => copy ?? []))];
-    const added = namesOfEntries(matching.filter(({ copy }) => copy === undefined));
+    const added = matching.filter(({ copy }) => copy === undefined);
     return matching.length === 0 ? [] : [{ path, text, copies, added }];
   });
-  return { entries, files, notes };
+  return { entries, files, notes, refusals };
+}
+
+export function cannotAdd(name: string, reason: string): Refusal {
+  const summary = `Cannot add the new master ${name} to the Ansible inventory.`;
+  const fix = "Add it manually, as the last host of the other masters' groups.";
+  return new Refusal("master-not-listed", { summary, details: escapeControls(reason), fix }, { about: name });
 }
 
 /** A restored master that runs an etcd member must also be added to `[etcd]`, if the inventory has that group. */

@@ -16,12 +16,11 @@ import { expiryOf, parsePemCertificates, type CertificateFacts } from "../../clu
 import { probeConfiguredPaths } from "../../cluster/master/collect.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
-import type { NewMachineFacts } from "../../cluster/master/return-facts.ts";
+import type { NewMachineFacts, SiblingModel } from "../../cluster/master/return-facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { parseBackupSetId } from "../../formats/backup-names.ts";
-import { fileFromBytes } from "../../formats/facts.ts";
 import { parentFolder, resolveHostPath } from "../../formats/host-paths.ts";
 import type { MachineIdentity } from "../../formats/machines.ts";
 import { explanationText, linesOfParagraphs, messageOf } from "../../formats/text/explained-error.ts";
@@ -40,6 +39,7 @@ import { archivesOfMaster, readArchivedFiles, readVerifiedFiles, skippedArchives
 import { decryptionOptionsFor } from "../store/open-archive.ts";
 import { storedFileSchema } from "../store/stored-sets.ts";
 import { collectPrerequisites } from "./collect-prerequisites.ts";
+import { readDerivedArchive, textsOf } from "./collect-sibling.ts";
 
 /** A restore keeps the machine's own multipath.conf, as openshift-ansible does. It may be needed to boot from a SAN. */
 const multipathConf = "/etc/multipath.conf";
@@ -50,24 +50,29 @@ export async function collectNewMachine(
   host: RemoteHost,
   facts: MasterFacts,
   otherMasters: readonly RemoteHost[],
+  model?: SiblingModel,
 ): Promise<NewMachineFacts> {
   try {
-    const { backup, files, passedOver: skipReasons } = await newestIntactArchive(session, host.name);
-    const { archive, entries, takenAt = "" } = backup;
-    const texts = new Map(files.map(({ entry: { path }, bytes }) => [`/${path}`, fileFromBytes(`/${path}`, bytes)]));
-    const problem = findArchiveProblem(entries, texts);
+    const owner = model?.derivation.sibling ?? host.name;
+    const { backup, files, passedOver: skipReasons } = await newestIntactArchive(session, owner);
+    const { archive, takenAt = "" } = backup;
+    const archived = textsOf(files);
+    const problem = findArchiveProblem(backup.entries, archived);
     if (problem !== undefined)
-      return { archive: { unknown: `The newest backup archive of ${host.name}, ${archive}, ${problem}.` }, facts };
+      return { archive: { unknown: `The newest backup archive of ${owner}, ${archive}, ${problem}.` }, facts };
+    const derived =
+      model && (await readDerivedArchive(backup, archived, model.derivation, session.settings, model.live));
+    const [entries, texts] = derived ? [derived.entries, textsOf(derived.files)] : [backup.entries, archived];
     // etcd's own disk may have survived the reinstallation.
     const restoredFacts = await probeConfiguredPaths(host, predictRestoredFacts(facts, entries, texts));
     if ("unreachable" in restoredFacts) return { archive: { unknown: restoredFacts.unreachable }, facts };
-    const all = pathsToRestore(entries, texts);
+    const all = derived?.paths ?? pathsToRestore(entries, texts);
     const { differences } = await diffAgainstHost(host, entriesToRestore(entries, all));
     const keepsMultipath = differences.some(
       ({ entry, state }) => `/${entry.path}` === multipathConf && state === "differs",
     );
     const paths = all.filter((path) => path !== multipathConf || !keepsMultipath);
-    const software = { packages: texts.get(packageListPath)?.text ?? "", images: imagesOf(manifestsIn(texts)) };
+    const software = { packages: archived.get(packageListPath)?.text ?? "", images: imagesOf(manifestsIn(texts)) };
     const isAlone = otherMasters.length === 0;
     const saved = isAlone ? await savedImagesOf(session) : undefined;
     const { lacks, notes } = await collectPrerequisites(host, otherMasters, software, saved?.images);
@@ -79,7 +84,7 @@ export async function collectNewMachine(
       ...restoredFacts.certificates,
       ...(isAlone ? await kubeletCertificateIn(backup, session) : []),
     ];
-    const missingSettings = settingsNotBackedUp(entries, texts);
+    const missingSettings = derived ? [] : settingsNotBackedUp(entries, texts);
     if (missingSettings.length > 0)
       notes.push(
         isAlone
@@ -91,7 +96,16 @@ export async function collectNewMachine(
         `${multipathConf} will not be restored on ${host.name}. The new machine has its own settings in this file, and may need them to boot. No action is needed.`,
       );
     return {
-      archive: { archive, takenAt, paths, passedOver: skipReasons, lacks, notes, unreadDigests },
+      archive: {
+        archive,
+        takenAt,
+        paths,
+        passedOver: skipReasons,
+        lacks,
+        notes,
+        unreadDigests,
+        problems: derived?.problems,
+      },
       facts: { ...restoredFacts, certificates },
     };
   } catch (error) {

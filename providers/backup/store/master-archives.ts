@@ -82,6 +82,16 @@ export async function readArchivedFiles(
   return { backup, files: await readVerifiedFiles(backup, paths, settings) };
 }
 
+/** Like `readArchivedFiles`, but skips the paths that the archive's manifest does not list. */
+export async function readListedFiles(archive: string, paths: readonly string[], settings: Settings) {
+  const listed = (await archivesOfMaster([archive])).flatMap((each) => each.listed);
+  return readArchivedFiles(
+    archive,
+    paths.filter((path) => listed.includes(path)),
+    settings,
+  );
+}
+
 /** Reads files from an already verified archive into memory, and checks each file's hash again. */
 export async function readVerifiedFiles(
   backup: VerifiedBackup,

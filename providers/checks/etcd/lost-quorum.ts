@@ -61,7 +61,7 @@ export const recoverAdvice = (): string =>
 /** A reversal or a rejoin may have replaced the removal that stopped the member. */
 const mayStopMember: Readonly<Record<OperationKind, boolean>> = {
   ...{ retirement: true, "member removal": true, reversal: true, rejoin: true },
-  ...{ "node retirement": false, return: false, replacement: false, adoption: false },
+  ...{ "node retirement": false, return: false, replacement: false, addition: false, adoption: false },
 };
 
 /** True for an unfinished removal that began while the member ran, and for the unfinished reversal of one. */

@@ -2,6 +2,7 @@
 import type { HostsCleanupFacts, RestorableHostsFile } from "../../cluster/host/hosts-file.ts";
 import type { FileMention, HostLeftovers } from "../../cluster/leftovers/host-files.ts";
 import { type FactCollector, type FactSource, probeHosts } from "../../engine/lifecycle/fact-access.ts";
+import { asAdopted } from "../../engine/model/additions.ts";
 import { returningHosts, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys, mapValues, splitIntoChunks } from "../../formats/collections.ts";
@@ -18,7 +19,8 @@ import { entryOwnerFinder, namePatterns } from "./verdicts.ts";
 /** The search command includes the name of every retired host, and a command line is limited to 128 KiB. */
 const maxNamesPerSearch = 50;
 
-export const collectHostsCleanup: FactCollector = async (session, world, change, collect) => {
+export const collectHostsCleanup: FactCollector = async (session, world, presentChange, collect) => {
+  const change = asAdopted(presentChange);
   const names = hostsDueForCleanup(world, change);
   if (names.length === 0) return {};
   const cleanupChange = withCleanupHostsLeaving(change);

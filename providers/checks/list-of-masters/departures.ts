@@ -17,6 +17,7 @@ import {
   type Retirement,
   declaredHostsIn,
   fieldByHost,
+  isOfNewMaster,
   isReturn,
   isUnfinished,
   newOperation,
@@ -135,6 +136,7 @@ function newRetirement(name: string, address: string, { ledger, world, newId }: 
     ...(marks && { marks }),
     ...(interruptedReturn?.egress && { egress: interruptedReturn.egress }),
     ...(hadMember && { hadMember }),
+    ...(isOfNewMaster(lastOperation) && { wasNew: true }),
     ...(unfinishedReturn?.lostMember !== undefined && { lostMember: unfinishedReturn.lostMember }),
   };
 }
@@ -190,7 +192,9 @@ function decideDeparture(name: string, { ledger, world, change, plans }: Decisio
   const isActive =
     trace.members.length > 0 ||
     (trace.isApiEndpoint && wasDeclared) ||
-    (trace.node !== undefined && trace.node.master !== false);
+    // A new master's Node gets the role's label last.
+    (trace.node !== undefined &&
+      (trace.node.master !== false || isOfNewMaster(ledger.hosts[name]?.operations?.master)));
   const other =
     differenceFromLastUp(trace, known, world.hosts[name]) ?? (wasDeclared ? undefined : findNewMember(trace, known));
   const successor = successorOf(name, change) ?? findMasterOnMachine(world, change, known.machine, ledger);

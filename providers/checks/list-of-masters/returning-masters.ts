@@ -38,18 +38,19 @@ import { checkAgainstPeers } from "./peer-differences.ts";
 
 /** Refuses a returning master that is unreachable or is a different machine. Any other error would follow from this. */
 export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
-  return Object.entries(returningHosts(change)).flatMap(([name, { address, left, machine, isReinstalled }]) => {
+  return Object.entries(returningHosts(change)).flatMap(([name, { address, left, machine, isReinstalled, isNew }]) => {
     const facts = world.hosts[name];
+    const [verb, participle] = isNew ? ["add", "added"] : ["restore", "restored"];
     const context = isReinstalled
-      ? `This run would restore ${name} onto a new machine.`
+      ? `This run would ${isNew ? "build" : "restore"} ${name} ${isNew ? "on" : "onto"} a new machine.`
       : `${name} was retired ${formatRetirementDate(left)}. It is in the stack configuration again, so this run would restore it.`;
     if (!isReachable(facts)) {
       return new Refusal(
         "restore-unreachable",
         {
-          summary: `${name} cannot be restored, because it is unreachable.`,
+          summary: `${name} cannot be ${participle}, because it is unreachable.`,
           details: [context, facts?.unreachable ?? noFactsReason],
-          fix: `Make ${name} reachable over SSH. If you do not want to restore it, delete the entry of ${name} from \`openshift-masters:masters\` instead.`,
+          fix: `Make ${name} reachable over SSH. If you do not want to ${verb} it, delete the entry of ${name} from \`openshift-masters:masters\` instead.`,
         },
         { about: name, remedies: ["repair", "delete-entry"] },
       );
@@ -63,7 +64,7 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
     return new Refusal(
       "restore-other-machine",
       {
-        summary: `${name} cannot be restored, because a different machine has its address.`,
+        summary: `${name} cannot be ${participle}, because a different machine has its address.`,
         details: [
           context,
           `The machine at ${address} is not the expected one: ${other}.`,
@@ -116,19 +117,24 @@ export const checkReturns: PreflightCheck = (world, change, _before, plans) => {
   return mergeCheckResults([...hosts, { refusals: catchRefusals(() => planRestoreStages(world, change, plans)) }]);
 };
 
-interface HostAndPeer {
+interface StartingHost {
   readonly name: string;
   readonly facts: MasterFacts;
   readonly hasEtcd: boolean;
+  /** What cannot be done if a check fails. The default is `restored`. */
+  readonly verb?: string;
+}
+
+interface HostAndPeer extends StartingHost {
   readonly peer: string;
   readonly peerFacts: MasterFacts;
 }
 
 /** No step helps a member that is already enabled. It may still be catching up. */
-function refuseFailingMember({ name, facts }: HostAndPeer): Refusal[] {
+export function refuseFailingMember({ name, facts, verb = "restored" }: StartingHost): Refusal[] {
   if (!runsEtcd(facts) || !facts.etcdData || !facts.nodeService?.active || facts.etcd?.healthy) return [];
   const explanation = {
-    summary: `${name} cannot be restored while its etcd member is not healthy.`,
+    summary: `${name} cannot be ${verb} while its etcd member is not healthy.`,
     details: explanationText(unhealthyMemberFault(name, facts).explanation),
     fix: `Repair etcd on ${name}. Or delete its entry, and finish its retirement. A later restore gives it a new member.`,
   };
@@ -221,7 +227,7 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
 }
 
 /** Refuses if a port that the master needs is in use, by another service or by a static pod that is still stopping. */
-function refuseBusyPorts({ name, facts, hasEtcd }: HostAndPeer): Refusal[] {
+export function refuseBusyPorts({ name, facts, hasEtcd, verb = "restored" }: StartingHost): Refusal[] {
   const remedies = [{ do: "manual" }, { do: "delete-entry", hosts: [name] }] as const;
   const ports = {
     [apiPod.manifest]: facts.apiPort,
@@ -235,9 +241,9 @@ function refuseBusyPorts({ name, facts, hasEtcd }: HostAndPeer): Refusal[] {
     )
     .map(([manifest, port]) => {
       const explanation = {
-        summary: `${name} cannot be restored, because port ${port} is in use.`,
+        summary: `${name} cannot be ${verb}, because port ${port} is in use.`,
         details: `Another process on ${name} listens on this port, which the static pod in ${manifest} needs.`,
-        fix: `Stop that process. If you do not want to restore ${name}, delete the entry of ${name} from \`openshift-masters:masters\` instead.`,
+        fix: `Stop that process. If you do not want ${name} to be ${verb}, delete the entry of ${name} from \`openshift-masters:masters\` instead.`,
       };
       return new Refusal("restore-occupied", explanation, { about: `${name} ${port}`, remedies });
     });

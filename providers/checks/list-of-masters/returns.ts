@@ -19,6 +19,7 @@ import {
   masterRoles,
   mayHaveFinished,
   newOperation,
+  onlyListEdits,
 } from "../../engine/ledger/ledger.ts";
 import { withReturning } from "../../engine/model/change-edits.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
@@ -34,6 +35,7 @@ import { type MachineIdentity, describeMachineChange, machineOf } from "../../fo
 import { haproxiesIn, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { confirmedMachine } from "../host-identities.ts";
+import { decideAddition } from "./additions.ts";
 import { needsAdoptionStep } from "./adoptions.ts";
 import { hasLeftCluster } from "./changed-list.ts";
 
@@ -43,6 +45,8 @@ type ReturnsByHost = Readonly<Record<string, ReturnOperation>>;
 export const decideReturns = (input: DecisionInput): ReturnsByHost =>
   mapValues(input.change.settings.masters, ({ address }, name) => {
     const { lines, operations: { master: last } = {} } = input.ledger.hosts[name] ?? {};
+    const addition = decideAddition(name, address, input);
+    if (addition !== undefined) return addition;
     if (last?.kind === "retirement")
       return last.address === address ? decideRetiredReturn(name, last, input) : undefined;
     if (!input.isFirstRun && lines?.master !== address) return undefined;
@@ -60,8 +64,10 @@ export const decideReturns = (input: DecisionInput): ReturnsByHost =>
 /** Finds the masters whose return is unfinished, but needs at most edits to host lists and load balancer pools. */
 export const decideUnfinishedReturns = (input: DecisionInput, activeReturns: ReturnsByHost): ReturnsByHost =>
   mapValues(input.change.settings.masters, (_line, name): ReturnOperation | undefined => {
-    const last = input.ledger.hosts[name]?.operations?.master;
-    if (name in activeReturns || !isReturn(last) || !isUnfinished(last)) return undefined;
+    const stored = input.ledger.hosts[name]?.operations?.master;
+    if (name in activeReturns || !isReturn(stored) || !isUnfinished(stored)) return undefined;
+    // A new master has no former lines to restore, so it is always added to the lists as an adopted one.
+    const last = stored.kind === "addition" ? { ...stored, ...onlyListEdits } : stored;
     const isServing = ifReachable(input.world.hosts[name])?.readiness.ready === true;
     if (!mayHaveFinished(last)) return { ...last, state: isServing ? "open" : "waiting" };
     const isUnlisted = isMissingFromLists(name, input);

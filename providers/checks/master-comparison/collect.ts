@@ -9,6 +9,7 @@ import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
 import type { ComparisonQuery, MasterProfile } from "../../cluster/master/profile.ts";
 import type { FactCollector, FactSource } from "../../engine/lifecycle/fact-access.ts";
+import { masterToBuild } from "../../engine/model/additions.ts";
 import { leavingAs, returningMasters, stayingAs } from "../../engine/model/change-hosts.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { ownMasterConfig } from "../../engine/model/returns.ts";
@@ -81,7 +82,7 @@ export const collectSiteFiles: FactCollector = async (session, world, change) =>
 
 export const collectReturnProfiles: FactCollector = async (session, world, change, collect) => {
   const returningByName = filterKeys(returningMasters(change), (name) => !isNodeRestored(name, world, change));
-  if (Object.keys(returningByName).length === 0) return {};
+  if (Object.keys(returningByName).length === 0 || masterToBuild(change) !== undefined) return {};
   const restored = { ...world, ...(await collect("returnFacts")) };
   return { profiles: await collectProfiles(session, restored, { ...stayingAs(change, "master"), ...returningByName }) };
 };

@@ -410,6 +410,10 @@ export function parseNodeFacts(stdout: string): NodeFacts {
   };
 }
 
+/** True for a freshly installed machine that is not a node of any cluster. */
+export const isEmptyMachine = (facts: MasterFacts | undefined): facts is MasterFacts =>
+  facts !== undefined && isFreshInstall(facts) && facts.nodeService?.active !== true;
+
 /** Checks whether the machine is freshly installed: it has no master-config.yaml and no control plane manifest. */
 export const isFreshInstall = ({ files, unreadable, pods, disabledPods }: MasterFacts): boolean =>
   files.masterConfig === undefined &&

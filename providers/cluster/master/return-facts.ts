@@ -1,5 +1,6 @@
 /** The additional facts that are collected for retired masters that are being restored. */
 import type { FileFacts, Unknown } from "../../formats/facts.ts";
+import type { Derivation } from "../new-master/files.ts";
 import type { MasterFacts } from "./facts.ts";
 import type { MissingPrerequisites } from "./prerequisites.ts";
 
@@ -35,6 +36,14 @@ export interface MasterArchive {
   readonly unreadDigests?: readonly string[];
   /** Notes for the plan about what is not restored or could not be checked. */
   readonly notes?: readonly string[];
+  /** For a new master, why the files that were derived from its sibling's archive must not be used. */
+  readonly problems?: readonly string[] | undefined;
+}
+
+export interface SiblingModel {
+  readonly derivation: Derivation;
+  /** The sibling's files that runs edit. They may be newer than its last archive. */
+  readonly live: readonly FileFacts[];
 }
 
 export interface NewMachineFacts {

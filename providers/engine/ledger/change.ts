@@ -39,10 +39,11 @@ const asHost = ({ address, roles }: Operation): ClusterHost => ({ address, roles
 
 function returningMaster(operation: ReturnOperation): ReturningMaster {
   const { kind, left, machine, marks, egress, lostMember } = operation;
-  const fromKind = { wasOut: kind !== "reversal", isReinstalled: kind === "replacement" || undefined } as const;
   return omitUndefined<ReturningMaster>({
     ...asHost(operation),
-    ...fromKind,
+    wasOut: kind !== "reversal",
+    isReinstalled: kind === "replacement" || kind === "addition" || undefined,
+    isNew: kind === "addition" || undefined,
     left,
     machine,
     marks,
@@ -64,6 +65,8 @@ function workOf(operation: Operation): HostOperations {
     case "reversal":
     case "replacement":
       return operation.listsOnly ? { adoption: { after: "return" } } : { return: returningMaster(operation) };
+    case "addition":
+      return operation.listsOnly ? { adoption: { after: "addition" } } : { return: returningMaster(operation) };
     case "adoption":
       return { adoption: { after: "scale-up" } };
     case "rejoin":

@@ -16,7 +16,7 @@ export type Operations<R extends OperationRole = OperationRole> = Readonly<Recor
 export type OperationOf<K extends OperationKind> = Extract<Operation, { kind: K }>;
 export type Retirement = OperationOf<"retirement">;
 export type Removal = OperationOf<"retirement" | "member removal" | "node retirement">;
-export type ReturnOperation = OperationOf<"return" | "reversal" | "replacement">;
+export type ReturnOperation = OperationOf<"return" | "reversal" | "replacement" | "addition">;
 export type Deviations = NonNullable<Retirement["deviations"]>;
 
 export const emptyLedger: Ledger = { version: ledgerVersion, hosts: {} };
@@ -30,6 +30,7 @@ const kindTraits: Readonly<Record<OperationKind, { roles: Operation["roles"]; is
   return: { roles: masterRoles, is: "return" },
   reversal: { roles: masterRoles, is: "return" },
   replacement: { roles: masterRoles, is: "return" },
+  addition: { roles: masterRoles, is: "return" },
   adoption: { roles: masterRoles, is: "join" },
   rejoin: { roles: ["etcd"], is: "join" },
 };
@@ -52,6 +53,12 @@ export const isHostFinished = (operation: Operation): boolean => operation.follo
 
 /** True if the operation has begun, and its host still needs steps as far as the ledger shows. */
 export const isUnderWay = (operation: Operation): boolean => operation.state === "open" && !isHostFinished(operation);
+
+/** True for an addition whose master may not be complete yet, and for the retirement that calls it off. */
+export const isOfNewMaster = (operation: Operation | undefined): boolean =>
+  operation?.kind === "addition"
+    ? isUnfinished(operation) && !isHostFinished(operation)
+    : operation?.kind === "retirement" && operation.wasNew === true;
 
 /** True if the operation is from a state format that did not record its end, its Node's name or who had processed it. */
 export const isSparselyRecorded = (operation: Operation): boolean => operation.inherited === true;

@@ -5,7 +5,7 @@ import type { HostAddresses } from "../../formats/facts.ts";
 import { confirmsMachine } from "../../formats/machines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type Settings, declaredHosts, mastersWithoutEtcd } from "../../formats/settings.ts";
-import { type Ledger, isUnfinished, declaredHostsIn, removalsOn } from "./ledger.ts";
+import { type Ledger, isOfNewMaster, isUnfinished, declaredHostsIn, removalsOn } from "./ledger.ts";
 import type { OperationKind } from "./schema.ts";
 import { sharedBalancerState } from "./shared-balancers.ts";
 
@@ -56,6 +56,11 @@ export function requestsOf(ledger: Ledger, settings: Settings): Record<Requested
     const [ids, known] = [acknowledgedMachines(name, settings), ledger.hosts[name]?.identity?.machine];
     return !added.includes(name) && ids.length > 0 && !ids.some((id) => known && confirmsMachine(id, known));
   };
+  // Only an empty machine needs its id confirmed.
+  const isBuilt = (name: string): boolean =>
+    masterRemovals[name]?.address === settings.masters[name]?.address
+      ? isOfNewMaster(masterRemovals[name])
+      : acknowledgedMachines(name, settings).length > 0;
   const losesMember = (name: string): boolean =>
     !added.includes(name) && !(name in memberRemovals) && ledger.hosts[name]?.identity?.member !== undefined;
   return {
@@ -66,9 +71,10 @@ export function requestsOf(ledger: Ledger, settings: Settings): Record<Requested
       ...mastersWithoutEtcd(settings).filter(losesMember),
     ],
     rejoin: rejoinCandidates(ledger, settings).filter((name) => name in memberRemovals),
-    return: added.filter((name) => name in masterRemovals),
+    return: added.filter((name) => name in masterRemovals && !isBuilt(name)),
     replacement: Object.keys(settings.masters).filter(isReplaced),
-    adoption: added.filter((name) => !(name in masterRemovals)),
+    addition: added.filter(isBuilt),
+    adoption: added.filter((name) => !(name in masterRemovals) && !isBuilt(name)),
   };
 }
 

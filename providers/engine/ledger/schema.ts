@@ -6,8 +6,8 @@ import { mapValues } from "../../formats/collections.ts";
 import { machineSchema, wellFormedMachine } from "../../formats/machines.ts";
 import { loginFields } from "../../formats/settings.ts";
 
-/** The version of the state format. `migrate.ts` converts formats 1 and 2, and the schemas here accept format 3. */
-export const ledgerVersion = 4;
+/** The version of the state format. `migrate.ts` converts formats 1 and 2, and the schemas here accept 3 and 4. */
+export const ledgerVersion = 5;
 
 const hexIdSchema = z.string().regex(/^[0-9a-f]{1,64}$/);
 /** A time in seconds since the epoch. */
@@ -118,14 +118,16 @@ const retirementFields = {
   /** Where the API wrote its audit logs. It is stored because the configuration may be destroyed first. */
   auditLogs: pathsSchema.optional(),
   hadMember: z.literal(true).optional(),
+  /** Set if the retirement calls off the master's addition. Declaring the master again continues that. */
+  wasNew: z.literal(true).optional(),
   /** If the master is retired while its lost machine is being replaced, the id of the old machine's etcd member. */
   lostMember: z.string().optional(),
 };
 
 export const returnFields = {
   /**
-   * When the master's retirement began, or `0` if unknown. If the machine was lost without a retirement, a number that
-   * is unique to this return. The value is written to an annotation of the Node once the master is restored.
+   * When the master's retirement began, or `0` if unknown. If there was no retirement, a number that is unique to this
+   * operation. The value is written to an annotation of the Node once the master is restored.
    */
   left: timeSchema,
   /** The only machine on which the master may be restored. Its id is empty if it was never read. */
@@ -147,6 +149,8 @@ const kindTags = {
   reversal: { direction: "in", source: "disk", wasOut: false },
   /** Restores a master from its backup, on an empty machine. */
   replacement: { direction: "in", source: "archive", wasOut: true },
+  /** Builds a new master on an empty machine, from the files of another master. */
+  addition: { direction: "in", source: "sibling" },
   /** Adds a master that openshift-ansible has installed to the lists and pools that lack it. */
   adoption: { direction: "in", source: "scale-up" },
   rejoin: { direction: "in", source: "disk" },
@@ -182,6 +186,7 @@ const hostRecordSchema = z.object({
           kindSchema("return", returnFields),
           kindSchema("reversal", returnFields),
           kindSchema("replacement", returnFields),
+          kindSchema("addition", returnFields),
           kindSchema("adoption", {}),
         ])
         .optional(),
@@ -194,7 +199,7 @@ const hostRecordSchema = z.object({
 });
 
 export const ledgerSchema = z.object({
-  version: z.literal([3, ledgerVersion]).transform((): typeof ledgerVersion => ledgerVersion),
+  version: z.literal([3, 4, ledgerVersion]).transform((): typeof ledgerVersion => ledgerVersion),
   hosts: z.record(z.string(), hostRecordSchema),
 });
 

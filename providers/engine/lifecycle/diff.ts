@@ -64,7 +64,10 @@ async function hasPart(call: ResourceCall): Promise<boolean> {
 
 function renewsOutputs({ kind, olds, newOperations }: ResourceCall): boolean {
   if (kind.renewsOutputs !== "until a return") return kind.renewsOutputs !== undefined;
-  return openReturnsIn(storedLedger(kind, olds)).length === 0 || newOperations.length > 0;
+  // MasterReturn has no part in an addition.
+  const stored = storedLedger(kind, olds);
+  const isAddition = (name: string): boolean => stored.hosts[name]?.operations?.master?.kind === "addition";
+  return openReturnsIn(stored).every(isAddition) || newOperations.length > 0;
 }
 
 /** @param isNew whether this run brings the resource new hosts or operations */

@@ -25,7 +25,13 @@ import type { ClusterLeftovers } from "../../cluster/leftovers/cluster.ts";
 import type { HostLeftovers, NodeWithLeftovers, SearchTarget } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import type { ComparisonQuery, ProfileFacts } from "../../cluster/master/profile.ts";
-import type { ArchivedCredentials, CopyTexts, NewMachineFacts } from "../../cluster/master/return-facts.ts";
+import type {
+  ArchivedCredentials,
+  CopyTexts,
+  NewMachineFacts,
+  SiblingModel,
+} from "../../cluster/master/return-facts.ts";
+import type { NeighbourFacts, NeighbourQuery } from "../../cluster/new-master/network.ts";
 import type { MemberDisk, OtherCopies } from "../../cluster/recovery/survey-scripts.ts";
 import type { ArchiveState, LocalBackup } from "../../formats/archive-entries.ts";
 import type { BackupKind } from "../../formats/backup-names.ts";
@@ -100,7 +106,9 @@ export interface HostProbes {
     host: RemoteHost,
     facts: MasterFacts,
     peers: readonly RemoteHost[],
+    model?: SiblingModel,
   ): Promise<NewMachineFacts>;
+  neighbour(host: RemoteHost, query: NeighbourQuery): Promise<NeighbourFacts | Unreachable>;
   /** Collects a master's profile: the properties that are compared between masters to find differences. */
   profile(context: ProbeContext, host: RemoteHost, query: ComparisonQuery): Promise<ProfileFacts | Unknown>;
   hostCertificates(host: RemoteHost, extraPaths: readonly string[]): Promise<CertificateList | Unknown>;

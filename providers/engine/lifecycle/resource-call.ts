@@ -6,6 +6,8 @@ import { messageOf } from "../../formats/text/explained-error.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { changeOf } from "../ledger/change.ts";
 import { type Ledger, type ListedOperation, fieldByHost, withField } from "../ledger/ledger.ts";
+import { asAdopted, masterToBuild } from "../model/additions.ts";
+import { afterAddition } from "../model/resource-plans.ts";
 import { changeToPlan } from "../model/declared-hosts.ts";
 import { type Inputs, type Outputs, addressesOfInput, resourceLabel } from "../model/inputs.ts";
 import type { Step } from "../model/step.ts";
@@ -75,6 +77,11 @@ export class ResourceCall {
   }
 
   changeOf(ledger: Ledger, inputs = this.news): Change {
+    const change = this.#changeBeforeAdoption(ledger, inputs);
+    return this.kind.precedesAdoption ? change : asAdopted(change);
+  }
+
+  #changeBeforeAdoption(ledger: Ledger, inputs: Inputs): Change {
     const { settings, sharedFacts } = this.session;
     // Only Preflight stores the hosts' identities, so other resources take them from the facts that it shares.
     const fullLedger = withField(ledger, "identity", { ...sharedFacts.identities, ...fieldByHost(ledger, "identity") });
@@ -82,10 +89,19 @@ export class ResourceCall {
   }
 
   /** Collects facts. A leaving host counts as unreachable if a different machine now has its address. */
-  async observe(ledger: Ledger, extras = this.kind.extraFacts): Promise<Observation> {
-    const { identities } = this.session.sharedFacts;
-    const { world, change } = await this.session.collectFacts(this.changeOf(ledger), undefined, extras, identities);
-    return { change, world: { ...world, knownLines: this.session.sharedFacts.serverLines } };
+  async observe(ledger: Ledger, extras = this.kind.extraFacts ?? []): Promise<Observation> {
+    const { kind, session } = this;
+    const { identities } = session.sharedFacts;
+    const present = this.#changeBeforeAdoption(ledger, this.news);
+    // Only a preview predicts. In an `up`, the new master is running by the time that such a resource is checked.
+    const isPredicted = session.pages.isPreview && !kind.precedesAdoption && masterToBuild(present) !== undefined;
+    const { world, change } = isPredicted
+      ? afterAddition(
+          await session.collectFacts(present, undefined, [...extras, "returnFacts"], identities),
+          session.chain.plans,
+        )
+      : await session.collectFacts(kind.precedesAdoption ? present : asAdopted(present), undefined, extras, identities);
+    return { change, world: { ...world, knownLines: session.sharedFacts.serverLines } };
   }
 
   plan({ world, change }: Observation): Step[] {

@@ -66,6 +66,7 @@ function shouldProcess({ name, operation }: ListedOperation, isNew: boolean, run
     case "return":
     case "reversal":
     case "replacement":
+    case "addition":
     case "adoption":
       return state === "open";
   }

@@ -6,6 +6,7 @@ import { describeOrigin } from "../../remote/record/origin.ts";
 import {
   halfRestoredMasters,
   leavingMembers,
+  newMasters,
   rejoiningMasters,
   retiringHosts,
   returningHosts,
@@ -234,6 +235,7 @@ export class RunPages {
       replaced: Object.keys(filterKeys(returningHosts(change), (_name, { isReinstalled }) => Boolean(isReinstalled))),
       adopted: before === undefined ? stayingMasters(change) : [],
       added: newlyAdoptedMasters(change, before),
+      built: newMasters(change),
       hasOnlyBackups: areOnlyBackups(this.#doneSteps.map(({ step }) => step)),
       stepCount: this.#doneSteps.length,
       seconds: (Date.now() - this.#startedAt) / 1000,

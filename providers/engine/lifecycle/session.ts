@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { withInitialState } from "../../cluster/api/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { filterKeys } from "../../formats/collections.ts";
 import type { HostAddresses, Unreachable } from "../../formats/facts.ts";
 import { type LogInSettings, type Settings, hostLoginSettings } from "../../formats/settings.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
@@ -27,6 +28,7 @@ import {
   leavingMembers,
   leavingNodes,
   loginsOf,
+  newMasters,
   rejoiningMasters,
   returningHosts,
   stayingAs,
@@ -290,15 +292,15 @@ export class Session {
       throw error;
     });
     await lock.verify();
-    const members = leavingMembers(change);
+    const [members, adds] = [leavingMembers(change), newMasters(change)];
+    const returns = Object.keys(returningHosts(change)).filter((name) => !adds.includes(name));
+    const adopts = adoptedMasters(change).filter((name) => !adds.includes(name));
     await this.record.begin({
       leaves: leavingMasters(change),
       stays: Object.keys(masters),
       ...(members.length > 0 && { members }),
       ...(hasOperation(change, "nodeRemoval") && { nodes: Object.keys(leavingNodes(change)) }),
-      ...(hasOperation(change, "return") && { returns: Object.keys(returningHosts(change)) }),
-      ...(rejoiningMasters(change).length > 0 && { joins: rejoiningMasters(change) }),
-      ...(adoptedMasters(change).length > 0 && { adopts: adoptedMasters(change) }),
+      ...filterKeys({ returns, joins: rejoiningMasters(change), adopts, adds }, (_key, names) => names.length > 0),
       ...(this.#onlyCommand && { only: this.#onlyCommand }),
     });
   }

@@ -61,6 +61,7 @@ export const withLeaving = editOperation("removal");
 export const withNodesLeaving = editOperation("nodeRemoval");
 export const withReturning = editOperation("return");
 export const withAdopted = withSameValue(editOperation("adoption"), { after: "scale-up" });
+export const withAdoptions = editOperation("adoption");
 export const withRetired = editLostRole("master");
 export const withRetiredNodes = editLostRole("node");
 export const withHostNames = editField("names");

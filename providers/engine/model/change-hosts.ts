@@ -54,8 +54,8 @@ export interface HostOperations {
   readonly return?: ReturningMaster;
   /** Set if the host's member rejoins etcd. Until then, the host lacks the role `etcd`. */
   readonly rejoin?: true;
-  /** Set if a running master must be added to haproxy or config files, after a scale-up or an interrupted return. */
-  readonly adoption?: { readonly after: "scale-up" | "return" };
+  /** Set if a running master must be added to haproxy or config files, after it was set up or restored. */
+  readonly adoption?: { readonly after: "scale-up" | "addition" | "return" };
 }
 
 export interface LostRoles {
@@ -93,6 +93,8 @@ export interface ReturningMaster extends ClusterHost {
   readonly egress?: HostEgress | undefined;
   /** Set if the machine is freshly installed, so the master's files are restored from a backup. */
   readonly isReinstalled?: true | undefined;
+  /** Set if the host was never a master. It is then built from another master's files, like a reinstalled one. */
+  readonly isNew?: true | undefined;
   readonly lostMember?: string | undefined;
 }
 
@@ -121,6 +123,10 @@ export const adoptedMasters = nameSelector(({ operations }) => operations?.adopt
 /** These masters work again, but their restore stopped before it added them to all lists. An adoption's steps do that. */
 export const halfRestoredMasters = nameSelector(
   ({ operations }) => operations?.adoption?.after === "return" || undefined,
+);
+/** The masters that this program builds on empty machines. Each is a returning host first, and then an adopted one. */
+export const newMasters = nameSelector(
+  ({ operations }) => operations?.return?.isNew ?? (operations?.adoption?.after === "addition" || undefined),
 );
 export const membersDown = nameSelector(({ isMemberDown }) => isMemberDown);
 export const deletedSharedBalancers = nameSelector(({ lost }) => lost?.balancer);

@@ -2,7 +2,8 @@
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
+import { type Inventories, hostsInGroupOrder, namesInInventory } from "../../formats/inventory/files.ts";
+import { groupWithDescendants } from "../../formats/inventory/model/move-to-front.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { hasRole, withRole } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
@@ -10,6 +11,7 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import {
   type KnownHosts,
   halfRestoredMasters,
+  newMasters,
   rejoiningMasters,
   returningHosts,
   returningMasters,
@@ -17,7 +19,7 @@ import {
   stayingMasters,
 } from "./change-hosts.ts";
 import { etcdGroupList, wasUnlisted } from "./deviations.ts";
-import { identityOf } from "./identity.ts";
+import { identityOf, stayingEtcdHosts } from "./identity.ts";
 import type { Change, World } from "./world.ts";
 
 export type DeclaredHosts = KnownHosts & Partial<Pick<Change, "settings">>;
@@ -25,7 +27,7 @@ export type DeclaredHosts = KnownHosts & Partial<Pick<Change, "settings">>;
 /** A master, and the inventory group that should list it. */
 export interface MissingEntry {
   readonly name: string;
-  readonly group: "masters" | "etcd";
+  readonly group: string;
 }
 
 export const namesOfEntries = (entries: readonly MissingEntry[]): string[] => [
@@ -36,6 +38,40 @@ export const namesOfEntries = (entries: readonly MissingEntry[]): string[] => [
 export const wantsNoEtcdMember = (name: string, change: DeclaredHosts): boolean =>
   (change.settings !== undefined && mastersWithoutEtcd(change.settings).includes(name)) ||
   (Object.hasOwn(returningHosts(change), name) && !hasRole(returningHosts(change), name, "etcd"));
+
+export const clusterGroups = ["masters", "etcd", "nodes"];
+
+/** True if a new master must stay out of the group, even if the other masters are in it. */
+export const isClosedGroup = (group: string, name: string, change: DeclaredHosts): boolean =>
+  /^(?:lb|nfs|glusterfs.*|new_.*)$/.test(group) || (group === "etcd" && !(name in stayingEtcdHosts(change)));
+
+/** Returns the inventory names of each established master that stays, and that `[masters]` lists. */
+export function siblingNames(inventories: Inventories, change: DeclaredHosts): string[][] {
+  const masters = inventories.resolved.groups.get("masters")?.hosts ?? [];
+  return stayingMasters(change)
+    .filter((name) => !newMasters(change).includes(name))
+    .map((name) => [...namesInInventory(inventories, identityOf(name, change))])
+    .filter((names) => names.some((name) => masters.includes(name)));
+}
+
+/** For each group that a new master still has to join, returns another host's line in that group as a model. */
+export function modelLines(inventories: Inventories, name: string, change: DeclaredHosts) {
+  const [{ inventory, resolved }, host] = [inventories, identityOf(name, change)];
+  const siblings = siblingNames(inventories, change);
+  const lines = inventory.hosts.filter((line) => siblings.some((names) => names.includes(line.name)));
+  const isWithin = (parent: string, group: string) => groupWithDescendants(resolved, parent).includes(group);
+  const isWanted = (group: string): boolean =>
+    !isClosedGroup(isWithin("etcd", group) && group !== "masters" ? "etcd" : group, name, change) &&
+    hostsInGroupOrder(inventories, group, [host]).length === 0;
+  const listsAll = (group: string): boolean =>
+    siblings.every((names) => lines.some((line) => line.group === group && names.includes(line.name)));
+  const common = lines.filter(({ group }) => isWanted(group) && listsAll(group));
+  const required = clusterGroups.filter(isWanted).flatMap((parent) => {
+    const candidates = [...(parent === "nodes" ? [] : inventory.hosts), ...lines, ...common];
+    return candidates.findLast(({ group }) => isWithin(parent, group)) ?? [];
+  });
+  return [...new Map([...required, ...common].map((line) => [line.group, line])).values()];
+}
 
 /** Finds masters missing from `[masters]`, and rejoining or returning ones missing from `[etcd]`. @throws Refusal */
 export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): MissingEntry[] {
@@ -53,13 +89,15 @@ export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): Mi
     ...halfReturnedMasters,
     ...Object.keys(withRole(returningHosts(change), "etcd")),
   ];
-  return [
+  const entries = [
     ...missingFrom("masters", [...stayingMasters(change), ...Object.keys(returningMasters(change))]),
     ...missingFrom(
       "etcd",
       members.filter((name) => !wantsNoEtcdMember(name, change) && !wasUnlisted(name, change, etcdGroupList)),
     ),
-  ];
+  ].filter(({ name, group }) => group === "masters" || !newMasters(change).includes(name));
+  const groupsToJoin = (name: string) => modelLines(texts.read(), name, change).map(({ group }) => ({ name, group }));
+  return [...entries, ...newMasters(change).flatMap(groupsToJoin)];
 }
 
 export const tryMissingEntries = ({ texts }: InventoryFacts, change: DeclaredHosts): MissingEntry[] =>

@@ -69,7 +69,7 @@ export function editedList(
   host: string,
   file: FileFacts,
   change: KnownHosts,
-  { toAdd, add, drop }: ListEditor & { readonly toAdd: readonly string[] },
+  { toAdd, add, drop, finish }: ListEditor & { readonly toAdd: readonly string[]; finish?: (text: string) => string },
 ): EditedList | undefined {
   const [added, dropped]: [string[], string[]] = [[], []];
   const edit = editOfHostFile(host, file, (oldText) => {
@@ -85,7 +85,7 @@ export function editedList(
       if (after.dropped.length > 0) dropped.push(name);
       text = after.text;
     }
-    return text;
+    return finish?.(text) ?? text;
   });
   return edit && { edit, added, dropped };
 }

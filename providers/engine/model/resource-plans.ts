@@ -1,13 +1,15 @@
 /** Each resource's part of a removal and of a restore. Checks try these plans in memory before anything changes. */
 import type { Settings } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { asAdopted, masterToBuild } from "./additions.ts";
+import { isNodeRestored } from "./joining.ts";
 import { withAdopted, withNodesLeaving, withRejoining, withRetiredNodes } from "./change-edits.ts";
 import { hasOperation } from "./change-hosts.ts";
 import { changeToPlan } from "./declared-hosts.ts";
 import type { OutputsAfterReturn } from "./inputs.ts";
 import type { RetiredRoles } from "./nodes.ts";
 import type { RowSummary, Step } from "./step.ts";
-import type { Change, Planner, RemainingReference, World } from "./world.ts";
+import type { Change, Observation, Planner, RemainingReference, World } from "./world.ts";
 
 /** A restore cannot follow the order of the resources: the master must work before clients are sent to it. */
 const restoreStages = ["/etc/hosts", "host", "config files", "flannel", "load balancer", "restart API"] as const;
@@ -29,6 +31,10 @@ export interface DeclaredPlans {
   removals?(settings: Settings): readonly RemovalPlan[];
   /** The resource's part of restoring a master, by stage. MasterReturn runs these steps. */
   readonly restores?: Readonly<Partial<Record<(typeof restoreStages)[number], Planner>>>;
+  /** Set for MasterAddition and the resources before it. For the later ones, a new master is already running. */
+  readonly precedesAdoption?: true;
+  /** Returns the facts as they will be once this new master is built. */
+  readonly predict?: (name: string, observed: Observation, plans: ResourcePlans) => World;
   /** Computes the resource's outputs once MasterReturn has restored a master. */
   readonly outputsAfterReturn?: (world: World, change: Change) => Partial<OutputsAfterReturn>;
 }
@@ -41,6 +47,16 @@ export function planRestoreStages(world: World, change: Change, plans: ResourceP
   return restoreStages.flatMap((line) =>
     plans.flatMap(({ restores }) => restores?.[line]?.(world, change) ?? []).map((step) => ({ line, ...step })),
   );
+}
+
+/** Returns the facts and the change that the resources after MasterAddition will find. */
+export function afterAddition(observed: Observation, plans: ResourcePlans): Observation {
+  const name = masterToBuild(observed.change);
+  if (name === undefined) return observed;
+  const predict = isNodeRestored(name, observed.world, observed.change)
+    ? undefined
+    : plans.find((kind) => kind.predict)?.predict;
+  return { world: predict?.(name, observed, plans) ?? observed.world, change: asAdopted(observed.change) };
 }
 
 export const removalPlanners = ({ settings }: Change, plans: ResourcePlans): (RemovalPlan & { type: string })[] =>

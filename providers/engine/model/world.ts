@@ -17,6 +17,7 @@ import type { Leftovers } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import type { ReturnFacts } from "../../cluster/master/return-facts.ts";
+import type { NeighbourFacts } from "../../cluster/new-master/network.ts";
 import { type Unknown, type Unreachable, hasAnswered, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -59,6 +60,11 @@ export interface World {
   readonly ansible?: AnsibleVerdict;
   readonly undeclared?: UndeclaredFacts;
   readonly returnFacts?: ReturnFacts;
+  /** What the hosts know of a master that is to be built, and the profiles of the masters that remain. */
+  readonly addition?: {
+    readonly neighbours: Readonly<Record<string, NeighbourFacts | Unreachable>>;
+    readonly profiles: Readonly<Record<string, MasterProfile | Unknown>>;
+  };
   /** For each master, the properties that are compared to find how a returning master differs from the others. */
   readonly profiles?: Readonly<Record<string, MasterProfile | Unknown>>;
   /** The masters' encryption keys, identity provider files and named certificates, if a leaving master has any. */
@@ -104,6 +110,8 @@ export type ExtraFacts =
   | "git"
   | "undeclared"
   | "returnFacts"
+  | "backedUpSibling"
+  | "addition"
   | "profiles"
   | "siteFiles"
   | "fitness"

@@ -8,6 +8,7 @@ import {
   hasOperation,
   isLeaving,
   leavesAs,
+  newMasters,
   rejoiningMasters,
   returningHosts,
   stayingMasters,
@@ -45,14 +46,20 @@ export function countNodes(world: World, change: Change): { nodeCount: number; r
 function describeControlPlane(world: World, change: Change, leavingNames: readonly string[]): string {
   const joiningMembers = [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))];
   const returningCount = Object.keys(returningHosts(change)).length;
-  if (leavingNames.length + joiningMembers.length + returningCount === 0) return describeCurrentStatus(world, change);
+  const added = newMasters(change);
+  if (leavingNames.length + joiningMembers.length + returningCount + added.length === 0)
+    return describeCurrentStatus(world, change);
   const stayingCount = stayingMasters(change).length;
   const etcd = currentEtcdMembers(world, change);
   const retiringCount = leavingNames.filter((name) => leavesAs(name, change, "master")).length;
-  const masters =
-    retiringCount + returningCount === 0
-      ? `masters: ${stayingCount} (unchanged)`
-      : `masters: ${stayingCount + retiringCount} → ${stayingCount + returningCount}`;
+  // The facts already count a new master.
+  const peak = stayingCount + retiringCount;
+  const counts = [
+    peak - added.length,
+    ...(added.length > 0 && retiringCount > 0 ? [peak] : []),
+    stayingCount + returningCount,
+  ];
+  const masters = `masters: ${retiringCount + returningCount + added.length === 0 ? `${stayingCount} (unchanged)` : counts.join(" → ")}`;
   if (etcd === undefined) return masters;
   const membersAfter = [
     ...etcd.filter(({ name }) => !isLeaving(name, change) && !joiningMembers.includes(name)),
@@ -61,10 +68,12 @@ function describeControlPlane(world: World, change: Change, leavingNames: readon
   // The fault tolerance counts only healthy members, because an unhealthy member has already failed.
   const toleranceOf = (members: Parameters<typeof quorumState>[0]): number =>
     Math.max(0, quorumState(members).tolerance);
+  const before = etcd.filter(({ name }) => !added.includes(name));
+  const viaPeak = before.length < etcd.length && membersAfter.length < etcd.length ? `${etcd.length} → ` : "";
   return [
     masters,
-    `etcd members: ${etcd.length} (${countHealthy(etcd)} healthy) → ${membersAfter.length}`,
-    describeToleranceChange(toleranceOf(etcd), toleranceOf(membersAfter)),
+    `etcd members: ${before.length} (${countHealthy(before)} healthy) → ${viaPeak}${membersAfter.length}`,
+    describeToleranceChange(toleranceOf(before), toleranceOf(membersAfter)),
   ].join(" · ");
 }
 

@@ -13,6 +13,7 @@ import {
   leavingMembers,
   leavingNodes,
   recordedDependents,
+  newMasters,
   rejoiningMasters,
   retiringHosts,
   returningHosts,
@@ -107,7 +108,7 @@ export function outlineOf(plan: Plan): Outline {
     restoreFrom: removalIndex < 0 ? undefined : removalIndex + 1,
     goingBack: describeUndo(plan, leavingNames),
     accepted:
-      leavingNames.length === 0 && !hasOperation(change, "rejoin", "return", "nodeRemoval")
+      leavingNames.length + newMasters(change).length === 0 && !hasOperation(change, "rejoin", "return", "nodeRemoval")
         ? []
         : change.settings.acknowledge,
     ...plan.heading,
@@ -145,6 +146,10 @@ const outageWarnings = ({ change, parts }: Plan): string[] =>
 
 function describeUndo({ world, change }: Plan, leavingNames: readonly string[]): string {
   const entries = (count: number): string => (count === 1 ? "the entry" : "the entries");
+  if (newMasters(change).length > 0)
+    return leavingNames.length === 0
+      ? "to undo, delete the entry"
+      : "to undo, put the old entry back, then delete the new one";
   if (Object.values(returningHosts(change)).some(({ isReinstalled }) => isReinstalled))
     return "to undo, retire it as a dead master";
   if (hasOperation(change, "return"))
@@ -168,7 +173,7 @@ export const newlyLeavingHosts = (change: Change, before: HostAddresses | undefi
 export const newlyAdoptedMasters = (change: Change, before: HostAddresses | undefined): string[] =>
   stayingMasters(change)
     .filter((name) => adoptedMasters(change).includes(name) || (before && !(name in before)))
-    .filter((name) => !halfRestoredMasters(change).includes(name));
+    .filter((name) => ![...halfRestoredMasters(change), ...newMasters(change)].includes(name));
 
 /** Describes what depends on the retired hosts. A message that applies to several hosts is listed once. */
 export const dependentsInChange = (change: Change): string[] => [
@@ -221,10 +226,18 @@ function headline(plan: Plan, leavingNames: readonly string[]): string {
   const retiring = retiringNames.map((name) => nameAndAddress(name) + roleSuffix(name));
   const sentence = (opening: string, hosts: readonly string[]): string[] =>
     hosts.length === 0 ? [] : [`${opening} ${hosts.join(", ")}`];
+  const addedNames = newMasters(change);
+  const isMove =
+    addedNames.length === 1 && retiringNames.length === 1 && leavesAs(retiringNames.join(), change, "master");
   const sentences = [
     ...sentence("Finish restoring", halfRestoredMasters(change)),
     ...sentence(verb(adoptedNames, "Adopt", "adopting"), adoptedNames),
-    ...sentence(verb(retiringNames, "Retire", "retiring"), retiring),
+    ...(isMove
+      ? sentence(verb(addedNames, "Move", "moving"), [`${retiring.join()} to ${addedNames.map(nameAndAddress).join()}`])
+      : [
+          ...sentence(verb(addedNames, "Add", "adding"), addedNames.map(nameAndAddress)),
+          ...sentence(verb(retiringNames, "Retire", "retiring"), retiring),
+        ]),
     ...nodesHeadline(change, verb(leavingNodeNames(change), "Retire", "retiring")),
     ...etcdOnlyNames.map(
       (name) => `${verb([name], "Remove", "removing")} ${nameAndAddress(name)} from etcd, but keep it as a master`,

@@ -11,6 +11,8 @@ export interface RunSummaryInput {
   readonly retiredNodes?: readonly string[];
   /** Masters that were added to an existing stack. */
   readonly added?: readonly string[];
+  /** Masters that were built on empty machines. */
+  readonly built?: readonly string[];
   /** The masters that stay masters, but whose etcd members were removed. */
   readonly outOfEtcd?: readonly string[];
   readonly joined?: readonly string[];
@@ -42,6 +44,7 @@ function headlineOf(summary: RunSummaryInput): string {
   const nodes = summary.retiredNodes ?? [];
   const achievements = [
     ...describeHosts(summary.added ?? [], "adopted"),
+    ...describeHosts(summary.built ?? [], "added"),
     ...describeHosts([...retired, ...(nodes.length > maxListItems ? [] : nodes)], "retired"),
     ...(nodes.length > maxListItems ? [`${nodes.length} nodes are retired`] : []),
     ...describeHosts(summary.outOfEtcd ?? [], "removed from etcd"),

@@ -2,7 +2,14 @@
 import type { HostIdentity } from "../addresses.ts";
 import { Refusal } from "../text/refusal.ts";
 import { type InventoryFile, readInventory } from "./file.ts";
-import { type FileText, type Inventories, joinInventories, namesInInventory, readInventoryPart } from "./files.ts";
+import {
+  type FileText,
+  type Inventories,
+  type InventoryPart,
+  joinInventories,
+  namesInInventory,
+  readInventoryPart,
+} from "./files.ts";
 import { restoreToIni } from "./ini/restore.ts";
 import { verifyInventoryEdit } from "./model/compare.ts";
 import { anyHostMatcher, setsAddress } from "./model/host-names.ts";
@@ -160,7 +167,7 @@ function keepOnlyInGroups(before: Inventories, name: string, groups: readonly Ke
 const removeHostNames = (current: Inventories, names: ReadonlySet<string>, groups?: ReadonlySet<string>): Inventories =>
   withFileTexts(current, (file) => file.drop(names, groups));
 
-function withFileTexts(current: Inventories, textOf: (file: Inventories["files"][number]) => string): Inventories {
+export function withFileTexts(current: Inventories, textOf: (file: InventoryPart) => string): Inventories {
   const texts = current.files.map(textOf);
   if (current.files.every(({ text }, index) => text === texts[index])) return current;
   return joinInventories(

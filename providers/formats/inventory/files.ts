@@ -75,9 +75,10 @@ export function hostsInGroupOrder(inventories: Inventories, group: string, hosts
 }
 
 /** Returns advice for a master that was left in `[new_masters]` after its scale-up, and undefined for other hosts. */
-export function scaleUpRemedy(inventories: Inventories, host: HostIdentity): string | undefined {
+export function scaleUpRemedy(inventories: Inventories, host: HostIdentity, groups = ["masters"]): string | undefined {
   const isInGroup = (group: string): boolean => hostsInGroupOrder(inventories, group, [host]).length > 0;
-  if (!isInGroup("new_masters")) return undefined;
+  const listed = groups.find((group) => isInGroup(`new_${group}`));
+  if (listed === undefined) return undefined;
   const names = namesInInventory(inventories, host);
   const moveHints = ["masters", "nodes", "etcd"]
     .filter((group) => isInGroup(`new_${group}`) && !isInGroup(group))
@@ -86,7 +87,7 @@ export function scaleUpRemedy(inventories: Inventories, host: HostIdentity): str
       const line = entry && ` (line ${entry.line}${entry.file === undefined ? "" : ` of ${entry.file}`})`;
       return `from [new_${group}]${line ?? ""} to [${group}]`;
     });
-  return `${host.name} is still listed in [new_masters] after its scale-up. Move its line ${moveHints.join(", and ")}.`;
+  return `${host.name} is still listed in [new_${listed}] after its scale-up. Move its line ${moveHints.join(", and ")}.`;
 }
 
 /** Returns the sorted hosts of every group, including those of child groups. `ungrouped` is left out if empty. */

@@ -56,6 +56,8 @@ export interface RunBeginEntry {
   readonly joins?: readonly string[];
   /** The masters adopted after a scale-up. Omitted if there are none. Earlier releases did not write this field. */
   readonly adopts?: readonly string[];
+  /** The masters that are built on empty machines. Omitted if there are none. */
+  readonly adds?: readonly string[];
   /** The command that started the run, unless that was `up`. */
   readonly only?: "backup" | "recover";
 }

@@ -124,7 +124,7 @@ const hasRequiredFields = (fields: Readonly<Record<string, unknown>>): boolean =
   );
 
 const numberFields = new Set(["step", "number", "of", "id", "pid", "exit", "seconds", "missed"]);
-const listFields = new Set(["leaves", "stays", "members", "nodes", "returns", "joins", "adopts"]);
+const listFields = new Set(["leaves", "stays", "members", "nodes", "returns", "joins", "adopts", "adds"]);
 const textFields = new Set(
   `state resource does host title what command result outcome reason user sudo from machine
   program version plan after`.split(/\s+/),

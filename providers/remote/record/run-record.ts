@@ -31,7 +31,7 @@ export interface StepToRecord {
 
 export type AffectedHosts = Pick<
   RunBeginEntry,
-  "leaves" | "stays" | "members" | "nodes" | "returns" | "joins" | "adopts" | "only"
+  "leaves" | "stays" | "members" | "nodes" | "returns" | "joins" | "adopts" | "adds" | "only"
 >;
 
 const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;

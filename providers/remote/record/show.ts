@@ -30,8 +30,9 @@ export function describeRunUser({ begin }: RunSummary): string {
 
 /** Lists the changes that a run was meant to make, with their hosts. The run may not have completed them. */
 export function changesOfRun({ begin }: Pick<RunSummary, "begin">): { what: string; hosts: readonly string[] }[] {
-  const { leaves = [], nodes = [], members = [], returns = [], joins = [], adopts = [] } = begin ?? {};
+  const { leaves = [], nodes = [], members = [], returns = [], joins = [], adopts = [], adds = [] } = begin ?? {};
   return [
+    { what: "to add", hosts: adds },
     { what: "to retire", hosts: [...leaves, ...nodes] },
     { what: "to remove from etcd", hosts: members },
     { what: "to restore", hosts: returns },

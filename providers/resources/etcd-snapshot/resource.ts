@@ -50,6 +50,7 @@ export const etcdSnapshot = {
   outputs: ["snapshot", "configs"],
   list: "masters",
   roles: controlPlaneRoles,
+  precedesAdoption: true,
   updateOn: ["stamp", "drill"],
   plan: (world, change) => [
     ...planSnapshot(world, change),

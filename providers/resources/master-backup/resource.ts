@@ -47,6 +47,7 @@ export const masterBackup = {
   outputs: ["backups"],
   list: "masters",
   roles: controlPlaneRoles,
+  precedesAdoption: true,
   updateOn: ["stamp"],
   plan: (world, change) => [
     ...planBackups(world, change),

@@ -5,6 +5,7 @@ import { type MasterFacts, isFreshInstall } from "../../cluster/master/facts.ts"
 import type { ReturnFacts } from "../../cluster/master/return-facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { type FactSource, reachableMasters, maxParallelProbes } from "../../engine/lifecycle/fact-access.ts";
+import { derivationOf } from "../../engine/model/additions.ts";
 import { hasOperation, returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
@@ -19,12 +20,17 @@ import { runConcurrently } from "../../remote/machine/concurrently.ts";
 export async function collectReturnFacts(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   if (!hasOperation(change, "return")) return {};
   const isStillReturning = (name: string): boolean => !isNodeRestored(name, world, change);
-  const newMachines = mapValues(returningHosts(change), ({ address, isReinstalled }, name) => {
+  const newMachines = mapValues(returningHosts(change), ({ address, isReinstalled, isNew }, name) => {
     const facts = ifReachable<MasterFacts>(world.hosts[name]);
     if (facts === undefined) return undefined;
     const isPartlyRestored =
       isReinstalled === true && isStillReturning(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods]);
-    return isFreshInstall(facts) || isPartlyRestored ? { host: session.host(name, address), facts } : undefined;
+    if (!isFreshInstall(facts) && !isPartlyRestored) return undefined;
+    const derivation = isNew && derivationOf(name, world, change);
+    const live = Object.values(ifReachable(world.hosts[derivation?.sibling ?? ""])?.files ?? {});
+    return isNew && !derivation
+      ? undefined
+      : { host: session.host(name, address), facts, model: derivation && { derivation, live } };
   });
   const retiredHosts = filterKeys(
     returningHosts(change),
@@ -37,7 +43,9 @@ export async function collectReturnFacts(session: FactSource, world: World, chan
     mapValuesAsync(retiredHosts, (master, name) =>
       probes.missingCredentials(session, name, { ...master, facts: ifReachable(world.hosts[name]) }),
     ),
-    mapValuesAsync(newMachines, ({ host, facts }) => probes.newMachine(session, host, facts, otherMasters)),
+    mapValuesAsync(newMachines, ({ host, facts, model }) =>
+      probes.newMachine(session, host, facts, otherMasters, model),
+    ),
   ]);
   return {
     hosts: { ...world.hosts, ...mapValues(machines, ({ facts }) => facts) },

@@ -186,7 +186,7 @@ function egressPatch(node: string, { egress, wasOut }: ReturningMaster, world: W
 
 function restoreNodeStep(node: string, master: ReturningMaster, world: World, change: Change): Step {
   requireClusterFacts(world);
-  const { left, marks, isReinstalled } = master;
+  const { left, marks, isReinstalled, isNew } = master;
   const sdn = sdnHostOf(node, world, change);
   const nodeName = nodeNameOf(node, change);
   const egress = egressPatch(nodeName, master, world);
@@ -216,7 +216,7 @@ function restoreNodeStep(node: string, master: ReturningMaster, world: World, ch
         `This step also checks that ports ${optionalPorts.map(({ port }) => port).join(", ")} of the new machine are reachable, and that the machine can resolve ${clusterDnsName}. A failed check does not stop the run.`,
       ],
     }),
-    title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}${marks ? ", restore its labels and taints" : ""}${egress ? ", restore its egress IPs" : ""}, and ${cordoned ? "keep it cordoned" : "uncordon it"}`,
+    title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}${marks ? `, ${isNew ? "give it the masters'" : "restore its"} labels and taints` : ""}${egress ? ", restore its egress IPs" : ""}, and ${cordoned ? "keep it cordoned" : "uncordon it"}`,
     commands: [...first, ...(egress ? [patchSubnetArgs(nodeName, egress)] : []), finalPatchArgs].map(ocCommand),
   };
 }

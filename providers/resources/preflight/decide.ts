@@ -1,6 +1,7 @@
 /** Decides which hosts leave, return or join in this run, from the stored state, the configuration and the facts. */
 import { decideEtcdOperations } from "../../checks/etcd/member-changes.ts";
 import { clearReplacedIdentities } from "../../checks/host-identities.ts";
+import { withNamesOfNewMasters } from "../../checks/list-of-masters/additions.ts";
 import { decideAdoptions } from "../../checks/list-of-masters/adoptions.ts";
 import { decideRetirements, refuseOutdatedState } from "../../checks/list-of-masters/departures.ts";
 import { refuseForeignState } from "../../checks/list-of-masters/foreign-state.ts";
@@ -93,7 +94,7 @@ export function decide(oldLedger: Ledger, facts: DecisionFacts, context: Decisio
   ledger = withField(withOperations(ledger, "node", nodeDecision.operations), "node", nodeDecision.bindings);
   ledger = withField(ledger, "identity", clearReplacedIdentities(updatedLedger, ledger, world, change));
   ledger = withDeclaredHosts(ledger, addressesOf(settings.masters), addressesOf(settings.etcd.hosts));
-  ledger = withSharedBalancers(ledger, settings, context.isFirstRun);
+  ledger = withNamesOfNewMasters(withSharedBalancers(ledger, settings, context.isFirstRun), world, change);
   const combinedPlan = combineOperations(ledger, input, nodeDecision.presentNodes);
   const resumeRefusals = refuseUnconfirmedOperations(combinedPlan.ledger);
   const foreign = refuseForeignState(updatedLedger, initialInput);

@@ -7,6 +7,7 @@ import { withDeviations } from "../../checks/deviations.ts";
 import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
 import { findMemberStart, withManualStops } from "../../checks/etcd/lost-quorum.ts";
 import { identitiesToKeep } from "../../checks/host-identities.ts";
+import { checkAddition, refuseUnsafeMove } from "../../checks/list-of-masters/additions.ts";
 import { refuseInvalidReturn } from "../../checks/list-of-masters/changed-list.ts";
 import { findEarlyReversal } from "../../checks/list-of-masters/early-reversals.ts";
 import { refuseFreshMachines } from "../../checks/list-of-masters/new-machines.ts";
@@ -17,6 +18,7 @@ import { declaredHostsIn, fieldByHost, withField } from "../../engine/ledger/led
 import type { ResourceDefinition, RunDecider } from "../../engine/lifecycle/resource-definition.ts";
 import { mergeCheckResults } from "../../engine/model/check-result.ts";
 import { everyRole, forRoles } from "../../engine/model/nodes.ts";
+import { afterAddition } from "../../engine/model/resource-plans.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
@@ -45,6 +47,7 @@ export const preflight = {
   }),
   list: "masters",
   roles: everyRole,
+  precedesAdoption: true,
   updateOn: ["acknowledge", "etcdHosts", "withoutEtcd"],
   extraFacts: [
     "budgets",
@@ -59,6 +62,7 @@ export const preflight = {
     "ansible",
     "git",
     "returnFacts",
+    "addition",
     "profiles",
     "siteFiles",
     "fitness",
@@ -82,14 +86,19 @@ export const preflight = {
   },
   checkChange: (world, change, before, { ledger, oldLedger, acknowledged, migrationRefusals }, plans) => {
     const redeclareRefusals = refuseInvalidReturn(world, change, before, oldLedger);
-    const earlyRefusals =
-      redeclareRefusals.length > 0
-        ? redeclareRefusals
-        : [...refuseWrongReturnHost(world, change), ...refuseFreshMachines(world, change, before)];
-    if (earlyRefusals.length > 0) return { refusals: earlyRefusals, transient: [], notes: [] };
+    const earlyRefusals = [
+      redeclareRefusals,
+      refuseUnsafeMove(world, change),
+      [...refuseWrongReturnHost(world, change), ...refuseFreshMachines(world, change, before)],
+    ].find(({ length }) => length > 0);
+    if (earlyRefusals) return { refusals: earlyRefusals, transient: [], notes: [] };
     const resumedHosts = resumedRetirements(closeFinishedOperations(oldLedger, world, change));
     const identities = fieldByHost(ledger, "identity");
-    const result = runPreflightChecks(world, change, before, plans, identities, acknowledged, resumedHosts);
+    const later = afterAddition({ world, change }, plans);
+    const result = mergeCheckResults([
+      checkAddition(world, change, plans),
+      runPreflightChecks(later.world, later.change, before, plans, identities, acknowledged, resumedHosts),
+    ]);
     const isRefused = result.refusals.length + result.transient.length > 0;
     return isRefused ? { ...result, refusals: [...migrationRefusals, ...result.refusals] } : result;
   },

@@ -53,6 +53,7 @@ describe("a stored ledger", () => {
     return: ["master", { ...returning, source: "disk", wasOut: true }],
     reversal: ["master", { ...returning, source: "disk", wasOut: false }],
     replacement: ["master", { ...returning, source: "archive", wasOut: true }],
+    addition: ["master", { ...returning, source: "sibling" }],
     adoption: ["master", { ...common, direction: "in", source: "scale-up" }],
     rejoin: ["etcd", { ...common, direction: "in", source: "disk" }],
   };

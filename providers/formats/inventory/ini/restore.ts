@@ -27,13 +27,19 @@ export function restoreToIni(
   return joinLines(withInsertions(liveLines, insertions));
 }
 
-/** Adds a host, without variables, after the group's last host. A group without hosts is not changed. */
-export function appendToIniGroup(text: string, group: string, name: string): string {
+export function appendToIniGroup(
+  text: string,
+  group: string,
+  name: string,
+  variables = new Map<string, string>(),
+): string {
   const lines = readIni(text);
   const lastLine = lines.findLast(({ host, section }) => host !== undefined && section.group === group);
   if (lastLine === undefined) return text;
+  const quoted = (value: string) => (/[\s"'\\#]/.test(value) ? `"${value.replace(/["\\]/g, "\\$&")}"` : value);
+  const body = [name, ...[...variables].map(([key, value]) => `${key}=${quoted(value)}`)].join(" ");
   return joinLines(
-    withInsertions(lines, [{ index: lastLine.number, deleteCount: 0, lines: [{ body: name, eol: eolOf(lines) }] }]),
+    withInsertions(lines, [{ index: lastLine.number, deleteCount: 0, lines: [{ body, eol: eolOf(lines) }] }]),
   );
 }
 

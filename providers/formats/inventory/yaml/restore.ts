@@ -7,6 +7,7 @@ import { joinSentences } from "../../text/explained-error.ts";
 import {
   type Insertion,
   type TextLine,
+  eolOfText,
   joinLines,
   lineEnd,
   lineStart,
@@ -36,6 +37,20 @@ export function restoreToYaml(text: string, formerText: string, names: ReadonlyS
     if (splitFile === undefined) throw error;
     return splitFile;
   }
+}
+
+export function appendToYamlGroup(file: YamlInventory, group: string, name: string, variables: Map<string, string>) {
+  const [text, last] = [file.text, file.pairs.findLast((pair) => pair.group === group)];
+  if (last === undefined) return text;
+  const span = rangeOfEntry(file, last);
+  const line = (body: string): string => text.slice(span.from, last.start) + body + eolOfText(text);
+  // In flow style, keys and login settings get quotes, so that a JSON file stays valid.
+  const pairs = [...variables].map(([key, value]) => {
+    if (!span.isFlowStyle) return line(`  ${key}: ${value}`);
+    return `"${key}": ${/^ansible_\w*(?:host|user)$/.test(key) && /^\w/.test(value) ? `"${value}"` : value}`;
+  });
+  const entry = span.isFlowStyle ? `"${name}": {${pairs.join(", ")}}` : line(`${name}:`) + pairs.join("");
+  return joinEntries(text, span, [text.slice(0, span.to), entry]) + text.slice(span.to);
 }
 
 /** A host's entry in the former inventory, for a group that no longer contains the host. */

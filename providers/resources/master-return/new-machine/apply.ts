@@ -1,20 +1,11 @@
 /** Restores a master's backup on a reinstalled machine. */
-import { posix } from "node:path";
-import { diffAgainstHost } from "../../../backup/new-machine/collect.ts";
-import { type RestoreRequest, restoreFiles } from "../../../backup/restore/apply.ts";
+import { type UnpackOptions, unpackFiles } from "../../../backup/new-machine/apply.ts";
 import { entriesToRestore } from "../../../backup/restore/compare.ts";
-import { linksInput, linksScript } from "../../../backup/restore/script.ts";
-import { archivesOfMaster, packAsTar, readArchivedFiles } from "../../../backup/store/master-archives.ts";
-import { decryptionOptionsFor } from "../../../backup/store/open-archive.ts";
-import { hasApiManifest, manifestPaths } from "../../../cluster/archive/master-files.ts";
-import { masterPaths } from "../../../cluster/paths.ts";
+import { readListedFiles } from "../../../backup/store/master-archives.ts";
+import { manifestPaths } from "../../../cluster/archive/master-files.ts";
 import type { StepContext } from "../../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../../engine/model/step.ts";
-import { pluralize } from "../../../engine/pages/layout.ts";
-import { type MachineIdentity, whyNotSameMachine } from "../../../formats/machines.ts";
-import type { Settings } from "../../../formats/settings.ts";
-import { Refusal } from "../../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../../remote/host/host.ts";
 
 export async function restoreOnNewMachine(context: StepContext, step: Step<"restore-master">): Promise<void> {
@@ -26,56 +17,11 @@ export async function restoreOnNewMachine(context: StepContext, step: Step<"rest
   });
 }
 
-interface UnpackOptions extends Pick<RestoreRequest, "run" | "root"> {
-  readonly settings: Settings;
-  /** The machine that the host must be. No files are written to any other machine. */
-  readonly machine: MachineIdentity | undefined;
-}
-
-/** Restores a master's archive. The API's manifest is written last, so that the next run repeats a partial restore. */
 export async function unpackMaster(
   host: RemoteHost,
   { archive, paths, privateFolders }: Pick<Step<"restore-master">, "archive" | "paths" | "privateFolders">,
-  { settings, machine, run, root = "" }: UnpackOptions,
+  options: UnpackOptions,
 ): Promise<void> {
-  const listedPaths = (await archivesOfMaster([archive])).flatMap(({ listed }) => listed);
-  const { backup, files } = await readArchivedFiles(
-    archive,
-    manifestPaths.filter((path) => listedPaths.includes(path)),
-    settings,
-  );
-  const entries = entriesToRestore(backup.entries, paths, privateFolders);
-  const { machine: seen, differences } = await diffAgainstHost(host, entries, root);
-  const doubt = whyNotSameMachine(seen, machine);
-  if (doubt !== undefined)
-    throw new Refusal("restore-other-machine", {
-      summary: `${host.name} is not the machine that this restore was planned for.`,
-      details: `No files were restored, because ${doubt}.`,
-      fix: `Check that the address of ${host.name} leads to the right machine.`,
-    });
-  const commonOptions = { backup, folder: posix.join(settings.backup.directory, host.name), run, root };
-  await restoreFiles(host, {
-    ...commonOptions,
-    decryption: decryptionOptionsFor(settings.backup.identity),
-    differences,
-  });
-  const folders = [...entries.files, ...differences.map(({ entry }) => entry)].filter(({ type }) => type === "folder");
-  const stdin = linksInput([...new Set(folders), ...entries.links], run);
-  await host.run(linksScript(root), {
-    what: `restoring ${pluralize(entries.links.length, "link")} from the backup`,
-    deadline: 300,
-    stdin,
-  });
-  // If the archive has both an enabled and a disabled copy of a manifest, use the enabled copy.
-  const filesByName = new Map(files.toReversed().map((file) => [posix.basename(file.entry.path), file]));
-  const manifests = [...filesByName]
-    .toSorted(([a], [b]) => Number(hasApiManifest([a])) - Number(hasApiManifest([b])))
-    .map(([name, { entry, bytes }]) => ({
-      entry: { ...entry, path: `${masterPaths.disabled.slice(1)}/${name}` },
-      bytes,
-    }));
-  for (const manifest of manifests) {
-    const { differences } = await diffAgainstHost(host, { folders: [], files: [manifest.entry] }, root);
-    await restoreFiles(host, { ...commonOptions, decryption: {}, tarBuffer: await packAsTar([manifest]), differences });
-  }
+  const { backup, files } = await readListedFiles(archive, manifestPaths, options.settings);
+  await unpackFiles(host, { backup, files, entries: entriesToRestore(backup.entries, paths, privateFolders) }, options);
 }

@@ -1,6 +1,6 @@
 /**
- * Searches the cluster's objects for references to leaving hosts. Only object names and keys leave the host, never
- * values, which is why this search has its own template. A missing namespace or kind is not an error.
+ * Searches the cluster's objects for references to leaving hosts. Only object names, keys and etcd URLs leave the
+ * host, which is why this search has its own template. A missing namespace or kind is not an error.
  */
 import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
 import { leaseNames } from "../api/leases.ts";
@@ -10,9 +10,7 @@ import { inParallelShell, withFramedOutput } from "../host/framed-output.ts";
 import type { HostPatterns } from "../host/patterns.ts";
 import { parseFramedOutput } from "../host/sections.ts";
 
-/** An object that refers to a leaving host. */
-export interface ObjectMention {
-  readonly leaving: string;
+export interface ObjectField {
   /** The object's kind, such as `Endpoints` or `ConfigMap`. It is `object` if the API did not report a kind. */
   readonly kind: string;
   /** The object's namespace, or empty for a cluster-scoped object. */
@@ -22,8 +20,15 @@ export interface ObjectMention {
   readonly key: string;
 }
 
+/** An object that refers to a leaving host. */
+export type ObjectMention = ObjectField & { readonly leaving: string };
+
+/** The etcd URLs of the service catalog or of Calico. No run edits them. */
+export type EtcdList = ObjectField & { readonly urls: readonly string[] };
+
 export interface ClusterLeftovers {
   readonly named: readonly ObjectMention[];
+  readonly etcdLists?: readonly EtcdList[];
   /** An error message for each query that failed. */
   readonly unknown: readonly string[];
 }
@@ -96,6 +101,14 @@ const consoleQueries: readonly ObjectQuery[] = [
 /** A sed script that reduces a lease's `host_uuid` identity to the host name, so that the name can be matched. */
 const holderToHostSed = String.raw`s/|leader|.*"holderIdentity":"\([^"]*\)".*/|leader|\1/; s/[_-][0-9a-f]\{8\}-[0-9a-f-]*$//`;
 
+/** Prints the lists of etcd URLs. A list with anything else, such as a password or a variable, stays on the host. */
+const etcdListsAwk = String.raw`$2 == "kube-service-catalog" && /--etcd-servers/ || $3 == "calico-config" && $4 == "etcd_endpoints" {
+  gsub(/\\./, "?"); n = split($0, word, "\""); urls = ""
+  for (i = 2; i < n; i += 2)
+    if ($4 != "args" || word[i - 2] == "--etcd-servers" || sub(/^--etcd-servers=/, "", word[i])) urls = urls "," word[i]
+  if (urls ~ /^(, *(https?:\/\/([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]+)?\/?)?)+$/) print "list", $1 "|" $2 "|" $3 "|" $4 "|" urls
+  else print "unknown " $3 " -n " $2 ": its etcd endpoints are not a plain list of URLs" }`;
+
 const queriesShell = (items: readonly ObjectQuery[]): string =>
   items.map(({ what, args }) => sh`ask ${what} ${args}`).join("\n  ");
 
@@ -117,6 +130,7 @@ ask() { what=$1; shift
   if ! answer=$(if [ "$1" = leases ]; then shift; get_leases "$@"; else o get "$@"; fi 2>&1); then
     case $answer in *"have a resource type"*|*NotFound*) return ;; esac
     echo "unknown $what: $(printf '%s\\n' "\${answer:-no response}" | tail -n 1 | head -c 300)"; return; fi
+  printf '%s\\n' "$answer" | awk -F '|' ${quote(etcdListsAwk)}
 ${filterCommands.join("\n")}
 }
 leftovers() {
@@ -127,22 +141,25 @@ leftovers() {
 part cluster leftovers`);
 }
 
+const resultLine =
+  /^(?:named (\d{1,4})|list) ([^|]{0,100})\|([a-z0-9.-]{1,253})\|([^|]{1,253})\|([^|]{1,253})(?:\|([\w ,.:/[\]-]+))?$/;
+
 export function parseClusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
   const text = parseFramedOutput(stdout).text("cluster");
   const lines = text.split("\n").slice(0, 1000);
-  const mentions = lines.flatMap((line): ObjectMention | [] => {
-    const [, n = "", kind = "", namespace = "", name = "", key = ""] =
-      /^named (\d{1,4}) ([^|]{0,100})\|([a-z0-9.-]{1,253})\|([^|]{1,253})\|([^|]{1,253})$/.exec(line) ?? [];
+  const [mentions, lists]: [ObjectMention[], EtcdList[]] = [[], []];
+  for (const line of lines) {
+    const [, n, kind = "", namespace = "", name = "", key = "", urls] = resultLine.exec(line) ?? [];
     const host = leaving[Number(n)];
-    if (host === undefined || name === "") return [];
-    return {
-      leaving: host,
+    const field = {
       kind: /^[A-Za-z]+$/.test(kind) ? kind : "object",
       namespace: namespace === "-" ? "" : namespace,
       name: escapeControls(name),
       key: escapeControls(key),
     };
-  });
+    if (urls !== undefined) lists.push({ ...field, urls: urls.match(/[^, ]+/g) ?? [] });
+    else if (host !== undefined && name !== "") mentions.push({ leaving: host, ...field });
+  }
   const errors = lines.flatMap((line) =>
     line.startsWith("unknown ") ? lastLines(escapeControls(line.slice(8)), 1) : [],
   );
@@ -151,6 +168,7 @@ export function parseClusterLeftovers(stdout: string, leaving: readonly string[]
     items.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   return {
     named: sortByJson(mentions.slice(0, maxMatches)),
+    ...(lists.length > 0 && { etcdLists: sortByJson(lists) }),
     unknown: [
       ...sortByJson(errors),
       ...(mentions.length > maxMatches ? [tooManyMatches(maxMatches)] : []),

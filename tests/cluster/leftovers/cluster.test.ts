@@ -69,7 +69,7 @@ describe("the search of the cluster's objects", () => {
   });
 
   for (const shell of shells) {
-    it(`${shell}: finds each object and key, ignores similar host names, and returns no value`, async () => {
+    it(`${shell}: finds each object and key, ignores similar host names, and returns no value but etcd URLs`, async () => {
       fakeOc(`case "$*" in ${answers.join("\n")} esac`);
       const { code, stdout, stderr } = await host.run(clusterLeftoversScript(patterns), shell);
       assert.deepEqual([code, stderr], [0, ""]);
@@ -93,7 +93,7 @@ describe("the search of the cluster's objects", () => {
         ],
       );
       assert.deepEqual(unknown, []);
-      assert.doesNotMatch(decodeProbeOutput(stdout), /LABCANARY|192\.168/);
+      assert.doesNotMatch(decodeProbeOutput(stdout), /LABCANARY|192\.168\.55\.\d+(?![\d:])/);
     });
     it(`${shell} accepts the script's syntax`, () =>
       assert.equal(syntaxErrorsOf(clusterLeftoversScript(patterns), shell), ""));
@@ -117,6 +117,41 @@ describe("the search of the cluster's objects", () => {
     assert.equal(unknown.length, 12);
     assert.equal(unknown.at(-3), "endpoints -n default: Unable to connect to the server: \\x1b[31mEOF");
   });
+});
+
+describe("the lists of etcd members", () => {
+  const [a, b] = [`https://${m1}:2379`, "https://[fd00::1]:2379"];
+  const catalog = (args: string): string =>
+    `DaemonSet|kube-service-catalog|apiserver|args|"apiserver" ${args} "LABCANARY" `;
+  const calico = (value: string, key = "etcd_endpoints"): string =>
+    `ConfigMap|kube-system|calico-config|${key}|"${value}"`;
+  const cases: readonly (readonly [title: string, line: string, expected: readonly string[] | "unknown" | "none"])[] = [
+    ["a flag and its value", catalog(`"--etcd-servers" "${a},${b}"`), [a, b]],
+    ["a flag with =", catalog(`"--etcd-servers=${a}"`), [a]],
+    ["a repeated flag", catalog(`"--etcd-servers" "${a}" "--etcd-servers=${b}"`), [a, b]],
+    ["quotes and bars in another argument", catalog(String.raw`"x\"|y" "--etcd-servers" "${a}"`), [a]],
+    ["Calico's endpoints", calico(`${a}, ${b}`), [a, b]],
+    ["another key of Calico", calico("https://LABCANARY", "typha"), "none"],
+    ["a container without the flag", catalog('"-v"'), "none"],
+    ["a password", calico(`${a},https://root:LABCANARY@${m3}:2379`), "unknown"],
+    ["a query", calico(`${a}/?token=LABCANARY`), "unknown"],
+    ["a variable", catalog('"--etcd-servers" "$(ETCD)"'), "unknown"],
+    ["a shell command", catalog(`"exec apiserver --etcd-servers ${a}"`), "unknown"],
+  ];
+  for (const [title, line, expected] of cases)
+    it(`${title}, if no host leaves`, async () => {
+      host.file("list", `${line}\n`);
+      fakeOc(`case "$*" in *${line.includes("calico") ? "calico" : "catalog"}*) cat "$HERE/list" ;; esac`);
+      const { stdout } = await host.run(clusterLeftoversScript([]));
+      const { etcdLists, unknown } = parseClusterLeftovers(stdout, []);
+      const [kind, namespace, name, key] = line.split("|");
+      assert.deepEqual(
+        etcdLists,
+        typeof expected === "string" ? undefined : [{ kind, namespace, name, key, urls: expected }],
+      );
+      assert.equal(unknown.length, expected === "unknown" ? 1 : 0);
+      assert.doesNotMatch(decodeProbeOutput(stdout), /LABCANARY/);
+    });
 });
 
 describe("parsing malformed output", () => {

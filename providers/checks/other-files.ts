@@ -5,6 +5,7 @@ import { masterPaths } from "../cluster/paths.ts";
 import { allWithRole, stayingAs } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, capitalizeReason, catchRefusals } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
+import { establishedMasters, incomingMembers } from "../engine/model/joining.ts";
 import { clusterPlanners } from "../engine/model/resource-plans.ts";
 import { observedNodes } from "../engine/model/world.ts";
 import { pluralize } from "../engine/pages/layout.ts";
@@ -12,9 +13,11 @@ import { formatHosts } from "../engine/pages/outline.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
 import { describeUnreachable, ifReachable, isReachable } from "../formats/facts.ts";
+import { parseFlannelEndpoints } from "../formats/flanneld.ts";
 import { findUnmarkedComments } from "../formats/shell-assignments.ts";
 import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
+import { urlsToAdd } from "./etcd/client-lists.ts";
 import { withLoneServersAccepted } from "./load-balancers.ts";
 
 export const checkUnreachableNodes: PreflightCheck = (world) => ({
@@ -31,7 +34,15 @@ export const checkUnreachableNodes: PreflightCheck = (world) => ({
 export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
   const steps = undefinedIfRefused(() => planFlannel(world, change)) ?? [];
   const removedHosts = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
-  if (removedHosts.length === 0) return {};
+  const [peer = ""] = Object.keys(establishedMasters(change));
+  const peerText = ifReachable(world.hosts[peer])?.files.flanneld?.text ?? "";
+  const endpoints = undefinedIfRefused(() => parseFlannelEndpoints(peerText)) ?? [];
+  const urls = urlsToAdd(endpoints, incomingMembers(change), world, change).join(", ");
+  const effects = [
+    ...(removedHosts.length > 0 ? [`keep ${formatHosts(removedHosts, change)}`] : []),
+    ...(urls === "" ? [] : [`not get ${urls}`]),
+  ];
+  if (effects.length === 0) return {};
   const declared = Object.keys(allWithRole(change, "node")).map((name) => identityOf(name, change));
   const knownAliases = new Set(declared.flatMap(({ name, addresses }) => [name, ...addresses]).map(canonicalAddress));
   const undeclaredNodes = observedNodes(world)
@@ -44,7 +55,7 @@ export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
   const nodes = `${pluralize(undeclaredNodes.length, "node")} (${truncatedList(undeclaredNodes, 3)})`;
   return {
     left: [
-      `flannel on ${nodes} will keep ${formatHosts(removedHosts, change)} as an etcd endpoint. This run only edits the nodes in \`openshift-masters:nodes\`. Add each node to that list before you apply this change, or edit ${masterPaths.flanneld} on each node manually.`,
+      `flannel on ${nodes} will ${effects.join(" and will ")} as an etcd endpoint. This run only edits the nodes in \`openshift-masters:nodes\`. Add each node to that list before you apply this change, or edit ${masterPaths.flanneld} on each node manually.`,
     ],
   };
 };

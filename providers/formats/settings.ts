@@ -172,6 +172,7 @@ const riskForms = [
   "writes-lost:<name>",
   "login-lost:<name>",
   "no-host-left:<workload>",
+  "etcd-list:<object>",
   "machine-changed:<name>[:<id>]",
   "member-changed:<name>[:<id>]",
   "balancer-forgotten:<name>",
@@ -397,7 +398,7 @@ export const settingsSchema = z.strictObject({
       z
         .string()
         .regex(
-          /^(below-three-masters|even-members|one-master|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|stuck-pods|lost-replicas|egress-lost|address-lost|key-lost|writes-lost|login-lost|no-host-left|balancer-forgotten|resume):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64}(:[0-9A-Fa-f-]{36})?)?)$/,
+          /^(below-three-masters|even-members|one-master|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|stuck-pods|lost-replicas|egress-lost|address-lost|key-lost|writes-lost|login-lost|no-host-left|etcd-list|balancer-forgotten|resume):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64}(:[0-9A-Fa-f-]{36})?)?)$/,
           { error: ({ input }) => describeExpectedRisk(input) },
         ),
     )

@@ -310,7 +310,8 @@ const clusterProbes = (cluster: Cluster): ClusterProbes => ({
       })),
     );
   },
-  clusterLeftovers: (host) => throughApi(cluster, host, () => ({ named: [], unknown: [] })),
+  clusterLeftovers: (host) =>
+    throughApi(cluster, host, () => ({ named: [], etcdLists: cluster.etcdLists, unknown: [] })),
 });
 
 /** Shares the parsed inventory between runs. The key is the path, a line break, and the text. */

@@ -7,6 +7,7 @@ import type { EgressProject } from "../../providers/cluster/api/egress.ts";
 import type { ServerAddresses } from "../../providers/cluster/api/storage.ts";
 import type { PersistentVolume } from "../../providers/cluster/api/volumes.ts";
 import type { PendingRequest } from "../../providers/cluster/host/certificates.ts";
+import type { EtcdList } from "../../providers/cluster/leftovers/cluster.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import type { ListedMember } from "../../providers/formats/etcd/etcdctl-output.ts";
 import type { MachineIdentity } from "../../providers/formats/machines.ts";
@@ -100,6 +101,8 @@ export class Cluster {
   services: ServiceSelector[] = [];
   /** The projects that have egress IPs. */
   projects: EgressProject[] = [];
+  /** The etcd URLs of the service catalog and of Calico. */
+  etcdLists: EtcdList[] = [];
   /** The certificate signing requests that have not been approved. */
   pendingRequests: PendingRequest[] = [];
   inventory: InventoryState = { text: emptyInventory, keptCopies: [] };

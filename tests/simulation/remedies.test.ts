@@ -341,6 +341,16 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       return stack.putLine(m3, { etcd: false });
     },
   },
+  "the service catalog lists only the leaving master's etcd member": {
+    codes: ["etcd-list-emptied"],
+    risks: ["etcd-list"],
+    provoke: async () => {
+      const stack = await adoptedStack();
+      const catalog = { kind: "DaemonSet", namespace: "kube-service-catalog", name: "apiserver", key: "args" };
+      stack.cluster.etcdLists = [{ ...catalog, urls: [`https://${m3}:2379`] }];
+      return stack.deleteLine(m3);
+    },
+  },
   "all hosts of the router leave": {
     codes: ["no-host-left", "pool-emptied"],
     risks: ["no-host-left", "lone-server"],

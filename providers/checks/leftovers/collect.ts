@@ -7,7 +7,7 @@ import {
   probeHosts,
   reachableMasters,
 } from "../../engine/lifecycle/fact-access.ts";
-import { leavesAs, stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
+import { hasOperation, leavesAs, stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { leavingPatterns } from "../../engine/model/search-patterns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -15,7 +15,7 @@ import { filterKeys } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 
-/** Collects `world.leftovers` if a host leaves. Never throws: a host that does not respond is marked `unreachable`. */
+/** Collects `world.leftovers` if a host leaves or joins. Never throws: a silent host is marked `unreachable`. */
 export function collectLeftovers(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   // Nodes do not refer to each other, so if only nodes leave, the other nodes are not searched.
   const onlyNodesLeave = leavingPatterns(world, change).every(({ name }) => isLeavingNode(name, change));
@@ -30,9 +30,10 @@ export async function searchForLeftovers(
   staying: HostAddresses,
 ): Promise<Partial<World>> {
   const patterns = leavingPatterns(world, change);
-  if (patterns.length === 0) return {};
+  if (patterns.length === 0 && !hasOperation(change, "return", "rejoin", "adoption")) return {};
   // A leaving master that remains a load balancer is not searched. Its files are kept in case it returns.
-  const hostsToSearch = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
+  // If hosts only join, only the cluster's lists of etcd members are needed.
+  const hostsToSearch = filterKeys(staying, (name) => patterns.length > 0 && !leavesAs(name, change, "master"));
   const searches = probeHosts(session, world, hostsToSearch, async (host, name) => {
     const facts = factsInAnyRole(world, name);
     if (facts === undefined)

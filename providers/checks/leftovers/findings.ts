@@ -6,7 +6,7 @@ import type { ObjectMention } from "../../cluster/leftovers/cluster.ts";
 import type { ApiClientKind, Leftover, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { FileMention, HostLeftovers, Leftovers } from "../../cluster/leftovers/host-files.ts";
 import { type AdviceContext, adviceFor, isKubeconfig } from "../../cluster/leftovers/known-files.ts";
-import { objectAdvice, objectArgs } from "../../cluster/leftovers/object-advice.ts";
+import { describeObject, objectArgs } from "../../cluster/leftovers/object-advice.ts";
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { isLeaving, leavingHostNames, sharesRole, staysAs } from "../../engine/model/change-hosts.ts";
@@ -20,6 +20,7 @@ import { addressMatcher, hostApiPort } from "../../formats/addresses.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { quote } from "../../formats/text/quote.ts";
+import { adviceForMention } from "../etcd/client-lists.ts";
 import { classifyHostsEntries, deletableLines } from "../hosts-file/verdicts.ts";
 import { apiUrlChooser } from "./api-url.ts";
 
@@ -73,7 +74,7 @@ export function leftoverFindings(world: World, change: Change, plans: ResourcePl
     return [...serverFindings, ...others];
   });
   const objectFindings = isReachable(leftovers.cluster)
-    ? leftovers.cluster.named.map((mention) => objectFinding(mention, removals))
+    ? leftovers.cluster.named.map((mention) => objectFinding(mention, removals, world, change))
     : [];
   const masters = onlyLeavingAs(change, "master");
   return [
@@ -178,8 +179,8 @@ function clientUsingName(
 const hasStep = (removals: RemovalSteps, type: string, matches: (step: Step) => boolean): boolean =>
   removals.some((plan) => plan.type === type && plan.steps.some(matches));
 
-function objectFinding(mention: ObjectMention, removals: RemovalSteps): Leftover {
-  const { leaving, kind, namespace, name, key } = mention;
+function objectFinding(mention: ObjectMention, removals: RemovalSteps, world: World, change: Change): Leftover {
+  const { leaving, namespace, name, key } = mention;
   const outcome = ((): FindingOutcome => {
     if (namespace === "default" && name === "kubernetes" && key === "addresses")
       return hasStep(removals, "ServiceEndpoints", (step) => step.do === "await-endpoints")
@@ -193,10 +194,9 @@ function objectFinding(mention: ObjectMention, removals: RemovalSteps): Leftover
         : {
             left: "The retired host still holds this leader lease. Another host should take the lease over within a minute. If none does, the component has no active leader, so check the logs of the controllers on the remaining masters.",
           };
-    return { left: objectAdvice(mention) };
+    return { left: adviceForMention(mention, world, change) };
   })();
-  const objectName = namespace === "" ? name : `${namespace}/${name}`;
-  return { leaving, on: "the cluster", what: `${kind} ${objectName} (${key})`, lines: [], outcome };
+  return { leaving, on: "the cluster", what: `${describeObject(mention)} (${key})`, lines: [], outcome };
 }
 
 function nodeFindings(world: World, change: Change, removals: RemovalSteps): Leftover[] {

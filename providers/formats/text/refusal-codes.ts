@@ -62,6 +62,7 @@ const codesBySection = {
     "etcd-down",
     "no-etcd-host-left",
     "etcd-undeclared",
+    "etcd-list-emptied",
     "versions-differ",
     "data-differs",
     "member-query-failed",

@@ -12,6 +12,7 @@ import { checkDependents, checkReturningEgress } from "../../checks/dependents/c
 import { refusalsOfCauses } from "../../checks/finding-refusals.ts";
 import { diagnoseCluster } from "../../checks/diagnosis/diagnose.ts";
 import { checkDrains, checkTerminatingPods } from "../../checks/drain.ts";
+import { checkEtcdLists } from "../../checks/etcd/client-lists.ts";
 import { checkEtcdRejoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";
 import { checkEtcdEndpoints, checkMembers, refuseNoRemainingEtcd } from "../../checks/etcd/members.ts";
 import { checkAlarms, checkLastMaster, checkQuorum } from "../../checks/etcd/quorum.ts";
@@ -100,6 +101,7 @@ const checks: readonly (readonly [PreflightCheck, RetiredRoles])[] = [
   [checkUndeclaredNodes, everyRole],
   [checkBackupSpace, controlPlaneRoles],
   [checkEtcdEndpoints, controlPlaneRoles],
+  [checkEtcdLists, controlPlaneRoles],
   [checkEdits, everyRole],
   [checkUnmarkedComments, controlPlaneRoles],
   [checkLeftovers, everyRole],

@@ -10,7 +10,7 @@ import { expandHome } from "../providers/remote/machine/home.ts";
 import { simulatedStack } from "../providers/remote/machine/simulation.ts";
 import { alignColumns } from "../providers/remote/record/show.ts";
 import type { Cluster } from "../simulator/model/cluster.ts";
-import { installCluster, reinstall, setPower } from "../simulator/model/install.ts";
+import { installCluster, reinstall, setPower, site } from "../simulator/model/install.ts";
 import { type Machine, isStarted } from "../simulator/model/machine.ts";
 import { parseServers } from "../simulator/model/parsed.ts";
 import { canBeSick, cureMachine, makeSick } from "../simulator/model/sickness.ts";
@@ -22,6 +22,9 @@ import { withProgress } from "../tools/progress.ts";
 import { writeDemoFiles } from "./demo/files.ts";
 import { UnknownSubcommand, resolveUserPath, optionParser } from "./options.ts";
 import { enterSimulation, isSimulation, projectFolder, suggestRun } from "./project.ts";
+
+/** These addresses are reserved for documentation, so no machine has them. */
+const network = "192.0.2";
 
 const usageRefusal = (summary: string, fix: string): Refusal =>
   new Refusal("usage", { summary: escapeControls(summary), fix });
@@ -35,6 +38,17 @@ function giveFault(cluster: Cluster, machine: Machine, name: string): void {
       `Choose one of these: ${possible.join(", ")}.`,
     );
   makeSick(cluster, machine, sickness);
+}
+
+/** Installs an empty machine for a new master, and returns its entry. Higher numbers would get a node's address. */
+function createMachine(cluster: Cluster, wanted: string): string {
+  const unused = [4, 5, 6, 7, 8, 9].map(site.master).filter(({ name }) => !cluster.usedNames.includes(name));
+  const host = unused.find(({ name }) => shortName(name) === shortName(wanted));
+  const names = unused.map(({ name }) => shortName(name)).join(", ");
+  const fix = names ? `Choose one of these: ${names}.` : `To start again, run \`${cliCommand("demo", "reset")}\`.`;
+  if (host === undefined) throw usageRefusal(`A new machine cannot have the name ${wanted}.`, fix);
+  const { name, address } = reinstall(cluster, { ...host, address: host.address.replace(/.*(?=\.)/, network) });
+  return `    ${name}: { address: ${address} }`;
 }
 
 const hostActions: Readonly<Record<string, (cluster: Cluster, machine: Machine, fault: string) => unknown>> = {
@@ -67,7 +81,11 @@ export async function demoCommand(args: readonly string[]): Promise<number> {
   const project = new SimulatedProject(projectFolder());
   if (verb === "reset") await adoptNewCluster(project);
   const cluster = project.loadCluster();
-  if (action !== undefined) {
+  if (verb === "create") {
+    const entry = createMachine(cluster, operands[0] ?? "");
+    project.saveCluster(cluster);
+    console.log(`To build a master on the new machine, add this to openshift-masters:masters:\n\n${entry}\n`);
+  } else if (action !== undefined) {
     const machines = (verb === "break" ? operands.slice(0, 1) : operands).map((name) => findHost(cluster, name));
     const off = machines.find(({ powered }) => !powered && ["break", "cure"].includes(verb));
     if (off)
@@ -108,8 +126,7 @@ ${manualLink("docs/tutorial.md")}`);
 }
 
 async function adoptNewCluster(project: SimulatedProject): Promise<void> {
-  // These addresses are reserved for documentation, so no machine has them.
-  project.reset(installCluster({ network: "192.0.2" }));
+  project.reset(installCluster({ network }));
   suggestRun({}, project.folder);
   const config = readFileSync(project.configFile, "utf8");
   const adopt = async (): Promise<void> => {

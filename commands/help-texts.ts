@@ -176,6 +176,7 @@ export const ownCommandHelp = {
       "cure <host>…": "Repair the fault.",
       "power-off <host>…": "Cut the power.",
       "power-on <host>…": "Start the machine again.",
+      "create <host>": "Create an empty machine for a new master, with a name from master-4 to master-9.",
       "reinstall <host>…": "Replace a master's machine with an empty one that has the same name and address.",
       show: "Show each host, and the quorum.",
       reset: "Start again with a healthy cluster. This deletes the project's configuration, state and audit record.",

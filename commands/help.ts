@@ -81,8 +81,8 @@ export function helpOf(name: CommandName): string {
 }
 
 export const generalHelp = (): string =>
-  `Retire, restore and replace the masters of an OpenShift Container Platform 3.11
-cluster by editing the stack configuration.
+  `Retire, move, restore and replace the masters of an OpenShift Container Platform
+3.11 cluster by editing the stack configuration.
 
 Usage:
   ${commandStart("<command>")} [options]

@@ -67,7 +67,7 @@ async function follow(section: string): Promise<string> {
   return outputs;
 }
 
-const [start = "", first = "", second = "", third = ""] = readFileSync(
+const [start = "", first = "", second = "", third = "", fourth = ""] = readFileSync(
   join(checkoutRoot, "docs/tutorial.md"),
   "utf8",
 ).split(/^## /m);
@@ -90,17 +90,32 @@ describe("the tutorial", () => {
     );
   });
 
-  it("retires a sick first master", async () => {
+  it("moves a master", async () => {
     assert.match(
       await follow(second),
+      /master-4.example.com is added[^]*\nmaster-0 +on +- +- +- +- +-\n[^]*\nmaster-4 +on +member +ready +listed +Ready +yes\n/,
+    );
+  });
+
+  it("creates a machine only with an unused master's name", async () => {
+    for (const name of ["master-0", "master-4", "master-13", "node-5"]) {
+      const { code, output } = await run(project, `npx openshift-masters demo create ${name}`);
+      assert.notEqual(code, 0, output);
+      assert.match(output, /cannot have the name[^]*Choose one of these: master-5, /);
+    }
+  });
+
+  it("retires a sick first master", async () => {
+    assert.match(
+      await follow(third),
       /Saved CAs: \/etc[^]*copy CAs[^]*master-0.example.com is retired[^]*3 of 3 masters/,
     );
   });
 
   it("recovers a lost quorum, and replaces the lost masters", async () => {
-    const offered = /^npx .* --from-member.*/m.exec(third)?.[0] ?? assert.fail();
+    const offered = /^npx .* --from-member.*/m.exec(fourth)?.[0] ?? assert.fail();
     const inOrder = ["lost its quorum", offered, "The API accepts writes", "4 of 4 etcd members healthy"];
-    assert.match(await follow(third), new RegExp(inOrder.join("[^]*")));
+    assert.match(await follow(fourth), new RegExp(inOrder.join("[^]*")));
   });
 
   it("names the line of a wrong indentation, and a host that is not off as declared", async () => {

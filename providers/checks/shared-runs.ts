@@ -94,7 +94,8 @@ export function combineOperations(
     if (!listingKinds.includes(kind) || !(hasOtherWork || isAfterReturn)) continue;
     const hasWork = !isReturn(operation) || isMissingFromLists(name, input) || isDisabledInPools(name, input);
     // The master already works, so adding it to host lists and pools can wait until the more urgent work is done.
-    const mustWait = hasKind("replacement") || isAfterReturn;
+    const isMoveUndone = operation.kind === "addition" && hasKind(...returnKinds);
+    const mustWait = hasKind("replacement") || isAfterReturn || isMoveUndone;
     if (!hasWork) updates.set(operation.id, settleOperation(operation, input));
     else if (mustWait) updates.set(operation.id, { state: "waiting" });
     else if (isReturn(operation) && !hasKind(...returnKinds)) updates.set(operation.id, onlyListEdits);
@@ -133,7 +134,9 @@ function asRunOperation(entry: ListedOperation, input: DecisionInput): RunOperat
   const { name, role, operation } = entry;
   const kind = operationPhase(entry, input);
   const storedOperation = input.ledger.hosts[name]?.operations?.[role];
-  const hasStarted = storedOperation?.state === "open" || storedOperation?.id === operation.id;
+  // Calling an addition off can wait, because the new master can be finished.
+  const isOpen = storedOperation?.state === "open" && storedOperation.kind !== "addition";
+  const hasStarted = isOpen || storedOperation?.id === operation.id;
   // In the first run, any retirement was begun by an earlier run whose Pulumi state is lost, so it is not new.
   const isNew = !hasStarted && !input.isFirstRun && !editsOnlyLists(operation);
   const facts = input.world.hosts[name];

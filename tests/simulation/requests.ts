@@ -6,7 +6,7 @@ import { announcesSecondRun, checkNothingLeft } from "../harness/invariants/seco
 import { describeViolation } from "../harness/invariants/violation.ts";
 import { addMaster, reinstall, site } from "../../simulator/model/install.ts";
 import type { Stack } from "../harness/stack.ts";
-import { masterName, nodeName } from "./support.ts";
+import { declareNewMaster, masterName, nodeName } from "./support.ts";
 
 /** The two operations of a pair use different hosts: `n` is 0 for the first, and 1 for the second. */
 interface OperationRequest {
@@ -34,6 +34,8 @@ export const requestedOperations: Readonly<Record<string, OperationRequest>> = {
       ),
   },
   "an adoption": { request: (stack, n) => stack.putLine(addMaster(stack.cluster, site.master(5 + n)).name) },
+  "an addition": { request: (stack, n) => declareNewMaster(stack, 7 + n) },
+  "a move": { request: (stack, n) => retire(declareNewMaster(stack, 7 + n), n) },
 };
 
 /** Runs `up`, follows the advice of any refusal, and then requests again whatever that advice postponed. */

@@ -22,7 +22,9 @@ const places = [
 ];
 
 const subjectOf = (operation: string, n: number): string =>
-  operation === "a node's retirement" ? nodeName(n) : masterName(operation === "an adoption" ? 5 + n : 3 * n);
+  ({ "a node's retirement": nodeName(n), "an adoption": masterName(5 + n), "an addition": masterName(7 + n) })[
+    operation
+  ] ?? masterName(3 * n);
 
 /** @returns whether the run was accepted without further advice */
 async function finish(stack: Stack, accepted: Stack["config"]): Promise<boolean> {

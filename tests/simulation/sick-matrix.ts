@@ -15,14 +15,16 @@ type Row = readonly [
   restore: Cell,
   replace: Cell,
   adopt: Cell,
+  add: Cell,
+  move: Cell,
 ];
 
 const none: Cell = ["", ""];
 const alarmInRemoval: Cell = ["member-alarm", "member-alarm"];
 const cutOff: Cell = ["host-cut-off", "member-unhealthy"];
-const everywhere = (cell: Cell): Row => [cell, cell, cell, cell, cell, cell, cell];
+const everywhere = (cell: Cell): Row => [cell, cell, cell, cell, cell, cell, cell, cell, cell];
 
-/** The remaining API servers restart only after a retirement, a member's removal or an adoption. */
+/** The remaining API servers restart only if a master or a member leaves, or a master is new. */
 const podsRow = (code: RefusalCode): Row => [
   [code, code],
   [code, ""],
@@ -31,6 +33,8 @@ const podsRow = (code: RefusalCode): Row => [
   [code, ""],
   [code, ""],
   ["", code],
+  [code, code],
+  [code, code],
 ];
 
 /** A node's retirement and a replacement edit no file on a remaining master. */
@@ -42,31 +46,46 @@ const diskRow = (code: RefusalCode): Row => [
   [code, code],
   [code, ""],
   [code, code],
+  [code, code],
+  [code, code],
 ];
 
-/** A failed member can be removed, but cannot be adopted. */
-const memberRow = everywhere(["", "member-unhealthy"]).with(6, ["member-unhealthy", "member-unhealthy"]);
+/** A failed member can be removed, but cannot be adopted or moved. */
+const memberRow = everywhere(["", "member-unhealthy"])
+  .with(6, ["member-unhealthy", "member-unhealthy"])
+  .with(8, ["addition-not-alone", "member-unhealthy"]);
 
 export const sickMatrix: Record<Sickness, readonly Cell[]> = {
-  "commands-fail": (["leaving", "leaving", "host", "host", "restore", "host", "host"] as const).map((who) => [
-    `${who}-unreachable`,
-    "host-unreachable",
-  ]),
-  "kubelet-stopped": podsRow("node-service-stopped").with(4, none).with(5, none),
+  "commands-fail": everywhere(["host-unreachable", "host-unreachable"])
+    .with(0, ["leaving-unreachable", "host-unreachable"])
+    .with(1, ["leaving-unreachable", "host-unreachable"])
+    .with(4, ["restore-unreachable", "host-unreachable"])
+    .with(8, ["addition-not-alone", "host-unreachable"]),
+  "kubelet-stopped": podsRow("node-service-stopped").with(4, none).with(5, none).with(7, ["", "node-service-stopped"]),
   "kubelet-crashing": podsRow("node-service-stopped"),
   "dockerd-hung": podsRow("runtime-down"),
   "containerd-hung": podsRow("runtime-down"),
   "disk-full": diskRow("disk-full"),
   "disk-read-only": diskRow("disk-read-only"),
   "etcd-damaged": memberRow,
-  "etcd-nospace": everywhere(["etcd-alarm", "etcd-alarm"]).with(0, alarmInRemoval).with(2, alarmInRemoval),
-  "api-down": everywhere(["api-not-ready", "api-not-ready"]).with(0, ["", "api-not-ready"]),
+  "etcd-nospace": everywhere(["etcd-alarm", "etcd-alarm"])
+    .with(0, alarmInRemoval)
+    .with(2, alarmInRemoval)
+    .with(8, alarmInRemoval),
+  "api-down": everywhere(["api-not-ready", "api-not-ready"])
+    .with(0, ["", "api-not-ready"])
+    .with(8, ["addition-not-alone", "api-not-ready"]),
   "etcd-cert-expired": memberRow
     .with(3, ["etcd-certificate-expiry", "member-unhealthy"])
     .with(4, ["restore-outdated", "member-unhealthy"]),
   "mount-hung": everywhere(none),
   "stray-manifest": podsRow("manifest-duplicate").with(3, none),
-  partitioned: memberRow.with(2, ["api-not-ready", "member-unhealthy"]).with(3, cutOff).with(4, cutOff).with(5, cutOff),
+  partitioned: memberRow
+    .with(2, ["api-not-ready", "member-unhealthy"])
+    .with(3, cutOff)
+    .with(4, cutOff)
+    .with(5, cutOff)
+    .with(7, cutOff),
 };
 
 /** Previews the retirement of master-3 of four, and returns the sorted codes of its refusals. */

@@ -72,13 +72,15 @@ export function filesOfSite({ machines, inventory }: Cluster, ...except: readonl
 /**
  * Kills the stack's next `up` before each of its steps in turn, each time on a copy of the stack.
  * @param afterKill called after each kill, with the killed run and an uninterrupted run
+ * @param sample chooses the positions of the steps
  */
 export async function afterEachKill(
   start: Stack,
   afterKill: (stack: Stack, killed: Run, uninterrupted: Run) => Promise<void>,
+  sample: (positions: readonly number[]) => readonly number[] = sampleOf,
 ): Promise<void> {
   const uninterrupted = await quickUp(start.copy());
-  for (const at of sampleOf([...uninterrupted.steps.keys()])) {
+  for (const at of sample([...uninterrupted.steps.keys()])) {
     const stack = start.copy();
     await afterKill(stack, await quickUp(stack, killAt(at)), uninterrupted).catch((cause: unknown) => {
       throw new Error(`after a kill before step ${at}, ${uninterrupted.steps[at]?.do ?? ""}`, { cause });

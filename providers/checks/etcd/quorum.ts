@@ -21,7 +21,7 @@ import {
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
 import { stayingEtcdHosts } from "../../engine/model/identity.ts";
-import { currentEtcdMembers, hasMember, memberRemovalInput } from "../../engine/model/members.ts";
+import { acceptedCountRisks, currentEtcdMembers, hasMember, memberRemovalInput } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { isReachable } from "../../formats/facts.ts";
@@ -46,7 +46,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   const left = [
     ...(isCountChecked || !leavingMasters(change).some((name) => hadMember(world, change, name))
       ? []
-      : refuseRiskyCount(quorumAfter.members, change.settings.acknowledge)),
+      : refuseRiskyCount(quorumAfter.members, acceptedCountRisks(change))),
     ...(quorumAfter.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
   ];
   const isQuorumLost = currentQuorum.tolerance < 0 && allMembers.some(({ name }) => isLeaving(name, change));

@@ -25,9 +25,9 @@ import { isNodeRestored } from "../../engine/model/joining.ts";
 import { currentEtcdMembers, hasMember } from "../../engine/model/members.ts";
 import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import { pendingArchive } from "../../engine/model/returns.ts";
-import { type Change, type World, observedNode, observedNodes } from "../../engine/model/world.ts";
+import { type Change, type Observation, type World, observedNode, observedNodes } from "../../engine/model/world.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
-import { ifReachable } from "../../formats/facts.ts";
+import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { machineOf } from "../../formats/machines.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
@@ -122,14 +122,28 @@ export function refuseUnsafeMove(world: World, change: Change): Refusal[] {
   return [new Refusal("addition-not-alone", explanation, { about: name, remedies: ["delete-entry"] })];
 }
 
-/** Checks the new master's present facts. Every other check sees the cluster as it will be with that master. */
-export function checkAddition(world: World, change: Change, plans: ResourcePlans): Partial<PreflightResult> {
+/**
+ * Checks the new master's present facts.
+ * @param general the results of all other checks, which see the cluster as it will be with that master
+ */
+export function withAdditionChecks(
+  general: PreflightResult,
+  { world, change }: Observation,
+  before: HostAddresses | undefined,
+  plans: ResourcePlans,
+): PreflightResult {
+  // A machine that cannot be reached may be empty, so it is no use to list everything that the cluster lacks of it.
+  const unseen = general.refusals.filter(
+    ({ code, host }) => code === "host-unreachable" && before && !(host in before) && !observedNode(host, world),
+  );
+  if (unseen.length > 0) return { ...general, refusals: unseen, transient: [] };
   const name = masterToBuild(change);
   const facts = ifReachable(world.hosts[name ?? ""]);
-  if (name === undefined || facts === undefined || isNodeRestored(name, world, change)) return {};
+  if (name === undefined || facts === undefined || isNodeRestored(name, world, change)) return general;
   const host = { name, facts, hasEtcd: returningHosts(change)[name]?.roles.includes("etcd") === true, verb: "added" };
   const joins = host.hasEtcd && hasMember(name, world, change) === false;
   const result = mergeCheckResults([
+    general,
     checkSiteForNewMaster(name, world, change),
     checkSickHosts(
       { ...world, fitness: filterKeys(world.fitness ?? {}, (each) => each === name) },

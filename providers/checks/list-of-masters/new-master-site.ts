@@ -121,6 +121,7 @@ function* refuseUnpreparedMachine(name: string, { sibling, renames }: Derivation
     !isNamed &&
       `Its host name is ${identity.hostname}. Run \`hostnamectl set-hostname ${quote(name)}\` on it, or correct its entry.`,
     !openssl && "It has no openssl.",
+    identity.hostname.length > 52 && "Its host name exceeds the 52 characters that fit into its kubelet's certificate.",
     own &&
       own.source !== address &&
       `It reaches ${sibling} from ${own.source}, which must be the \`address\` of its entry.`,

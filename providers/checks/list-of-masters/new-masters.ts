@@ -4,6 +4,7 @@ import {
   adoptedMasters,
   allWithRole,
   leavesAs,
+  newMasters,
   stayingHosts,
   stayingMasters,
   staysAs,
@@ -44,18 +45,19 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
         { about: what },
       ),
   );
-  const newMasters = stayingMasters(change).filter((name) => before === undefined || !(name in before));
+  const declared = stayingMasters(change).filter((name) => before === undefined || !(name in before));
   const etcdGroupNotes = stayingMasters(change).flatMap((name) => etcdGroupAdvice(name, world, change));
-  if (newMasters.length === 0) return { transient: queryRefusals, left: etcdGroupNotes };
+  if (declared.length === 0) return { transient: queryRefusals, left: etcdGroupNotes };
   return {
-    refusals: newMasters.flatMap((name) => [...refuseIncompleteMaster(name, world, change)]),
+    refusals: declared.flatMap((name) => [...refuseIncompleteMaster(name, world, change)]),
     transient: queryRefusals,
-    // A retirement corrects `masterCount` and the etcd URLs, so wrong counts are reported only if no host leaves.
-    notes: noHostLeaves(change)
-      ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])
-      : [],
+    // A retirement or an addition corrects `masterCount` and the etcd URLs.
+    notes:
+      noHostLeaves(change) && newMasters(change).length === 0
+        ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])
+        : [],
     left: [
-      ...(before === undefined ? [] : newMasters.flatMap((name) => missingFlannelNotes(name, world, change))),
+      ...(before === undefined ? [] : declared.flatMap((name) => missingFlannelNotes(name, world, change))),
       ...etcdGroupNotes,
     ],
   };

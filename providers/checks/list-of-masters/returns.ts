@@ -21,15 +21,15 @@ import {
   newOperation,
   onlyListEdits,
 } from "../../engine/ledger/ledger.ts";
-import { withReturning } from "../../engine/model/change-edits.ts";
-import { staysAs } from "../../engine/model/change-hosts.ts";
+import { withAdoptions, withReturning, withStaying } from "../../engine/model/change-edits.ts";
+import { stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
 import { clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { hasMember } from "../../engine/model/members.ts";
 import { isOutOfPool } from "../../engine/model/pools.ts";
 import { isCutOff } from "../../engine/model/recovered-cluster.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { observedNode } from "../../engine/model/world.ts";
-import { mapValues } from "../../formats/collections.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { type MachineIdentity, describeMachineChange, machineOf } from "../../formats/machines.ts";
 import { haproxiesIn, mastersWithoutEtcd } from "../../formats/settings.ts";
@@ -42,11 +42,15 @@ import { hasLeftCluster } from "./changed-list.ts";
 type ReturnsByHost = Readonly<Record<string, ReturnOperation>>;
 
 /** Decides which masters return to the cluster and still need steps on their own host. */
-export const decideReturns = (input: DecisionInput): ReturnsByHost =>
-  mapValues(input.change.settings.masters, ({ address }, name) => {
+export function decideReturns(whole: DecisionInput): ReturnsByHost {
+  const { masters } = whole.change.settings;
+  const additions = mapValues(masters, ({ address }, name) => decideAddition(name, address, whole));
+  // A master that is not built yet has no lists from which another could be missing.
+  const built = filterKeys(stayingHosts(whole.change), (name) => !(name in additions));
+  const input = { ...whole, change: withStaying(whole.change, built) };
+  return mapValues(masters, ({ address }, name) => {
     const { lines, operations: { master: last } = {} } = input.ledger.hosts[name] ?? {};
-    const addition = decideAddition(name, address, input);
-    if (addition !== undefined) return addition;
+    if (name in additions) return additions[name];
     if (last?.kind === "retirement")
       return last.address === address ? decideRetiredReturn(name, last, input) : undefined;
     if (!input.isFirstRun && lines?.master !== address) return undefined;
@@ -60,6 +64,7 @@ export const decideReturns = (input: DecisionInput): ReturnsByHost =>
     } as const;
     return isFreshMachine(name, input) ? asArchiveRestore(name, resumedReturn, input) : resumedReturn;
   });
+}
 
 /** Finds the masters whose return is unfinished, but needs at most edits to host lists and load balancer pools. */
 export const decideUnfinishedReturns = (input: DecisionInput, activeReturns: ReturnsByHost): ReturnsByHost =>
@@ -209,8 +214,10 @@ export const isDisabledInPools = (name: string, { world, change }: DecisionInput
 /** Checks whether the master is missing from a pool, the inventory or another host's files. True if that is unknown. */
 export function isMissingFromLists(name: string, input: DecisionInput): boolean {
   const isListEdit = ({ do: what }: Step): boolean => ["edit", "balance", "restart-flannel"].includes(what);
+  const isNew = input.ledger.hosts[name]?.operations?.master?.kind === "addition";
+  const change = withAdoptions(withReturning(input.change, {}), isNew ? { [name]: { after: "addition" } } : {});
   return (
     needsAdoptionStep(name, input, isListEdit) ||
-    undefinedIfRefused(() => planInventoryReturn(input.world, withReturning(input.change, {})))?.length !== 0
+    undefinedIfRefused(() => planInventoryReturn(input.world, change))?.length !== 0
   );
 }

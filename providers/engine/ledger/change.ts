@@ -134,7 +134,7 @@ export function changeOf(
       deviations: currentDeviations(master),
       reusedAddresses: removals.find((removal) => removal.reusedAddresses)?.reusedAddresses,
       uncleaned: settings.etcHosts === "clean" && declaredHost === undefined ? uncleanedHostOf(record) : undefined,
-      isAdoptedLater: (master?.kind === "adoption" && master.state === "waiting") || undefined,
+      isAdoptedLater: (master?.state === "waiting" && ["adoption", "addition"].includes(master.kind)) || undefined,
       machine: operations.removal && !isDeclared ? record.identity?.machine : undefined,
       // A retired host's aliases are omitted, because they may belong to another host by now.
       names: isControlPlane || operations.return ? record.names : undefined,

@@ -40,9 +40,10 @@ export const mastersInService = ({ hosts }: World, change: Change): Record<strin
 /** Returns the master from whose files the new one is built. It has an etcd member if the new one gets one. */
 export function siblingOf(name: string, world: World, change: Change): [name: string, MasterFacts] | undefined {
   const hasEtcd = hasRole(returningHosts(change), name, "etcd");
-  return Object.entries(mastersInService(world, change)).find(
+  const possible = Object.entries(mastersInService(world, change)).filter(
     ([other]) => !hasEtcd || other in allWithRole(change, "etcd"),
   );
+  return possible.find(([, { readiness, etcd }]) => readiness.ready && (!hasEtcd || etcd?.healthy)) ?? possible[0];
 }
 
 /** Returns undefined if the new machine or every possible sibling is unreachable. */

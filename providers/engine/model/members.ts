@@ -10,7 +10,7 @@ import type { EndpointStatus, ListedMember } from "../../formats/etcd/etcdctl-ou
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type KnownHosts, leavingAs, leavingMembers, membersDown, stayingAs } from "./change-hosts.ts";
+import { type KnownHosts, leavingAs, leavingMembers, membersDown, newMasters, stayingAs } from "./change-hosts.ts";
 import { allEtcdHosts, stayingEtcdHosts, identityOf } from "./identity.ts";
 import type { Change, World } from "./world.ts";
 
@@ -141,10 +141,17 @@ export function currentEtcdMembers(world: World, change: Change): readonly Obser
   return healthyHost && undefinedIfRefused(() => observedMembers(world, change, healthyHost.etcd));
 }
 
+/** A move leaves as many members as there were, so an even number of them is no new risk. */
+export function acceptedCountRisks(change: Change): readonly string[] {
+  const added = newMasters(change).filter((name) => name in stayingAs(change, "etcd"));
+  const isMove = added.length > 0 && added.length === Object.keys(leavingAs(change, "etcd")).length;
+  return [...change.settings.acknowledge, ...(isMove ? ["even-members"] : [])];
+}
+
 export const memberRemovalInput = (members: readonly ObservedMember[], change: Change): MemberRemovalRequest => ({
   members,
   leaving: Object.keys(leavingAs(change, "etcd")),
-  acknowledge: change.settings.acknowledge,
+  acknowledge: acceptedCountRisks(change),
   hostNoun:
     leavingMembers(change).length > 0 || mastersWithoutEtcd(change.settings).length > 0 ? "etcd member" : "master",
 });

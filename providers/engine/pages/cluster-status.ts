@@ -68,7 +68,9 @@ function describeControlPlane(world: World, change: Change, leavingNames: readon
   // The fault tolerance counts only healthy members, because an unhealthy member has already failed.
   const toleranceOf = (members: Parameters<typeof quorumState>[0]): number =>
     Math.max(0, quorumState(members).tolerance);
-  const before = etcd.filter(({ name }) => !added.includes(name));
+  // Once the old master's member is removed, the new one has taken its place.
+  const isOldRemoved = retiringCount > 0 && !etcd.some(({ name }) => isLeaving(name, change));
+  const before = etcd.filter(({ name }) => isOldRemoved || !added.includes(name));
   const viaPeak = before.length < etcd.length && membersAfter.length < etcd.length ? `${etcd.length} → ` : "";
   return [
     masters,

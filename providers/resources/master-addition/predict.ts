@@ -1,7 +1,8 @@
 /** Predicts the facts after MasterAddition, from which a preview plans the later resources and Preflight checks them. */
+import { serialNumberOf } from "../../actions/ca-holders.ts";
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import { hasSurveyResult } from "../../cluster/etcd/member-survey.ts";
-import type { MasterFacts } from "../../cluster/master/facts.ts";
+import type { CaFacts, MasterFacts } from "../../cluster/master/facts.ts";
 import { apiPod, controllersPod, etcdPod } from "../../cluster/paths.ts";
 import { siblingOf } from "../../engine/model/additions.ts";
 import { returningHosts } from "../../engine/model/change-hosts.ts";
@@ -13,9 +14,19 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { bracketIpv6 } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type FileFacts, fileWithText, ifReachable, isReachable } from "../../formats/facts.ts";
+import { parentFolder } from "../../formats/host-paths.ts";
 
 /** etcd chooses a member's id when the member is added. */
 const futureMemberId = "0".repeat(16);
+
+/** Signing makes the CA's other copies outdated, so a retirement in the same run must renew them. */
+function afterSigning(ca: CaFacts, host: string, steps: readonly Step[]): CaFacts {
+  const signed = steps
+    .flatMap((step) => (step.do === "issue-certificates" ? step.orders.map((order) => step.signers[order.ca]) : []))
+    .filter((signer) => signer.host === host && signer.folder === parentFolder(ca.path));
+  const serial = ((serialNumberOf(ca) ?? 0n) + BigInt(signed.length)).toString(16).toUpperCase();
+  return signed.length === 0 ? ca : { ...ca, serial: serial.length % 2 === 0 ? serial : `0${serial}` };
+}
 
 /** @param steps the remaining steps of MasterAddition */
 export function withFinishedMaster(name: string, steps: readonly Step[], world: World, change: Change): World {
@@ -51,10 +62,12 @@ export function withFinishedMaster(name: string, steps: readonly Step[], world: 
     ...(hasEtcd && { etcdData: true, etcd: sibling.etcd && { ...sibling.etcd, status } }),
     ...(hasEtcd && sibling.recovery && { recovery: sibling.recovery }),
   };
-  const hosts = mapValues({ ...world.hosts, [name]: finished }, (facts) => {
-    if (!hasEtcd || !isReachable(facts) || facts.etcd === undefined) return facts;
-    const members = [...facts.etcd.members.filter((other) => other.id !== id), member];
-    return { ...facts, etcd: { ...facts.etcd, members } };
+  const hosts = mapValues({ ...world.hosts, [name]: finished }, (facts, host) => {
+    if (!isReachable(facts)) return facts;
+    const { etcd, authority } = facts;
+    const members = [...(etcd?.members ?? []).filter((other) => other.id !== id), member];
+    const counted = authority.map((ca) => afterSigning(ca, host, steps));
+    return { ...facts, authority: counted, ...(hasEtcd && etcd && { etcd: { ...etcd, members } }) };
   });
   const called = nodeNameOf(name, change);
   const node: ClusterNode = {

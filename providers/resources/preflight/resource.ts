@@ -7,7 +7,7 @@ import { withDeviations } from "../../checks/deviations.ts";
 import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
 import { findMemberStart, withManualStops } from "../../checks/etcd/lost-quorum.ts";
 import { identitiesToKeep } from "../../checks/host-identities.ts";
-import { checkAddition, refuseUnsafeMove } from "../../checks/list-of-masters/additions.ts";
+import { refuseUnsafeMove, withAdditionChecks } from "../../checks/list-of-masters/additions.ts";
 import { refuseInvalidReturn } from "../../checks/list-of-masters/changed-list.ts";
 import { findEarlyReversal } from "../../checks/list-of-masters/early-reversals.ts";
 import { refuseFreshMachines } from "../../checks/list-of-masters/new-machines.ts";
@@ -95,10 +95,16 @@ export const preflight = {
     const resumedHosts = resumedRetirements(closeFinishedOperations(oldLedger, world, change));
     const identities = fieldByHost(ledger, "identity");
     const later = afterAddition({ world, change }, plans);
-    const result = mergeCheckResults([
-      checkAddition(world, change, plans),
-      runPreflightChecks(later.world, later.change, before, plans, identities, acknowledged, resumedHosts),
-    ]);
+    const general = runPreflightChecks(
+      later.world,
+      later.change,
+      before,
+      plans,
+      identities,
+      acknowledged,
+      resumedHosts,
+    );
+    const result = withAdditionChecks(general, { world, change }, before, plans);
     const isRefused = result.refusals.length + result.transient.length > 0;
     return isRefused ? { ...result, refusals: [...migrationRefusals, ...result.refusals] } : result;
   },

@@ -132,6 +132,14 @@ function scaleUpOneMaster(scene: EventContext): string | undefined {
   );
 }
 
+function declareEmptyMachine(scene: EventContext): string {
+  const { stack, pick } = scene;
+  const machine = install.reinstall(stack.cluster, unusedHost(scene, "master"));
+  const entry = pick([{}, {}, { etcd: false as const }]) ?? {};
+  stack.putLine(machine.name, entry, "masters").acknowledge(...stack.config.acknowledge, newMachineRisk(machine));
+  return `${shortName(machine.name)}${"etcd" in entry ? " without etcd" : ""}`;
+}
+
 /** Reuses a retired host's machine for another role, under its old name or a new one. */
 const reuseRetiredHost = hostEvent(machinesWhere(isRetired), (scene, name) => {
   const { stack, pick } = scene;
@@ -212,6 +220,14 @@ export const storyEvents = {
   "the state is from before the ledger": [2, always((stack) => (stack.state = asFormat2(stack.state)))],
   "a nightly backup runs": [2, always((stack) => stack.nightlyBackup())],
   "scale up a master": [3, scaleUpOneMaster],
+  "declare an empty machine as a master": [4, declareEmptyMachine],
+  "move a master to an empty machine": [
+    4,
+    hostEvent(declared("masters", 2), (scene, name) => {
+      scene.stack.deleteLine(name, "masters");
+      return `to ${declareEmptyMachine(scene)}`;
+    }),
+  ],
   "add a node": [3, scaleUpNode],
   "reuse a retired host": [2, reuseRetiredHost],
   "the cloud deletes a node": [

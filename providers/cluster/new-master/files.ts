@@ -28,11 +28,11 @@ const nameOverrideFile = "/etc/sysconfig/KUBELET_HOSTNAME_OVERRIDE";
 const omittedPatterns = [
   // Only the first master has these. A second copy of a CA's counter would issue the same serial numbers again.
   /^\/etc\/origin\/(?:generated-configs|logging|service-catalog|master\/(?:etc|ca\.serial\.txt|etcd\.server\.\w+))(?:\/|$)/,
-  // The kubelet and the pod network make their own. Nodes had `server.*` and `system:node:*` before 3.10.
-  /^\/etc\/(?:cni|origin\/openvswitch|origin\/node\/(?:certificates|server\.\w+|system:node:.*))(?:\/|$)/,
+  // The kubelet, the sync pod and the pod network make their own. Nodes had `server.*` and `system:node:*` before 3.10.
+  /^\/etc\/(?:cni|origin\/openvswitch|origin\/node\/(?:certificates|tmp|server\.\w+|system:node:.*))(?:\/|$)/,
   /^\/etc\/etcd\/(?!etcd\.conf$|ca\.crt$|ca$)/,
   // The copies that this program, Ansible, rpm and administrators keep.
-  /\.before-|(?:~|\.(?:bak|orig|old|rpmnew|rpmsave|csr|tgz|tar\.gz))$|^\/etc\/origin\/.*backup/,
+  /\.before-|(?:~|\.(?:bak|orig|old|rpmnew|rpmsave|csr|tgz|tar\.gz|\d{8}T\d{6}))$|master-config\.yaml[^/]|^\/etc\/origin\/.*backup/,
 ];
 
 /** False for the sibling's identity, its history, and any static pod that would start before it is verified. */
@@ -42,31 +42,35 @@ export function isCopied(path: string, hasEtcd: boolean): boolean {
   return !ownFiles.includes(path) && !omittedPatterns.some((pattern) => pattern.test(path));
 }
 
-/** A host is written plainly, as a regular expression in corsAllowedOrigins, or with dashes in a kubeconfig's entries. */
-const spellings = (word: string): string[] => [
-  word,
-  word.replaceAll(".", "\\."),
-  word.replaceAll(/[.-]/g, "\\$&"),
-  word.replaceAll(".", "-"),
-];
+/** A host is written plainly, with dashes in a kubeconfig's entries, or as a regular expression in corsAllowedOrigins. */
+const spellings = (word: string): string[] =>
+  ["$&", "-", "\\$&", "\\\\$&"].flatMap((as) => [word.replaceAll(".", as), word.replaceAll(/[.-]/g, as)]);
 
-/** Returns a function that replaces the sibling's names and addresses where they are whole words. */
+/** @param replace also learns whether the word stands where a host does: in a URL or list, as a value, or with a port */
+const replaceWords = (text: string, replace: (lowerCase: string, isHost: boolean) => string | undefined): string =>
+  text.replaceAll(/(?<![\w.-])\w+(?:(?:\\{0,2}[.-])+\w+)*/g, (word, at: number) => {
+    const around = `${text.slice(Math.max(at - 4, 0), at)}\0${text.slice(at + word.length, at + word.length + 2)}`;
+    return replace(word.toLowerCase(), /(?:\/\/|DNS:|[=,@]["']?)\0|\0(?::\d|,)/.test(around)) ?? word;
+  });
+
+/** Returns a function that replaces the sibling's names and addresses, but not `etcd` in /etc/etcd for a host `etcd`. */
 export function renamer(renames: Derivation["renames"]): (text: string) => string {
   const pairs = Object.entries(renames).flatMap(([from, to]) =>
     spellings(from).map((word, at) => [word, spellings(to)[at] ?? to] as const),
   );
   const targets = new Map(pairs.toReversed());
-  return (text) => text.replaceAll(/(?:\\?[\w.+-])+/g, (word) => targets.get(word.toLowerCase()) ?? word);
+  return (text) =>
+    replaceWords(text, (word, isHost) => (isHost || /[^a-z-]/.test(word) ? targets.get(word) : undefined));
 }
 
 const noProxyLine = /^(?!\s*#).*\bno_proxy=.*/gim;
-const memberListLine = /^\s*(?:ETCD_INITIAL_CLUSTER|FLANNEL_ETCD(?:_ENDPOINTS)?)=.*/gm;
+const memberListLine = /^\s*(?:export +)?(?:ETCD_INITIAL_CLUSTER|FLANNEL_ETCD(?:_ENDPOINTS)?)=.*/gm;
 const allButMemberLists = new RegExp(`^(?!${memberListLine.source}).*`, "gm");
 
 /** For each file, the lines in which a host names itself. Any other mention may be a service that only the sibling has. */
 const ownLines: readonly (readonly [path: RegExp, lines: RegExp])[] = [
-  [/\/master-config\.yaml$/, /^corsAllowedOrigins:.*(?:\r?\n(?:[ \t#-].*)?)*|^[ \t]+(?:masterIP|bindAddress):.*/gm],
-  [/\/openshift-master\.kubeconfig$/, /^(?!.*-data:).*/gm],
+  [/\/master-config\.yaml$/, /^\uFEFF?corsAllowedOrigins:.*(?:\r?\n(?:[ \t#-].*)?)*|(?:masterIP|bindAddress): +\S+/gm],
+  [/\/openshift-master\.kubeconfig$/, /(?<!\S|-data: +)\S+/g],
   [/\/(?:etcd\.conf|etcd\.yaml|etcdctl\.sh|sysconfig\/flanneld)$/, allButMemberLists],
   [/^\/etc\/dnsmasq\.d\//, /^listen-address=.*/gm],
   [/^\/etc\/(?:sysconfig|systemd)\//, noProxyLine],
@@ -74,7 +78,7 @@ const ownLines: readonly (readonly [path: RegExp, lines: RegExp])[] = [
 
 function rewrite({ path, text }: FileFacts, { renames, hasEtcd, masterCount }: Derivation): string {
   const rename = renamer(renames);
-  const withTwin = (item: string): string => [...new Set([item, rename(item)])].join();
+  const withTwin = (item: string): string => [...new Set([item, renames[item.toLowerCase()] ?? item])].join();
   if (path === masterPaths.masterEnv) return text.replace(noProxyLine, (line) => line.replaceAll(/[\w.-]+/g, withTwin));
   const lines = ownLines.find(([pattern]) => pattern.test(path))?.[1];
   const renamed = lines === undefined ? text : text.replace(lines, rename);
@@ -84,34 +88,41 @@ function rewrite({ path, text }: FileFacts, { renames, hasEtcd, masterCount }: D
   return ownUrls.reduce((config, url) => addClientUrl(config, url), withMasterCount(renamed, masterCount));
 }
 
-/** Blanks what rightly names the sibling (the lists of members and masters), and base64, which may look like a name. */
+/** These rightly list the sibling: the builds' proxy exceptions, and kube-proxy's rules, which the playbooks may save. */
+const clusterLists = /(?:gitNoProxy|name: no_proxy\b.*?\s+value):\s+\S+|^-A KUBE-.*/gim;
+const openShiftWords = /^(?:(?:openshift|origin|kubernetes|master|etcd3?|node|api|controllers?|cluster|system)-?)+$/;
+
+/** Blanks the lists of members and masters, and base64, which may look like a name. */
 function searchableText({ path, text }: FileFacts): string {
   const urls = path === masterPaths.masterConfig ? clientUrls(text) : [];
-  return urls
-    .reduce(
-      (rest, url) => rest.replaceAll(url, ""),
-      path === masterPaths.masterEnv ? text.replace(noProxyLine, "") : text,
-    )
-    .replace(memberListLine, (line) => line.replaceAll(/[^\n]/g, ""))
-    .replaceAll(/[A-Za-z0-9+/=]{60,}/g, "");
+  return [...urls, noProxyLine, memberListLine, clusterLists, /[A-Za-z0-9+/=]{60,}/g]
+    .reduce<string>((rest, part) => rest.replaceAll(part, (found) => found.replaceAll(/[^\n]/g, "")), text)
+    .replaceAll("\\\\", "\\");
 }
 
 function* findProblems(files: ArchivedTexts, derivation: Derivation): Generator<string> {
   const { sibling, renames, otherAddresses, hasEtcd } = derivation;
-  const { whole } = hostPatterns(sibling, [...Object.keys(renames), ...otherAddresses]);
+  const names = [sibling, ...Object.keys(renames)];
+  const shortNames = names.flatMap((name) => /^[a-z][^.]*(?=\.)/.exec(name) ?? []);
+  const { whole } = hostPatterns(sibling, [...names, ...shortNames, ...otherAddresses]);
+  const isVague = (word: string) => (names.includes(word) ? openShiftWords.test(word) : shortNames.includes(word));
+  const hostsOnly = (text: string) => replaceWords(text, (word, isHost) => (isHost || !isVague(word) ? word : ""));
   for (const file of files.values()) {
-    const lines = findMatchingLines(searchableText(file), whole);
+    const lines = findMatchingLines(hostsOnly(searchableText(file)), whole);
     if (lines.length > 0) yield `${file.path} refers to ${sibling} (line ${truncatedList(lines.map(String), 5)}).`;
-    const names = parsePemCertificates(file.text).map((each) => `${each.subject} ${each.subjectAltName ?? ""}`);
-    if (findMatchingLines(names.join(" "), whole).length > 0) yield `${file.path} is a certificate of ${sibling}.`;
+    const pems = file.text.replaceAll(/LS0tLS1CRUdJTi[\w+/]+/g, (data) => Buffer.from(data, "base64").toString());
+    const owners = parsePemCertificates(pems).map((each) => `${each.subject} ${each.subjectAltName ?? ""}`);
+    if (new RegExp(whole, "i").test(hostsOnly(owners.join(" ")))) yield `${file.path} is a certificate of ${sibling}.`;
   }
   const configs = { masterConfig: files.get(masterPaths.masterConfig), etcdConf: files.get(masterPaths.etcdConf) };
   for (const path of new Set(filesReadByPods({ files: configs, manifests: manifestsIn(files) })))
     if (!isCopied(path, hasEtcd) && !ownFiles.includes(path))
       yield `The control plane reads ${path}, which is specific to ${sibling} or is a backup copy.`;
+  for (const [, member = ""] of configs.etcdConf?.text.matchAll(/^\s*(?:export +)?ETCD_NAME=["']?([\w.-]*)/gm) ?? [])
+    if (!Object.values(renames).includes(member)) yield `ETCD_NAME is not the host name of ${sibling}.`;
   if (files.has(nameOverrideFile)) yield `${nameOverrideFile} overrides the name of the Node.`;
-  if (files.has(masterPaths.nodeKubeconfig) && !files.has(bootstrapKubeconfig))
-    yield `${bootstrapKubeconfig} is missing, so a new kubelet could not request its certificate.`;
+  for (const path of files.has(masterPaths.nodeKubeconfig) ? [bootstrapKubeconfig, masterPaths.adminKubeconfig] : [])
+    if (!files.has(path)) yield `${path} is missing, so a new kubelet could not request its certificate.`;
   if (hasEtcd && files.has(etcdManifest) !== files.has(masterPaths.etcdConf))
     yield "etcd does not run as a static pod.";
 }

@@ -59,10 +59,9 @@ export function certificateOrders({ names, node, apiNames, daysLeft, ...host }: 
 
 /** OpenShift repeats each address as a DNS name, for clients such as Python 2 that check only those. */
 const alternativeNames = ({ names, stem }: CertificateOrder): string[] =>
-  names.flatMap((name) => [
-    ...(isIpLiteral(name) ? [`IP:${name}`] : []),
-    ...(isIpLiteral(name) && stem !== ownKeyPairs.api ? [] : [`DNS:${name}`]),
-  ]);
+  names.flatMap((name) =>
+    isIpLiteral(name) ? [`IP:${name}`, ...(stem.endsWith(ownKeyPairs.api) ? [`DNS:${name}`] : [])] : `DNS:${name}`,
+  );
 
 /** `quietly COMMAND…` shows what openssl prints only if it fails. */
 const preamble = String.raw`set -eu; umask 077; RANDFILE=/dev/null; export RANDFILE
@@ -81,6 +80,7 @@ cat "$work/request"`;
 
 /** `oc` stores the last serial that it used, as `openssl x509` does. The counter is saved before the certificate leaves. */
 const signWithOpenShiftCa = String.raw`serial=$(tr -d '[:space:]' <ca.serial.txt)
+case $serial in '' | *[!0-9A-Fa-f]*) echo "ca.serial.txt is not a hexadecimal number" >&2; exit 1 ;; esac
 [ $(($(printf %s "$serial" | wc -c) % 2)) = 0 ] || serial=0$serial
 echo "$serial" >"$work/serial"
 quietly openssl x509 -req -sha256 -CA ca.crt -CAkey ca.key -CAserial "$work/serial" "$@"
@@ -125,8 +125,8 @@ ln -sfT -- "$pair" "$stem-current.pem"; rm -f -- "$stem.crt.new" "$stem.key.new"
 export const installCertificateScript = ({ stem }: CertificateOrder, trusted: string): string => `${preamble}
 ${sh`stem=${stem}; trusted=${trusted}`}
 cat >"$stem.crt.new"
-# The CA's clock may be ahead.
-quietly openssl verify -attime $(($(date +%s) + 3600)) -CAfile "$trusted" "$stem.crt.new"
+# The CA's clock may be ahead, and a site's own CA may be an intermediate one.
+quietly openssl verify -partial_chain -attime $(($(date +%s) + 3600)) -CAfile "$trusted" "$stem.crt.new"
 [ "$said" = "$stem.crt.new: OK" ] || { echo "$said" >&2; exit 1; }
 key=$(openssl pkey -in "$stem.key.new" -pubout)
 [ "$(openssl x509 -in "$stem.crt.new" -noout -pubkey)" = "$key" ] || { echo "the certificate is for another key" >&2; exit 1; }

@@ -29,13 +29,14 @@ route() { found=$(ip route get "$1") || return
   field() { printf '%s\n' "$found" | sed -n "1s/.* $1 \([^ ]*\).*/\1/p"; }
   echo "$(field src) $(field dev) $(cat "/sys/class/net/$(field dev)/mtu")"; }
 unusable() { for ca; do
-  key=$(openssl pkey -in "$ca/ca.key" -passin pass: -pubout 2>&1) && [ "$key" = "$(openssl x509 -in "$ca/ca.crt" -noout -pubkey)" ] || echo "$ca"; done; }
+  [ "$(openssl pkey -in "$ca/ca.key" -passin pass: -pubout 2>/dev/null)" = "$(openssl x509 -in "$ca/ca.crt" -noout -pubkey)" ] || echo "$ca"; done; }
 ${sh`each_name ${names}; part route route ${peer}; part unusable unusable ${caFolders}`}`);
 
 /** @throws QueryFailed */
 export function parseNeighbourFacts(stdout: string, { names }: NeighbourQuery): NeighbourFacts {
   const parts = parseFramedOutput(stdout);
   const [source = "", device = "", mtu = ""] = parts.lines("route", /^\S+ \S+ \d+$/)[0]?.split(" ") ?? [];
+  if (mtu === "") parts.reject("route", "no output");
   return {
     resolved: Object.fromEntries(names.map((name) => [name, parts.lines(`name:${name}`, /^[\w.:%]+$/)])),
     route: { source, device, mtu },
@@ -60,9 +61,9 @@ export const handshakesScript = (handshakes: readonly Handshake[]): string =>
   [
     String.raw`RANDFILE=/dev/null; export RANDFILE
 connect() { answer=$(printf 'GET /version HTTP/1.0\r\n\r\n' |
-    timeout 5 openssl s_client -quiet -verify 5 -verify_return_error -connect "$1" "$2" "$3" -CAfile "$4" -cert "$5.crt" -key "$5.key" 2>&1)
+    timeout 5 openssl s_client -quiet -verify 5 -verify_return_error -partial_chain -connect "$1" "$2" "$3" -CAfile "$4" -cert "$5.crt" -key "$5.key" 2>&1)
   case $answer in *HTTP/1.[01]\ [1-5]*) return ;; esac
-  echo "$1 as $3: $(printf '%s\n' "$answer" | grep -v '^depth=\|^verify return\|^verify depth' | head -n 1 | grep . || echo no response)"; exit; }`,
+  echo "$1 as $3: $(printf '%s\n' "$answer" | grep -v '^depth=\|^verify return\|^verify depth\|SSL_get_servername\|^Connecting to' | head -n 1 | grep . || echo no response)"; exit; }`,
     ...handshakes.map(
       ({ host, port, expects, ca, stem }) =>
         sh`connect ${`${host}:${port}`} ${isIpLiteral(expects) ? "-verify_ip" : "-verify_hostname"} ${expects} ${ca} ${stem}`,
@@ -74,14 +75,15 @@ export const maxListenSeconds = 300;
 
 /**
  * Answers on each port with that key pair until stdin closes. It demands a certificate of etcd's CA, so that no client
- * of the API takes it for an API server.
+ * of the API takes it for an API server. SIGTERM could be lost while a listener starts, so they get SIGKILL.
  */
 export const testListenersScript = (stemByPort: Readonly<Record<number, string>>, etcdCa: string): string =>
   [
-    `RANDFILE=/dev/null; export RANDFILE; pids=\n${cleanupOnExit("kill $pids 2>/dev/null; wait")}`,
+    `RANDFILE=/dev/null; export RANDFILE; pids=\n${cleanupOnExit("exec 2>/dev/null; kill -9 $pids; wait")}`,
     ...Object.entries(stemByPort).map(
       ([port, stem]) =>
-        sh`timeout ${maxListenSeconds} openssl s_server -quiet -www -accept ${port} -Verify 5 -verify_return_error -CAfile ${etcdCa} -cert ${`${stem}.crt`} -key ${`${stem}.key`} </dev/null >/dev/null 2>&1 & pids="$pids $!"`,
+        sh`openssl s_server -quiet -www -accept ${port} -Verify 5 -verify_return_error -partial_chain -CAfile ${etcdCa} -cert ${`${stem}.crt`} -key ${`${stem}.key`} </dev/null >/dev/null 2>&1 & pids="$pids $!"`,
     ),
-    "cat >/dev/null",
+    `timeout --foreground ${maxListenSeconds} cat >/dev/null; set -- $pids`,
+    `for port in ${Object.keys(stemByPort).join(" ")}; do kill -0 "$1" 2>/dev/null || { echo "could not listen on port $port, which may be in use" >&2; exit 1; }; shift; done`,
   ].join("\n");

@@ -84,6 +84,7 @@ export async function verifyTls(context: StepContext, { host, listeners, handsha
     stdin: () => untilVerified,
   });
   const pending = groupBy(handshakes, ({ from }) => from);
+  listening.catch(() => pending.clear());
   const condition = {
     what: `${host} and the other hosts can connect to each other with TLS`,
     fix: `${host} is not in service yet. Check the firewalls, the routes and the clocks of both hosts, and for port 10250 the node service on ${host}. Then try again.`,

@@ -108,6 +108,14 @@ import { digestsProbe, nodeImagesProbe } from "../providers/cluster/master/image
 import { prerequisitesProbe } from "../providers/cluster/master/prerequisites.ts";
 import { masterProbe, nodeProbe } from "../providers/cluster/master/probe.ts";
 import { profileProbe } from "../providers/cluster/master/profile.ts";
+import {
+  type CertificateOrder,
+  installCertificateScript,
+  ownKeyPairs,
+  requestCertificateScript,
+  signCertificateScript,
+} from "../providers/cluster/new-master/certificates.ts";
+import { handshakesScript, neighbourProbe, testListenersScript } from "../providers/cluster/new-master/network.ts";
 import { buildMemberScript, replaceDataScript, uploadScript } from "../providers/cluster/recovery/data-scripts.ts";
 import {
   awaitStopScript,
@@ -179,6 +187,11 @@ const build = {
   programs: "/programs",
   revision: "12",
   quotaBytes: 1000,
+};
+
+const order: CertificateOrder = {
+  ...{ stem: ownKeyPairs.api, ca: "openshift", subject: `/CN=${sampleHost}` },
+  ...{ usage: "serverAuth", names: [sampleHost, "192.0.2.4"], days: 730 },
 };
 
 /** Each key is the name of the function that generates the script. */
@@ -393,4 +406,14 @@ export const hostScripts = (): Record<string, string> => ({
   ignoreInGitScript: ignoreInGitScript("/etc/ansible", ["*.before-*.cfg"]),
   moveHostVarsScript: moveHostVarsScript(`/etc/ansible/host_vars/${sampleHost}`, "/etc/ansible/host_vars/retired-1"),
   restoreHostVarsScript: restoreHostVarsScript(`/etc/ansible/host_vars/retired-1/${sampleHost}`),
+  requestCertificateScript: requestCertificateScript(order),
+  signCertificateScript: signCertificateScript(order, "/etc/origin/master"),
+  signCertificateScriptForEtcd: signCertificateScript({ ...order, stem: ownKeyPairs.peer, ca: "etcd" }, "/etc/etcd/ca"),
+  installCertificateScript: installCertificateScript(order, "/ca.crt"),
+  installCertificateScriptForKubelet: installCertificateScript({ ...order, stem: ownKeyPairs.kubelet }, "/ca.crt"),
+  neighbourProbe: neighbourProbe({ names: [sampleHost], peer: "192.0.2.4", caFolders: ["/etc/etcd/ca"] }),
+  handshakesScript: handshakesScript([
+    { from: "", host: "192.0.2.4", port: 2380, expects: sampleHost, ca: "/ca.crt", stem: ownKeyPairs.peer },
+  ]),
+  testListenersScript: testListenersScript({ 2380: ownKeyPairs.peer, 8443: ownKeyPairs.api }, "/ca.crt"),
 });

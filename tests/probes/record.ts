@@ -8,9 +8,10 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { brotliCompressSync, constants } from "node:zlib";
 import { readStackConfig } from "../../commands/stack-file.ts";
-import { qualifiedName, workFolder } from "../../lab/cluster.ts";
+import { everyHost, qualifiedName, workFolder } from "../../lab/cluster.ts";
 import { runInHost } from "../../lab/hosts.ts";
 import { removeLab, startLab } from "../../lab/lab.ts";
+import { publishName } from "../../lab/new-machine.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { addSdn } from "../../lab/stand-ins.ts";
 import { sshDriver } from "../../providers/actions/apply-over-ssh.ts";
@@ -134,12 +135,21 @@ try {
   await runInHost("master-0", "docker pull localhost:5000/lab/node:v1; docker pull localhost:5000/lab/sandbox:v1");
   await record("the master is replaced", "preview", { ...all, acknowledge });
 
-  const [{ archive } = assert.fail("no archive")] = await archivesOfMaster(
-    await tarArchivesIn(join(stackFiles.archive, first)),
-  );
-  const files = [archive, manifestPath(archive)].map(
-    (path) => [relative(stackFiles.archive, path), readFileSync(path, "base64")] as const,
-  );
+  const added = { [qualifiedName("master-4")]: { address: everyHost["master-4"] } };
+  const withAdded = { ...without, masters: { ...without.masters, ...added } };
+  const confirmed = [await readyMachineFor("master-4")];
+  await publishName("master-4");
+  await runInHost("master-4", "docker pull localhost:5000/lab/node:v1; docker pull localhost:5000/lab/sandbox:v1");
+  await record("a master is added", "preview", { ...withAdded, acknowledge: confirmed });
+
+  const files: [string, string][] = [];
+  for (const host of [first, qualifiedName("master-1")]) {
+    const [{ archive } = assert.fail("no archive")] = await archivesOfMaster(
+      await tarArchivesIn(join(stackFiles.archive, host)),
+    );
+    for (const path of [archive, manifestPath(archive)])
+      files.push([relative(stackFiles.archive, path), readFileSync(path, "base64")]);
+  }
   const recording: ProbeRecording = { scenes, backups: Object.fromEntries(files) };
   const params = { [constants.BROTLI_PARAM_LGWIN]: 24 };
   writeFileSync(probeRecordingPath, brotliCompressSync(JSON.stringify(recording), { params }));

@@ -45,7 +45,7 @@ export interface ProbeScene {
 
 export interface ProbeRecording {
   readonly scenes: readonly (ProbeScene & { readonly answers: readonly ProbeAnswer[] })[];
-  /** The retired master's newest archive and its manifest, in base64, by their paths in the backup folder. */
+  /** The newest archives of the retired master and the sibling, and their manifests, in base64, by relative path. */
   readonly backups: Readonly<Record<string, string>>;
 }
 

@@ -36,7 +36,7 @@ import {
   etcdTree,
   fileDigest,
   describeFileTree,
-  labConfiguration,
+  minimalConfiguration,
   treeDigest,
 } from "../../resources/certificate-authority/fixtures.ts";
 
@@ -106,11 +106,11 @@ function assertCopied(kept: readonly string[] = []): void {
 
 describe("transferring etcd's CA from a host", () => {
   for (const [what, configuration] of [
-    ["the lab's openssl.cnf", labConfiguration],
+    ["a minimal openssl.cnf", minimalConfiguration],
     ["openshift-ansible's openssl.cnf, with SAN from the environment", ansibleConfiguration],
     [
       "a custom openssl.cnf, whose CA section is found only through default_ca",
-      labConfiguration.replaceAll("etcd_ca", "my-ca"),
+      minimalConfiguration.replaceAll("etcd_ca", "my-ca"),
     ],
     ["no openssl.cnf", undefined],
   ] as const)
@@ -124,7 +124,7 @@ describe("transferring etcd's CA from a host", () => {
     });
 
   test("preserves owners and modes", { skip: !isRoot }, async () => {
-    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", minimalConfiguration);
     chownSync(join(from, "ca"), 998, 996);
     chownSync(join(from, "ca/serial"), 998, 996);
     chmodSync(join(from, "ca/serial"), 0o640);
@@ -134,8 +134,8 @@ describe("transferring etcd's CA from a host", () => {
   });
 
   test("keeps the old CA, without overwriting an earlier copy from the same run", async () => {
-    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
-    etcdTree(to, caFolders.cluster, "05", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", minimalConfiguration);
+    etcdTree(to, caFolders.cluster, "05", minimalConfiguration);
     const old = describeFileTree(join(to, "ca"));
     for (const kept of [`ca.before-${runName}`, `ca.before-${runName}.1`]) {
       await installEtcdCa(await pack(from, ...tree), treeDigest(from));
@@ -148,8 +148,8 @@ describe("transferring etcd's CA from a host", () => {
   });
 
   test("moves the target's generated_certs aside if the source has none", async () => {
-    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
-    etcdTree(to, caFolders.cluster, "05", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", minimalConfiguration);
+    etcdTree(to, caFolders.cluster, "05", minimalConfiguration);
     rmSync(join(from, "generated_certs"), { recursive: true });
     await installEtcdCa(await pack(from, ...tree), treeDigest(from));
     assert.equal(treeDigest(to), treeDigest(from));
@@ -157,7 +157,7 @@ describe("transferring etcd's CA from a host", () => {
   });
 
   test("accepts a CA that is the second certificate of the trusted bundle", async () => {
-    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", minimalConfiguration);
     const bundle = ["foreign", "cluster"].map((name) => readFileSync(join(sshd.folder, name, "ca.crt"), "utf8"));
     writeFileSync(join(to, "ca.crt"), `# both\n${bundle.join("")}`);
     await installEtcdCa(await pack(from, ...tree), treeDigest(from));
@@ -165,8 +165,8 @@ describe("transferring etcd's CA from a host", () => {
   });
 
   test("recovers in the next run after being killed between any two renames, and keeps the old CA", async () => {
-    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
-    etcdTree(to, caFolders.cluster, "05", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", minimalConfiguration);
+    etcdTree(to, caFolders.cluster, "05", minimalConfiguration);
     const old = [describeFileTree(join(to, "ca")), describeFileTree(join(to, "generated_certs"))];
     const digest = treeDigest(from);
     const stdin = await pack(from, ...tree);
@@ -332,8 +332,8 @@ describe("etcd's CA is not installed if there is a problem", () => {
   ];
   for (const [n, [what, corrupt, reason]] of cases.entries())
     test(`${what}${n % 2 === 0 ? "" : ", with an older one there"}`, async () => {
-      etcdTree(from, caFolders.cluster, "0A", labConfiguration);
-      if (n % 2 !== 0) etcdTree(to, caFolders.cluster, "05", labConfiguration);
+      etcdTree(from, caFolders.cluster, "0A", minimalConfiguration);
+      if (n % 2 !== 0) etcdTree(to, caFolders.cluster, "05", minimalConfiguration);
       corrupt();
       const bytes = await pack(from, ...tree);
       const digest = treeDigest(from);
@@ -341,7 +341,7 @@ describe("etcd's CA is not installed if there is a problem", () => {
     });
 
   test("the digest differs from the one that was read", async () => {
-    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", minimalConfiguration);
     const digest = treeDigest(from);
     writeFileSync(join(from, "ca/serial"), "0B");
     const bytes = await pack(from, ...tree);
@@ -351,7 +351,7 @@ describe("etcd's CA is not installed if there is a problem", () => {
     );
   });
   test("the trusted ca.crt is missing, or belongs to another CA", async () => {
-    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", minimalConfiguration);
     const bytes = await pack(from, ...tree);
     cpSync(join(caFolders.foreign, "ca.crt"), join(to, "ca.crt"));
     await assertRefused(() => installEtcdCa(bytes, treeDigest(from)), /the cluster does not trust a test certificate/);
@@ -362,7 +362,7 @@ describe("etcd's CA is not installed if there is a problem", () => {
     );
   });
   test("the target folder or the source is missing", async () => {
-    etcdTree(from, caFolders.cluster, "0A", labConfiguration);
+    etcdTree(from, caFolders.cluster, "0A", minimalConfiguration);
     const bytes = await pack(from, ...tree);
     await assert.rejects(installEtcdCa(bytes, treeDigest(from), { folder: join(to, "gone") }), /gone does not exist/);
     rmSync(join(from, "ca"), { recursive: true });

@@ -17,8 +17,8 @@ import { sh } from "../../../providers/formats/text/quote.ts";
 
 const openssl = (...words: string[]) => execFileSync("openssl", words, { stdio: ["ignore", "pipe", "ignore"] });
 
-/** The lab's openssl.cnf (lab/pki.sh). */
-export const labConfiguration = `# /etc/etcd/ca/openssl.cnf
+/** A minimal openssl.cnf, without extension sections and without `$SAN`. */
+export const minimalConfiguration = `# /etc/etcd/ca/openssl.cnf
 [ ca ]
 default_ca = etcd_ca
 [ etcd_ca ]

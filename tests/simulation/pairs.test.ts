@@ -36,7 +36,7 @@ const pairs = Object.entries(requestedOperations).flatMap((first) =>
   Object.entries(requestedOperations).map((second) => ({ first, second })),
 );
 
-const triedPairs = [...pairs.entries()].filter(([at]) => isFullRun || isFullGrid || at % 6 === 4);
+const triedPairs = [...pairs.entries()].filter(([at]) => isFullRun || isFullGrid || at % 10 === 7);
 
 for (const [at, { first, second }] of sampleOf(triedPairs))
   void it(`${first[0]} is interrupted, and ${second[0]} follows`, async () => {

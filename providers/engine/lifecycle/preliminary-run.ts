@@ -25,7 +25,7 @@ export class PreliminaryCall extends ResourceCall {
     this.#preliminary = preliminary;
   }
 
-  override changeOf(): Change {
+  protected override changeBeforeAdoption(): Change {
     return this.#preliminary.change;
   }
 

@@ -77,11 +77,11 @@ export class ResourceCall {
   }
 
   changeOf(ledger: Ledger, inputs = this.news): Change {
-    const change = this.#changeBeforeAdoption(ledger, inputs);
+    const change = this.changeBeforeAdoption(ledger, inputs);
     return this.kind.precedesAdoption ? change : asAdopted(change);
   }
 
-  #changeBeforeAdoption(ledger: Ledger, inputs: Inputs): Change {
+  protected changeBeforeAdoption(ledger: Ledger, inputs: Inputs): Change {
     const { settings, sharedFacts } = this.session;
     // Only Preflight stores the hosts' identities, so other resources take them from the facts that it shares.
     const fullLedger = withField(ledger, "identity", { ...sharedFacts.identities, ...fieldByHost(ledger, "identity") });
@@ -92,7 +92,7 @@ export class ResourceCall {
   async observe(ledger: Ledger, extras = this.kind.extraFacts ?? []): Promise<Observation> {
     const { kind, session } = this;
     const { identities } = session.sharedFacts;
-    const present = this.#changeBeforeAdoption(ledger, this.news);
+    const present = this.changeBeforeAdoption(ledger, this.news);
     // Only a preview predicts. In an `up`, the new master is running by the time that such a resource is checked.
     const isPredicted = session.pages.isPreview && !kind.precedesAdoption && masterToBuild(present) !== undefined;
     const { world, change } = isPredicted

@@ -6,11 +6,11 @@ import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal, withRefusalContext } from "../providers/formats/text/refusal.ts";
 import {
   type PulumiProject,
+  readYamlMapping,
   stackFileOf,
   stackNameOf,
   stackNamesOf,
 } from "../providers/remote/machine/project-files.ts";
-import { readYamlMapping } from "../providers/remote/machine/yaml-file.ts";
 import { noProjectRefusal } from "./project.ts";
 
 export interface StackChoice {

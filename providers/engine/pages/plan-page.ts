@@ -1,7 +1,7 @@
 /** Renders the whole plan on one screen. A preview shows it last, just above Pulumi's confirmation prompt. */
 import { formatDuration } from "../../formats/text/duration.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
-import { doneSoFar } from "./done-so-far.ts";
+import { doneSoFar } from "./document.ts";
 import { labelledItems, pageColumns, truncateLines, wrapHanging, wrapSegments, wrapText } from "./layout.ts";
 import { type Plan, dependentsInChange, goneMasterWarnings, outlineOf } from "./outline.ts";
 import { degradedLines, dependentLines } from "./summary-page.ts";

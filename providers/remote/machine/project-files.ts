@@ -1,13 +1,14 @@
-/** Finds a project's files as pulumi does, for the commands and for the program. */
-import { existsSync, readdirSync, statSync } from "node:fs";
+/** Finds a project's files as pulumi does, and reads them within limits, for the commands and for the program. */
+import { closeSync, existsSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { mapValues } from "../../formats/collections.ts";
-import { isYamlMapping } from "../../formats/config-yaml.ts";
+import { isYamlMapping, parseYamlMapping, refuseDeepNesting } from "../../formats/config-yaml.ts";
 import { findMisplacedSettings } from "../../formats/misplaced-settings.ts";
+import { decodeText } from "../../formats/text/encoding.ts";
 import { isCheckout, programRoot } from "../../formats/text/own-command.ts";
-import type { Refusal } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { errorCode } from "../host/errors.ts";
 import { expandHome } from "./home.ts";
-import { readConfigText, readYamlMapping } from "./yaml-file.ts";
 
 /** Tries the file extensions in the same order as pulumi. */
 const projectFileIn = (folder: string): string | undefined =>
@@ -80,3 +81,51 @@ export const rereadConfigText = (file: string): string =>
 
 export const misplacedSettingsIn = (file: string | undefined, only?: "backup"): Refusal[] =>
   file === undefined ? [] : findMisplacedSettings(file, rereadConfigText(file), only);
+
+/** For comparison, a stack with a thousand nodes takes 100 KiB. */
+const maxConfigBytes = 4 * 2 ** 20;
+
+export const readYamlMapping = (file: string, text = readConfigText(file)): Record<string, unknown> =>
+  parseYamlMapping(file, text);
+
+/** As in YAML's specification, a carriage return alone is a line break. */
+export function readConfigText(file: string): string {
+  const text = decodeText(readConfigBytes(file)).replaceAll(/\r\n?/g, "\n");
+  if (text.includes("\0"))
+    throw new Refusal("settings", {
+      summary: `${file} contains NUL bytes. It may have been saved as UTF-16 on Windows.`,
+      fix: "Save the file as UTF-8.",
+    });
+  refuseDeepNesting(file, text);
+  return text;
+}
+
+function readConfigBytes(file: string): Buffer {
+  const limit = `${maxConfigBytes / 2 ** 20} MiB`;
+  let reason: string;
+  try {
+    const stats = statSync(file);
+    // A pipe is accepted, for `--config-file <(…)`. Its size is known only once it has been read.
+    const bytes = stats.isFile() || stats.isFIFO() ? readAtMost(file, maxConfigBytes + 1) : undefined;
+    if (bytes !== undefined && bytes.length <= maxConfigBytes) return bytes;
+    reason = bytes ? `larger than the limit of ${limit}` : "not a regular file";
+  } catch (error) {
+    reason = errorCode(error);
+  }
+  throw new Refusal("settings", {
+    summary: `Could not read the configuration file ${file} (${reason}).`,
+    fix: `Check that the path is correct. It must be a readable file of at most ${limit}.`,
+  });
+}
+
+function readAtMost(file: string, maxBytes: number): Buffer {
+  const [descriptor, buffer] = [openSync(file, "r"), Buffer.alloc(maxBytes)];
+  try {
+    let length = 0;
+    for (let count = 1; count > 0 && length < maxBytes; length += count)
+      count = readSync(descriptor, buffer.subarray(length));
+    return buffer.subarray(0, length);
+  } finally {
+    closeSync(descriptor);
+  }
+}

@@ -12,7 +12,7 @@ import { sh } from "../../../providers/formats/text/quote.ts";
 import { type RemoteHost, queryHost } from "../../../providers/remote/host/host.ts";
 import { lockAllHosts } from "../../../providers/remote/lock/take-lock.ts";
 import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
-import { printMarkerShell } from "../../../providers/remote/ssh/login-noise.ts";
+import { printMarkerShell } from "../../../providers/remote/ssh/send-command.ts";
 import { fc } from "../../support/fast-check.ts";
 import { type Sshd, startMaster, startSshd } from "../sshd.ts";
 

@@ -14,8 +14,7 @@ import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
-import { findHostProblems, fitnessQuery } from "./problems.ts";
-import { needsOfRoles } from "./role-needs.ts";
+import { findHostProblems, fitnessQuery, needsOfRoles } from "./problems.ts";
 
 /** The optional facts without which a plan would lack steps. */
 const factsForPlans = ["budgets", "room", "returnFacts", "hostsRestore"] as const;

@@ -2,10 +2,11 @@
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import { hasUnparsableConfig } from "../../cluster/archive/configured-content.ts";
 import { unitCommand } from "../../cluster/commands.ts";
+import { etcdFoldersOf, parentsOfMemberFolders } from "../../cluster/etcd/folders.ts";
 import type { FitnessFacts, FitnessQuery } from "../../cluster/host/fitness.ts";
 import { describeExitCode } from "../../cluster/host/sections.ts";
 import { filesNeededByApi } from "../../cluster/master/configured-files.ts";
-import { type MasterFacts, etcdConfReader, hasEtcdService } from "../../cluster/master/facts.ts";
+import { type MasterFacts, etcdConfReader, hasEtcdService, listensForEtcd } from "../../cluster/master/facts.ts";
 import {
   apiPod,
   controllersPod,
@@ -15,13 +16,17 @@ import {
   masterPaths,
   unitLinksFolder,
 } from "../../cluster/paths.ts";
+import { staysAs } from "../../engine/model/change-hosts.ts";
 import type { Finding } from "../../engine/model/health/findings.ts";
+import { allEtcdHosts, stayingEtcdHosts } from "../../engine/model/identity.ts";
+import { type HostNeed, writeNeeds } from "../../engine/model/need.ts";
 import type { Step } from "../../engine/model/step.ts";
-import type { HostFitness } from "../../engine/model/world.ts";
+import type { HostFitness, Observation } from "../../engine/model/world.ts";
 import { editsOfStep } from "../../engine/pages/steps.ts";
+import { bracketIpv6 } from "../../formats/addresses.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import { filesNeededByEtcd, forcesNewCluster, parseInitialCluster } from "../../formats/etcd/conf.ts";
-import type { FileFacts } from "../../formats/facts.ts";
+import { type FileFacts, ifReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
 import { escapeAsOneLine, quote, sh, truncatedList } from "../../formats/text/quote.ts";
@@ -327,4 +332,30 @@ function* configProblems({ name, work, facts: { manifests, missingFiles }, host 
       fix: "Correct the file. Its latest `.before-*` copy, or the file of another master, shows what has changed.",
     };
   if (startsPod(work, etcdPod) && willForceNewCluster(host, work)) yield forcedClusterProblem(name);
+}
+
+/** What a master or an etcd host needs in order to keep working. */
+export const needsOfRoles = (host: string, facts: MasterFacts, observed: Observation): HostNeed[] => [
+  ...(staysAs(host, observed.change, "master") ? masterNeeds(host) : []),
+  ...(host in stayingEtcdHosts(observed.change) ? memberNeeds(host, facts, observed) : []),
+];
+
+const masterNeeds = (host: string): HostNeed[] => [
+  ...writeNeeds(host, masterPaths.masterFolder, masterPaths.pods),
+  ...[apiPod, controllersPod].map(({ manifest }): HostNeed => ({ is: "pod can start", host, manifest })),
+  { is: "pods can be evicted", host, pods: [] },
+];
+
+function memberNeeds(host: string, facts: MasterFacts, { world, change }: Observation): HostNeed[] {
+  const dataFolders = undefinedIfRefused(() => parentsOfMemberFolders(etcdFoldersOf(facts))) ?? [];
+  // A healthy member has shown that it reaches the others. One that does not run cannot be reached by any.
+  const urls = Object.entries(facts.etcd?.healthy ? {} : allEtcdHosts(change)).flatMap(([name, address]) => {
+    const peer = ifReachable(world.hosts[name]);
+    return name !== host && peer && listensForEtcd(peer) ? `https://${bracketIpv6(address)}:${etcdPod.peerPort}` : [];
+  });
+  return [
+    ...writeNeeds(host, masterPaths.etcdFolder, ...dataFolders),
+    { is: "pod can start", host, manifest: etcdPod.manifest },
+    { is: "peers can be reached", host, urls },
+  ];
 }

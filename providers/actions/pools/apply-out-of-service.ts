@@ -18,8 +18,7 @@ import type { HostIdentity } from "../../formats/addresses.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { runConcurrently, withBackgroundTasks } from "../../remote/machine/concurrently.ts";
-import { drainServers } from "./apply-drain.ts";
-import { editAndReload, expectServers, loadAndVerify } from "./apply-edit-and-reload.ts";
+import { drainServers, editAndReload, expectServers, loadAndVerify } from "./apply-edit-and-reload.ts";
 import { queryBalancer } from "./collect.ts";
 import { lastServerRefusals, linesToTakeOut, otherServersUp } from "./plan-out-of-service.ts";
 

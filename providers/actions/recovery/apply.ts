@@ -49,7 +49,7 @@ import { RemoteError } from "../../remote/host/errors.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { queryVerificationFacts } from "../collect-cluster.ts";
-import { awaitStartedMember } from "../etcd/apply-start.ts";
+import { awaitStartedMember } from "../etcd/apply-start-stop.ts";
 import { queryMember } from "../etcd/apply-view.ts";
 import { memberAddedText, requestMemberChange } from "../etcd/apply.ts";
 import { moveManifestBack, moveManifestScript } from "../static-pods/apply.ts";

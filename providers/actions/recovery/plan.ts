@@ -1,30 +1,36 @@
 /** Plans the remaining steps of a recovery. Each step's `line` is its row in the printed plan. */
 import { memberDataBackupStep } from "../../backup/plan.ts";
-import { enableManifestCommand } from "../../cluster/commands.ts";
-import { newPodComment } from "../../cluster/master/restart-annotation.ts";
+import { usesOpenShiftSdn } from "../../cluster/api/sdn.ts";
+import { enableManifestCommand, unitCommand } from "../../cluster/commands.ts";
 import { etcdFoldersOf, memberFolders } from "../../cluster/etcd/folders.ts";
-import { hasEtcdManifest, hasEtcdService, type MasterFacts } from "../../cluster/master/facts.ts";
+import { type MasterFacts, hasEtcdManifest, hasEtcdService } from "../../cluster/master/facts.ts";
+import { lateFlannelCommands } from "../../cluster/master/first-start.ts";
+import { newPodComment } from "../../cluster/master/restart-annotation.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
 import type { MemberBuild, RecoveryPlace } from "../../cluster/recovery/data-scripts.ts";
+import { renewKubeconfigCommand } from "../../cluster/recovery/host-scripts.ts";
 import type { MemberDisk } from "../../cluster/recovery/survey-scripts.ts";
 import { stayingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { isIdentifyingName } from "../../engine/model/host-names.ts";
 import { joiningMember } from "../../engine/model/joining.ts";
 import { editOfHostFile, fileEditStep, requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
-import type { World } from "../../engine/model/world.ts";
+import type { Observation, World } from "../../engine/model/world.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
-import { addInitialMember, confReaders, editConfForJoin, type EtcdPeer } from "../../formats/etcd/conf.ts";
+import { type EtcdPeer, addInitialMember, confReaders, editConfForJoin, hostOfUrl } from "../../formats/etcd/conf.ts";
 import { fileWithText, isReachable } from "../../formats/facts.ts";
+import { parseFlannelEndpoints } from "../../formats/flanneld.ts";
+import { withoutHostname } from "../../formats/machines.ts";
 import type { RecoveryRecord } from "../../formats/recovery-record.ts";
 import type { VerifiedSnapshotSet } from "../../formats/snapshot-sets.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { disableEtcdSteps, etcdConfOf } from "../etcd/plan.ts";
 import { startMemberStep } from "../etcd/stopped-members.ts";
 import { portOfPod } from "../fitness/problems.ts";
+import { firstStartOf, restoreSteps, startServiceSteps } from "../plan-machine.ts";
 import { disableManifestCommands, isStaticPodActive } from "../static-pods/plan.ts";
 import { clientUrlSteps, planCutOff } from "./plan-cut-off.ts";
-import { planFlannelStarts, planMachines } from "./plan-machines.ts";
-import { hostsWithPod, type RecoveryScope } from "./scope.ts";
+import { type RecoveryScope, hostsWithPod } from "./scope.ts";
 import { controlPlanePorts, portObservers, type RecoverySurvey } from "./survey.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -51,6 +57,9 @@ declare module "../../engine/model/step.ts" {
     "verify-write": { readonly id: string };
     "restart-kubelet": object;
     "await-nodes": { readonly masters: readonly string[] };
+    /** Enables flanneld last, so that an interrupted step is planned again. */
+    "start-flannel": { readonly isMember: boolean };
+    "renew-kubeconfig": object;
   }
 }
 
@@ -282,3 +291,46 @@ const restartSteps = ({ world, change }: RecoveryInput): Step[] =>
   Object.keys(stayingAs(change, "master", "node"))
     .filter((host) => isReachable(world.hosts[host] ?? world.nodes[host]))
     .map((host) => ({ do: "restart-kubelet", host, apart: true, title: "restart the node service, if it is running" }));
+
+type MachinesInput = Pick<RecoveryScope, "record"> & Pick<Observation, "world">;
+
+/**
+ * Plans the steps that make masters of empty machines, while there is neither an etcd nor an API. The starts run one at
+ * a time, because each restarts its host's network and is checked from the next host.
+ */
+function planMachines({ record: { rebuilt, members }, world }: MachinesInput): {
+  restores: Step[];
+  starts: Step[];
+} {
+  return {
+    restores: rebuilt.flatMap((host) =>
+      restoreSteps(host, world, withoutHostname(requireMasterFacts(world, host).identity)),
+    ),
+    starts: rebuilt.flatMap((host, at) => {
+      const facts = requireMasterFacts(world, host);
+      const from = rebuilt[(at + 1) % rebuilt.length] ?? host;
+      const options = { from, apiPort: facts.apiPort, hasEtcd: members.includes(host), hasFlannel: false };
+      const steps = startServiceSteps(host, facts, firstStartOf(facts, options));
+      const title = "replace node.kubeconfig with admin.kubeconfig, if only the former's certificate has expired";
+      return steps.flatMap((step): Step[] => [
+        { do: "renew-kubeconfig", host, title, commands: [renewKubeconfigCommand] },
+        step,
+      ]);
+    }),
+  };
+}
+
+/** The package's own file has only a loopback endpoint. */
+const isFlannelConfigured = ({ files: { flanneld, masterConfig } }: MasterFacts): boolean =>
+  !usesOpenShiftSdn(masterConfig?.text ?? "") &&
+  parseFlannelEndpoints(flanneld?.text ?? "").some((url) => isIdentifyingName(hostOfUrl(url)));
+
+/** flanneld waits for etcd, etcd's pod for docker, and docker for an enabled flanneld. So flanneld comes after etcd. */
+const planFlannelStarts = ({ record, world }: MachinesInput): Step[] =>
+  record.rebuilt.flatMap((host): Step[] => {
+    const facts = requireMasterFacts(world, host);
+    if (facts.flanneld?.enabled !== false || !isFlannelConfigured(facts)) return [];
+    const title = "start flanneld, restart the container runtime, and wait for any etcd member on this host";
+    const commands = [...lateFlannelCommands, unitCommand("enable", "flanneld")];
+    return [{ do: "start-flannel", host, isMember: record.members.includes(host), title, commands }];
+  });

@@ -1,17 +1,30 @@
 /** Turns the facts into the one list of findings that `doctor`, the plan, refusals and the summary show. */
 import { refuseWrongPeerUrls } from "../../actions/etcd/peer-urls.ts";
-import { etcdDownRefusal } from "../../actions/etcd/stopped-members.ts";
-import { stayingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { etcdDownRefusal, lostManifestAdvice, startEtcdCommand } from "../../actions/etcd/stopped-members.ts";
+import { findHostProblems } from "../../actions/fitness/problems.ts";
+import { etcdLogsCommand } from "../../cluster/commands.ts";
+import { etcdCertificatePaths, renewalAdvice } from "../../cluster/master/certificates.ts";
+import {
+  type MasterFacts,
+  canStartEtcd,
+  expiredCertificatePaths,
+  hasEtcdService,
+  isFreshInstall,
+  listensForEtcd,
+  runsEtcd,
+} from "../../cluster/master/facts.ts";
+import { stayingAs, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { type Finding, withCauses } from "../../engine/model/health/findings.ts";
-import { faultsOfHost, notReadyFault } from "../../engine/model/health/health.ts";
+import { faultsOfHost, notReadyFault, rebuildMemberAdvice } from "../../engine/model/health/health.ts";
 import { workingBalancers } from "../../engine/model/health/pools.ts";
 import { stayingEtcdHosts } from "../../engine/model/identity.ts";
-import { currentEtcdMembers, stayingEtcd } from "../../engine/model/members.ts";
+import { currentEtcdMembers, hasMember, stayingEtcd } from "../../engine/model/members.ts";
 import { isApiBalancer } from "../../engine/model/pools.ts";
-import { type Observation, observedNodes } from "../../engine/model/world.ts";
-import { isReachable } from "../../formats/facts.ts";
-import { cliCommand } from "../../formats/text/own-command.ts";
-import { escapeAsOneLine } from "../../formats/text/quote.ts";
+import { type Change, type Observation, observedNodes } from "../../engine/model/world.ts";
+import { formatUtcMinute } from "../../engine/pages/layout.ts";
+import { ifKnown, isReachable } from "../../formats/facts.ts";
+import { cliCommand, pulumiCli } from "../../formats/text/own-command.ts";
+import { escapeAsOneLine, sh, truncatedList } from "../../formats/text/quote.ts";
 import { describeEtcdctlCalls } from "../broken-hosts.ts";
 import { describeLostQuorum, recoverAdvice } from "../etcd/lost-quorum.ts";
 import { refuseWrongMembers } from "../etcd/members.ts";
@@ -19,7 +32,6 @@ import { refuseSeparateClusters } from "../etcd/separate-clusters.ts";
 import { refuseFailedBalancer } from "../load-balancers.ts";
 import { findUnknownFacts } from "../not-checked.ts";
 import { refuseAllUnreachable } from "../reaching-the-hosts/unreachable.ts";
-import { findHostCauses } from "./on-host.ts";
 
 /**
  * Lists the findings from the deepest cause up. The causes on a host are known only if it is in `world.examined`.
@@ -120,3 +132,85 @@ const failedNodes = ({ world }: Observation): Finding[] =>
   observedNodes(world).flatMap(({ name, ready, master }) =>
     ready || master === true || name in world.hosts ? [] : notReadyFault(escapeAsOneLine(name), name),
   );
+
+/** Finds the causes that may lie behind the faults of one master or etcd host, the deepest first. */
+function findHostCauses(host: string, observed: Observation): Finding[] {
+  const { world, change } = observed;
+  const [facts, examination] = [world.hosts[host], world.examined?.[host]];
+  if (!isReachable(facts)) return [];
+  if (staysAs(host, change, "master") && isFreshInstall(facts)) return [emptyMachine(host)];
+  const hasEtcd = host in stayingEtcdHosts(change) && hasMember(host, world, change) !== false;
+  return [
+    ...(examination ? findHostProblems(host, examination, facts) : []),
+    ...expiredCertificates(host, facts, change),
+    ...(hasEtcd && !facts.etcd?.healthy ? stoppedEtcd(host, facts, observed) : []),
+    ...hungVolumes(host, ifKnown(examination?.facts)?.hungMounts ?? []),
+  ];
+}
+
+const emptyMachine = (host: string): Finding => ({
+  code: "machine-empty",
+  host,
+  part: "machine",
+  variant: "",
+  explanation: {
+    summary: `${host} is an empty machine.`,
+    details: "It has no master-config.yaml and no static pod manifests.",
+    fix: `If you reinstalled it, run \`${pulumiCli("preview")}\` to restore it from its backup. Otherwise, correct its address.`,
+  },
+});
+
+function expiredCertificates(host: string, facts: MasterFacts, change: Change): Finding[] {
+  const time = formatUtcMinute(new Date(facts.identity.time * 1000).toISOString());
+  const roles = [
+    ["etcd", host in stayingEtcdHosts(change), { code: "etcd-certificate-expiry", part: "etcd-files" }],
+    ["master", staysAs(host, change, "master"), { code: "api-certificate-expiry", part: "api-files" }],
+  ] as const;
+  return roles.flatMap(([role, hasRole, kind]) => {
+    const paths = expiredCertificatePaths(facts).filter(
+      (path) => hasRole && etcdCertificatePaths.includes(path) === (role === "etcd"),
+    );
+    const explanation = {
+      summary: `The ${role} certificates of ${host} have expired.`,
+      details: `That host's clock shows ${time}, and these have expired: ${paths.join(", ")}.`,
+      fix: renewalAdvice(paths),
+    };
+    return paths.length === 0 ? [] : { ...kind, host, variant: paths.join(), explanation };
+  });
+}
+
+const hungVolumes = (host: string, paths: readonly string[]): Finding[] =>
+  paths.slice(0, 1).map((first) => ({
+    code: "mount-hung",
+    host,
+    part: "volume",
+    explanation: {
+      summary: `A volume's mount on ${host} does not respond.`,
+      details: [
+        "A pod that uses this mount cannot be stopped. Detaching the mount loses its pending writes.",
+        paths.length > 1 ? `These mounts hang too: ${escapeAsOneLine(truncatedList(paths.slice(1), 2))}.` : "",
+      ],
+      fix: `Repair the volume's server, or detach the mount on that host with \`${escapeAsOneLine(sh`umount -f -l ${first}`)}\`.`,
+    },
+  }));
+
+function stoppedEtcd(host: string, facts: MasterFacts, { world, change }: Observation): Finding[] {
+  if (listensForEtcd(facts)) return [];
+  const common = { code: "member-unhealthy", host, part: "etcd" } as const;
+  if (!runsEtcd(facts) && canStartEtcd(facts)) {
+    const lost = lostManifestAdvice(facts);
+    const fix = `If nobody stopped it on purpose, ${lost === undefined ? `run \`${startEtcdCommand(facts)}\` on that host.` : `start it: ${lost}`}`;
+    return [{ ...common, variant: "disabled", explanation: { summary: `etcd is disabled on ${host}.`, fix } }];
+  }
+  const canRebuild = staysAs(host, change, "master") && hasMember(host, world, change) === true;
+  const explanation = {
+    summary: runsEtcd(facts)
+      ? `etcd on ${host} does not start, for example because its data is damaged.`
+      : `etcd does not run on ${host}.`,
+    fix: [
+      `Read its log with \`${etcdLogsCommand(hasEtcdService(facts))}\` on that host.`,
+      canRebuild ? `Only if the log shows damaged data, replace the member. ${rebuildMemberAdvice()}` : "",
+    ],
+  };
+  return [{ ...common, variant: `failing ${runsEtcd(facts)}`, explanation }];
+}

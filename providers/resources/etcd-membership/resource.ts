@@ -3,10 +3,8 @@
  * verifies that the others are healthy, stops its etcd, and edits ETCD_INITIAL_CLUSTER on the other hosts. The resource
  * can also add a removed master to etcd again. It never deletes data.
  */
-import { moveLeader, stopLeader } from "../../actions/etcd/apply-leadership.ts";
-import { quorumSeconds, startMember } from "../../actions/etcd/apply-start.ts";
-import { stopEtcdService } from "../../actions/etcd/apply-stop.ts";
-import { memberNotRemoved, removeMember, setAsideData } from "../../actions/etcd/apply.ts";
+import { memberNotRemoved, moveLeader, removeMember, setAsideData, stopLeader } from "../../actions/etcd/apply.ts";
+import { quorumSeconds, startMember, stopEtcdService } from "../../actions/etcd/apply-start-stop.ts";
 import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
 import { parentsOfMemberFolders } from "../../cluster/etcd/folders.ts";
 import { faultTolerance } from "../../cluster/etcd/quorum.ts";

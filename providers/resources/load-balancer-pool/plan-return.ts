@@ -1,6 +1,5 @@
 /** Plans to restore a returning master's server lines at their former positions, on every haproxy. */
-import { balancersToDisableIn, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
-import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
+import { balancersToDisableIn, planBalancerReturn, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
 import { returningMasters } from "../../engine/model/change-hosts.ts";
 import { poolsList, wasUnlisted } from "../../engine/model/deviations.ts";
 import { isNodeRestored, savedCopiesOf } from "../../engine/model/joining.ts";

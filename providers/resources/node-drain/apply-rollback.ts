@@ -1,6 +1,6 @@
 /** After a blocked drain, uncordons the leaving master, restores its server lines, and starts its controllers again. */
 import { editPools } from "../../actions/pools/apply-edit-and-reload.ts";
-import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
+import { planBalancerReturn } from "../../actions/pools/plan-out-of-service.ts";
 import { moveManifestBack, waitForPort } from "../../actions/static-pods/apply.ts";
 import { uncordonCommand } from "../../cluster/commands.ts";
 import { controllersPod, masterPaths } from "../../cluster/paths.ts";

@@ -1,7 +1,7 @@
 /** Tests how a leaving member gives up the leadership. etcd 3.2 cannot transfer it, so its leader is stopped. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
-import { moveLeader, stopLeader } from "../../../providers/actions/etcd/apply-leadership.ts";
+import { moveLeader, stopLeader } from "../../../providers/actions/etcd/apply.ts";
 import { failureWithFakeClock, withFakeClock } from "../../support/fake-clock.ts";
 import { master, memberIdOf, removalPlanOf } from "../../support/world.ts";
 import { FakeEtcd } from "./fake-etcd.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { describeRemainingPods, dryRunDrain } from "../../../providers/actions/drain/dry-run.ts";
 import { describeNodeStatus, nodeServiceStatus } from "../../../providers/actions/drain/node-status.ts";
-import { planBalancerReturn } from "../../../providers/actions/pools/plan-put-back.ts";
+import { planBalancerReturn } from "../../../providers/actions/pools/plan-out-of-service.ts";
 import type { Pdb, PdbFacts, PodLabels } from "../../../providers/cluster/api/disruption-budgets.ts";
 import type { PodFacts } from "../../../providers/cluster/api/facts.ts";
 import { stayingAs } from "../../../providers/engine/model/change-hosts.ts";

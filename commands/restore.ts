@@ -16,7 +16,7 @@ import type { ListedBackup } from "../providers/backup/sets.ts";
 import { localFilesOfSet, withNewestUsable } from "../providers/backup/store/catalogue.ts";
 import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
 import { intactHostCopyOf, isIntactLocally } from "../providers/backup/store/stored-sets.ts";
-import { describeUnsigned, readUnsignedMarks } from "../providers/backup/store/unsigned-files.ts";
+import { describeUnsigned, readUnsignedMarks } from "../providers/backup/store/marks.ts";
 import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
 import { pluralize } from "../providers/engine/pages/layout.ts";
 import { backupLocation, isIncompleteArchive, parseBackupSetId } from "../providers/formats/backup-names.ts";

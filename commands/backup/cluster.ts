@@ -1,6 +1,5 @@
 /** Takes a backup set of all declared masters and etcd hosts. */
-import { hostsInService } from "../../providers/backup/in-service.ts";
-import { memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
+import { hostsInService, memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
 import { pruneStep } from "../../providers/backup/retention.ts";
 import {
   type SnapshotRecord,

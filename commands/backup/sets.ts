@@ -12,8 +12,8 @@ import { isOffSiteDamage, OffSiteStore, type CatalogueFolder } from "../../provi
 import { isInFuture } from "../../providers/backup/sets.ts";
 import { describeNewestUsable, withNewestUsable } from "../../providers/backup/store/catalogue.ts";
 import { decryptionOptionsFor } from "../../providers/backup/store/open-archive.ts";
-import { describeUnsigned, setUnsignedMark } from "../../providers/backup/store/unsigned-files.ts";
-import { formatMB } from "../../providers/backup/store/write-file.ts";
+import { describeUnsigned, setUnsignedMark } from "../../providers/backup/store/marks.ts";
+import { formatMB } from "../../providers/backup/store/receive.ts";
 import type { BackupFolder } from "../../providers/engine/lifecycle/probes.ts";
 import { hostLoginSettings, type Settings } from "../../providers/formats/settings.ts";
 import { messageOf } from "../../providers/formats/text/explained-error.ts";

@@ -3,8 +3,7 @@ import type { BuildResult, NodesResult } from "../../providers/actions/recovery/
 import { describeSource } from "../../providers/actions/recovery/copies.ts";
 import { keptMarker } from "../../providers/backup/off-site/objects.ts";
 import { testRestoreIn, untestedNotes } from "../../providers/backup/snapshot-record.ts";
-import { keptSetsPath } from "../../providers/backup/store/kept-sets.ts";
-import { describeUnsigned } from "../../providers/backup/store/unsigned-files.ts";
+import { describeUnsigned, keptSetsPath } from "../../providers/backup/store/marks.ts";
 import { notesOnArchive } from "../../providers/checks/list-of-masters/new-machines.ts";
 import {
   describeLosses,

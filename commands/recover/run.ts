@@ -4,8 +4,7 @@ import { surveyCluster, surveyPorts } from "../../providers/actions/recovery/col
 import { inRow, planRecovery, type RecoveryInput } from "../../providers/actions/recovery/plan.ts";
 import { decideScope, hostsWithPod, type RecoveryScope } from "../../providers/actions/recovery/scope.ts";
 import { clustersToChooseFrom, quorumStatus, type RecoverySurvey } from "../../providers/actions/recovery/survey.ts";
-import { hostsInService } from "../../providers/backup/in-service.ts";
-import { memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
+import { hostsInService, memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
 import { collectProfiles, onlySiteFiles } from "../../providers/checks/master-comparison/collect.ts";
 import {
   refuseFullArchive,

@@ -11,7 +11,7 @@ import {
   type RecoverySurvey,
 } from "../../providers/actions/recovery/survey.ts";
 import { formatAge } from "../../providers/backup/collect-status.ts";
-import { describeUnsigned } from "../../providers/backup/store/unsigned-files.ts";
+import { describeUnsigned } from "../../providers/backup/store/marks.ts";
 import { describeCluster } from "../../providers/checks/etcd/separate-clusters.ts";
 import {
   describeMissedRecoveries,

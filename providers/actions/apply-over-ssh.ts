@@ -6,14 +6,15 @@ import { probeBackupStatus } from "../backup/collect-status.ts";
 import { findDrillProblem } from "../backup/drill/apply-drill.ts";
 import { collectNewMachine } from "../backup/new-machine/collect.ts";
 import { fetchLastArchives } from "../backup/off-site/apply-fetch.ts";
-import { findCaArchives, readCaArchive } from "../backup/store/archived-ca.ts";
-import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
 import {
+  findCaArchives,
   hasSnapshotBetween,
   intactOrLaterArchive,
   intactOrNewerSnapshot,
+  readCaArchive,
   verifiedArchiveKinds,
 } from "../backup/store/own-backups.ts";
+import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
 import { probeCapacity } from "../cluster/api/collect-capacity.ts";
 import { probeApiRead, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
 import { parseClusterFacts } from "../cluster/api/facts.ts";

@@ -36,13 +36,12 @@ import { quote, sh } from "../formats/text/quote.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import { type RemoteHost, queryHost } from "../remote/host/host.ts";
 import type { EncryptionKeys } from "../remote/machine/encryption.ts";
-import { noteBackupAfterHandOver } from "./in-service.ts";
+import { noteBackupAfterHandOver, singleCopyNote } from "./plan.ts";
 import { type SetOwner, stackMarkOf } from "./owner.ts";
-import { singleCopyNote } from "./plan.ts";
 import { laterSetName } from "./sets.ts";
 import type { StoredCopy } from "./snapshot-record.ts";
 import { RawJson } from "./store/local-archive.ts";
-import { receiveFile } from "./store/receive.ts";
+import { formatMB, receiveFile } from "./store/receive.ts";
 import { readEntries } from "./store/tar-entries.ts";
 import {
   checkCounts,
@@ -52,7 +51,6 @@ import {
   parseHostOutput,
   verifyStreamed,
 } from "./store/verify-copy.ts";
-import { formatMB } from "./store/write-file.ts";
 
 /** A verified backup. */
 export interface BackupRecord extends StoredCopy {

@@ -1,8 +1,7 @@
 /** Tests which hosts the `backup` command skips, and what `backup.drill` adds to a plan. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hostsInService } from "../../providers/backup/in-service.ts";
-import { planBackups } from "../../providers/backup/plan.ts";
+import { hostsInService, planBackups } from "../../providers/backup/plan.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { ifReachable } from "../../providers/formats/facts.ts";
 import { planSnapshot } from "../../providers/resources/etcd-snapshot/plan.ts";

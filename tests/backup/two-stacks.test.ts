@@ -3,7 +3,7 @@ import { readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { archivesOfHost, Catalogue } from "../../providers/backup/store/catalogue.ts";
-import { keepSets } from "../../providers/backup/store/kept-sets.ts";
+import { keepSets } from "../../providers/backup/store/marks.ts";
 import { hasSnapshotBetween } from "../../providers/backup/store/own-backups.ts";
 import { writeProject } from "../commands/cli.ts";
 import { samples } from "../support/samples.ts";

@@ -9,10 +9,9 @@ import { parseHostToSave, saveHost, settingsForHost } from "../../commands/backu
 import { inSession } from "../../commands/own-session.ts";
 import { takeArchive } from "../../providers/backup/apply-archive.ts";
 import { readBackup } from "../../providers/backup/restore/apply.ts";
-import { findCaArchives } from "../../providers/backup/store/archived-ca.ts";
+import { findCaArchives, verifiedArchiveKinds } from "../../providers/backup/store/own-backups.ts";
 import { archivesOfHost } from "../../providers/backup/store/catalogue.ts";
 import { archivesOfMaster } from "../../providers/backup/store/master-archives.ts";
-import { verifiedArchiveKinds } from "../../providers/backup/store/own-backups.ts";
 import { masterArchiveContent } from "../../providers/cluster/archive/script.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { historyMessage } from "../../commands/history-message.ts";
-import { keepSets } from "../../providers/backup/store/kept-sets.ts";
+import { keepSets } from "../../providers/backup/store/marks.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
 import { failAt, killAt } from "../harness/interruption.ts";
 import { addMaster, reinstall, site } from "../../simulator/model/install.ts";

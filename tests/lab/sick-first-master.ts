@@ -8,7 +8,7 @@ import { runInHost } from "../../lab/hosts.ts";
 import { loseMachine } from "../../lab/new-machine.ts";
 import type { Sickness } from "../../simulator/model/sicknesses.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { findCaArchives } from "../../providers/backup/store/archived-ca.ts";
+import { findCaArchives } from "../../providers/backup/store/own-backups.ts";
 import { folderOfStack } from "../backup/stored-files.ts";
 import { assertCaHolders, caFilesOn } from "./authorities.ts";
 import { type TestStack, assertSucceeded, memberIdsByHost } from "./stack.ts";

@@ -10,10 +10,9 @@ import { listSnapshotSets, verifySnapshotSet } from "../../providers/backup/coll
 import { verifyDrillFile } from "../../providers/backup/drill/collect-set.ts";
 import { readBackup } from "../../providers/backup/restore/apply.ts";
 import { backupSetsOf, isCompleteSet } from "../../providers/backup/sets.ts";
-import { findCaArchives } from "../../providers/backup/store/archived-ca.ts";
+import { findCaArchives, verifiedArchiveKinds } from "../../providers/backup/store/own-backups.ts";
 import { archivesOfHost } from "../../providers/backup/store/catalogue.ts";
 import { archivesOfMaster, readArchivedFiles } from "../../providers/backup/store/master-archives.ts";
-import { verifiedArchiveKinds } from "../../providers/backup/store/own-backups.ts";
 import { checkBackups, storedBackups } from "../../providers/backup/store/stored-sets.ts";
 import type { ProbeContext } from "../../providers/engine/lifecycle/probes.ts";
 import { checkSettings } from "../../providers/formats/check-settings.ts";

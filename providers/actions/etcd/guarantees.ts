@@ -1,5 +1,5 @@
 /** Verifies that a host's backup and CAs are safe before its member is removed, whatever the earlier steps reported. */
-import { lacksEtcdFiles, lacksMasterFiles } from "../../backup/in-service.ts";
+import { lacksEtcdFiles, lacksMasterFiles } from "../../backup/plan.ts";
 import type { CaName } from "../../cluster/archive/archived-ca.ts";
 import { caDetails } from "../../cluster/master/ca-transfer.ts";
 import { leavesAs, membersDown, stayingMasters } from "../../engine/model/change-hosts.ts";

@@ -1,5 +1,5 @@
 /** Carries out the steps that only a recovery has. */
-import { keepSets } from "../../backup/store/kept-sets.ts";
+import { keepSets } from "../../backup/store/marks.ts";
 import {
   decryptionOptionsFor,
   openArchive,

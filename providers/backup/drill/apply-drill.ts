@@ -1,5 +1,6 @@
 /** Runs a backup drill: chooses a backup set, verifies it, boots it, and compares it with the live cluster. */
 import { existsSync, lstatSync } from "node:fs";
+import { withProgramsInPath } from "../../cluster/drill/boot-scripts.ts";
 import { readApiSettings, readMemberSettings, urlOfMember } from "../../cluster/drill/boot-settings.ts";
 import { requireMatchingCas } from "../../cluster/drill/certificates.ts";
 import {
@@ -8,21 +9,22 @@ import {
   objectCountsProbe,
   parseObjectCounts,
 } from "../../cluster/drill/objects.ts";
+import { testRestoreExitCodes, testRestoreLimits } from "../../cluster/etcd/test-restore-script.ts";
 import { etcdManifest } from "../../cluster/paths.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls, sh } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
+import { type RemoteHost, type ScriptRunner, queryHost } from "../../remote/host/host.ts";
 import { fetchFiles } from "../off-site/apply-fetch.ts";
 import { isOffSiteFile } from "../off-site/collect.ts";
 import { type BackupSet, chooseBackupSet } from "../sets.ts";
 import type { Catalogue } from "../store/catalogue.ts";
 import type { DecryptionOptions } from "../store/open-archive.ts";
-import { type BootInput, bootBackups } from "./apply-boot.ts";
+import { type BootInput, bootBackups, checkPrograms, requireMemory } from "./apply-boot.ts";
 import { type ProgramSources, findPrograms, programsInFolder } from "./apply-programs.ts";
 import { inSandbox, requireDrillKernel } from "./apply-sandbox.ts";
 import { type CheckedDrillFile, openForBoot, verifyDrillFile } from "./collect-set.ts";
@@ -227,4 +229,35 @@ export async function findDrillProblem({ backup: { programs } }: Settings): Prom
   } catch (error) {
     return messageOf(error);
   }
+}
+
+/** With any other exit code, the test restore has ended before it ran etcd. */
+const verdicts: readonly number[] = [0, ...Object.values(testRestoreExitCodes)];
+
+/**
+ * Lets a test restore use the cluster's own etcd binaries. They are not trusted, so they run in a drill's sandbox.
+ * @param bytes the size of the snapshot, which is the only input that a script can have
+ * @throws Refusal with the code `drill-impossible` if the binaries or the sandbox cannot start
+ */
+export async function withClusterEtcd<T>(
+  sources: ProgramSources,
+  bytes: number,
+  work: (runner: ScriptRunner) => Promise<T>,
+): Promise<T> {
+  requireDrillKernel();
+  requireMemory(2 * bytes);
+  const programs = await findPrograms(sources, ["etcd", "etcdctl"]);
+  const layout = { bytes: testRestoreLimits(bytes).room + 2 ** 20, addresses: [], programs: programs.files };
+  return inSandbox(layout, async (sandbox) => {
+    await checkPrograms(sandbox, programs);
+    const run: ScriptRunner["run"] = async (script, { what, deadline, stdin }) => {
+      const [started, data] = [performance.now(), typeof stdin === "function" && { data: stdin() }];
+      const piped = withProgramsInPath(sh`head -c ${data ? bytes : 0} <&4 | sh -c ${script}`);
+      const { code, output } = await sandbox(piped, { what, deadline, ...data });
+      if (!verdicts.includes(code))
+        throw new Refusal("drill-impossible", { summary: escapeAsOneLine(output.slice(-300)) });
+      return { code, stdout: output, stderr: output, bytes: Buffer.from(output), took: performance.now() - started };
+    };
+    return work({ name: "this machine (sandbox)", ask: run, run });
+  });
 }

@@ -19,9 +19,8 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import { isExecutableFile } from "../../remote/machine/command-plugin.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts";
-import { receiveFile } from "../store/receive.ts";
+import { formatMB, receiveFile } from "../store/receive.ts";
 import { parseHostOutput } from "../store/verify-copy.ts";
-import { formatMB } from "../store/write-file.ts";
 
 export interface FoundPrograms {
   /** Maps a name under /programs in the sandbox to a local file. */

@@ -17,7 +17,7 @@ import { Catalogue, withNewestUsable } from "../store/catalogue.ts";
 import { hashFile, makePrivateFolder, manifestPath, readManifest } from "../store/local-archive.ts";
 import { fileHashesIn } from "../store/set-contents.ts";
 import { checkBackups, storedFileSchema } from "../store/stored-sets.ts";
-import { requireLocalSpace, writeChunks } from "../store/write-file.ts";
+import { requireLocalSpace, writeChunks } from "../store/receive.ts";
 import { markerContent, writeMarker, writeMissingMarkers } from "./apply-markers.ts";
 import { inWorkFolder } from "./apply-work-folder.ts";
 import { OffSiteStore } from "./collect.ts";

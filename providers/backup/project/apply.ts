@@ -27,7 +27,7 @@ import type { Catalogue, Scope } from "../store/catalogue.ts";
 import { makePrivateFolder, partPath, syncFolderOf, writeManifest } from "../store/local-archive.ts";
 import { openArchive, type DecryptionOptions } from "../store/open-archive.ts";
 import { compareWithManifest, isIntactLocally } from "../store/stored-sets.ts";
-import { formatMB, writeChunks } from "../store/write-file.ts";
+import { formatMB, writeChunks } from "../store/receive.ts";
 import { collectProject } from "./collect.ts";
 import { maxProjectBytes, savedProjectSchema, type SavedImages, type SavedProject } from "./format.ts";
 

@@ -13,11 +13,10 @@ import type { CatalogueFolder, OffSiteStore } from "../off-site/collect.ts";
 import { isUsableOffSite, type OffSiteFile, type OffSiteSet } from "../off-site/objects.ts";
 import { judgeSets, type Judgement, type OwnerClues, type Ownership, type SetEvidence } from "../owner.ts";
 import { backupSetsOf, backupSetTime, isCompleteSet, isInFuture, type BackupSet, type ListedBackup } from "../sets.ts";
-import { keptSetsIn } from "./kept-sets.ts";
+import { adviceOnUnsigned, keptSetsIn, readUnsignedMarks } from "./marks.ts";
 import { listFolder, manifestPath, tarArchivesIn } from "./local-archive.ts";
 import { readSetContents, type SetContents } from "./set-contents.ts";
 import { hostFoldersIn, isIntactLocally, newestIntactSet, storedBackups } from "./stored-sets.ts";
-import { adviceOnUnsigned, readUnsignedMarks } from "./unsigned-files.ts";
 
 /**
  * Only `own` sets are uploaded, deleted, counted or recommended. `possible` adds those whose owner is unclear. `claimed`

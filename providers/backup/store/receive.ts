@@ -1,9 +1,10 @@
 /** Streams a host's output into a local file, optionally encrypted. The file gets its final name once verified. */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { readdir, rename, rm } from "node:fs/promises";
+import { open, readdir, rename, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { Readable, Writable } from "node:stream";
+import { pipeline } from "node:stream/promises";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
@@ -20,7 +21,6 @@ import {
   writeManifest,
 } from "./local-archive.ts";
 import { openArchive } from "./open-archive.ts";
-import { formatMB, freeSpaceAdvice, localReserveBytes, requireLocalSpace, writeChunks } from "./write-file.ts";
 
 export interface FileTransfer {
   /** The script that prints the file's content to stdout. */
@@ -235,4 +235,35 @@ function progressReporter(transfer: FileTransfer, hostName: string): (size: numb
       `${hostName}: downloading ${basename(transfer.into)}, ${formatMB(size)} of ${formatMB(transfer.announced)} (${percent}%)`,
     );
   };
+}
+
+const localReserveBytes = 64 * 2 ** 20;
+const freeSpaceAdvice = "Free some disk space, or set `backup.archive` to a folder on another disk.";
+
+export async function requireLocalSpace(
+  folder: string,
+  file: string,
+  bytes: number,
+  action = "Downloading",
+): Promise<void> {
+  const availableBytes = await freeBytes(folder);
+  if (availableBytes < 2 * bytes + localReserveBytes)
+    throw new Refusal("disk-space", {
+      summary: `There is not enough disk space in ${folder} on this machine.`,
+      details: `${action} ${basename(file)} (${formatMB(bytes)}) needs twice its size plus a reserve of ${formatMB(localReserveBytes)}. Only ${formatMB(availableBytes)} is free.`,
+      fix: freeSpaceAdvice,
+    });
+}
+
+/**
+ * Writes large local files with bounded memory, and without filling the disk. Writes a new file (mode 0600), and
+ * flushes it to the disk.
+ */
+export async function writeChunks(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  const file = await open(path, "wx", 0o600);
+  await pipeline(chunks, file.createWriteStream({ flush: true, highWaterMark: 2 ** 20 }));
+}
+
+export function formatMB(bytes: number): string {
+  return `${(bytes / 1e6).toFixed(bytes < 9.95e6 ? 1 : 0)} MB`;
 }

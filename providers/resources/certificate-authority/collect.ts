@@ -1,5 +1,5 @@
 /** Reads the backup archives of the new CA holders, to find out which CAs they contain. */
-import { isBackedUpAfterHandOver } from "../../backup/in-service.ts";
+import { isBackedUpAfterHandOver } from "../../backup/plan.ts";
 import type { FactCollector } from "../../engine/lifecycle/fact-access.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
 import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";

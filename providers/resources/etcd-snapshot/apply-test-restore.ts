@@ -1,6 +1,6 @@
 /** Verifies a snapshot by restoring it into a temporary etcd and comparing its key count with the live cluster's. */
 import type { Readable } from "node:stream";
-import { withClusterEtcd } from "../../backup/drill/apply-cluster-etcd.ts";
+import { withClusterEtcd } from "../../backup/drill/apply-drill.ts";
 import type { ProgramSources } from "../../backup/drill/apply-programs.ts";
 import type { TestRestore } from "../../backup/snapshot-record.ts";
 import {

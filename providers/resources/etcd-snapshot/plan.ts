@@ -1,7 +1,13 @@
 /** Plans the etcd snapshot, the backups of /etc/etcd, and a test that starts etcd and an API server from them. */
 import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
-import { lacksEtcdFiles, lacksMasterFiles } from "../../backup/in-service.ts";
-import { canStoreSnapshot, etcdConfigBackupStep, keepsReserve, planBackups } from "../../backup/plan.ts";
+import {
+  canStoreSnapshot,
+  etcdConfigBackupStep,
+  keepsReserve,
+  lacksEtcdFiles,
+  lacksMasterFiles,
+  planBackups,
+} from "../../backup/plan.ts";
 import { drillProgramNames, programCacheFolder } from "../../cluster/drill/programs.ts";
 import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
 import { etcdFoldersOf } from "../../cluster/etcd/folders.ts";

@@ -5,8 +5,7 @@
  * altered backup unless a newer one replaces it.
  */
 import { applyPrune } from "../../backup/apply-prune.ts";
-import { inactiveLeavingHosts } from "../../backup/in-service.ts";
-import { changesMembers, singleCopyNotes } from "../../backup/plan.ts";
+import { changesMembers, inactiveLeavingHosts, singleCopyNotes } from "../../backup/plan.ts";
 import { withSavedProject } from "../../backup/project/apply.ts";
 import { pruneStep } from "../../backup/retention.ts";
 import {

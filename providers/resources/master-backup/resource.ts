@@ -4,8 +4,7 @@
  * one replaces it. Deleting the resource never removes a backup.
  */
 import { backUp } from "../../backup/apply-archive.ts";
-import { inactiveLeavingHosts } from "../../backup/in-service.ts";
-import { changesMembers, planBackups, singleCopyNotes } from "../../backup/plan.ts";
+import { changesMembers, inactiveLeavingHosts, planBackups, singleCopyNotes } from "../../backup/plan.ts";
 import { pruneStep } from "../../backup/retention.ts";
 import {
   type ArchiveRecords,

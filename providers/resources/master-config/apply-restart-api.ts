@@ -1,6 +1,7 @@
 /** Restarts the API of a remaining master, which is taken out of every load balancer during the restart. */
 import { withdrawEndpoint } from "../../actions/apply-withdraw-endpoint.ts";
 import { putBackInAllPools, takeOutOfPools } from "../../actions/pools/apply-out-of-service.ts";
+import { annotateManifest, readHostTime } from "../../actions/static-pods/apply-new-pod.ts";
 import { apiRestartSeconds, findListeningPid, queryReadiness } from "../../actions/static-pods/collect-api.ts";
 import {
   type LeaseHistories,
@@ -9,7 +10,7 @@ import {
   updateLeaseHistory,
 } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
-import { masterLogsCommand } from "../../cluster/commands.ts";
+import { masterLogsCommand, restartApiCommand } from "../../cluster/commands.ts";
 import { parseFramedOutput } from "../../cluster/host/sections.ts";
 import {
   type RestartRequest,
@@ -21,6 +22,7 @@ import {
   lastErrorIn,
   parseBackOffs,
 } from "../../cluster/master/crash-log.ts";
+import { apiManifestPath } from "../../cluster/master/restart-annotation.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import {
   fastPollAtFirst,
@@ -32,10 +34,12 @@ import {
 } from "../../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
+import type { FileFacts } from "../../formats/facts.ts";
 import { explanationsOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { redact } from "../../remote/host/errors.ts";
-import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
+import { readFile } from "../../remote/host/files.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
 
 export async function restartMaster(context: StepContext, step: Step<"restart-master">): Promise<void> {
   const restartData = await prepareRestart(remoteHostOf(context, step.host));
@@ -187,4 +191,49 @@ async function queryLastLogLines(context: StepContext, name: string): Promise<st
   } catch (error) {
     return `(not available). ${explanationsOf(error)[0]?.summary ?? ""}`;
   }
+}
+
+/** The data that an API restart needs. It is read in advance, while the API is still serving. */
+export interface PreparedRestart {
+  /** The host's clock, in seconds since the epoch. */
+  readonly hostTime: number;
+  readonly manifest: FileFacts | undefined;
+}
+
+async function prepareRestart(host: RemoteHost): Promise<PreparedRestart> {
+  const [hostTime, manifest] = await Promise.all([readHostTime(host), readFile(host, apiManifestPath)]);
+  return { hostTime, manifest };
+}
+
+const timeoutExitCode = 124;
+
+/** Makes the kubelet restart a master's API, by annotating its manifest or, if that fails, with `master-restart`. */
+async function requestRestart(
+  context: StepContext,
+  name: string,
+  { hostTime, manifest }: PreparedRestart,
+): Promise<RestartRequest> {
+  const host = remoteHostOf(context, name);
+  context.log(`${name}: restarting the API server`);
+  const editFailure =
+    manifest === undefined
+      ? "Check the static pod manifests on that host: the file is missing."
+      : await annotateManifest(host, manifest, { run: context.session.run, hostTime });
+  if (editFailure === undefined) return { method: "new pod", time: hostTime, restartOutput: "" };
+  context.session.pages.addFinding(
+    `This run restarts the API server on ${name} with master-restart, which is slower than usual. Normally, this program triggers the restart by editing ${apiManifestPath}. ${editFailure}`,
+  );
+  const { code, stderr } = await host.run(restartApiCommand, {
+    what: "restarting the API server",
+    deadline: 120,
+    // A timeout only means that master-restart gave up waiting. The API's container may still stop later.
+    ok: [0, timeoutExitCode],
+  });
+  const timeoutAdvice =
+    "master-restart timed out waiting for the old API container to stop. If that container is still running, stop it with crictl or docker";
+  return {
+    method: "master-restart",
+    time: hostTime,
+    restartOutput: code === timeoutExitCode ? timeoutAdvice : stderr.trim(),
+  };
 }

@@ -2,7 +2,7 @@
  * Runs MasterBackup or EtcdSnapshot without a ControlPlane, as a chain of one resource. Each call has a session of its
  * own, so each backup is a separate set, and the lock is free again for the next resource.
  */
-import { hostsInService } from "../../backup/in-service.ts";
+import { hostsInService } from "../../backup/plan.ts";
 import { emptyLedger } from "../../engine/ledger/ledger.ts";
 import { requirePreviewedPlan } from "../../engine/lifecycle/approval.ts";
 import {

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, it, mock, type TestContext } from "nod
 import { Encrypter, generateIdentity, identityToRecipient } from "age-encryption";
 import { recoveryActions, type NodesResult } from "../../../providers/actions/recovery/apply.ts";
 import { moveManifestScript } from "../../../providers/actions/static-pods/apply.ts";
-import { keptSetsIn } from "../../../providers/backup/store/kept-sets.ts";
+import { keptSetsIn } from "../../../providers/backup/store/marks.ts";
 import { defaultEtcdFolders } from "../../../providers/cluster/etcd/folders.ts";
 import { firstStartScript, lateFlannelCommands } from "../../../providers/cluster/master/first-start.ts";
 import { masterPaths, unitLinksFolder } from "../../../providers/cluster/paths.ts";

@@ -9,7 +9,7 @@ import { uploadBackups } from "../../../providers/backup/off-site/apply-upload.t
 import { OffSiteStore } from "../../../providers/backup/off-site/collect.ts";
 import { ownerMarker, type RemoteObject } from "../../../providers/backup/off-site/objects.ts";
 import { signingKeyFrom } from "../../../providers/backup/off-site/signatures.ts";
-import { keepSets } from "../../../providers/backup/store/kept-sets.ts";
+import { keepSets } from "../../../providers/backup/store/marks.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import { saveDrillIn, setOfDay } from "../stored-files.ts";

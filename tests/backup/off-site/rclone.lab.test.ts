@@ -14,7 +14,7 @@ import { markSetsOffSite } from "../../../providers/backup/off-site/apply-marker
 import type { UploadResult } from "../../../providers/backup/off-site/apply-upload.ts";
 import { collectSigningKey, OffSiteStore } from "../../../providers/backup/off-site/collect.ts";
 import { verifiedMarker } from "../../../providers/backup/off-site/objects.ts";
-import { keepSets } from "../../../providers/backup/store/kept-sets.ts";
+import { keepSets } from "../../../providers/backup/store/marks.ts";
 import { archivesOfHost, Catalogue } from "../../../providers/backup/store/catalogue.ts";
 import { readManifest } from "../../../providers/backup/store/local-archive.ts";
 import { storedBackups } from "../../../providers/backup/store/stored-sets.ts";

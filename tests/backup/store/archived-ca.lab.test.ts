@@ -19,7 +19,7 @@ import { after, before, beforeEach, describe, test } from "node:test";
 import { inspect } from "node:util";
 import { createGunzip } from "node:zlib";
 import { Encrypter, generateX25519Identity, identityToRecipient } from "age-encryption";
-import { findCaArchives } from "../../../providers/backup/store/archived-ca.ts";
+import { findCaArchives } from "../../../providers/backup/store/own-backups.ts";
 import { openArchive } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
 import type { ManifestEntry } from "../../../providers/cluster/archive/archived-ca.ts";

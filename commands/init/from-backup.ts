@@ -47,8 +47,8 @@ export const secretPathsOf = ({ ssh, loadBalancers }: Settings): string[] => [
 ];
 
 /**
- * Adapts the settings in a backup to a new project, and describes them for review. The set decides neither where this
- * machine stores files, nor who can decrypt later backups, nor which risks hold.
+ * Adapts the settings in a backup to a new project. The set decides neither where this machine stores files, nor who
+ * can decrypt later backups, nor which risks hold.
  */
 function settingsForNewProject(
   saved: Settings,

@@ -1,4 +1,4 @@
-/** Plans the backups of the hosts in service. A backup of any other host may lack keys, yet replace an older good one. */
+/** Plans backups of the hosts in service. A backup of any other host may lack keys, yet replace an older good one. */
 import { type ConfiguredContent, configuredContentOf, otherEtcdFiles } from "../cluster/archive/configured-content.ts";
 import { type ArchiveMode, masterArchiveContent, excludeVolumesOption } from "../cluster/archive/script.ts";
 import { hostReserve, lowDiskProblem, rootSquashProblem } from "../cluster/archive/shell.ts";

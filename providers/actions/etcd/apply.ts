@@ -201,10 +201,7 @@ const anotherLeaderCondition = (host: string, member: string) => ({
   fix: `Check that the remaining etcd members are healthy and can reach each other, then run \`${pulumiCli("up")}\` again.`,
 });
 
-/**
- * Moves etcd's leadership away from a leaving member. Transfers leadership to a healthy remaining member. If etcdctl
- * lacks `move-leader`, stops the leader gracefully.
- */
+/** Transfers leadership to a healthy remaining member. If etcdctl lacks `move-leader`, stops the leader gracefully. */
 export const moveLeader = (context: StepContext, step: Step<"move-leader">): Promise<void> =>
   transferLeadership(context, step.host, step.member, step.to);
 

@@ -233,8 +233,8 @@ interface DrainRequest {
 }
 
 /**
- * Drains servers of one haproxy: stops new connections to them, and waits for the open connections to close. Drains the
- * servers. The wait has a time limit, because watch connections stay open until the API closes them.
+ * Drains servers of one haproxy: stops new connections to them, and waits for the open connections to close. The wait
+ * has a time limit, because watch connections stay open until the API closes them.
  */
 export async function drainServers(
   context: StepContext,

@@ -255,10 +255,7 @@ export async function requireLocalSpace(
     });
 }
 
-/**
- * Writes large local files with bounded memory, and without filling the disk. Writes a new file (mode 0600), and
- * flushes it to the disk.
- */
+/** Writes a new file (mode 0600) with bounded memory, and flushes it to the disk. */
 export async function writeChunks(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   const file = await open(path, "wx", 0o600);
   await pipeline(chunks, file.createWriteStream({ flush: true, highWaterMark: 2 ** 20 }));

@@ -222,9 +222,8 @@ export const printMarkerShell = "printf '\\036'; ";
 
 /**
  * Detects a login shell that prints text of its own, which would corrupt the output of every command. The first command
- * on a connection starts by printing a marker, so any text before the marker came from the login shell. Like
- * `collectOutput`, for a command that starts with `printMarkerShell`. Empty output means that the command failed before
- * it printed the marker, which the caller reports.
+ * on a connection starts by printing a marker, so any text before the marker came from the login shell. The command
+ * must start with `printMarkerShell`. Empty output means that it failed before the marker, which the caller reports.
  * @throws NoisyLogin if other text precedes the marker
  */
 async function collectMarkedOutput(

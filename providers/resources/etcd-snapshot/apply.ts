@@ -293,8 +293,8 @@ const v2RestoreCommands = [
 ];
 
 /**
- * Backs up etcd's v2 store, which is used by flannel and by clusters that were upgraded from older releases. Backs up
- * the v2 store. Call it before the v3 snapshot, which must not be the older one. `deadline` is in seconds.
+ * Backs up etcd's v2 store, which is used by flannel and by clusters that were upgraded from older releases. Call it
+ * before the v3 snapshot, which must not be the older one. `deadline` is in seconds.
  */
 async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, deadline: number): Promise<StoredCopy> {
   const location = backupLocation("etcd-v2", host.name, options);

@@ -1,5 +1,5 @@
 /** Splits a line of haproxy's configuration into words. Lines without quotes or comments take a fast path. */
-import type { Word } from "../text/lines.ts";
+import { splitQuotedWords } from "../text/lines.ts";
 
 const ESCAPE_SEQUENCES: Record<string, string> = {
   " ": " ",
@@ -27,32 +27,6 @@ export function keywordOf(body: string): string {
 export const haproxyWordValues = (body: string): string[] =>
   SPECIAL_CHAR.test(body) ? haproxyWords(body).words.map((word) => word.value) : (body.match(PLAIN_WORDS) ?? []);
 
-/** Splits a line as haproxy does. A `#` outside quotes starts a comment, even in the middle of a word. */
-export function haproxyWords(body: string): { words: Word[]; hasOpenQuote: boolean } {
-  const words: Word[] = [];
-  let currentWord: { value: string; start: number } | undefined;
-  let openQuote = "";
-  let offset = 0;
-  const finishWord = (): void => {
-    if (currentWord) words.push({ ...currentWord, end: offset });
-    currentWord = undefined;
-  };
-  for (; offset < body.length; offset++) {
-    const char = body.charAt(offset);
-    if (openQuote === "" && char === "#") break;
-    if (openQuote === "" && !PLAIN_WORD.test(char)) {
-      finishWord();
-      continue;
-    }
-    currentWord ??= { value: "", start: offset };
-    const escapedChar = char === "\\" && openQuote !== "'" ? ESCAPE_SEQUENCES[body.charAt(offset + 1)] : undefined;
-    if (escapedChar !== undefined) {
-      currentWord.value += escapedChar;
-      offset++;
-    } else if (char === openQuote) openQuote = "";
-    else if (openQuote === "" && (char === '"' || char === "'")) openQuote = char;
-    else currentWord.value += char;
-  }
-  finishWord();
-  return { words, hasOpenQuote: openQuote !== "" };
-}
+/** Splits a line as haproxy does. */
+export const haproxyWords = (body: string): ReturnType<typeof splitQuotedWords> =>
+  splitQuotedWords(body, " \t\n\v\f\r", (char) => ESCAPE_SEQUENCES[char]);

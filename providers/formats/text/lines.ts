@@ -89,3 +89,36 @@ export interface Word {
   readonly start: number;
   readonly end: number;
 }
+
+/** Splits a line at `blanks`. A `#` outside quotes starts a comment, even in the middle of a word. */
+export function splitQuotedWords(
+  body: string,
+  blanks: string,
+  unescape: (next: string, quote: string) => string | undefined,
+): { words: Word[]; hasOpenQuote: boolean } {
+  const words: Word[] = [];
+  let currentWord: { value: string; start: number } | undefined;
+  let [openQuote, offset] = ["", 0];
+  const finishWord = (): void => {
+    if (currentWord) words.push({ ...currentWord, end: offset });
+    currentWord = undefined;
+  };
+  for (; offset < body.length; offset++) {
+    const char = body.charAt(offset);
+    if (openQuote === "" && char === "#") break;
+    if (openQuote === "" && blanks.includes(char)) {
+      finishWord();
+      continue;
+    }
+    currentWord ??= { value: "", start: offset };
+    const escapedChar = char === "\\" && openQuote !== "'" ? unescape(body.charAt(offset + 1), openQuote) : undefined;
+    if (escapedChar !== undefined) {
+      currentWord.value += escapedChar;
+      offset++;
+    } else if (char === openQuote) openQuote = "";
+    else if (openQuote === "" && (char === '"' || char === "'")) openQuote = char;
+    else currentWord.value += char;
+  }
+  finishWord();
+  return { words, hasOpenQuote: openQuote !== "" };
+}

@@ -1,4 +1,4 @@
-import type { Word } from "../../text/lines.ts";
+import { type Word, splitQuotedWords } from "../../text/lines.ts";
 
 /**
  * Splits a host line as Ansible does, with Python's `shlex.split(line, comments=True)`. A `#` outside quotes starts a
@@ -30,33 +30,10 @@ function stripQuotes(word: string): string {
 }
 
 function splitAnyLine(body: string): Word[] {
-  const words: Word[] = [];
-  let currentWord: { value: string; start: number } | undefined;
-  let quote = "";
-  let offset = 0;
-  const finishWord = (): void => {
-    if (currentWord) words.push({ ...currentWord, end: offset });
-    currentWord = undefined;
-  };
-  for (; offset < body.length; offset += 1) {
-    const char = body.charAt(offset);
-    if (quote === "" && char === "#") break;
-    if (quote === "" && (char === " " || char === "\t")) finishWord();
-    else {
-      currentWord ??= { value: "", start: offset };
-      if (char === quote) quote = "";
-      else if (quote === "" && (char === '"' || char === "'")) quote = char;
-      else if (isEscape(char, body.charAt(offset + 1), quote)) currentWord.value += body.charAt(++offset);
-      else currentWord.value += char;
-    }
-  }
-  finishWord();
-  if (quote !== "") throw new SyntaxError("The line has an unclosed quote.");
+  const { words, hasOpenQuote } = splitQuotedWords(body, " \t", (next, quote) => {
+    if (next === "") throw new SyntaxError("The line ends with a backslash.");
+    return quote === "" || next === "\\" || next === '"' ? next : undefined;
+  });
+  if (hasOpenQuote) throw new SyntaxError("The line has an unclosed quote.");
   return words;
-}
-
-function isEscape(char: string, nextChar: string, quote: string): boolean {
-  if (char !== "\\" || quote === "'") return false;
-  if (nextChar === "") throw new SyntaxError("The line ends with a backslash.");
-  return quote === "" || nextChar === "\\" || nextChar === '"';
 }

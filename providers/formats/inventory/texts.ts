@@ -42,8 +42,6 @@ export class InventoryTexts<File extends FileText = FileText> {
 
   /** Returns an instance for another version of the files, e.g. the one committed in git. The last one is cached. */
   other<Other extends FileText>(files: readonly Other[]): InventoryTexts<Other> {
-    const otherTexts = new InventoryTexts(files, this.#cache.other, this.varsFiles);
-    this.#cache.other = otherTexts;
-    return otherTexts;
+    return (this.#cache.other = new InventoryTexts(files, this.#cache.other, this.varsFiles));
   }
 }

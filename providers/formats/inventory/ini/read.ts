@@ -145,8 +145,7 @@ function readIniHost(body: string, line: number): IniHost {
 
 function readHostVariables(words: readonly Word[]): Variables {
   const variables = new Map<string, VariableValue>();
-  for (let index = 1; index < words.length; index += 1) {
-    const word = words[index]?.value ?? "";
+  for (const { value: word } of words.slice(1)) {
     const separator = word.indexOf("=");
     if (separator < 0) throw new SyntaxError("Every word after the host name must have the form `key=value`.");
     variables.set(word.slice(0, separator), { form: "ini", text: word.slice(separator + 1) });

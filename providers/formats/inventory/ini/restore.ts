@@ -84,7 +84,8 @@ function insertionOf(edit: IniEdit, oldSection: readonly FormerLine[], liveLines
   }
   const above = alignment.slice(headerCount, removedIndex).findLast((each) => each !== undefined);
   const below = alignment.slice(removedIndex + 1).find((each) => each !== undefined);
-  const index = above !== undefined ? above + 1 : (below ?? indexAfterHosts(sectionLines, headerCount));
+  const afterHosts = Math.max(headerCount, sectionLines.findLastIndex(({ host }) => host) + 1);
+  const index = above !== undefined ? above + 1 : (below ?? afterHosts);
   return { index: sectionStart + index, deleteCount: 0, lines: hostLinesToRestore(edit) };
 }
 
@@ -105,10 +106,6 @@ function sameSectionMatcher({ section }: IniLine): (line: IniLine) => boolean {
 /** Returns a key for comparing lines. A host line's key is only its host pattern, as its variables may have changed. */
 function comparisonKey({ host, body }: IniLine): string {
   return host ? `host ${host.pattern}` : `line ${body}`;
-}
-
-function indexAfterHosts(sectionLines: readonly IniLine[], headerCount: number): number {
-  return Math.max(headerCount, sectionLines.findLastIndex((line) => line.host !== undefined) + 1);
 }
 
 function refuseMissingGroup({ section, number, body }: IniLine): never {

@@ -91,8 +91,17 @@ function buildGroupGraph(files: readonly Inventory[]): GroupGraph {
   };
   const childLines = new Map<string, number>();
   for (const file of files) {
-    for (const { group, line } of file.varsSections) requireDeclaredGroup(file, parents, group, line);
-    for (const { child, line } of file.children) requireDeclaredGroup(file, parents, child, line);
+    const childGroups = file.children.map(({ child, line }) => ({ group: child, line }));
+    for (const { group, line } of [...file.varsSections, ...childGroups])
+      if (!file.declaredGroups.has(group) && !parents.has(group))
+        throw new Refusal(
+          "group-undeclared",
+          {
+            summary: `Inventory line ${line} refers to the group ${group}, which is not defined.`,
+            fix: `Define the group ${group}, or correct that line.`,
+          },
+          { about: group },
+        );
     const edges = sortChildEdges(file, parents);
     for (const group of file.mentionedGroups.keys()) getOrCreateList(parents, group);
     for (const { group, child, line } of edges) {
@@ -101,8 +110,7 @@ function buildGroupGraph(files: readonly Inventory[]): GroupGraph {
     }
   }
   for (const [group, ancestors] of parents) if (group !== "all" && ancestors.length === 0) addEdge("all", group);
-  const ancestors = ancestorsOf(parents, childLines);
-  return { parents, children, ancestors, depth: depthsOf(parents) };
+  return { parents, children, ...ancestorsOf(parents, childLines) };
 }
 
 const getOrCreateList = <K>(map: Map<K, string[]>, key: K): string[] => {
@@ -110,23 +118,6 @@ const getOrCreateList = <K>(map: Map<K, string[]>, key: K): string[] => {
   map.set(key, list);
   return list;
 };
-
-function requireDeclaredGroup(
-  { declaredGroups: declared }: Inventory,
-  parentsByGroup: GroupGraph["parents"],
-  group: string,
-  line: number,
-): void {
-  if (declared.has(group) || parentsByGroup.has(group)) return;
-  throw new Refusal(
-    "group-undeclared",
-    {
-      summary: `Inventory line ${line} refers to the group ${group}, which is not defined.`,
-      fix: `Define the group ${group}, or correct that line.`,
-    },
-    { about: group },
-  );
-}
 
 /** Sorts the parent-child links in Ansible's order. A link to a group that is declared later is made only then. */
 function sortChildEdges(
@@ -141,7 +132,8 @@ function sortChildEdges(
 function ancestorsOf(
   parents: GroupGraph["parents"],
   childLines: ReadonlyMap<string, number>,
-): Map<string, Set<string>> {
+): Pick<GroupGraph, "ancestors" | "depth"> {
+  const depth = new Map<string, number>();
   const ancestors = new Map<string, Set<string>>();
   const path = new Set<string>();
   const visit = (group: string): Set<string> => {
@@ -160,23 +152,11 @@ function ancestorsOf(
     const lineage = new Set([group, ...(parents.get(group) ?? []).flatMap((parent) => [...visit(parent)])]);
     path.delete(group);
     ancestors.set(group, lineage);
+    depth.set(group, Math.max(-1, ...(parents.get(group) ?? []).map((parent) => depth.get(parent) ?? 0)) + 1);
     return lineage;
   };
   for (const group of parents.keys()) visit(group);
-  return ancestors;
-}
-
-function depthsOf(parents: GroupGraph["parents"]): Map<string, number> {
-  const depth = new Map<string, number>();
-  const visit = (group: string): number => {
-    const known = depth.get(group);
-    if (known !== undefined) return known;
-    const at = Math.max(-1, ...(parents.get(group) ?? []).map(visit)) + 1;
-    depth.set(group, at);
-    return at;
-  };
-  for (const group of parents.keys()) visit(group);
-  return depth;
+  return { ancestors, depth };
 }
 
 interface OwnVariables {
@@ -243,13 +223,10 @@ function collectMemberships(files: readonly Inventory[], { ancestors }: GroupGra
     ),
   );
   for (const [name, groups] of groupsByHost) {
+    const ungroupedAt = groups.indexOf("ungrouped");
     if (groups.some((group) => ordinaryGroups.has(group))) {
-      if (!groups.includes("ungrouped")) continue;
-      groupsByHost.set(
-        name,
-        groups.filter((group) => group !== "ungrouped"),
-      );
-    } else if (!groups.includes("ungrouped")) {
+      if (ungroupedAt >= 0) groups.splice(ungroupedAt, 1);
+    } else if (ungroupedAt < 0) {
       if (ancestors.has(name))
         throw new Refusal(
           "host-named-as-group",

@@ -105,22 +105,15 @@ export function checkSettings(rawValues: Readonly<Record<string, unknown>>, sour
         ...remoteErrors(result.data),
       ]
     : result.error.issues.flatMap((issue) => describeIssue(issue, rawConfig, source));
-  if (!result.success || problems.length > 0)
-    throw new Refusal("settings", {
-      summary: "The stack configuration is not valid.",
-      details: problems.map((problem) => `- ${problem}`),
-      fix: `Correct ${problems.length === 1 ? "this key" : "these keys"} in ${describeSettingsSource(source)}.`,
-    });
-  return result.data;
-}
-
-function describeSettingsSource({
-  file = "Pulumi.<stack>.yaml",
-  programKeys = [],
-}: Partial<SettingsSource> = {}): string {
+  if (result.success && problems.length === 0) return result.data;
+  const { file = "Pulumi.<stack>.yaml", programKeys = [] } = source ?? {};
   const program =
     programKeys.length === 0 ? "" : `your Pulumi program, which sets ${programKeys.join(", ")}, or else in `;
-  return `${program}\`${escapeControls(file)}\``;
+  throw new Refusal("settings", {
+    summary: "The stack configuration is not valid.",
+    details: problems.map((problem) => `- ${problem}`),
+    fix: `Correct ${problems.length === 1 ? "this key" : "these keys"} in ${program}\`${escapeControls(file)}\`.`,
+  });
 }
 
 const maxDepth = 20;

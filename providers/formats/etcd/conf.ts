@@ -82,10 +82,8 @@ export function parseEtcdSettings(conf: string, reader: ConfReader): Record<stri
       details: "etcd does not have that many settings.",
       fix: "Check that this file really is the configuration of etcd.",
     });
-  return mapValues(
-    Object.fromEntries([...keys].map((key) => [key, key])),
-    (key) => confReaders[reader](conf, key)?.value,
-  );
+  const assignments = Object.fromEntries([...keys].map((key) => [key, confReaders[reader](conf, key)]));
+  return mapValues(assignments, (assignment) => assignment?.value);
 }
 
 /** Returns the member that a master's own etcd.conf describes. @throws Refusal if it lacks a name or a peer URL */

@@ -56,9 +56,18 @@ export function placeMissingServers(
     const at = lineIndexes.get(server.line) ?? 0;
     const anchor = findPrecedingLine(at, currentLines, liveLines);
     if (!anchor) return [];
-    refuseInsideIfBlock(anchor, fileLines[anchor.number], server, host);
+    const lineBelow = fileLines[anchor.number];
+    if (anchor.isConditional && (lineBelow?.isConditional ?? anchor.keyword !== ".endif"))
+      throw new Refusal("lines-not-restorable", {
+        summary: `The former haproxy server line of ${host.name} belongs in a conditional block.`,
+        details: `Its position is after ${lineLocation(anchor)}. Lines between \`.if\` and \`.endif\` are not edited automatically.`,
+        fix: [
+          "Add this line at that position manually. A `.before-*` copy has any masked words:",
+          quotedLine(server.line),
+        ],
+      });
     currentLines[at] = anchor;
-    const eol = anchor.eol || fileLines[anchor.number]?.eol || eolOf(fileLines);
+    const eol = anchor.eol || lineBelow?.eol || eolOf(fileLines);
     return { server, anchor, put: parseLineAt({ body: server.body, eol }, anchor) };
   });
 }
@@ -109,11 +118,8 @@ function findPrecedingLine(
 ): ConfigLine | undefined {
   const lineAbove = currentLines.slice(0, at).findLast((line) => line !== undefined);
   const lineBelow = currentLines.slice(at + 1).find((line) => line !== undefined);
-  return lineAbove ?? (lineBelow ? liveLines[liveLines.indexOf(lineBelow) - 1] : lastServer(liveLines));
-}
-
-function lastServer(section: readonly ConfigLine[]): ConfigLine | undefined {
-  return section.findLast((line) => line.keyword === "server") ?? section.findLast((line) => line.keyword !== "");
+  const last = liveLines.findLast((line) => line.keyword === "server") ?? liveLines.findLast((line) => line.keyword);
+  return lineAbove ?? (lineBelow ? liveLines[liveLines.indexOf(lineBelow) - 1] : last);
 }
 
 export function mergeRestoredLines(fileLines: readonly ConfigLine[], newLines: readonly RestoredLine[]): ConfigLine[] {
@@ -127,19 +133,4 @@ export function addMissingLineEnds(fileLines: readonly TextLine[]): readonly Tex
   return fileLines.map((line, at) =>
     line.eol === "" && at < lastIndex ? { body: line.body, eol: fileLines[at + 1]?.eol || eolOf(fileLines) } : line,
   );
-}
-
-function refuseInsideIfBlock(
-  lineAbove: ConfigLine,
-  lineBelow: ConfigLine | undefined,
-  { line }: ServerLine,
-  host: HostIdentity,
-): void {
-  const isInsideIf = lineBelow ? lineBelow.isConditional : lineAbove.keyword !== ".endif";
-  if (!lineAbove.isConditional || !isInsideIf) return;
-  throw new Refusal("lines-not-restorable", {
-    summary: `The former haproxy server line of ${host.name} belongs in a conditional block.`,
-    details: `Its position is after ${lineLocation(lineAbove)}. Lines between \`.if\` and \`.endif\` are not edited automatically.`,
-    fix: ["Add this line at that position manually. A `.before-*` copy has any masked words:", quotedLine(line)],
-  });
 }

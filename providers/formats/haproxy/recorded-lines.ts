@@ -76,21 +76,13 @@ export function restoreHostServers(
 ): { config: HaproxyConfig; restored: ServerFileLocation[] } {
   const present = sectionsByTitle(config.lines);
   const recorded = Object.entries(savedLines).map(([label, text], at) => parseRecordedSection(label, text, at));
-  const servers = groupBySection(serversOfHost(parseServerLines(recorded.flatMap(({ lines }) => lines)), host));
+  const recordedServers = groupBySection(serversOfHost(parseServerLines(recorded.flatMap(({ lines }) => lines)), host));
   const sections = recorded.flatMap(({ label, path, lines }): SectionVersions[] => {
-    const hostServers = lines[0] && servers.get(sectionKey(lines[0].section));
+    const hostServers = lines[0] && recordedServers.get(sectionKey(lines[0].section));
     return hostServers
       ? [{ path, lines, gaps: findGaps(lines), servers: hostServers, liveLines: present.get(label) ?? [] }]
       : [];
   });
-  return insertMissingLines(config, sections, host);
-}
-
-function insertMissingLines(
-  config: HaproxyConfig,
-  sections: readonly SectionVersions[],
-  host: HostIdentity,
-): { config: HaproxyConfig; restored: ServerFileLocation[] } {
   const hashLine = lineHasher();
   const servers = groupBySection(config.servers);
   const sectionsToRestore = sections

@@ -13,7 +13,10 @@ export function refuseReferences(
   if (leavingServers.length === 0) return;
   const removedSet = new Set(leavingServers.map(({ line }) => line));
   const stayingLines = lines.filter((line) => !removedSet.has(line));
-  const mentions = firstLineByServer(stayingLines);
+  // Reversed, so that the first line that mentions a server wins.
+  const mentions = new Map(
+    stayingLines.toReversed().flatMap((line) => mentionedServers(line).map((name) => [name, line])),
+  );
   const openQuoteLines = stayingLines.filter((line) => line.hasOpenQuote);
   for (const server of leavingServers) {
     const { section, name } = server;
@@ -32,14 +35,6 @@ export function refuseReferences(
     });
   }
   refuseShiftedIds(stayingLines, servers, leavingServers, host);
-}
-
-function firstLineByServer(lines: readonly ConfigLine[]): Map<string, ConfigLine> {
-  const mentions = new Map<string, ConfigLine>();
-  for (const line of lines) {
-    for (const name of mentionedServers(line)) if (!mentions.has(name)) mentions.set(name, line);
-  }
-  return mentions;
 }
 
 /** Refuses if a rule such as `srv_id 3` would match another server, because removing a server renumbers later ones. */

@@ -26,21 +26,14 @@ const SERVER_ROW_TYPE = "2";
 export function parseServerStats(csv: string): ServerStats[] {
   const rows = csv.split(/\r?\n/).map((text, index) => ({ text, line: index + 1 }));
   const header = rows.find(({ text }) => text.startsWith("# pxname,svname"));
-  if (!header)
-    throw new Refusal("output-unparsable", {
-      summary: "Could not parse the output of haproxy's `show stat` command.",
-      details: `The header "# pxname,svname" is missing. The first line is "${rows[0]?.text ?? ""}".`,
-    });
+  if (!header) refuseStats(`The header "# pxname,svname" is missing. The first line is "${rows[0]?.text ?? ""}".`);
   const columns = header.text.slice("# ".length).split(",");
   return rows
     .filter(({ text, line }) => line > header.line && text.trim() !== "")
     .map(({ text, line }) => ({ line, row: new Map(splitCsvRow(text).map((field, at) => [columns[at] ?? "", field])) }))
-    .filter(({ row }) => isServerRow(row))
+    .filter(({ row }) => !SUMMARY_ROWS.has(row.get("svname") ?? ""))
+    .filter(({ row }) => (row.get("type") ?? SERVER_ROW_TYPE) === SERVER_ROW_TYPE)
     .map(({ row, line }) => parseStatsRow(row, line));
-}
-
-function isServerRow(row: ReadonlyMap<string, string>): boolean {
-  return !SUMMARY_ROWS.has(row.get("svname") ?? "") && (row.get("type") ?? SERVER_ROW_TYPE) === SERVER_ROW_TYPE;
 }
 
 function parseStatsRow(row: ReadonlyMap<string, string>, line: number): ServerStats {
@@ -48,16 +41,17 @@ function parseStatsRow(row: ReadonlyMap<string, string>, line: number): ServerSt
   const server = row.get("svname") ?? "";
   const status = row.get("status") ?? "";
   const sessions = row.get("scur") ?? "";
-  if (server === "" || status === "" || !/^\d+$/.test(sessions)) {
-    throw new Refusal("output-unparsable", {
-      summary: "Could not parse the output of haproxy's `show stat` command.",
-      details: `Line ${line} ("${backend},${server},…") is truncated, or does not describe a server.`,
-    });
-  }
+  if (server === "" || status === "" || !/^\d+$/.test(sessions))
+    refuseStats(`Line ${line} ("${backend},${server},…") is truncated, or does not describe a server.`);
   return { backend, server, status, sessions: Number(sessions), check: row.get("check_status") ?? "" };
 }
 
 /** Splits a CSV row. `last_chk` and `check_desc` may be quoted and contain commas. */
 function splitCsvRow(row: string): string[] {
   return [...row.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(([, quoted, plain]) => quoted ?? plain ?? "");
+}
+
+function refuseStats(details: string): never {
+  const summary = "Could not parse the output of haproxy's `show stat` command.";
+  throw new Refusal("output-unparsable", { summary, details });
 }

@@ -56,29 +56,16 @@ function alignByTable(
       const cell = i * width + j;
       const diagonalCell = cell + width + 1;
       if (oldLines[i] === newLines[j]) {
+        const nextMatch = matchScores[diagonalCell] ?? 0;
         matchScores[cell] =
-          matchScore +
-          Math.max(
-            bestScores[diagonalCell] ?? 0,
-            (matchScores[diagonalCell] ?? 0) > 0 ? (matchScores[diagonalCell] ?? 0) + adjacencyBonus : 0,
-          );
+          matchScore + Math.max(bestScores[diagonalCell] ?? 0, nextMatch > 0 ? nextMatch + adjacencyBonus : 0);
       }
       bestScores[cell] = Math.max(matchScores[cell] ?? 0, bestScores[cell + 1] ?? 0, bestScores[cell + width] ?? 0);
     }
   }
-  return alignmentFromScores(bestScores, matchScores, oldLines.length, width, gapIndexes);
-}
-
-function alignmentFromScores(
-  bestScores: Uint32Array,
-  matchScores: Uint32Array,
-  height: number,
-  width: number,
-  gapIndexes: ReadonlySet<number>,
-): Alignment {
-  const alignment = Array.from({ length: height }, (): number | undefined => undefined);
+  const alignment = Array.from({ length: oldLines.length }, (): number | undefined => undefined);
   let adjacencyBonus = 0;
-  for (let i = 0, j = 0; i < height && j < width - 1;) {
+  for (let i = 0, j = 0; i < oldLines.length && j < newLines.length;) {
     const cell = i * width + j;
     const [bestScore = 0, matchedScore = 0] = [bestScores[cell], matchScores[cell]];
     if (matchedScore > 0 && matchedScore + adjacencyBonus >= bestScore) {

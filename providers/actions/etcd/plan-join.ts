@@ -5,16 +5,15 @@ import { type EtcdFolders, etcdFoldersOf } from "../../cluster/etcd/folders.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { rejoiningMasters } from "../../engine/model/change-hosts.ts";
 import { joiningMember } from "../../engine/model/joining.ts";
-import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
+import { memberOfHost } from "../../engine/model/members.ts";
 import { editOfHostFile, fileEditStep, requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Planner, World } from "../../engine/model/world.ts";
 import { type EtcdPeer, editConfForJoin } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { FactsUnavailable } from "../../formats/text/refusal.ts";
 import { copyRecordSteps } from "../recovery/spread-record.ts";
-import { etcdConfOf, disableEtcdSteps, setAsideDataStep } from "./plan.ts";
+import { disableEtcdSteps, etcdConfOf, requireStayingEtcd, setAsideDataStep } from "./plan.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -25,18 +24,23 @@ declare module "../../engine/model/step.ts" {
 
 export const planJoiningHosts: Planner = (world, change) => {
   if (rejoiningMasters(change).length === 0) return [];
-  const view = stayingEtcd(world, change);
-  if (view === undefined)
-    throw new FactsUnavailable({
-      summary: "Could not query a healthy etcd member on any remaining host.",
-      details: "The member list is needed to plan how a master rejoins etcd.",
-      fix: "Check that the remaining etcd hosts are reachable and that etcd is healthy on them.",
-    });
+  const view = requireStayingEtcd(world, change, "how a master rejoins etcd");
   return rejoiningMasters(change).flatMap((host): Step[] => {
     const facts = requireMasterFacts(world, host);
     const member = memberOfHost(host, change, view.etcd.members);
     if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes(etcdPod.manifest)) return [];
-    const memberStep = joinStep(host, joiningMember(host, world, change), view.host, member, etcdFoldersOf(facts));
+    const [joining, through, folders] = [joiningMember(host, world, change), view.host, etcdFoldersOf(facts)];
+    const peerUrls = joining.peerURLs.join();
+    const startCommands = [newPodComment(etcdPod.manifest), enableManifestCommand(etcdPod.manifest)];
+    const addCommands =
+      member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peerUrls}`}`] : [];
+    const description =
+      member === undefined
+        ? `repeat the safety checks, start the etcd pod, add the etcd member ${joining.name} (${peerUrls}) with etcdctl on ${through},`
+        : `start etcd member ${member.id}`;
+    const title = `${description} and wait until it is in sync with the other members`;
+    const commands = [...startCommands, ...addCommands];
+    const memberStep: Step = { do: "join-member", host, joining, through, folders, title, commands };
     return member === undefined ? [...prepareJoinSteps(host, view.etcd.members, world), memberStep] : [memberStep];
   });
 };
@@ -53,22 +57,4 @@ function prepareJoinSteps(host: string, members: readonly ListedMember[], world:
     ...(facts.etcdData ? [setAsideDataStep(host, facts)] : []),
     ...copyRecordSteps(host, world, true),
   ];
-}
-
-function joinStep(
-  host: string,
-  joining: EtcdPeer,
-  through: string,
-  member: ListedMember | undefined,
-  folders: EtcdFolders,
-): Step {
-  const peerUrls = joining.peerURLs.join();
-  const startCommands = [newPodComment(etcdPod.manifest), enableManifestCommand(etcdPod.manifest)];
-  const addCommands = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peerUrls}`}`] : [];
-  const description =
-    member === undefined
-      ? `repeat the safety checks, start the etcd pod, add the etcd member ${joining.name} (${peerUrls}) with etcdctl on ${through},`
-      : `start etcd member ${member.id}`;
-  const title = `${description} and wait until it is in sync with the other members`;
-  return { do: "join-member", host, joining, through, folders, title, commands: [...startCommands, ...addCommands] };
 }

@@ -6,6 +6,7 @@ import { type MasterFacts, etcdConfReader, hasEtcdService } from "../../cluster/
 import { etcdManifest, etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
+import { stayingEtcd } from "../../engine/model/members.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -66,4 +67,14 @@ export function snapshotEndpoint(host: string, world: World, change: Change): { 
     endpoint: endpoint ?? clientUrl(stayingAs(change, "etcd")[host] ?? ""),
     named: endpoint !== undefined,
   };
+}
+
+export function requireStayingEtcd(world: World, change: Change, purpose: string) {
+  const view = stayingEtcd(world, change);
+  if (view !== undefined) return view;
+  throw new FactsUnavailable({
+    summary: "Could not query a healthy etcd member on any remaining host.",
+    details: `The member list is needed to plan ${purpose}.`,
+    fix: "Check that the remaining etcd hosts are reachable and that etcd is healthy on them.",
+  });
 }

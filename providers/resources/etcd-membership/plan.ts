@@ -1,15 +1,21 @@
 /** Plans the removal of etcd members, one at a time, and the edits of etcd.conf on the remaining hosts. */
-import { disableEtcdCommands, disableEtcdSteps, etcdConfOf, setAsideDataStep } from "../../actions/etcd/plan.ts";
+import {
+  disableEtcdCommands,
+  disableEtcdSteps,
+  etcdConfOf,
+  requireStayingEtcd,
+  setAsideDataStep,
+} from "../../actions/etcd/plan.ts";
 import { disableManifestCommands } from "../../actions/static-pods/plan.ts";
 import { removeMemberCommand } from "../../cluster/commands.ts";
 import type { EtcdFolders } from "../../cluster/etcd/folders.ts";
-import { type MemberRemoval, type ObservedMember, decideRemovals, quorumState } from "../../cluster/etcd/quorum.ts";
+import { type ObservedMember, decideRemovals, quorumState } from "../../cluster/etcd/quorum.ts";
 import { type MasterFacts, hasEtcdService, runsEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { leavingAs, rejoiningMasters, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type ReturnListEditor, incomingMembers, joiningMember, planListRestore } from "../../engine/model/joining.ts";
-import { hasMember, memberRemovalInput, observedMembers, stayingEtcd } from "../../engine/model/members.ts";
+import { hasMember, memberRemovalInput, observedMembers } from "../../engine/model/members.ts";
 import {
   type ListEditor,
   describeListEdit,
@@ -23,17 +29,16 @@ import { asRejoining } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
-import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
+import { isAddressOf } from "../../formats/addresses.ts";
 import {
   type ConfReader,
   addInitialMember,
   dropMember,
-  hostAndPort,
+  hostOfUrl,
   parseInitialCluster,
 } from "../../formats/etcd/conf.ts";
-import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { FactsUnavailable, Refusal } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -68,13 +73,7 @@ export function findRemovalProblem(
 /** Plans each etcd member's removal, then the etcd.conf edits. First stops any etcd whose member is already removed. */
 export const planMembership: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
-  const etcdView = stayingEtcd(world, change);
-  if (etcdView === undefined)
-    throw new FactsUnavailable({
-      summary: "Could not query a healthy etcd member on any remaining host.",
-      details: "The member list is needed to plan the removal of an etcd member.",
-      fix: "Check that the remaining etcd hosts are reachable and that etcd is healthy on them.",
-    });
+  const etcdView = requireStayingEtcd(world, change, "the removal of an etcd member");
   const allMembers = observedMembers(world, change, etcdView.etcd);
   const { verdict, reasons, removals } = decideRemovals(memberRemovalInput(allMembers, change));
   if (verdict === "refuse") throw Refusal.ofAll("removal-unsafe", reasons, "It is not safe to remove the etcd member.");
@@ -85,10 +84,18 @@ export const planMembership: Planner = (world, change) => {
     const removedIds = removals.slice(0, n).map(({ id }) => id);
     const currentMembers = allMembers.filter(({ id }) => !removedIds.includes(id));
     const member = etcdView.etcd.members.find(({ id }) => id === removal.id);
+    const memberName = member === undefined || member.name === "" ? "unstarted" : member.name;
     const handover = planLeaderHandover(world, change, removal.name, currentMembers);
     return [
       ...handover.steps,
-      removalStep(etcdView.host, removal, member, currentMembers.length - 1, handover.note),
+      {
+        do: "remove-member",
+        host: etcdView.host,
+        member: removal.id,
+        of: removal.name,
+        title: `repeat the safety checks, remove etcd member ${removal.id} (${memberName}, ${member?.peerURLs.join(" ") ?? ""})${handover.note}, and verify that etcd has ${pluralize(currentMembers.length - 1, "healthy member")}`,
+        commands: [removeMemberCommand(removal.id)],
+      },
       ...planEtcdStop(world, change, removal.name, handover.stopped),
     ];
   });
@@ -98,24 +105,6 @@ export const planMembership: Planner = (world, change) => {
     ...planEtcdConfEdits(world, change),
   ];
 };
-
-function removalStep(
-  viaHost: string,
-  { name: of, id }: MemberRemoval,
-  member: ListedMember | undefined,
-  remainingCount: number,
-  titleNote: string,
-): Step {
-  const memberName = member === undefined || member.name === "" ? "unstarted" : member.name;
-  return {
-    do: "remove-member",
-    host: viaHost,
-    member: id,
-    of,
-    title: `repeat the safety checks, remove etcd member ${id} (${memberName}, ${member?.peerURLs.join(" ") ?? ""})${titleNote}, and verify that etcd has ${pluralize(remainingCount, "healthy member")}`,
-    commands: [removeMemberCommand(id)],
-  };
-}
 
 interface LeaderHandover {
   readonly steps: Step[];
@@ -188,7 +177,12 @@ function planEtcdStop(world: World, change: Change, host: string, isStopped: boo
 
 const initialClusterEditor = (reader: ConfReader, world: World, change: Change): ListEditor => ({
   add: (text, name) => addInitialMember(text, joiningMember(name, world, change), reader),
-  drop: (text, name) => dropFromInitialCluster(text, identityOf(name, change), reader),
+  drop: (text, name) => {
+    const identity = identityOf(name, change);
+    const urls = parseInitialCluster(text, reader).map(({ url }) => url);
+    const peerURLs = urls.filter((url) => isAddressOf(identity, hostOfUrl(url)));
+    return dropMember(text, { name: identity.name, peerURLs }, reader);
+  },
 });
 
 /** Returns the masters that an interrupted run already added to etcd, if several members join in this run. */
@@ -209,17 +203,6 @@ export const planEtcdConfEdits: Planner = (world, change) =>
     const title = `${describeListEdit(list, "ETCD_INITIAL_CLUSTER")} (etcd is not restarted)`;
     return [fileEditStep(host, list.edit, title, list.dropped)];
   });
-
-function dropFromInitialCluster(
-  confText: string,
-  identity: HostIdentity,
-  reader: ConfReader,
-): ReturnType<typeof dropMember> {
-  const urls = parseInitialCluster(confText, reader)
-    .filter((entry) => isAddressOf(identity, hostAndPort(entry.url)?.host ?? ""))
-    .map((entry) => entry.url);
-  return dropMember(confText, { name: identity.name, peerURLs: urls }, reader);
-}
 
 /** Plans to add a returning master to ETCD_INITIAL_CLUSTER. No restart is needed: etcd only reads it at first start. */
 export const planEtcdConfReturn: Planner = (world, change) =>

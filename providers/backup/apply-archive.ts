@@ -8,9 +8,7 @@ import { PassThrough } from "node:stream";
 import { createGunzip } from "node:zlib";
 import {
   type ArchiveContent,
-  type ArchiveCounts,
   type ArchiveMode,
-  type PreparedArchive,
   etcdConfigContent,
   masterArchiveContent,
   parseArchiveCounts,
@@ -150,7 +148,28 @@ async function streamArchive(host: RemoteHost, options: ArchiveOptions): Promise
         takenAt,
         ...(prepared.unreadable.length > 0 && { unreadable: prepared.unreadable }),
       };
-      return { result, manifest: buildManifest(host, options, place, prepared, hostCounts, tarListing, result) };
+      const manifest = {
+        format: 1,
+        kind: options.kind,
+        host: host.name,
+        ...prepared.machine,
+        run: options.run,
+        position: options.position,
+        ...result,
+        seconds: (Date.now() - Date.parse(result.takenAt)) / 1000,
+        encrypted: options.encryption === undefined ? undefined : { recipient: options.encryption.recipient },
+        restore: manualRestoreCommands(place, result),
+        paths: prepared.paths,
+        absent: prepared.absent,
+        leftOut: options.leftOut ?? [],
+        encryptionFiles: options.encryptionFiles,
+        notes: hostCounts.notes,
+        packages: prepared.packages,
+        tools: [...prepared.tools, `node: ${process.version}`],
+        serials: tarListing.serials,
+        entries: tarListing.lines.map((json) => new RawJson(json)),
+      };
+      return { result, manifest };
     }).catch(async (error: unknown) => {
       // If the tar was unreadable, report the tar parser's error instead of the broken stream.
       throw await listing.failure(host, place, error);
@@ -205,38 +224,6 @@ function listWhileStreaming(isCompressed: boolean) {
     });
   };
   return { tap, done: listingDone, failure: errorToReport };
-}
-
-function buildManifest(
-  host: RemoteHost,
-  options: ArchiveOptions,
-  place: BackupLocation,
-  prepared: PreparedArchive,
-  hostCounts: ArchiveCounts,
-  tarListing: TarListing,
-  record: BackupRecord,
-): object {
-  return {
-    format: 1,
-    kind: options.kind,
-    host: host.name,
-    ...prepared.machine,
-    run: options.run,
-    position: options.position,
-    ...record,
-    seconds: (Date.now() - Date.parse(record.takenAt)) / 1000,
-    encrypted: options.encryption === undefined ? undefined : { recipient: options.encryption.recipient },
-    restore: manualRestoreCommands(place, record),
-    paths: prepared.paths,
-    absent: prepared.absent,
-    leftOut: options.leftOut ?? [],
-    encryptionFiles: options.encryptionFiles,
-    notes: hostCounts.notes,
-    packages: prepared.packages,
-    tools: [...prepared.tools, `node: ${process.version}`],
-    serials: tarListing.serials,
-    entries: tarListing.lines.map((json) => new RawJson(json)),
-  };
 }
 
 /** Returns the commands for restoring the archive without this program. */

@@ -3,12 +3,7 @@ import type { Readable } from "node:stream";
 import { withClusterEtcd } from "../../backup/drill/apply-drill.ts";
 import type { ProgramSources } from "../../backup/drill/apply-programs.ts";
 import type { TestRestore } from "../../backup/snapshot-record.ts";
-import {
-  type TestRestorePrograms,
-  chooseEtcd,
-  etcdBinariesScript,
-  parseEtcdBinaries,
-} from "../../cluster/etcd/binaries.ts";
+import { chooseEtcd, etcdBinariesScript, parseEtcdBinaries } from "../../cluster/etcd/binaries.ts";
 import {
   parseTestRestoreOutput,
   testRestoreExitCodes,
@@ -17,7 +12,7 @@ import {
 } from "../../cluster/etcd/test-restore-script.ts";
 import { joinSentences } from "../../formats/text/explained-error.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { RemoteError } from "../../remote/host/errors.ts";
+import { RemoteError, type RemoteFailure } from "../../remote/host/errors.ts";
 import type { CommandResult, ScriptRunner } from "../../remote/host/host.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
 
@@ -69,7 +64,13 @@ async function restoreOn(runner: ScriptRunner, options: TestRestoreOptions): Pro
   const etcd = chooseEtcd(parseEtcdBinaries(binaryListing.stdout), options.clusterVersion, runner.name);
   if ("why" in etcd) return { rehearsed: false, why: etcd.why };
   options.log(`restoring the snapshot into a temporary etcd ${etcd.version} on ${runner.name}, as a test`);
-  const result = await runTestRestore(runner, etcd, options);
+  const script = testRestoreScript({ ...etcd, bytes: options.bytes, revision: options.revision });
+  const deadline = testRestoreLimits(options.bytes).whole;
+  const result = await runner.run(script, { what: taskDescription, deadline, stdin: options.open, ok: "any" });
+  if (result.code !== 0) {
+    const remedy = testRestoreRemedy(runner, result.code, etcd.version, options.clusterVersion);
+    throw testRestoreError(runner, `exit code ${result.code}`, remedy, { output: result.stderr, exit: result.code });
+  }
   const restoredEtcd = { ...readRestoreResult(runner, result), where: runner.name };
   requireMatchesCluster(runner, options, restoredEtcd);
   return { rehearsed: true, ...restoredEtcd, seconds: Math.round(result.took / 100) / 10 };
@@ -81,35 +82,13 @@ const missingEtcdRemedy =
 
 const taskDescription = "test-restoring the etcd snapshot";
 
-function testRestoreError(
+const testRestoreError = (
   runner: ScriptRunner,
-  problem: string,
+  seen: string,
   remedy: string,
-  details: { output?: string; exit?: number } = {},
-): RemoteError {
-  return new RemoteError({
-    host: runner.name,
-    what: taskDescription,
-    outcome: "failed",
-    seen: problem,
-    remedy,
-    ...details,
-  });
-}
-
-async function runTestRestore(
-  runner: ScriptRunner,
-  etcd: TestRestorePrograms,
-  options: TestRestoreOptions,
-): Promise<CommandResult> {
-  const { bytes, revision } = options;
-  const script = testRestoreScript({ ...etcd, bytes, revision });
-  const deadline = testRestoreLimits(bytes).whole;
-  const result = await runner.run(script, { what: taskDescription, deadline, stdin: options.open, ok: "any" });
-  if (result.code === 0) return result;
-  const remedy = testRestoreRemedy(runner, result.code, etcd.version, options.clusterVersion);
-  throw testRestoreError(runner, `exit code ${result.code}`, remedy, { output: result.stderr, exit: result.code });
-}
+  details?: Partial<RemoteFailure>,
+): RemoteError =>
+  new RemoteError({ host: runner.name, what: taskDescription, outcome: "failed", seen, remedy, ...details });
 
 function testRestoreRemedy(runner: ScriptRunner, code: number, version: string, liveVersion: string): string {
   if (code !== testRestoreExitCodes.restore && code !== testRestoreExitCodes.serve)

@@ -76,11 +76,12 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
     options.log(
       `${host.name}: saving an etcd snapshot from ${options.endpoint}${options.via === "host" ? "" : ` (etcdctl runs in the etcd pod, through ${options.via})`}`,
     );
-    const snapshot =
-      (await saveSnapshot(host, options, location)) ?? (await saveSnapshotAgain(host, options, location));
+    const snapshot = await saveSnapshot(host, options, location);
     const { revision, keys, liveKeys } = snapshot;
     requireNoLag(host, options, revision, await queryEndpointStatus(host, options));
-    const members = await listSnapshotMembers(host, options);
+    // The member list is stored with the snapshot, because it is needed to rebuild the cluster.
+    const listed = await askEtcdctl(host, options, "listing the etcd members", ["member", "list"], parseMembers);
+    const members = listed.map(({ id, name, peerURLs }) => ({ id, name, peerURLs }));
     options.log(`${host.name}: saved revision ${revision} (${formatMB(snapshot.bytes)}); copying it to this machine`);
     let rehearsal: TestRestore = { rehearsed: false, why: "not yet" };
     const verify: BackupToFetch["verify"] = async (receivedFile, compare) => {
@@ -124,39 +125,36 @@ interface SavedSnapshot {
   liveKeys: number;
 }
 
-/** Saves the snapshot and counts the live keys at its revision. Returns undefined if etcd compacted that revision. */
+/** Saves the snapshot and counts the live keys at its revision. Repeats once if etcd compacted that revision. */
 async function saveSnapshot(
   host: RemoteHost,
   options: SnapshotOptions,
   location: BackupLocation,
-): Promise<SavedSnapshot | undefined> {
+  isRetry = false,
+): Promise<SavedSnapshot> {
   const what = `saving the etcd snapshot as ${location.path}`;
   const { stdout } = await host.run(snapshotScript(location, options), { what, deadline: saveTimeoutSeconds });
-  const snapshot = parseHostOutput(host, what, () => parseSavedSnapshot(stdout));
+  const snapshot = parseHostOutput(host, what, () => {
+    const { revision, keys } = parseSnapshotStatus(groupLinesByKey(stdout).get("status")?.[0] ?? "");
+    return { bytes: parseBackupSize(stdout), revision, keys };
+  });
   const liveKeys = await countLiveKeys(host, options, snapshot.revision);
-  return liveKeys === undefined ? undefined : { ...snapshot, liveKeys };
-}
-
-async function saveSnapshotAgain(
-  host: RemoteHost,
-  options: SnapshotOptions,
-  location: BackupLocation,
-): Promise<SavedSnapshot> {
+  if (liveKeys !== undefined) return { ...snapshot, liveKeys };
+  if (isRetry)
+    throw new RemoteError({
+      host: host.name,
+      what: "verifying the etcd snapshot",
+      outcome: "failed",
+      seen: "etcd has already compacted (discarded) the revision of the snapshot",
+      details:
+        "Without that revision, the snapshot cannot be compared with the live etcd. This happened twice in this run.",
+      remedy:
+        "Wait a few minutes, so that etcd has a newer revision. Then run the same command again. If the error repeats, look for a job that compacts etcd constantly, and pause that job.",
+    });
   options.log(
     `${host.name}: taking the snapshot again, because etcd compacted its history before the first snapshot could be verified`,
   );
-  const secondSnapshot = await saveSnapshot(host, options, location);
-  if (secondSnapshot !== undefined) return secondSnapshot;
-  throw new RemoteError({
-    host: host.name,
-    what: "verifying the etcd snapshot",
-    outcome: "failed",
-    seen: "etcd has already compacted (discarded) the revision of the snapshot",
-    details:
-      "Without that revision, the snapshot cannot be compared with the live etcd. This happened twice in this run.",
-    remedy:
-      "Wait a few minutes, so that etcd has a newer revision. Then run the same command again. If the error repeats, look for a job that compacts etcd constantly, and pause that job.",
-  });
+  return saveSnapshot(host, options, location, true);
 }
 
 /** Counts the keys that the running etcd had at `revision`. Returns undefined if etcd has compacted that revision. */
@@ -181,38 +179,30 @@ async function countLiveKeys(
   });
 }
 
-/** The member list is stored with the snapshot, because it is needed to rebuild the cluster. */
-async function listSnapshotMembers(
+async function askEtcdctl<T>(
   host: RemoteHost,
   options: SnapshotOptions,
-): Promise<{ id: string; name: string; peerURLs: string[] }[]> {
-  const what = "listing the etcd members";
-  const command = etcdctlCommand(options.via, 3, ["member", "list"], options);
-  const { stdout } = await host.ask(command, { what, deadline: 30 });
-  const members = parseHostOutput(host, what, () => parseMembers(stdout));
-  return members.map(({ id, name, peerURLs }) => ({ id, name, peerURLs }));
+  what: string,
+  args: string[],
+  parse: (stdout: string) => T,
+): Promise<T> {
+  const { stdout } = await host.ask(etcdctlCommand(options.via, 3, args, options), { what, deadline: 30 });
+  return parseHostOutput(host, what, () => parse(stdout));
+}
+
+/** Queries the etcd member's status. Unlike `snapshot save`, this fails quickly if the member is down. */
+async function queryEndpointStatus(host: RemoteHost, options: SnapshotOptions): Promise<EndpointStatus> {
+  const what = `querying the status of etcd at ${options.endpoint}`;
+  const [status] = await askEtcdctl(host, options, what, ["endpoint", "status", "-w", "json"], parseEndpointStatus);
+  if (status !== undefined) return status;
+  const remedy = `Check that etcd is running on ${host.name}, then run the same command again.`;
+  throw new RemoteError({ host: host.name, what, outcome: "failed", seen: "etcdctl returned no status", remedy });
 }
 
 function describeTestRestore(rehearsal: TestRestore): string {
   if (!rehearsal.rehearsed) return `SKIPPED the test restore of the snapshot: ${rehearsal.why}`;
   const { where, etcd, keys, revision, seconds } = rehearsal;
   return `test restore passed on ${where} with etcd ${etcd} in ${seconds} s: ${keys} keys at revision ${revision}, the same as in the live cluster`;
-}
-
-function parseSavedSnapshot(stdout: string): Omit<SavedSnapshot, "liveKeys"> {
-  const { revision, keys } = parseSnapshotStatus(groupLinesByKey(stdout).get("status")?.[0] ?? "");
-  return { bytes: parseBackupSize(stdout), revision, keys };
-}
-
-/** Queries the etcd member's status. Unlike `snapshot save`, this fails quickly if the member is down. */
-async function queryEndpointStatus(host: RemoteHost, options: SnapshotOptions): Promise<EndpointStatus> {
-  const what = `querying the status of etcd at ${options.endpoint}`;
-  const command = etcdctlCommand(options.via, 3, ["endpoint", "status", "-w", "json"], options);
-  const { stdout } = await host.ask(command, { what, deadline: 30 });
-  const [status] = parseHostOutput(host, what, () => parseEndpointStatus(stdout));
-  if (status !== undefined) return status;
-  const remedy = `Check that etcd is running on ${host.name}, then run the same command again.`;
-  throw new RemoteError({ host: host.name, what, outcome: "failed", seen: "etcdctl returned no status", remedy });
 }
 
 /** The snapshot must include everything written before it was requested, and must not be far behind the live member. */

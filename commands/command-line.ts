@@ -3,8 +3,6 @@ import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { showInvalidBytes } from "../providers/formats/text/encoding.ts";
 import { disarmProse } from "../providers/formats/text/invocation.ts";
-import { manualLink } from "../providers/formats/text/own-command.ts";
-import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 
@@ -45,9 +43,3 @@ export const renderDocument = <T>(
   document: T,
   pages: Readonly<Record<"text" | "html", (document: T) => string>>,
 ): string => (form === "json" ? jsonText(document) : pages[form](document));
-
-/** After a negative result, prints a link to the manual (except with JSON output), and returns exit status 1. */
-export function failWithManualLink(form: DocumentFormat, code: keyof typeof manualLocationByCode): 1 {
-  if (form !== "json") process.stderr.write(`\n${manualLink(manualLocationByCode[code])}\n`);
-  return 1;
-}

@@ -10,11 +10,13 @@ import { Session } from "../providers/engine/lifecycle/session.ts";
 import { withRole } from "../providers/formats/roles.ts";
 import { declaredHosts } from "../providers/formats/settings.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
+import { manualLink } from "../providers/formats/text/own-command.ts";
+import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { showProgress } from "../tools/progress.ts";
-import { failWithManualLink, printOrWrite, renderDocument, requireWritable } from "./command-line.ts";
+import { printOrWrite, renderDocument, requireWritable } from "./command-line.ts";
 import { drillHtml, drillProblems, drillText } from "./documents/drill-page.ts";
 import { type ParsedOptions, parseCommandLine } from "./options.ts";
 import { openStack } from "./stack-settings.ts";
@@ -38,7 +40,9 @@ export async function drillCommand(args: readonly string[]): Promise<number> {
   write(report);
   if (report.result === "not tried")
     throw new Refusal(code, { summary: "The drill could not run, so no backup was tested.", details: report.cause });
-  return report.result === "passed" ? 0 : failWithManualLink(form, "drill-failed");
+  if (report.result === "passed") return 0;
+  if (form !== "json") process.stderr.write(`\n${manualLink(manualLocationByCode["drill-failed"])}\n`);
+  return 1;
 }
 
 async function drillStack(options: ParsedOptions<"drill">): Promise<DrillOutcome> {

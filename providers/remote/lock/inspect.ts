@@ -1,7 +1,7 @@
 import { cliCommand } from "../../formats/text/own-command.ts";
 import type { RemoteHost } from "../host/host.ts";
 import { waitSeconds } from "../machine/clock.ts";
-import type { LocalMachine, OwnerGoneVerdict } from "./owner.ts";
+import type { LocalMachine } from "./owner.ts";
 import { clearLockScript, inspectLockScript } from "./script.ts";
 import { type LockFacts, checkLockClearable, parseLockFacts } from "./status.ts";
 
@@ -26,25 +26,12 @@ export type ClearLockResult =
 export async function clearHostLock(host: RemoteHost, getMachine: () => LocalMachine): Promise<ClearLockResult> {
   const firstProbe = await probeHostLock(host);
   if (firstProbe.state === "free") return { outcome: "free" };
-  const verdict = checkLockClearable(firstProbe, getMachine());
-  if (!verdict.gone) return { outcome: "kept", why: verdict.why };
+  const firstVerdict = checkLockClearable(firstProbe, getMachine());
+  if (!firstVerdict.gone) return { outcome: "kept", why: firstVerdict.why };
   await waitSeconds(1.5);
   const secondProbe = await probeHostLock(host);
   if (secondProbe.state === "free") return { outcome: "free" };
-  return killLockHolders(host, firstProbe, secondProbe, checkLockClearable(secondProbe, getMachine()));
-}
-
-type HeldLockFacts = Extract<LockFacts, { state: "held" }>;
-
-const takenMeanwhile = (): string =>
-  `Another run has just taken the lock, so no process was killed. Check again with \`${cliCommand("lock", "show")}\`.`;
-
-async function killLockHolders(
-  host: RemoteHost,
-  firstProbe: HeldLockFacts,
-  secondProbe: HeldLockFacts,
-  verdict: OwnerGoneVerdict,
-): Promise<ClearLockResult> {
+  const verdict = checkLockClearable(secondProbe, getMachine());
   const holders = secondProbe.holders.filter(({ pid, start }) =>
     firstProbe.holders.some((holder) => holder.pid === pid && holder.start === start),
   );
@@ -68,3 +55,6 @@ async function killLockHolders(
       return { outcome: "kept", why: takenMeanwhile() };
   }
 }
+
+const takenMeanwhile = (): string =>
+  `Another run has just taken the lock, so no process was killed. Check again with \`${cliCommand("lock", "show")}\`.`;

@@ -1,5 +1,6 @@
 /** Runs scripts on the local machine. Each gets its own process group, so that its children can be killed too. */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { filterKeys } from "../../formats/collections.ts";
@@ -68,16 +69,10 @@ async function runLocally(script: string, options: CommandOptions, onStart: () =
   return { code, bytes: stdoutBytes, stdout: stdoutBytes.toString("utf8"), stderr, took };
 }
 
-interface ScriptResult {
-  code: number | null;
-  stdoutBytes: Buffer;
-  stderr: string;
-  stopReason: Error | undefined;
-}
-
-function waitForScript(child: ChildProcessWithoutNullStreams, options: CommandOptions): Promise<ScriptResult> {
+async function waitForScript(child: ChildProcessWithoutNullStreams, options: CommandOptions) {
   const output: { stdout: Buffer[]; stderr: Buffer[] } = { stdout: [], stderr: [] };
-  let [outputBytes, stopReason]: [number, Error | undefined] = [0, undefined];
+  let outputBytes = 0;
+  let stopReason: Error | undefined;
   let killTimer: NodeJS.Timeout | undefined;
   const stop = (reason: Error) => {
     if (stopReason !== undefined) return;
@@ -97,15 +92,11 @@ function waitForScript(child: ChildProcessWithoutNullStreams, options: CommandOp
       else output[name].push(chunk);
     });
   writeStdin(child, options.stdin, stop);
-  return new Promise((resolve, reject) => {
-    child.once("error", reject);
-    child.once("close", (code) => {
-      clearTimeout(timer);
-      clearTimeout(killTimer);
-      const stderr = Buffer.concat(output.stderr).toString("utf8");
-      resolve({ code, stdoutBytes: Buffer.concat(output.stdout), stderr, stopReason });
-    });
-  });
+  const [code] = (await once(child, "close")) as [number | null];
+  clearTimeout(timer);
+  clearTimeout(killTimer);
+  const stderr = Buffer.concat(output.stderr).toString("utf8");
+  return { code, stdoutBytes: Buffer.concat(output.stdout), stderr, stopReason };
 }
 
 /** Writes the script's stdin. A broken pipe is ignored, because a script need not read all of its input. */

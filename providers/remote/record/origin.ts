@@ -56,16 +56,14 @@ const programPathspec = [".", ":(exclude,glob)Pulumi.*.yaml"];
 /** Returns the git commit (with `+changes` if files were modified), or the package version if git cannot be used. */
 export async function programVersion(folder: string = programRoot): Promise<string> {
   const [pathInRepo, commit] = (await runGit(folder, ["rev-parse", "--show-prefix", "HEAD"]))?.split("\n") ?? [];
-  if (pathInRepo !== "" || commit === undefined || commit === "") return describeVersion(folder);
+  if (pathInRepo !== "" || commit === undefined || commit === "")
+    return tryOrUndefined(() => `version ${packageVersion(folder)}`) ?? "unknown";
   const gitStatus = await runGit(folder, ["status", "--porcelain", "--untracked-files=no", "--", ...programPathspec]);
   return `${commit}${gitStatus === undefined ? ", perhaps with changes" : gitStatus === "" ? "" : "+changes"}`;
 }
 
 export const packageVersion = (folder: string = programRoot): string =>
   (JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as { version: string }).version;
-
-const describeVersion = (folder: string): string =>
-  tryOrUndefined(() => `version ${packageVersion(folder)}`) ?? "unknown";
 
 /** Runs git read-only, even in a checkout that another user owns. Returns undefined if git fails. */
 function runGit(folder: string, args: readonly string[]): Promise<string | undefined> {

@@ -128,9 +128,8 @@ export class RunRecord {
   ended(resource: string, error?: unknown): void {
     if (!this.#isOpen) return;
     this.#hasFailed ||= error !== undefined;
-    const outcome =
-      error === undefined ? { result: "done" as const } : { result: "failed" as const, reason: reasonForRecord(error) };
-    this.#writer.write({ kind: "resource", state: "end", resource, ...outcome });
+    const reason = error === undefined ? undefined : { reason: reasonForRecord(error) };
+    this.#writer.write({ kind: "resource", state: "end", resource, result: reason ? "failed" : "done", ...reason });
   }
 
   leftBehind(resource: string, host: string, reason: string): void {

@@ -165,21 +165,17 @@ function connectionFailure(endpoint: Endpoint, logIn: LogInAttempt, cause: Error
 const failurePrefix = ({ user, address, port }: Endpoint): string => `no SSH connection to ${user}@${address}:${port}`;
 
 class LogInAttempt {
-  readonly #user: string;
-  readonly #address: string;
-  readonly #identity: SshIdentity;
+  readonly #endpoint: Endpoint;
   #requiredMethods: readonly AuthenticationType[] = [];
 
-  constructor({ user, address, identity }: Endpoint) {
-    this.#user = user;
-    this.#address = address;
-    this.#identity = identity;
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
   }
 
   /** Tries each authentication method in turn. The last one, `none`, makes the host list the methods it requires. */
   authHandler(): AuthHandlerMiddleware {
-    const { keys, agent } = this.#identity;
-    const username = this.#user;
+    const { user: username, identity } = this.#endpoint;
+    const { keys, agent } = identity;
     const attempts: AnyAuthMethod[] = [
       ...keys.map((key) => ({ type: "publickey", username, key }) as const),
       ...(agent === undefined ? [] : [{ type: "agent", username, agent } as const]),
@@ -193,9 +189,9 @@ class LogInAttempt {
 
   /** Explains an authentication failure. Returns undefined if the login failed for another reason. */
   explainFailure(cause: Error): { seen: string; remedy: string } | undefined {
-    const { keys, agentKeyCount = 0, certificate, passedOver = [] } = this.#identity;
-    const user = this.#user;
-    const authorizedKeys = `the authorized_keys file of ${user} on ${this.#address}`;
+    const { user, address, identity } = this.#endpoint;
+    const { keys, agentKeyCount = 0, certificate, passedOver = [] } = identity;
+    const authorizedKeys = `the authorized_keys file of ${user} on ${address}`;
     if (/too many authentication failures/i.test(cause.message))
       return {
         seen: `the host closed the connection after too many keys were tried (MaxAuthTries), and the ssh-agent has ${agentKeyCount} keys`,
@@ -206,7 +202,7 @@ class LogInAttempt {
     if (this.#requiredMethods.length > 0 && !this.#requiredMethods.includes("publickey"))
       return {
         seen: `the host requires ${this.#requiredMethods.join(" or ")} authentication for ${user}, so an SSH key is not enough`,
-        remedy: `Allow ${user} to log in from this machine with only a key. In sshd_config on ${this.#address}, set \`AuthenticationMethods publickey\` in a \`Match Address\` block.`,
+        remedy: `Allow ${user} to log in from this machine with only a key. In sshd_config on ${address}, set \`AuthenticationMethods publickey\` in a \`Match Address\` block.`,
       };
     if (certificate !== undefined)
       return {

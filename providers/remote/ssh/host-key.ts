@@ -108,24 +108,18 @@ export function loadHostKeyCheck(lookup: HostKeyLookup): HostKeyCheck {
       const file = revokingFile ?? knownFile;
       const verdict = revokingFile === undefined ? known.accepts(key) : "revoked";
       rejection =
-        verdict === "match" ? undefined : { verdict, ...hostKeyRefusal(verdict, { file, known, key, names, port }) };
+        verdict === "match" ? undefined : { verdict, ...hostKeyRefusal(verdict, key, { file, known }, lookup) };
       return verdict === "match";
     },
     refused: () => rejection,
   };
 }
 
-interface PresentedHostKey {
-  readonly file: string;
-  readonly known: KnownKeys;
-  readonly key: Buffer;
-  readonly names: readonly string[];
-  readonly port: number;
-}
-
 function hostKeyRefusal(
   verdict: "unknown" | "mismatch" | "revoked",
-  { file, known, key, names, port }: PresentedHostKey,
+  key: Buffer,
+  { file, known }: { file: string; known: KnownKeys },
+  { names, port }: HostKeyLookup,
 ): { seen: string; remedy: string } {
   const presentedText = `The host presented ${keyType(key) ?? "the key"} ${keyFingerprint(key)}.`;
   const entryName = port === 22 ? (names[0] ?? "") : `[${names[0] ?? ""}]:${String(port)}`;

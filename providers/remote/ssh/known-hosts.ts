@@ -97,12 +97,9 @@ function parseKnownHosts(text: string) {
 
 /** Plain names are indexed. A line with a wildcard or a salted hash must be tried, but only once for each name. */
 function indexByName(entries: readonly KnownHostsLine[]): (name: string) => KnownHostsLine[] {
-  const listed = entries.flatMap((entry) =>
-    [...new Set(/^\||[*?]/.test(entry.hosts) ? ["*"] : entry.hosts.toLowerCase().split(","))].map((name) => ({
-      name,
-      entry,
-    })),
-  );
+  const namesOf = ({ hosts }: KnownHostsLine) =>
+    new Set(/^\||[*?]/.test(hosts) ? ["*"] : hosts.toLowerCase().split(","));
+  const listed = entries.flatMap((entry) => [...namesOf(entry)].map((name) => ({ name, entry })));
   const index = groupBy(listed, ({ name }) => name);
   return memoizeRecent(10_000, (name) =>
     [...(index.get(name) ?? []), ...(index.get("*") ?? [])]

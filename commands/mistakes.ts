@@ -3,7 +3,7 @@ import { ownValue } from "../providers/formats/collections.ts";
 import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
-import { Refusal, undefinedIfRefused } from "../providers/formats/text/refusal.ts";
+import { Refusal, orRefusal, undefinedIfRefused } from "../providers/formats/text/refusal.ts";
 import { findSimilarWord } from "../providers/formats/text/similar-word.ts";
 import { readProject, readYamlMapping } from "../providers/remote/machine/project-files.ts";
 import { hasEngine } from "../tools/engine.ts";
@@ -71,10 +71,6 @@ export function warnOfInvalidYaml(args: readonly string[]): void {
   const chosen = undefinedIfRefused(() =>
     chooseStack(readProject(projectFolder()), choice, process.env["PULUMI_STACK"]),
   );
-  try {
-    if (chosen) readYamlMapping(chosen.file);
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    console.error(`Warning: ${escapeControls(error.message, true)}`);
-  }
+  const result = chosen && orRefusal(() => readYamlMapping(chosen.file));
+  if (result instanceof Refusal) console.error(`Warning: ${escapeControls(result.message, true)}`);
 }

@@ -14,7 +14,7 @@ import { filterKeys, mapValues, sortedKeysJson } from "../../providers/formats/c
 import { type Settings, declaredHosts, hostLoginSettings } from "../../providers/formats/settings.ts";
 import { verbatim } from "../../providers/formats/text/explained-error.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
-import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { Refusal, orRefusal } from "../../providers/formats/text/refusal.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { SshRoutes } from "../../providers/remote/ssh/route.ts";
@@ -179,16 +179,13 @@ export async function unpackProject(options: FromBackupOptions): Promise<{ text:
 }
 
 function readSavedSettings({ set, project }: FoundProject): Settings {
-  try {
-    return checkSettings(project.settings);
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    throw new Refusal("settings", {
-      summary: `The stack configuration in backup set ${set} is not valid.`,
-      details: error.explanation.details,
-      fix: "Use the release that took the backup or a later one, or choose another set with --set.",
-    });
-  }
+  const result = orRefusal(() => checkSettings(project.settings));
+  if (!(result instanceof Refusal)) return result;
+  throw new Refusal("settings", {
+    summary: `The stack configuration in backup set ${set} is not valid.`,
+    details: result.explanation.details,
+    fix: "Use the release that took the backup or a later one, or choose another set with --set.",
+  });
 }
 
 /** The set only chooses among the user's own keys. */

@@ -12,7 +12,7 @@ import { isReachable } from "../../providers/formats/facts.ts";
 import type { Environment } from "../../providers/formats/inventory/ansible-cfg.ts";
 import { type Explanation, linesOfParagraphs, messageOf } from "../../providers/formats/text/explained-error.ts";
 import { escapeAsOneLine, quote, truncatedList } from "../../providers/formats/text/quote.ts";
-import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { Refusal, orRefusal } from "../../providers/formats/text/refusal.ts";
 import type { ScriptRunner } from "../../providers/remote/host/host.ts";
 import { localRunner } from "../../providers/remote/machine/local-host.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
@@ -164,16 +164,13 @@ async function withRemoteInventory<T>(
 /** Parses the generated configuration as the next command will. Throws a Refusal that lists each problem. */
 function requireValidConfig(setup: ProjectSetup): void {
   const { config } = parse(configText(setup)) as { config: Record<string, unknown> };
-  try {
-    settingsFromConfig(config, {});
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+  const result = orRefusal(() => settingsFromConfig(config, {}));
+  if (result instanceof Refusal)
     throw new Refusal("settings", {
       summary: "The Ansible inventory results in an invalid stack configuration.",
-      details: [...linesOfParagraphs(error.explanation.details), "The project was not created."],
+      details: [...linesOfParagraphs(result.explanation.details), "The project was not created."],
       fix: "Correct these hosts in the inventory (check ansible_host and openshift_ip), then run this command again.",
     });
-  }
 }
 
 /** @throws Refusal if the inventory cannot be read, or has no master */

@@ -28,7 +28,7 @@ import { hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts"
 import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/recorded-lines.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
+import { Refusal, orRefusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import { planBalancer } from "./plan.ts";
 
 export const putBackStep = (master: string, balancer: string, change: Change): Step => ({
@@ -151,13 +151,12 @@ function reasonLinesMissing(
   host: HostIdentity,
   facts: World["hosts"][string] | undefined,
 ): string | undefined {
-  try {
-    const isComplete = restoreHostServers(config, knownLines, host).restored.length === 0;
-    if (isComplete && hostServerEntries(config, host).length > 0) return undefined;
-  } catch (error) {
-    if (error instanceof Refusal) return error.message;
-    throw error;
-  }
+  const isComplete = orRefusal(
+    () =>
+      restoreHostServers(config, knownLines, host).restored.length === 0 && hostServerEntries(config, host).length > 0,
+  );
+  if (isComplete instanceof Refusal) return isComplete.message;
+  if (isComplete) return undefined;
   if (!isReachable(facts))
     return `Could not query ${host.name}. This program restores the lines automatically only if the host is reachable and its API server is ready.`;
   const { ready, asked, seen } = facts.readiness;

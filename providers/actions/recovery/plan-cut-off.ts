@@ -17,7 +17,7 @@ import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
 import { dropHostServers } from "../../formats/haproxy/edit.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import { addressesOf, asEtcdMembers, asMasters } from "../../formats/roles.ts";
-import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
+import { Refusal, orRefusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import { flannelEndpointsStep, flannelSteps } from "../plan-flannel.ts";
 import { clientUrlsStep } from "../plan-master-config.ts";
 import { hasStaleServers } from "../pools/plan.ts";
@@ -63,14 +63,11 @@ export function planCutOff(input: CutOffInput): { steps: Step[]; manual: string[
   const removals = withRemovals(input);
   const manual: string[] = [];
   const orManual = (list: string, plan: () => Step[]): Step[] => {
-    try {
-      return plan().map((step) => ({ ...step, apart: true, duringOutage: true }));
-    } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
-      const task = lostNames === "" ? "Check" : `Remove ${lostNames} from`;
-      manual.push(`${task} ${list}. ${error.explanation.summary}`);
-      return [];
-    }
+    const result = orRefusal(plan);
+    if (!(result instanceof Refusal)) return result.map((step) => ({ ...step, apart: true, duringOutage: true }));
+    const task = lostNames === "" ? "Check" : `Remove ${lostNames} from`;
+    manual.push(`${task} ${list}. ${result.explanation.summary}`);
+    return [];
   };
   const balancers = Object.entries(change.settings.loadBalancers).filter(([name]) => !(name in lost));
   for (const [name, { kind }] of balancers)

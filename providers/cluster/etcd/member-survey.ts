@@ -11,7 +11,7 @@ import {
 } from "../../formats/etcd/etcdctl-output.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
+import { Refusal, orRefusal } from "../../formats/text/refusal.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { parseFramedOutput, printedBy } from "../host/sections.ts";
 import { maxMemberLag } from "./quorum.ts";
@@ -98,12 +98,8 @@ function parseMemberReplies<T extends MemberAddress & Partial<SurveyedMember>>(
     const failedResult = (seen: string): SurveyedMember => ({ id, url, status, hash: undefined, seen });
     const section = sections.get(`${query}:${n}`);
     if ("unknown" in section && section.output.trim() === "") return failedResult(section.unknown);
-    try {
-      return parseReply(member, printedBy(section));
-    } catch (error) {
-      if (error instanceof Refusal) return failedResult(escapeControls(error.message));
-      throw error;
-    }
+    const reply = orRefusal(() => parseReply(member, printedBy(section)));
+    return reply instanceof Refusal ? failedResult(escapeControls(reply.message)) : reply;
   };
   return Object.fromEntries(Object.entries(members).map(([name, member], n) => [name, parseMember(member, n)]));
 }

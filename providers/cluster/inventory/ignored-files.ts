@@ -10,7 +10,7 @@ import { type HostDeclaration, LineRefusal, detectInventoryFormat } from "../../
 import { etcdOnlyGroups, groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
 import { verbatim } from "../../formats/text/explained-error.ts";
 import { escapeControls, quote, truncatedList } from "../../formats/text/quote.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
+import { Refusal, orRefusal } from "../../formats/text/refusal.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isPreEditCopy } from "./facts.ts";
 
 /** Backup files are never edited, because the administrator may want to restore them. */
@@ -32,17 +32,14 @@ export function editInventoryFolder(
   if (ignoredFiles.length === 0) return regularResult;
   const uneditableFiles = ignoredFiles.filter((file) => isBackup(file) || !parseLikeAnsible(file).isWhole);
   if (uneditableFiles.length > 0) throw ignoredFilesRefusal(uneditableFiles, leaving);
-  let edits: readonly FileEdit[];
-  try {
-    edits = facts.texts
-      .other([...files, ...ignoredFiles].toSorted(compareAnsibleOrder))
-      .planEdits(leaving, firstHosts).edits;
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+  const allFiles = [...files, ...ignoredFiles].toSorted(compareAnsibleOrder);
+  const result = orRefusal(() => facts.texts.other(allFiles).planEdits(leaving, firstHosts));
+  if (result instanceof Refusal) {
     // The refusal's own fix is left out, because the fix here is to rename the files.
-    const { summary, details = [] } = error.explanation;
+    const { summary, details = [] } = result.explanation;
     throw ignoredFilesRefusal(ignoredFiles, leaving, summary, ...[details].flat());
   }
+  const { edits } = result;
   const hasSameEdits = files.every(({ path }) => editedTextOf(regularResult.edits, path) === editedTextOf(edits, path));
   if (!hasSameEdits)
     throw ignoredFilesRefusal(
@@ -136,14 +133,11 @@ export function ignoredFilesWithHosts(facts: InventoryFacts): { path: string; al
 function parseLikeAnsible({ path, text }: FileText): { hosts: readonly HostDeclaration[]; isWhole: boolean } {
   const format = detectInventoryFormat({ path, text });
   const lines = text.split("\n");
-  for (let lineCount = lines.length; lineCount > 0;)
-    try {
-      const { hosts } = readInventory(lines.slice(0, lineCount).join("\n"), format).inventory;
-      return { hosts, isWhole: lineCount === lines.length };
-    } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
-      const badLine = error instanceof LineRefusal ? error.line : 1;
-      lineCount = format === "yaml" ? 0 : Math.min(badLine, lineCount) - 1;
-    }
+  for (let lineCount = lines.length; lineCount > 0;) {
+    const result = orRefusal(() => readInventory(lines.slice(0, lineCount).join("\n"), format));
+    if (!(result instanceof Refusal)) return { hosts: result.inventory.hosts, isWhole: lineCount === lines.length };
+    const badLine = result instanceof LineRefusal ? result.line : 1;
+    lineCount = format === "yaml" ? 0 : Math.min(badLine, lineCount) - 1;
+  }
   return { hosts: [], isWhole: false };
 }

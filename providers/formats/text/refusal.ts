@@ -88,23 +88,26 @@ export const refusalTexts = (refusals: readonly Refusal[]): string[] => refusals
 export const dedupeRefusals = (refusals: readonly Refusal[]): Refusal[] =>
   refusals.filter((refusal, at) => !refusals.slice(0, at).some((earlier) => earlier.isSameAs(refusal)));
 
-export function undefinedIfRefused<T>(work: () => T): T | undefined {
+/** Runs `work`, and returns its result or the Refusal that it throws. Any other error is thrown on. */
+export function orRefusal<T>(work: () => T): T | Refusal {
   try {
     return work();
   } catch (error) {
-    if (error instanceof Refusal) return undefined;
+    if (error instanceof Refusal) return error;
     throw error;
   }
 }
 
+export function undefinedIfRefused<T>(work: () => T): T | undefined {
+  const result = orRefusal(work);
+  return result instanceof Refusal ? undefined : result;
+}
+
 /** Runs `work`, and prefixes the location to any Refusal that it throws. */
 export function withRefusalContext<T>(location: string, work: () => T): T {
-  try {
-    return work();
-  } catch (error) {
-    if (error instanceof Refusal) throw error.at(location);
-    throw error;
-  }
+  const result = orRefusal(work);
+  if (result instanceof Refusal) throw result.at(location);
+  return result;
 }
 
 /** Returns the distinct risks that the user would have to acknowledge, in the order of the refusals. */

@@ -19,7 +19,7 @@ import { dropHostServers } from "../../formats/haproxy/edit.ts";
 import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/recorded-lines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
+import { Refusal, orRefusal } from "../../formats/text/refusal.ts";
 import { commonDrainFields, planPodDeletion } from "./plan-eviction.ts";
 import { planNodeDrains } from "./plan-nodes.ts";
 
@@ -158,17 +158,10 @@ function restorableServerLines(
   const facts = world.balancers[balancer];
   if (!isReachable(facts)) return "the load balancer is unreachable";
   const identity = identityAtBalancer(facts, name, change);
-  try {
-    const { restored } = restoreHostServers(
-      dropHostServers(facts.config, identity, change.settings.acknowledge).config,
-      knownLines,
-      identity,
-    );
-    if (restored.length === 0) return "this program has no record of where the host's server lines belong";
-    return restored.map(({ section, server }) => escapeControls(`${server} (${section})`));
-  } catch (error) {
-    // The reason becomes part of a one-line comment.
-    if (error instanceof Refusal) return error.message.replace(/\n */g, " ");
-    throw error;
-  }
+  const withoutHost = () => dropHostServers(facts.config, identity, change.settings.acknowledge).config;
+  const restored = orRefusal(() => restoreHostServers(withoutHost(), knownLines, identity).restored);
+  // The reason becomes part of a one-line comment.
+  if (restored instanceof Refusal) return restored.message.replace(/\n */g, " ");
+  if (restored.length === 0) return "this program has no record of where the host's server lines belong";
+  return restored.map(({ section, server }) => escapeControls(`${server} (${section})`));
 }

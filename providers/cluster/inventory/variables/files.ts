@@ -10,7 +10,7 @@ import {
 import { keepUsedVariables } from "../../../formats/inventory/variables.ts";
 import { readVariableFile } from "../../../formats/inventory/yaml/read.ts";
 import { truncatedList } from "../../../formats/text/quote.ts";
-import { Refusal } from "../../../formats/text/refusal.ts";
+import { Refusal, orRefusal } from "../../../formats/text/refusal.ts";
 import { sha256Hex } from "../../../formats/text/sha256.ts";
 import { maxFileBytes } from "../../host/framed-output.ts";
 import { type Section, type Sections, printedBy } from "../../host/sections.ts";
@@ -86,17 +86,11 @@ function readEntryVariables({ part }: VariableEntry): EntryVariables {
   if (part.state === "large") return { problem: `the variable files total more than ${maxFileBytes / 2 ** 20} MiB` };
   if (part.state !== "present") return { problem: part.state === "unreadable" ? "no read permission" : part.unknown };
   if (part.bytes.includes(0)) return { problem: "it contains NUL bytes and may be UTF-16; save it as UTF-8" };
-  try {
-    const { variables, repeated } = readVariableFile(printedBy(part));
-    return { variables: keepUsedVariables(variables), repeated };
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    if (error.code === "inventory-encrypted") return { problem: "encrypted by ansible-vault", encrypted: true };
-    // The parser's error message is not shown, because it may quote a secret.
-    return {
-      problem: `line ${error instanceof LineRefusal ? error.line : 1} is not a valid YAML \`name: value\` pair`,
-    };
-  }
+  const read = orRefusal(() => readVariableFile(printedBy(part)));
+  if (!(read instanceof Refusal)) return { variables: keepUsedVariables(read.variables), repeated: read.repeated };
+  if (read.code === "inventory-encrypted") return { problem: "encrypted by ansible-vault", encrypted: true };
+  // The parser's error message is not shown, because it may quote a secret.
+  return { problem: `line ${read instanceof LineRefusal ? read.line : 1} is not a valid YAML \`name: value\` pair` };
 }
 
 /** As in Ansible, a host or group uses the first of `name`, `.yml`, `.yaml`, `.json`. In a folder, later files win. */

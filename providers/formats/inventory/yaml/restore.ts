@@ -14,7 +14,7 @@ import {
   splitLines,
   withInsertions,
 } from "../../text/lines.ts";
-import { Refusal, undefinedIfRefused } from "../../text/refusal.ts";
+import { Refusal, orRefusal, undefinedIfRefused } from "../../text/refusal.ts";
 import { findDifferingKey } from "../model/compare.ts";
 import { expandPattern, removeFromPattern } from "../model/ranges.ts";
 import { type YamlHost, type YamlInventory, readYamlPairs } from "./read.ts";
@@ -213,16 +213,12 @@ function verifyRestored(text: string, lostPairs: readonly MissingPair[]): string
 }
 
 function readRestoredText(text: string): YamlInventory {
-  try {
-    return readYamlPairs(text);
-  } catch (error) {
-    if (error instanceof Refusal)
-      throw new Refusal("lines-not-restorable", {
-        summary: "Copying the backup's lines unchanged would make the inventory invalid.",
-        details: `The error would be: ${joinSentences([error.explanation.summary, error.explanation.details ?? []].flat())}`,
-      });
-    throw error;
-  }
+  const result = orRefusal(() => readYamlPairs(text));
+  if (!(result instanceof Refusal)) return result;
+  throw new Refusal("lines-not-restorable", {
+    summary: "Copying the backup's lines unchanged would make the inventory invalid.",
+    details: `The error would be: ${joinSentences([result.explanation.summary, result.explanation.details ?? []].flat())}`,
+  });
 }
 
 /** A YAML line with its parent keys, which are enough to find the line in another version of the file. */

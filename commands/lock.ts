@@ -20,10 +20,15 @@ export async function lockCommand(args: readonly string[]): Promise<number> {
   );
   try {
     const report = options.subcommand === "show" ? showLockOf : clearLockOf;
-    const good = await Promise.all(
-      hosts.map(async (host) => printReport(host, await report(host).catch(unreachableReport))),
-    );
-    return good.every(Boolean) ? 0 : 1;
+    const reports = hosts.map(async (host) => {
+      const { good, lines } = await report(host).catch((error: unknown) => ({
+        good: false,
+        lines: [`could not check the lock: ${messageOf(error)}`],
+      }));
+      console.log(`${host.name}: ${lines.map((line) => escapeControls(line, true)).join("\n")}`);
+      return good;
+    });
+    return (await Promise.all(reports)).every(Boolean) ? 0 : 1;
   } finally {
     await connections.close();
   }
@@ -56,15 +61,4 @@ async function clearLockOf(host: RemoteHost): Promise<LockReport> {
         : [`  Before it was cleared, the lock was ${holder}`, ...details.map((line) => `  ${line}`)]),
     ],
   };
-}
-
-const unreachableReport = (error: unknown): LockReport => ({
-  good: false,
-  lines: [`could not check the lock: ${messageOf(error)}`],
-});
-
-function printReport({ name }: RemoteHost, { good, lines }: LockReport): boolean {
-  const [first = "", ...more] = lines.map((line) => escapeControls(line, true));
-  console.log([`${name}: ${first}`, ...more].join("\n"));
-  return good;
 }

@@ -84,7 +84,12 @@ export async function showRecordCommand(args: readonly string[]): Promise<number
         : "Add --journals to read the copies of the audit record in the hosts' journals.",
     });
   const sources = { lines: concatLines(others.lines, lines), runs: all, unread: invalidLineCount, archive, journals };
-  const chosen = options.run === undefined ? undefined : (findRun(all, options.run) ?? refuseUnknownRun(options.run));
+  const chosen = options.run === undefined ? undefined : findRun(all, options.run);
+  if (options.run !== undefined && chosen === undefined)
+    throw new Refusal("usage", {
+      summary: `The audit record has no run ${escapeControls(options.run)}.`,
+      fix: `Run \`${cliCommand("record")}\` to list the recorded runs.`,
+    });
   if (options.html) {
     const newest = runs.findLast(({ begin }) => begin?.only !== "backup") ?? all.at(-1);
     return writeRunPage(sources, chosen ?? newest, options.output);
@@ -137,13 +142,6 @@ function newestRuns(runs: readonly RunSummary[], { all }: RecordOptions): string
 /** Finds the newest run by a prefix of its id, or else of `<date>-<id>` as used in the names of backups. */
 const findRun = (runs: readonly RunSummary[], name: string): RunSummary | undefined =>
   runs.findLast(({ run }) => run.startsWith(name)) ?? runs.findLast(({ dated }) => dated.startsWith(name));
-
-function refuseUnknownRun(name: string): never {
-  throw new Refusal("usage", {
-    summary: `The audit record has no run ${escapeControls(name)}.`,
-    fix: `Run \`${cliCommand("record")}\` to list the recorded runs.`,
-  });
-}
 
 function* linesOfRun(run: RecordedRun, { all, commands }: RecordOptions): Iterable<string> {
   let lines = 0;

@@ -233,11 +233,10 @@ function notesOnHosts<Host extends { readonly name: string }>(
 
 function ignoredOnRoute(route: SshRoute): string[] {
   const options = [...new Set(hopsOf(route).flatMap(({ ignoredOptions }) => ignoredOptions))];
-  return options.length === 0
-    ? []
-    : [
-        `This program does not support ${options.join(", ")} in your SSH configuration, and will connect without ${options.length === 1 ? "that option" : "those options"}.`,
-      ];
+  if (options.length === 0) return [];
+  return [
+    `This program does not support ${options.join(", ")} in your SSH configuration, and will connect without ${options.length === 1 ? "that option" : "those options"}.`,
+  ];
 }
 
 export const ownKnownHosts = "./known_hosts";

@@ -154,13 +154,11 @@ function archivedCaCopies(world: World, change: Change, host: string, name: CaNa
 function caHostOrder(world: World, change: Change, name: CaName): string[] {
   const { role, group } = caDetails[name];
   const hosts = [...Object.keys(allWithRole(change, role)), ...(name === "etcd" ? membersDown(change) : [])];
-  const listedHosts = inInventoryOrder(world, group, hosts, change);
-  return [...listedHosts, ...hosts.filter((host) => !listedHosts.includes(host))];
-}
-function inInventoryOrder({ inventory }: World, group: string, hosts: readonly string[], change: Change): string[] {
-  if (!isReachable(inventory)) return [];
+  const { inventory } = world;
+  if (!isReachable(inventory)) return hosts;
   const identities = hosts.map((host) => identityOf(host, change));
-  return undefinedIfRefused(() => hostsInGroupOrder(inventory.texts.read(), group, identities)) ?? [];
+  const listedHosts = undefinedIfRefused(() => hostsInGroupOrder(inventory.texts.read(), group, identities)) ?? [];
+  return [...listedHosts, ...hosts.filter((host) => !listedHosts.includes(host))];
 }
 
 interface FoundCaCopies {

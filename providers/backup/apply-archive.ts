@@ -26,7 +26,7 @@ import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { stayingAs } from "../engine/model/change-hosts.ts";
 import type { Step } from "../engine/model/step.ts";
 import { caSerialFiles } from "../formats/archive-entries.ts";
-import { type BackupLocation, backupLocation, incompleteFileName } from "../formats/backup-names.ts";
+import { type BackupLocation, type BackupRun, backupLocation, incompleteFileName } from "../formats/backup-names.ts";
 import type { DataPosition } from "../formats/recovery-record.ts";
 import { probeMemberDisk } from "../cluster/recovery/collect.ts";
 import { ifKnown, ifReachable } from "../formats/facts.ts";
@@ -60,15 +60,9 @@ export interface BackupRecord extends StoredCopy {
   takenAt: string;
 }
 
-export interface BackupOptions {
-  /** The absolute backup folder on the host, such as `/backup`. Archives go in a subfolder per host (mode 0700). */
-  directory: string;
+export interface BackupOptions extends BackupRun {
   /** The local backup folder. Archives go in a subfolder per host (mode 0700). */
   archive: string;
-  /** The run id, which matches `[a-z0-9-]+`. */
-  run: string;
-  /** The date in the backup's file name, as YYYYMMDD. */
-  date: string;
   /** If set, the local copies are encrypted. */
   encryption?: EncryptionKeys | undefined;
   owner?: SetOwner | undefined;

@@ -89,12 +89,9 @@ export async function queryLeader(context: StepContext): Promise<{ leader: strin
   const queries = Object.keys(stayingAs(context.change, "etcd")).map(async (host) => {
     const remote = remoteHostOf(context, host);
     const answer = await queryHost(remote, `${etcdShell(remote.address)}\ne3 endpoint status -w json`, options, parse);
-    return "leader" in answer
-      ? {
-          leader: answer.leader,
-          seen: `${host} reports ${answer.leader === noLeader ? "no leader" : `leader ${answer.leader}`}`,
-        }
-      : { leader: noLeader, seen: `${host}: ${answer.unreachable}` };
+    if (!("leader" in answer)) return { leader: noLeader, seen: `${host}: ${answer.unreachable}` };
+    const { leader } = answer;
+    return { leader, seen: `${host} reports ${leader === noLeader ? "no leader" : `leader ${leader}`}` };
   });
   const results = await Promise.all(queries);
   const [firstHost = noLeader, ...otherHosts] = new Set(results.map(({ leader }) => leader));

@@ -62,7 +62,9 @@ export async function removeMember(context: StepContext, step: RemovalStep): Pro
       if (member === undefined) return { seen: "no healthy etcd member lists the member" };
       if (member.leader && !member.healthy && !hasAwaitedStepDown) {
         hasAwaitedStepDown = true;
-        await waitForStepDown(context, step.of, step.member);
+        // A stopping etcd closes its port at once, but remains leader until its clients have gone. Removing it during
+        // that time leaves etcd without a leader for seconds. A timeout is not an error.
+        await waitForOtherLeader(context, step.of, step.member, Date.now() + gracefulStopSeconds * 1000);
         return {
           seen: `the member is not removed yet; this run first waited for ${step.of} to give up the etcd leadership`,
         };
@@ -237,13 +239,6 @@ async function transferLeadership(context: StepContext, host: string, member: st
 
 /** How long a stopping etcd may remain leader. It waits 10 s for clients, and the kubelet kills it after 30 s. */
 const gracefulStopSeconds = 40;
-
-/**
- * Waits for a stopping etcd to give up leadership. It closes its port at once, but remains leader until its clients
- * have gone, and removing it during that time leaves etcd without a leader for seconds. A timeout is not an error.
- */
-const waitForStepDown = (context: StepContext, host: string, member: string): Promise<void> =>
-  waitForOtherLeader(context, host, member, Date.now() + gracefulStopSeconds * 1000);
 
 /** Waits for a new etcd leader. Throws if the election times out, unless the time `giveUpAt` is reached first. */
 async function waitForOtherLeader(

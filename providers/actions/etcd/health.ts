@@ -117,19 +117,15 @@ function findExpiringCerts(
 ): CertificateExpiry[] {
   if (!isReachable<MasterFacts>(facts)) return [];
   const { certificates, openssl, identity } = facts;
-  const unknownExpiry = (text: string): CertificateExpiry => ({ text, host: name, path: "" });
+  const unknownExpiry = (text: string): CertificateExpiry[] => [{ text, host: name, path: "" }];
   if (!openssl)
-    return [
-      unknownExpiry(
-        `Could not check when the etcd certificates on ${name} expire, because openssl is not installed there.`,
-      ),
-    ];
+    return unknownExpiry(
+      `Could not check when the etcd certificates on ${name} expire, because openssl is not installed there.`,
+    );
   if (identity.time === 0)
-    return [
-      unknownExpiry(
-        `Could not check whether the etcd certificates on ${name} have expired, because the clock of that host could not be read.`,
-      ),
-    ];
+    return unknownExpiry(
+      `Could not check whether the etcd certificates on ${name} have expired, because the clock of that host could not be read.`,
+    );
   const unknownExpiryPaths = (hasMember ? etcdCertificatePaths : []).filter(
     (path) => certificates.find((certificate) => certificate.path === path)?.ends === undefined,
   );
@@ -140,17 +136,11 @@ function findExpiringCerts(
       const secondsLeft = ends - identity.time;
       const date = new Date(ends * 1000).toISOString().slice(0, 16);
       const expiry = secondsLeft <= 0 ? `expired on ${date}Z` : `expires on ${date}Z, in ${formatDays(secondsLeft)},`;
-      return [
-        {
-          text: `The certificate ${path} on ${name} ${expiry} according to that host's clock.`,
-          host: name,
-          path,
-          days: secondsLeft / secondsPerDay,
-        },
-      ];
+      const text = `The certificate ${path} on ${name} ${expiry} according to that host's clock.`;
+      return { text, host: name, path, days: secondsLeft / secondsPerDay };
     }),
     ...(unknownExpiryPaths.length > 0
-      ? [unknownExpiry(`Could not read the expiry date of ${unknownExpiryPaths.join(", ")} on ${name}.`)]
+      ? unknownExpiry(`Could not read the expiry date of ${unknownExpiryPaths.join(", ")} on ${name}.`)
       : []),
   ];
 }

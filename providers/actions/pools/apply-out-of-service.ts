@@ -66,7 +66,16 @@ export async function takeOutOfPools(
     });
   } catch (error) {
     // After a failure the master's API will not be restarted, so put the master back into the pools.
-    for (const name of changedBalancers) await tryPutBack(context, name, node);
+    for (const name of changedBalancers)
+      try {
+        await requireChangeAllowed(context);
+        await putBackInPools(context, name, node);
+      } catch (cause) {
+        // This is only logged, so that the original error is kept. The next run retries.
+        context.log(
+          `${name}: could not put ${node.name} back into the load balancer pools. After this run has ended, run \`${pulumiCli("up")}\` again to put it back. Cause: ${messageOf(cause)}`,
+        );
+      }
     throw error;
   }
 }
@@ -75,19 +84,6 @@ async function reloadInBatches(context: StepContext, reloads: ReadonlyMap<string
   for (const batch of balancerBatches([...reloads.keys()], context.change.settings)) {
     await requireChangeAllowed(context);
     await runConcurrently(batch, batch.length, async (name) => reloads.get(name)?.());
-  }
-}
-
-/** Puts the master back into the pools, but only logs a failure, so the original error is kept. The next run retries. */
-async function tryPutBack(context: StepContext, name: string, node: HostIdentity): Promise<void> {
-  try {
-    await requireChangeAllowed(context);
-    await putBackInPools(context, name, node);
-  } catch (error) {
-    const reason = messageOf(error);
-    context.log(
-      `${name}: could not put ${node.name} back into the load balancer pools. After this run has ended, run \`${pulumiCli("up")}\` again to put it back. Cause: ${reason}`,
-    );
   }
 }
 

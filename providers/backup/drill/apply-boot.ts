@@ -67,7 +67,19 @@ export function bootBackups(input: BootInput): Promise<BootResult> {
   return inSandbox({ bytes: fileBytes + 512 * mebibyte, addresses, programs: programs.files }, async (sandbox) => {
     const versions = await checkPrograms(sandbox, programs);
     const startTime = performance.now();
-    await unpackArchives(sandbox, input, hostsFile);
+    const unpack = async (backup: CheckedDrillFile, replacedPaths?: readonly string[]): Promise<string> =>
+      runOrFail(sandbox, unpackScript(backup.bytes, isGzipped(backup.archive), replacedPaths), {
+        what: `unpacking ${backup.archive}`,
+        deadline: timeoutFor(120, backup),
+        data: await openDrillFile(backup, input.decryption),
+      });
+    await unpack(master.backup);
+    await unpack(member.backup, [masterPaths.etcdFolder]);
+    await runOrFail(sandbox, linkMountedFilesScript(master.mountedFiles), {
+      what: "linking the mounted files",
+      deadline: 60,
+    });
+    await runOrFail(sandbox, writeHostsFileScript(hostsFile), { what: "writing /etc/hosts", deadline: 60 });
     const revision = await restoreEtcd(sandbox, input);
     input.log(
       `restored etcd at revision ${revision}, starting the API server from the backup of ${master.backup.host}`,
@@ -135,26 +147,6 @@ export async function checkPrograms(sandbox: Sandbox, { files, origin }: FoundPr
       versions.push(`${name} ${escapeControls(/v?\d+\.\d+\S{0,40}/.exec(output)?.[0] ?? "of unknown version")}`);
   }
   return versions;
-}
-
-async function unpackArchives(
-  sandbox: Sandbox,
-  { master, member, decryption }: BootInput,
-  hostsFile: string,
-): Promise<void> {
-  const unpack = async (backup: CheckedDrillFile, replacedPaths?: readonly string[]): Promise<string> =>
-    runOrFail(sandbox, unpackScript(backup.bytes, isGzipped(backup.archive), replacedPaths), {
-      what: `unpacking ${backup.archive}`,
-      deadline: timeoutFor(120, backup),
-      data: await openDrillFile(backup, decryption),
-    });
-  await unpack(master.backup);
-  await unpack(member.backup, [masterPaths.etcdFolder]);
-  await runOrFail(sandbox, linkMountedFilesScript(master.mountedFiles), {
-    what: "linking the mounted files",
-    deadline: 60,
-  });
-  await runOrFail(sandbox, writeHostsFileScript(hostsFile), { what: "writing /etc/hosts", deadline: 60 });
 }
 
 /** Restores the snapshot, starts etcd, and returns etcd's revision. */

@@ -64,6 +64,7 @@ export async function applyPlannedSteps(
   const stages = scheduleOf(plan.steps, context.change.settings.flannel.atOnce);
   const lastDrainStage = stages.findLast(({ chains }) => chains[0]?.[0]?.wave !== undefined);
   const failedDrains = new Map<string, string>();
+  const log: StepContext["log"] = (text, kind) => context.log(`     ${text}`, kind);
   for (const stage of stages) {
     if (stage.chains.flat().every((step) => isSkipped(step, progress))) continue;
     if (stage.apart) await applyPerHost(context, plan, progress, stage);
@@ -71,7 +72,12 @@ export async function applyPlannedSteps(
       await runConcurrently(stage.chains, stage.atOnce, async (chain) => {
         const wave = chain[0]?.wave;
         try {
-          for (const step of chain) await applyAndReportStep(context, plan, progress, step);
+          for (const step of chain) {
+            const position = `${plan.steps.indexOf(step) + 1}/${plan.steps.length}`;
+            plan.begin(`${position} ${stepLabel(step)} …`, step, position);
+            const duration = await applyAndTimeStep({ ...context, log }, plan, progress, step);
+            context.log(`${position} done in ${duration}`, "done");
+          }
         } catch (error) {
           if (wave === undefined) throw error;
           await throwIfFatal(context, error);
@@ -89,19 +95,6 @@ async function throwIfFatal(context: StepContext, error: unknown): Promise<void>
   await requireChangeAllowed(context);
   context.session.record.require();
   if (error instanceof FatalHostError || error instanceof Interrupted) throw error;
-}
-
-async function applyAndReportStep(
-  context: StepContext,
-  plan: PlannedSteps,
-  progress: StepProgress,
-  step: Step,
-): Promise<void> {
-  const position = `${plan.steps.indexOf(step) + 1}/${plan.steps.length}`;
-  plan.begin(`${position} ${stepLabel(step)} …`, step, position);
-  const log: StepContext["log"] = (text, kind) => context.log(`     ${text}`, kind);
-  const duration = await applyAndTimeStep({ ...context, log }, plan, progress, step);
-  context.log(`${position} done in ${duration}`, "done");
 }
 
 async function applyAndTimeStep(

@@ -106,7 +106,11 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
 async function attemptDrain(context: StepContext, step: DrainStep): Promise<RemoteError | undefined> {
   try {
     const { code, stdout } = await runDrain(context, step);
-    if (code !== 0) throw drainError(code, stdout);
+    if (code !== 0)
+      throw new ExplainedError({
+        summary: `\`oc adm drain\` failed with exit code ${code}.`,
+        output: lastLines(stdout, 6).map((line) => escapeControls(line)),
+      });
     return undefined;
   } catch (error) {
     const [lostReplyError] = unknownOutcomeErrors(error);
@@ -118,12 +122,6 @@ async function attemptDrain(context: StepContext, step: DrainStep): Promise<Remo
     return lostReplyError;
   }
 }
-
-const drainError = (code: number, output: string): ExplainedError =>
-  new ExplainedError({
-    summary: `\`oc adm drain\` failed with exit code ${code}.`,
-    output: lastLines(output, 6).map((line) => escapeControls(line)),
-  });
 
 /** Runs `oc adm drain`, reports the remaining pods periodically, and stops the drain if Pulumi exits. */
 async function runDrain(context: StepContext, step: DrainStep): Promise<CommandResult> {

@@ -13,6 +13,7 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
+import { splitIntoChunks } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { type MachineIdentity, isSameMachine, machineSchema } from "../../formats/machines.ts";
 import { ExplainedError, verbatim } from "../../formats/text/explained-error.ts";
@@ -58,8 +59,7 @@ export async function destroyCredentials(
     .toSorted((a, b) => shredOrderOf(a) - shredOrderOf(b));
   const hashes = [...new Set(savedFiles.map(({ sha256 }) => sha256))];
   const errors: string[] = [];
-  for (let offset = 0; offset < hashes.length; offset += filesPerCommand) {
-    const batch = hashes.slice(offset, offset + filesPerCommand);
+  for (const batch of splitIntoChunks(hashes, filesPerCommand)) {
     const files = savedFiles.filter(({ sha256 }) => batch.includes(sha256));
     const { stderr } = await host.run(destroyFilesScript(machine, files, root), {
       what: "destroying credentials",
@@ -69,7 +69,17 @@ export async function destroyCredentials(
   }
   const remainingPaths = new Set((await probeDestroyableFiles(host, credentialKinds, root)).map(({ path }) => path));
   const filesLeft = savedFiles.filter(({ path }) => remainingPaths.has(path));
-  if (filesLeft.length > 0) throw remainingFilesError(name, filesLeft, errors);
+  if (filesLeft.length > 0)
+    throw new ExplainedError({
+      summary: `Could not destroy ${pluralize(filesLeft.length, "credential file")} on ${name}.`,
+      output: errors.slice(0, 3).map((line) => escapeControls(line)),
+      fix: [
+        `Destroy the files manually, as root on ${name}${filesLeft.length > 12 ? ` (only the first 12 of ${filesLeft.length} are listed)` : ""}:`,
+        ...shredFileCommands(filesLeft.slice(0, 12)).map(verbatim),
+        `Then run \`${pulumiCli("up")}\` again.`,
+        `Alternatively, ${keepCredentialsAdvice()}`,
+      ],
+    });
   log(
     `${name}: destroyed ${pluralize(savedFiles.length, "credential file")}; the backup archives in ${folder} contain copies`,
   );
@@ -121,22 +131,6 @@ const shredRefusal = (name: string, reason: string): Refusal =>
     fix: [
       `To let this program try again, fix the cause and run \`${pulumiCli("up")}\`.`,
       `To finish the retirement without this step, ${keepCredentialsAdvice()}`,
-    ],
-  });
-
-const remainingFilesError = (
-  name: string,
-  filesLeft: readonly HashedFile[],
-  errors: readonly string[],
-): ExplainedError =>
-  new ExplainedError({
-    summary: `Could not destroy ${pluralize(filesLeft.length, "credential file")} on ${name}.`,
-    output: errors.slice(0, 3).map((line) => escapeControls(line)),
-    fix: [
-      `Destroy the files manually, as root on ${name}${filesLeft.length > 12 ? ` (only the first 12 of ${filesLeft.length} are listed)` : ""}:`,
-      ...shredFileCommands(filesLeft.slice(0, 12)).map(verbatim),
-      `Then run \`${pulumiCli("up")}\` again.`,
-      `Alternatively, ${keepCredentialsAdvice()}`,
     ],
   });
 

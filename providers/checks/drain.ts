@@ -121,7 +121,10 @@ function refuseRiskyPods(name: string, evictable: readonly PodFacts[], acceptedR
 function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World, change: Change): PreflightResult {
   const facts = world.budgets ?? { unknown: "This run did not query the PDBs." };
   const note = `Draining ${name} ${describeDrain(pods, podsToMove(name, world))}.`;
-  const cordonNote = describeCordonState(name, world, change);
+  const status = describeNodeStatus(nodeServiceStatus(world, change, name));
+  const cordonNote = isCordonedOrOutOfPool(name, world, change)
+    ? [`Until this is fixed, ${name} stays in its current state: ${status}.`]
+    : [];
   const refusals: Refusal[] = [];
   const transient: Refusal[] = [];
   const notes = [note];
@@ -153,9 +156,10 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
     refusals.push(refuse("drain-impossible", explanation, `${name} ${namespacedName(pod)}`));
   }
   for (const { budget, pods: held } of blockingPdbs) {
+    const emptySelectorNote = budget.empty ? " Its selector is empty, so it selects every pod in its namespace." : "";
     const explanation = {
       summary: `A PodDisruptionBudget (PDB) would block the drain of ${name}.`,
-      details: `The PDB ${describePdb(budget)}.${emptySelectorNote(budget)} The pods that it protects on ${name} are: ${listFirstFive(held.map(namespacedName))}.`,
+      details: `The PDB ${describePdb(budget)}.${emptySelectorNote} The pods that it protects on ${name} are: ${listFirstFive(held.map(namespacedName))}.`,
       fix: pdbRemedy(budget),
     };
     transient.push(refuse("drain-blocked", explanation, `${name} ${namespacedName(budget)}`));
@@ -181,7 +185,7 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
       `Draining ${name} may be slow: it evicts ${held.length} pods one after another, and waits for each replacement to be ready. The PDB ${describePdb(budget)}.`,
     );
   for (const budget of facts.budgets)
-    if (budget.empty && budget.selector === undefined && hasEvictablePod(budget.namespace, pods))
+    if (budget.empty && budget.selector === undefined && moves.some(({ pod }) => pod.namespace === budget.namespace))
       notes.push(
         `The PDB ${namespacedName(budget)} does not protect any pod during the drain. Its selector is empty, and in API versions before policy/v1 an empty selector matches nothing.`,
       );
@@ -201,13 +205,7 @@ function describeDrain(pods: readonly PodFacts[], movingPods: readonly PodFacts[
   return `evicts ${formatPodCount(movingPods.length)}${formatPodList(movingPods)}${deletesPods}. The drain leaves ${formatPodCount(daemonPodCount, "DaemonSet pod")} and ${formatPodCount(staticPodCount, "static pod")} on the host`;
 }
 
-const hasEvictablePod = (namespace: string, pods: readonly PodFacts[]): boolean =>
-  pods.some((pod) => pod.namespace === namespace && isEvictable(pod));
-
 const formatPodCount = (n: number, noun = "pod"): string => `${n === 0 ? "no" : n} ${noun}${n === 1 ? "" : "s"}`;
-
-const emptySelectorNote = ({ empty }: { empty: boolean }): string =>
-  empty ? " Its selector is empty, so it selects every pod in its namespace." : "";
 
 function pdbRemedy({ healthy, expected }: { healthy: number; expected: number }): string {
   const advice = "add more replicas, or change the PDB so that it requires fewer available pods.";
@@ -215,10 +213,3 @@ function pdbRemedy({ healthy, expected }: { healthy: number; expected: number })
     ? `Repair the unhealthy pods. Alternatively, ${advice}`
     : `To let the drain proceed, ${advice}`;
 }
-
-const describeCordonState = (name: string, world: World, change: Change): string[] =>
-  isCordonedOrOutOfPool(name, world, change)
-    ? [
-        `Until this is fixed, ${name} stays in its current state: ${describeNodeStatus(nodeServiceStatus(world, change, name))}.`,
-      ]
-    : [];

@@ -24,7 +24,7 @@ import type { HostIdentity } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
 import { type Unreachable, adviceToReach, describeUnreachable, ifReachable, isReachable } from "../formats/facts.ts";
 import { type Bind, bindsReachingHosts, describeBind, isBoundAt } from "../formats/haproxy/binds.ts";
-import { type ServerFileEntry, apiLines } from "../formats/haproxy/edit.ts";
+import { apiLines } from "../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../formats/haproxy/refusals.ts";
 import type { Explanation } from "../formats/text/explained-error.ts";
 import { manualPathInProject } from "../formats/text/own-command.ts";
@@ -188,11 +188,14 @@ function checkLoadBalancer(
     transient.push(
       new Refusal("api-unreachable-via-balancer", explainNoResponse(name, facts, binds, apiAddress), { about: name }),
     );
-  const notes = [
-    ...standbyNotes(name, facts),
-    ...disabledServerNotes(name, facts, entries),
-    ...reloadNotes(name, facts),
-  ];
+  // A reload puts servers that were disabled at runtime back into service, unless the file marks them `disabled`.
+  const disabledNotes = entries
+    .filter((entry) => !entry.disabled && isInMaintenance(facts.stats ?? [], entry))
+    .map(
+      (entry) =>
+        `On ${name}, the server ${entry.server} in ${entry.section} was disabled at runtime only, so the next reload of haproxy enables it again. To keep the server disabled, add \`disabled\` to its line in ${entry.file}.`,
+    );
+  const notes = [...standbyNotes(name, facts), ...disabledNotes, ...reloadNotes(name, facts)];
   return { refusals, transient, notes };
 }
 
@@ -240,19 +243,6 @@ function standbyNotes(name: string, { standbyFor, stats }: BalancerFacts): strin
   ];
 }
 
-/** A reload puts servers that were disabled at runtime back into service, unless the file also marks them `disabled`. */
-const disabledServerNotes = (
-  name: string,
-  { stats = [] }: BalancerFacts,
-  entries: readonly ServerFileEntry[],
-): string[] =>
-  entries
-    .filter((entry) => !entry.disabled && isInMaintenance(stats, entry))
-    .map(
-      (entry) =>
-        `On ${name}, the server ${entry.server} in ${entry.section} was disabled at runtime only, so the next reload of haproxy enables it again. To keep the server disabled, add \`disabled\` to its line in ${entry.file}.`,
-    );
-
 function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
   // In haproxy 2.6, workers keep the sockets on reload without `expose-fd listeners`. Older versions are untested.
   const hasLine = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
@@ -273,12 +263,8 @@ interface PoolAtRisk {
   readonly risk: string;
 }
 
-/** A pool that only one remaining master would serve. The pool is down while that master's API restarts. */
-interface LoneServer extends PoolAtRisk {
-  readonly name: string;
-}
-
-function loneServersIn(world: World, change: Change): LoneServer[] {
+/** Finds the pools that only one remaining master would serve. Each is down while that master's API restarts. */
+function loneServersIn(world: World, change: Change): (PoolAtRisk & { readonly name: string })[] {
   // With a single master, every pool is down during its restart. The quorum check adds a note about that.
   if (
     hasNoOperations(change) ||

@@ -63,13 +63,9 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
 function describeArchivedCas(world: World, change: Change, name: string): string[] {
   return (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
     const { handOvers } = findCaHolders(world, change, ca);
-    const archives = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
-    return archives
-      .slice(0, 1)
-      .map(
-        (copy) =>
-          `The run copies ${caDetails[ca].what} from the backup archive ${copy.archive}, taken ${copy.takenAt}.`,
-      );
+    const [copy] = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
+    if (copy === undefined) return [];
+    return `The run copies ${caDetails[ca].what} from the backup archive ${copy.archive}, taken ${copy.takenAt}.`;
   });
 }
 

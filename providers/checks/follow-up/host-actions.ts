@@ -179,19 +179,9 @@ function wipeActions(host: FormerHost): FollowUpAction[] {
       : []),
     ...(state.is === "checked" ? [] : [rotateAdvice]),
   ];
-  return [
-    state.is === "replaced" || state.is === "reused"
-      ? newAction(
-          "wipe-disk",
-          "Verify that the retired host's disk was wiped (a different machine now has its address)",
-          {
-            retired: [name],
-            details,
-          },
-        )
-      : newAction("wipe-disk", "Wipe the disk when you are sure that you will not restore the host", {
-          ...scope,
-          details,
-        }),
-  ];
+  const isOtherMachine = state.is === "replaced" || state.is === "reused";
+  const title = isOtherMachine
+    ? "Verify that the retired host's disk was wiped (a different machine now has its address)"
+    : "Wipe the disk when you are sure that you will not restore the host";
+  return [newAction("wipe-disk", title, { retired: [name], on: isOtherMachine ? [] : [name], details })];
 }

@@ -4,7 +4,7 @@ import { type HostPatterns, hostPatterns } from "../../cluster/host/patterns.ts"
 import { addressInChange, loginsOf, returningHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { wasUnlisted } from "../../engine/model/deviations.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
+import { plannedRemoval, planRemovals } from "../../engine/model/planned-removals.ts";
 import { editOfHostFile } from "../../engine/model/planner.ts";
 import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import { type Change, type World, observedNodes } from "../../engine/model/world.ts";
@@ -20,12 +20,6 @@ export interface HostsEntryVerdict {
   readonly entries: readonly HostsEntry[];
   /** Sentences that say why the entries are kept, and when to delete them. Undefined if this program may delete them. */
   readonly kept?: string;
-}
-
-interface EntryPlace {
-  /** The declared host whose /etc/hosts file this is. */
-  readonly host: string;
-  readonly retiredHost: string;
 }
 
 export interface FileVerdicts {
@@ -57,11 +51,18 @@ export function classifyHostsEntries(world: World, change: Change, plans: Resour
     const entriesByHost = groupBy(parseHostsEntries(facts.file.text), ownerOf);
     const verdicts = [...entriesByHost].flatMap(([retired, entries]): HostsEntryVerdict[] => {
       if (retired === undefined || !readyHosts.has(retired)) return [];
+      // The entry is kept if another file uses the name. haproxy would not start without it.
+      const reference = facts.references.find(({ leaving, path, lines }) => {
+        if (leaving !== retired) return false;
+        const removed = plannedRemoval(removals, host, path, namePatterns(retired, cleanupChange).short)?.lines ?? [];
+        return lines.some((line) => !removed.includes(line));
+      });
       const keepReason =
         (facts.readOnly &&
           `Delete the entries manually. This program does not edit the file, because ${facts.readOnly}.`) ??
-        findSshUse({ host, retiredHost: retired }, facts, cleanupChange) ??
-        findRemainingReference({ host, retiredHost: retired }, facts, removals, cleanupChange);
+        findSshUse(host, retired, facts, cleanupChange) ??
+        (reference &&
+          `First remove the retired host's name from ${reference.path}. Then delete the /etc/hosts entries manually.`);
       return [{ retiredHost: retired, entries, ...(keepReason !== undefined && { kept: keepReason }) }];
     });
     return { file: facts.file, verdicts };
@@ -69,11 +70,7 @@ export function classifyHostsEntries(world: World, change: Change, plans: Resour
 }
 
 /** Returns a reason to keep the /etc/hosts entry if this machine or the bastion needs it for SSH to the retired host. */
-function findSshUse(
-  { host, retiredHost: retired }: EntryPlace,
-  facts: SearchedHostsFile,
-  change: Change,
-): string | undefined {
+function findSshUse(host: string, retired: string, facts: SearchedHostsFile, change: Change): string | undefined {
   const logIn = loginsOf(change)[retired] ?? uncleanedHosts(change)[retired]?.logIn;
   if (isIpLiteral(logIn?.sshAddress ?? addressInChange(retired, change) ?? retired)) return undefined;
   const bastion = logIn?.bastion ?? change.settings.ssh.bastion;
@@ -81,24 +78,6 @@ function findSshUse(
   return facts.isThisMachine || isBastion
     ? "This program needs the entries for SSH access to the retired host. When you no longer need that access, delete the entries manually."
     : undefined;
-}
-
-/** Returns a reason to keep the /etc/hosts entry if another file uses the name. haproxy would not start without it. */
-function findRemainingReference(
-  { host, retiredHost: retired }: EntryPlace,
-  { references }: SearchedHostsFile,
-  removals: RemovalSteps,
-  change: Change,
-): string | undefined {
-  const remainingReference = references.find(({ leaving, path, lines }) => {
-    if (leaving !== retired) return false;
-    const removed = plannedRemoval(removals, host, path, namePatterns(retired, change).short)?.lines ?? [];
-    return lines.some((line) => !removed.includes(line));
-  });
-  return (
-    remainingReference &&
-    `First remove the retired host's name from ${remainingReference.path}. Then delete the /etc/hosts entries manually.`
-  );
 }
 
 export const unreadableHostsFile = "it could not be read over SSH";

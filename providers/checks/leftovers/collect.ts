@@ -1,5 +1,5 @@
 /** Searches all reachable hosts and the cluster for references to the leaving hosts. Nothing is changed. */
-import type { HostLeftovers, Leftovers, NodeWithLeftovers, SearchTarget } from "../../cluster/leftovers/host-files.ts";
+import type { Leftovers, NodeWithLeftovers, SearchTarget } from "../../cluster/leftovers/host-files.ts";
 import {
   type FactSource,
   factsInAnyRole,
@@ -12,7 +12,7 @@ import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { leavingPatterns } from "../../engine/model/search-patterns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
-import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
+import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 
 /** Collects `world.leftovers` if a host leaves or joins. Never throws: a silent host is marked `unreachable`. */
@@ -41,18 +41,14 @@ export async function searchForLeftovers(
         unreachable:
           "this run did not connect to the host. Run the same command again. If this persists, report a bug in openshift-masters",
       };
-    return cachedSearch(facts, patterns) ?? session.driver.probes.hostLeftovers(host, patterns);
+    // A node is searched while its facts are collected. That result is reused if it is for the same hosts.
+    const { search }: Partial<NodeWithLeftovers> = facts;
+    const cached = JSON.stringify(search?.retiring) === JSON.stringify(patterns) ? search?.found : undefined;
+    return cached ?? session.driver.probes.hostLeftovers(host, patterns);
   });
   const [hosts, cluster] = await Promise.all([searches, searchCluster(session, world, change, patterns)]);
   return { leftovers: { hosts, cluster } };
 }
-
-/** Reuses the search for references to leaving hosts, if it already ran while the node's facts were collected. */
-const cachedSearch = (
-  { search }: Partial<NodeWithLeftovers>,
-  hosts: readonly SearchTarget[],
-): HostLeftovers | Unreachable | undefined =>
-  JSON.stringify(search?.retiring) === JSON.stringify(hosts) ? search?.found : undefined;
 
 /** Searches the cluster's objects through a remaining master, and tries a second master if the result is incomplete. */
 async function searchCluster(

@@ -5,7 +5,7 @@ import { type HostPatterns, findMatchingLines } from "../../cluster/host/pattern
 import type { ObjectMention } from "../../cluster/leftovers/cluster.ts";
 import type { ApiClientKind, Leftover, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { FileMention, HostLeftovers, Leftovers } from "../../cluster/leftovers/host-files.ts";
-import { type AdviceContext, adviceFor, isKubeconfig } from "../../cluster/leftovers/known-files.ts";
+import { adviceFor, isKubeconfig } from "../../cluster/leftovers/known-files.ts";
 import { describeObject, objectArgs } from "../../cluster/leftovers/object-advice.ts";
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
@@ -36,7 +36,15 @@ export function leftoverFindings(world: World, change: Change, plans: ResourcePl
   const fileFindings = Object.entries(leftovers.hosts).flatMap(([hostName, facts]) => {
     if (!isReachable(facts)) return [];
     const adviceContext = { api: apiUrlFor(hostName), unit: nodeUnit };
-    const serverFindings = kubeconfigFindings(hostName, facts, patterns, change, adviceContext);
+    // Kubeconfigs whose current context points to a leaving host.
+    const serverFindings = (facts.kubeconfigs ?? []).flatMap(({ path, cluster, server, lines }) =>
+      [...patterns].flatMap(([leaving, { short }]): Leftover[] => {
+        if (findMatchingLines(server, short).length === 0 || pointsToHaproxy(server, leaving, change)) return [];
+        const left = adviceFor({ path, leaving, ...adviceContext, kubeconfig: { cluster, isCurrent: true } });
+        const asks = clientOf(path, hostName, change);
+        return [{ leaving, on: hostName, what: path, lines, outcome: { left }, ...(asks && { asks }) }];
+      }),
+    );
     const others = facts.named.flatMap((mention): Leftover[] => {
       const { leaving, path, lines } = mention;
       // References in the leaving host's own etcd.conf and manifest are kept, in case the host returns.
@@ -114,24 +122,6 @@ function clientOf(path: string, hostName: string, change: Change): ApiClientKind
   if (!staysAs(hostName, change, "master")) return undefined;
   if (path === masterPaths.adminKubeconfig) return "oc";
   return path === masterPaths.controllersKubeconfig ? "controllers" : undefined;
-}
-
-/** Finds the kubeconfigs whose current context points to a leaving host. */
-function kubeconfigFindings(
-  hostName: string,
-  { kubeconfigs = [] }: HostLeftovers,
-  patterns: ReadonlyMap<string, HostPatterns>,
-  change: Change,
-  adviceContext: Pick<AdviceContext, "api" | "unit">,
-): Leftover[] {
-  return kubeconfigs.flatMap(({ path, cluster, server, lines }) =>
-    [...patterns].flatMap(([leaving, { short }]): Leftover[] => {
-      if (findMatchingLines(server, short).length === 0 || pointsToHaproxy(server, leaving, change)) return [];
-      const left = adviceFor({ path, leaving, ...adviceContext, kubeconfig: { cluster, isCurrent: true } });
-      const asks = clientOf(path, hostName, change);
-      return [{ leaving, on: hostName, what: path, lines, outcome: { left }, ...(asks && { asks }) }];
-    }),
-  );
 }
 
 /** Finds the API's DNS names that resolve to a leaving host, as they do in a cluster without a load balancer. */

@@ -47,14 +47,8 @@ function findWrongClocks(world: World, change: Change): { name: string; text: st
     least: fastestClock.clockOffset.least - slowestClock.clockOffset.most,
     most: fastestClock.clockOffset.most - slowestClock.clockOffset.least,
   };
-  return clockSpread.least > maxClockSkewSeconds
-    ? [
-        {
-          name: fastestClock.name,
-          text: `The clock on ${fastestClock.name} is ${describeSkew(clockSpread)} the clock on ${slowestClock.name}.`,
-        },
-      ]
-    : [];
+  const text = `The clock on ${fastestClock.name} is ${describeSkew(clockSpread)} the clock on ${slowestClock.name}.`;
+  return clockSpread.least > maxClockSkewSeconds ? [{ name: fastestClock.name, text }] : [];
 }
 
 function describeSkew({ least, most }: ClockDifference): string {

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import type { PartlyKnown } from "../../formats/facts.ts";
 import { parseYamlValue } from "../../formats/parse-yaml.ts";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { masterPaths, volumeFolderName } from "../paths.ts";
 import { withFramedOutput } from "./framed-output.ts";
@@ -107,13 +108,9 @@ const podSchema = z.object({ metadata: z.object({ name: z.string(), namespace: z
 
 /** Returns undefined for a file that is not a manifest, which the kubelet skips. */
 function podOfManifest(text: string): string | undefined {
-  try {
-    const pod = parseYamlValue(text.replaceAll(/\r\n?/g, "\n"), { logLevel: "silent" });
-    const { namespace, name } = podSchema.parse(pod).metadata;
-    return `${namespace}/${name}`;
-  } catch {
-    return undefined;
-  }
+  const yaml = tryOrUndefined(() => parseYamlValue(text.replaceAll(/\r\n?/g, "\n"), { logLevel: "silent" }));
+  const pod = podSchema.safeParse(yaml).data?.metadata;
+  return pod && `${pod.namespace}/${pod.name}`;
 }
 
 function parseManifests(parts: Sections): FitnessFacts["manifests"] {

@@ -3,6 +3,7 @@ import { z } from "zod";
 import { memoizeRecent } from "../../formats/collections.ts";
 import { isWithin, resolveHostPath } from "../../formats/host-paths.ts";
 import { parseYamlDocuments } from "../../formats/parse-yaml.ts";
+import { tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { isInVolumeFolder } from "../paths.ts";
 
@@ -64,13 +65,8 @@ const podsSchema = validItems(
 );
 
 const podSpecsIn = memoizeRecent(32, (manifest) => {
-  try {
-    const documents = parseYamlDocuments(manifest.replaceAll(/\r\n?/g, "\n"));
-    const pods = documents.map((document) => document.toJS() as unknown);
-    return podsSchema.parse(pods).map(({ spec }) => spec);
-  } catch {
-    return [];
-  }
+  const readPods = () => parseYamlDocuments(manifest.replaceAll(/\r\n?/g, "\n")).map((each) => each.toJS() as unknown);
+  return podsSchema.parse(tryOrUndefined(readPods) ?? []).map(({ spec }) => spec);
 });
 
 const hostPaths = (manifest: string): string[] =>

@@ -86,7 +86,8 @@ export class ProgressDisplay {
     const end = bytes.lastIndexOf("\n") + 1;
     this.#unread = bytes.subarray(end);
     for (const line of bytes.toString("utf8", 0, end).split("\n")) {
-      const event = parseEvent(line);
+      // A full disk can leave half a line.
+      const event = tryOrUndefined(() => JSON.parse(line) as TimedProgressEvent);
       if (event !== undefined) this.rows.take(event);
     }
   }
@@ -128,7 +129,3 @@ export class ProgressDisplay {
     this.#screen.write(height === 0 ? text : `\r\x1b[K${"\x1b[A\x1b[K".repeat(height)}${text}`);
   }
 }
-
-/** A full disk can leave half a line. */
-const parseEvent = (line: string): TimedProgressEvent | undefined =>
-  tryOrUndefined(() => JSON.parse(line) as TimedProgressEvent);

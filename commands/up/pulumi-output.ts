@@ -30,16 +30,13 @@ export function relevantOutput(lines: readonly string[]): string {
     const rows = [heading, ...rest].map((line) => line.replace(/^@ [a-z ]+\.{3,}(?= |\^C)/, ""));
     return rows.filter((line) => !routineRow.test(line)).join("\n");
   });
+  // While a setting is unknown, Pulumi repeats one warning for every resource.
   return texts
     .join("\n\n")
     .replaceAll(/\n(?: *\n){2,}/g, "\n\n")
     .replace(/^\s*\n/, "")
     .trimEnd()
     .split("\n\n")
-    .filter((text, at, all) => !isRepeatedWarning(text, all[at - 1]))
+    .filter((text, at, all) => !text.startsWith("warning: ") || text !== all[at - 1])
     .join("\n\n");
 }
-
-/** While a setting is unknown, Pulumi repeats one warning for every resource. */
-const isRepeatedWarning = (text: string, previous: string | undefined): boolean =>
-  text.startsWith("warning: ") && text === previous;

@@ -198,7 +198,8 @@ export function clientUrlsStep(
   change: Change,
   toAdd = incomingMembers(change),
 ): Step | undefined {
-  const editor = clientUrlsEditor(world, change, (name) => controlPlaneHostsExcept(name, change));
+  const hosts = Object.keys(allWithRole(change, "master", "etcd"));
+  const editor = clientUrlsEditor(world, change, (leaving) => hosts.filter((name) => name !== leaving));
   // After a scale-up, the playbooks have set the count.
   const finish = (text: string) =>
     newMasters(change).length > 0 ? withMasterCount(text, stayingMasters(change).length) : text;
@@ -213,9 +214,6 @@ function masterEnvStep(host: string, file: FileFacts, change: Change): Step | un
   });
   return list && fileEditStep(host, list.edit, describeListEdit(list, "NO_PROXY"), list.dropped);
 }
-
-const controlPlaneHostsExcept = (excludedHost: string, change: Change): string[] =>
-  Object.keys(allWithRole(change, "master", "etcd")).filter((name) => name !== excludedHost);
 
 function describeConfigEdit(list: EditedList): string {
   const [oldCount, newCount] = [list.edit.before.text, list.edit.after].map(masterCountOf);

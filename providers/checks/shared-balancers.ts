@@ -24,8 +24,9 @@ function checkSharedBalancer(name: string, world: World, change: Change): Partia
   const isMaster = name in allWithRole(change, "master") || name in returningMasters(change);
   if (!isMaster && !leavesAs(name, change, "node")) return {};
   const apiPort = isMaster ? hostApiPort(identityOf(name, change)) : undefined;
+  const portProblem = isMaster && apiPortProblem(name, entry, facts, world, change);
   const problems = [
-    ...(isMaster ? apiPortProblems(name, entry, facts, world, change) : []),
+    ...(portProblem ? [portProblem] : []),
     ...loopbackServers(facts, apiPort).map(({ line, address }): Explanation => ({
       summary: `haproxy on ${name} refers to its own host by a loopback address.`,
       details: `The server line at ${lineLocation(line)} uses ${escapeControls(address)}. When ${name} is retired, this program would not recognize that line, and would leave it in place.`,
@@ -40,13 +41,13 @@ function checkSharedBalancer(name: string, world: World, change: Change): Partia
 }
 
 /** Checks that haproxy shares the port of the API on the same host only if each of them has its own address. */
-function apiPortProblems(
+function apiPortProblem(
   name: string,
   { api }: HaproxySettings,
   facts: BalancerFacts,
   world: World,
   change: Change,
-): Explanation[] {
+): Explanation | undefined {
   const identity = identityOf(name, change);
   const port = hostApiPort(identity);
   const masterConfig = ifReachable(world.hosts[name])?.files.masterConfig;
@@ -57,23 +58,18 @@ function apiPortProblems(
     bindsEveryAddress(bind) || (masterConfig !== undefined && (!hasOwnAddress || isBoundAt(bind, own)));
   const bind = undefinedIfRefused(() => allBinds(facts.config))?.find((each) => each.port === port && isInTheWay(each));
   if (bind !== undefined)
-    return [
-      {
-        summary: `haproxy and the API server on ${name} use the same port.`,
-        details: `haproxy binds ${describeBind(bind)}. The API server has no other address of its own, so this program cannot tell the two apart.`,
-        fix: "Configure haproxy to listen on another port. Or give each its own IP address, with `bind` in haproxy.cfg and `servingInfo.bindAddress` in master-config.yaml.",
-      },
-    ];
+    return {
+      summary: `haproxy and the API server on ${name} use the same port.`,
+      details: `haproxy binds ${describeBind(bind)}. The API server has no other address of its own, so this program cannot tell the two apart.`,
+      fix: "Configure haproxy to listen on another port. Or give each its own IP address, with `bind` in haproxy.cfg and `servingInfo.bindAddress` in master-config.yaml.",
+    };
   const isOwnApi = api !== undefined && Number(portOfApi(api)) === port && isAddressOf(identity, addressPart(api));
-  return isOwnApi
-    ? [
-        {
-          summary: `The \`api\` setting of the load balancer ${name} does not point to haproxy.`,
-          details: `The setting is ${api}, which is the address of the API server on the same host.`,
-          fix: `Set \`openshift-masters:loadBalancers.${name}.api\` to the address of haproxy, or delete that setting.`,
-        },
-      ]
-    : [];
+  if (!isOwnApi) return undefined;
+  return {
+    summary: `The \`api\` setting of the load balancer ${name} does not point to haproxy.`,
+    details: `The setting is ${api}, which is the address of the API server on the same host.`,
+    fix: `Set \`openshift-masters:loadBalancers.${name}.api\` to the address of haproxy, or delete that setting.`,
+  };
 }
 
 const isLocal = ({ bareHost }: ServerLine): boolean => isLoopback(bareHost);

@@ -50,7 +50,9 @@ function checkHost(
   ];
   const problems = problemsWith(fitness.needs);
   const isRestarted = fitness.steps.some((step) => step.do === "restart-master");
-  const notes = [...noteHungMounts(name, fitness), ...(isRestarted && host ? noteUnloadedEdit(name, host) : [])];
+  const hung = escapeAsOneLine(truncatedList(ifKnown(fitness.facts)?.hungMounts ?? [], 2));
+  const notes = hung === "" ? [] : [`A mount on ${name} does not respond, but no evicted pod uses it: ${hung}.`];
+  if (isRestarted && host) notes.push(...noteUnloadedEdit(name, host));
   if (problems.length === 0) return { notes };
 
   const canWait =
@@ -115,13 +117,6 @@ function adviceWithoutRepair(name: string, { world, change }: Observation, befor
   if (staysAs(name, change, "master")) return retireMasterAdvice(name, change, before);
   if (staysAs(name, change, "etcd")) return retireEtcdHostAdvice(name, change);
   return isLeaving(name, change) ? powerOffAdvice(name, world, change) : noAdvice;
-}
-
-function noteHungMounts(name: string, { facts }: HostFitness): string[] {
-  const paths = ifKnown(facts)?.hungMounts ?? [];
-  return paths.length === 0
-    ? []
-    : [`A mount on ${name} does not respond, but no evicted pod uses it: ${escapeAsOneLine(truncatedList(paths, 2))}.`];
 }
 
 function noteUnloadedEdit(name: string, host: MasterFacts): string[] {

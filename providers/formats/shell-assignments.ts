@@ -262,7 +262,8 @@ function scanLines(text: string): ScannedLine[] {
 /** Splits a line into tokens, up to a comment or an unclosed quote. The other arguments describe the previous line. */
 function scanLine(line: string, open: string, previousChar: string): Pick<ScannedLine, "tokens" | "code" | "open"> {
   const tokens: Token[] = [];
-  let index = open === "" || open === "\\" ? 0 : columnAfterQuote(line, open);
+  const upToClosingQuote = open === "'" ? /^[^']*'/ : /^(?:\\.|[^"\\])*"/;
+  let index = open === "" || open === "\\" ? 0 : (upToClosingQuote.exec(line)?.[0].length ?? -1);
   if (index < 0) return { tokens, code: line, open };
   while (index < line.length) {
     const char = line.charAt(index);
@@ -276,12 +277,6 @@ function scanLine(line: string, open: string, previousChar: string): Pick<Scanne
     index += word?.[0].length ?? 1;
   }
   return { tokens, code: line, open: "" };
-}
-
-/** Returns the column after the closing quote, or -1 if the quote is not closed on this line. */
-function columnAfterQuote(line: string, quote: string): number {
-  const closingPattern = quote === "'" ? /^[^']*'/ : /^(?:\\.|[^"\\])*"/;
-  return closingPattern.exec(line)?.[0].length ?? -1;
 }
 
 /** Returns the nesting depth after a line. After a here-document starts it is infinite, as these are not parsed. */

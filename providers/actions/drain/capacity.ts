@@ -58,27 +58,17 @@ export const workloadKey = (workload: Workload | undefined): string =>
 /** Caches the rescheduling prediction, which takes seconds on a large cluster and is needed more than once. */
 const predictionCache = new WeakMap<CapacityFacts, { readonly who: string; readonly result: ReschedulingResult }>();
 
+/**
+ * Predicts where the evicted pods will run, and which routers and registries must be scaled down to fit. A master may
+ * return, so a workload is scaled down only if it can run on a leaving node that is not a master.
+ */
 export function predictRescheduling(facts: CapacityFacts, change: Change): ReschedulingResult {
   const nonMasters = leavingNodeNames(change).map((name) => nodeNameOf(name, change));
   const leavingNames = nodesBeingRemoved(change);
   const cacheKey = JSON.stringify([nonMasters, [...leavingNames]]);
   const cacheEntry = predictionCache.get(facts);
   if (cacheEntry?.who === cacheKey) return cacheEntry.result;
-  const result = placeAndScale(facts, new Set(nonMasters), leavingNames);
-  predictionCache.set(facts, { who: cacheKey, result });
-  return result;
-}
-
-/**
- * Predicts where the evicted pods will run, and which routers and registries must be scaled down to fit. A master may
- * return, so a workload is scaled down only if it can run on a leaving node that is not a master.
- */
-function placeAndScale(
-  facts: CapacityFacts,
-  nonMasters: ReadonlySet<string>,
-  leavingNames: ReadonlySet<string>,
-): ReschedulingResult {
-  const leavingNodes = facts.nodes.filter(({ name }) => nonMasters.has(name));
+  const leavingNodes = facts.nodes.filter(({ name }) => nonMasters.includes(name));
   const scalablePods = new Set(
     facts.pods.filter(
       (pod) => !pod.ending && infraWorkloadOf(pod) && leavingNodes.some((node) => matchesNodeLabels(pod, node)),
@@ -94,9 +84,12 @@ function placeAndScale(
     return workload === undefined ? [] : [{ workload, from: replicas, to: replicas - pods.length, why }];
   });
   const scaledWorkloads = new Set(scalings.filter(({ to }) => to > 0).map(({ workload }) => workloadKey(workload)));
-  return {
+  const result = {
     ...placement,
     scalings,
     pendingPods: placement.unplacedPods.filter(({ pod }) => !scaledWorkloads.has(keyOf(pod))),
   };
+
+  predictionCache.set(facts, { who: cacheKey, result });
+  return result;
 }

@@ -1,6 +1,6 @@
 /** Stops and starts static pods by moving their manifests out of the pods directory and back. */
 import { parseClusterFacts } from "../../cluster/api/facts.ts";
-import { type Leases, leaseHolders } from "../../cluster/api/leases.ts";
+import { leaseHolders } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
 import { masterLogsCommand } from "../../cluster/commands.ts";
 import { apiSocketShell } from "../../cluster/host/probe.ts";
@@ -78,6 +78,8 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
   await disableManifest(context, step.host, step.manifest, step.port);
   if (isApi) await withdrawEndpoint(context, step.host);
   if (!step.lease) return;
+  const [master = ""] = stayingMasters(context.change);
+  const what = "reading the controllers' leader leases";
   const holderNames = await pollUntilDone(
     context,
     {
@@ -86,7 +88,8 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
     },
     120,
     async () => {
-      const leases = await queryLeases(context);
+      const facts = await queryInStep(context, master, leasesProbe(), what, 60, parseClusterFacts);
+      const leases = withDeclaredNames(facts, context.change).controllers;
       const leader = findLeavingLeader(leases, context.change);
       return leader === undefined ? { done: leaseHolders(leases) } : { seen: leader };
     },
@@ -94,17 +97,4 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
     (attempt) => (attempt < 4 ? 3 : 0.5),
   );
   context.log(`the controllers' leader leases are now held by ${holderNames.join(" and ")}`);
-}
-
-async function queryLeases(context: StepContext): Promise<Leases> {
-  const [master = ""] = stayingMasters(context.change);
-  const facts = await queryInStep(
-    context,
-    master,
-    leasesProbe(),
-    "reading the controllers' leader leases",
-    60,
-    parseClusterFacts,
-  );
-  return withDeclaredNames(facts, context.change).controllers;
 }

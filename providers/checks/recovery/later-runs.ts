@@ -1,5 +1,5 @@
 /** What `up` and `doctor` refuse during and after a `recover`, and what they accept because of it. */
-import { isFreshInstall } from "../../cluster/master/facts.ts";
+import { isEmptyMachine } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { fieldByHost, withField, type Ledger } from "../../engine/ledger/ledger.ts";
 import { stayingEtcd } from "../../engine/model/members.ts";
@@ -13,7 +13,7 @@ import {
 } from "../../engine/model/recovered-cluster.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
-import { hasAnswered, isReachable } from "../../formats/facts.ts";
+import { hasAnswered, ifReachable, isReachable } from "../../formats/facts.ts";
 import { recoverCommandLine } from "../../formats/recovery-record.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { verbatim, type Explanation } from "../../formats/text/explained-error.ts";
@@ -83,11 +83,7 @@ export function refuseAfterRecovery(world: Pick<World, "hosts">): Refusal[] {
 
 /** `up` replaces a master only beside a working one. */
 export function refuseLostControlPlane({ hosts }: Pick<World, "hosts">, { masters }: Settings): Refusal[] {
-  const isEmpty = (name: string): boolean => {
-    const facts = hosts[name];
-    return isReachable(facts) && isFreshInstall(facts) && facts.nodeService?.active !== true;
-  };
-  if (!Object.keys(masters).every(isEmpty)) return [];
+  if (!Object.keys(masters).every((name) => isEmptyMachine(ifReachable(hosts[name])))) return [];
   return [
     new Refusal("machine-empty", {
       summary: "Every master is an empty machine.",

@@ -32,7 +32,7 @@ import { hasAnswered, ifKnown, isReachable, type Unknown } from "../../formats/f
 import type { NeededKey } from "../../formats/snapshot-sets.ts";
 import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import { Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
+import { Refusal, orRefusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import { describeSpace } from "../backups.ts";
 import { refusalOf } from "../finding-refusals.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
@@ -105,16 +105,14 @@ function* refuseWithQuorum(survey: RecoverySurvey, scope: RecoveryScope) {
 /** While no member answers, only etcd.conf shows a member that is not declared, and that may still be running. */
 function* refuseUnknownPeers({ world }: RecoverySurvey, { record }: RecoveryScope) {
   if (Object.values(survivingMembers(world)).some(({ etcd }) => etcd?.members.length)) return;
-  for (const name of record.members)
-    try {
+  for (const name of record.members) {
+    const peers = orRefusal(() => {
       const facts = requireMasterFacts(world, name);
-      withRefusalContext(`${name}: ${masterPaths.etcdConf}`, () =>
-        parseInitialCluster(facts.files.etcdConf?.text ?? "", etcdConfReader(facts)),
-      );
-    } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
-      yield error;
-    }
+      const parse = () => parseInitialCluster(facts.files.etcdConf?.text ?? "", etcdConfReader(facts));
+      return withRefusalContext(`${name}: ${masterPaths.etcdConf}`, parse);
+    });
+    if (peers instanceof Refusal) yield peers;
+  }
 }
 
 function* refuseUnfenced(survey: RecoverySurvey, { record: { request } }: RecoveryScope) {

@@ -42,25 +42,12 @@ import { readFile } from "../../remote/host/files.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 
 export async function restartMaster(context: StepContext, step: Step<"restart-master">): Promise<void> {
-  const restartData = await prepareRestart(remoteHostOf(context, step.host));
-  await takeOutOfPools(context, step.balancers, step.node, () => awaitControllerLeaders(context, step.host));
-  const oldPid = await findListeningPid(context, step.host, step.port);
+  const { host: name, port } = step;
+  const restartData = await prepareRestart(remoteHostOf(context, name));
+  await takeOutOfPools(context, step.balancers, step.node, () => awaitControllerLeaders(context, name));
+  const oldPid = await findListeningPid(context, name, port);
   await requireChangeAllowed(context);
-  await withdrawEndpoint(context, step.host);
-  await restartApi(context, step, oldPid, restartData);
-  await putBackInAllPools(context, step.balancers, step.node);
-}
-
-/** The maximum wait for the old API to stop. The kubelet reads manifests every 20 s, then allows 30 s for a shutdown. */
-const apiStopSeconds = 120;
-
-/** Restarts the API, and waits until a process other than `oldPid` listens on its port and is ready. */
-async function restartApi(
-  context: StepContext,
-  { host: name, port }: Step<"restart-master">,
-  oldPid: string,
-  restartData: PreparedRestart,
-): Promise<void> {
+  await withdrawEndpoint(context, name);
   const request = await requestRestart(context, name, restartData);
   const { restartOutput: restartNote } = request;
   if (request.method === "new pod" && oldPid !== "") {
@@ -102,7 +89,12 @@ async function restartApi(
     fastPollAtFirst,
   );
   context.log(`${name}: the API server is ready (${readiness})`);
+
+  await putBackInAllPools(context, step.balancers, step.node);
 }
+
+/** The maximum wait for the old API to stop. The kubelet reads manifests every 20 s, then allows 30 s for a shutdown. */
+const apiStopSeconds = 120;
 
 const joinClauses = (...parts: readonly string[]): string => parts.filter((part) => part !== "").join("; ");
 

@@ -11,7 +11,6 @@ import type { ResourceDefinition } from "../../engine/lifecycle/resource-definit
 import { leavingMasters } from "../../engine/model/change-hosts.ts";
 import { controlPlaneRoles } from "../../engine/model/nodes.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
-import type { Change, World } from "../../engine/model/world.ts";
 import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { restartMaster } from "./apply-restart-api.ts";
@@ -36,7 +35,10 @@ export const masterConfig = {
       const action = hasEdits ? "edit the files, without restarting the API server" : (steps[0]?.title ?? "");
       return { what: "master config", on: `${hostList}: ${action}` };
     }
-    const orderText = restarts.length > 1 ? `, one at a time${restartOrderNote(world, change)}` : "";
+    const leases = isReachable(world.cluster) ? world.cluster.controllers : {};
+    // If a leaving master holds a lease, the next leader is unknown.
+    const isLeaderLeaving = leavingMasters(change).some((name) => leasesHeldBy(leases, name).length > 0);
+    const orderText = restarts.length > 1 ? `, one at a time${isLeaderLeaving ? " (leader last)" : ""}` : "";
     const poolText = `, ${restarts.length > 1 ? "each " : ""}taken out of ${formatHosts(balancerNames, change)} first`;
     return { what: "restart API", on: `${hostList}${orderText}${balancerNames.length === 0 ? "" : poolText}` };
   },
@@ -57,9 +59,3 @@ export const masterConfig = {
     },
   },
 } satisfies ResourceDefinition<{ restart?: "later" }>;
-
-/** Returns a remark on the restart order if a leaving master holds a lease, because the next leader is then unknown. */
-function restartOrderNote({ cluster }: World, change: Change): string {
-  const leases = isReachable(cluster) ? cluster.controllers : {};
-  return leavingMasters(change).some((name) => leasesHeldBy(leases, name).length > 0) ? " (leader last)" : "";
-}

@@ -37,15 +37,16 @@ export async function returnToService(
   rollback: DrainRollback,
 ): Promise<DrainAftermath> {
   const names = Object.keys(rollback.hosts);
+  const hostList = names.join(", ");
   const outcomes = [await makeSchedulable(context, node, rollback.uncordon)];
   for (const [balancer, { kind }] of Object.entries(context.change.settings.loadBalancers))
-    outcomes.push(
-      ...(kind === "command"
-        ? [customBalancerOutcome(balancer, names)]
-        : await returnToBalancer(context, balancer, rollback)),
-    );
+    if (kind === "command")
+      outcomes.push({
+        message: `Your custom command removed ${hostList} from the pool of ${balancer}, and that was NOT rolled back.`,
+        manualStep: `Add ${hostList} back to the pool of ${balancer}.`,
+      });
+    else outcomes.push(...(await returnToBalancer(context, balancer, rollback)));
   for (const name of names) outcomes.push(await startControllers(context, name));
-  const hostList = names.join(", ");
   const manualSteps = outcomes.flatMap(({ manualStep }) => manualStep ?? []);
   const up = `\`${pulumiCli("up")}\``;
   const addBackText = `back to \`openshift-masters:masters\` and run ${up}.`;
@@ -144,11 +145,6 @@ async function startControllers(context: StepContext, host: string): Promise<Rol
     };
   }
 }
-
-const customBalancerOutcome = (balancer: string, names: readonly string[]): RollbackOutcome => ({
-  message: `Your custom command removed ${names.join(", ")} from the pool of ${balancer}, and that was NOT rolled back.`,
-  manualStep: `Add ${names.join(", ")} back to the pool of ${balancer}.`,
-});
 
 export async function makeSchedulable(
   context: StepContext,

@@ -11,7 +11,7 @@ import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
 import { keepsAnotherRole } from "../../engine/model/search-patterns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { isReachable } from "../../formats/facts.ts";
+import { ifReachable, isReachable } from "../../formats/facts.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -91,13 +91,8 @@ export const maxVerifySeconds = 120;
 export function planVerification(world: World, change: Change): Step[] {
   const [host] = stayingMasters(change);
   if (hasNoOperations(change) || host === undefined) return [];
-  const lastApiStart = Math.max(0, ...stayingMasters(change).map((name) => apiStartTime(world, name)));
+  const masters = stayingMasters(change).flatMap((name) => ifReachable(world.hosts[name]) ?? []);
+  const starts = masters.map(({ listeners, apiPort }) => listeners.find(({ port }) => port === apiPort)?.since ?? 0);
   const title = `wait up to ${maxVerifySeconds} s until every Node is Ready, the controllers have a leader and evicted pods run again (read-only)`;
-  return [{ do: "prove-cluster", host, since: lastApiStart, title }];
-}
-
-function apiStartTime({ hosts }: World, name: string): number {
-  const facts = hosts[name];
-  if (!isReachable(facts)) return 0;
-  return facts.listeners.find(({ port }) => port === facts.apiPort)?.since ?? 0;
+  return [{ do: "prove-cluster", host, since: Math.max(0, ...starts), title }];
 }

@@ -11,6 +11,7 @@ import {
   rotationAdvice,
 } from "../../cluster/credentials/table.ts";
 import type { Leftover } from "../../cluster/leftovers/finding.ts";
+import { omitUndefined } from "../../engine/ledger/ledger.ts";
 import { type RetirementRecord, type StoredCredential, auditLogWarning } from "../../engine/pages/follow-up.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
@@ -78,10 +79,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
       what: of.what,
       rotation: of.rotation,
       handling,
-      ...(reason === undefined ? {} : { reason }),
-      ...(subject === undefined ? {} : { subject }),
-      ...(notAfter === undefined ? {} : { notAfter }),
-      ...(files === undefined ? {} : { files }),
+      ...omitUndefined({ reason, subject, notAfter, files }),
     })),
     destroy: [...shredCommands(seen.found), ...wipeCommands(seen.found)].map(disarm),
   };
@@ -119,7 +117,9 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   else if (credentialsLeft.length > 0)
     lines.push(
       ...(record.seen === undefined ? [] : [`The list of credentials below has limitations: ${record.seen}.`]),
-      `${credentialsHeading(record)}:`,
+      record.destroyed === true
+        ? "The host's credentials were destroyed, with some exceptions. This program does not destroy backups, etcd data, files without a backup, or files that need your decision. These credentials are still on the host:"
+        : "Retiring the host did not invalidate its credentials. These credentials are still on the host:",
     );
   else
     return [
@@ -145,11 +145,6 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
     ),
   ];
 }
-
-const credentialsHeading = ({ destroyed }: RetirementRecord): string =>
-  destroyed === true
-    ? "The host's credentials were destroyed, with some exceptions. This program does not destroy backups, etcd data, files without a backup, or files that need your decision. These credentials are still on the host"
-    : "Retiring the host did not invalidate its credentials. These credentials are still on the host";
 
 const indentLines = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 

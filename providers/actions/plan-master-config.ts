@@ -17,12 +17,11 @@ import {
 import { identityOf } from "../engine/model/identity.ts";
 import { clientUrlToAdd, incomingMembers, noProxyItems } from "../engine/model/joining.ts";
 import {
-  type EditedList,
   type ListEditor,
+  describeListEdit,
   editedList,
   fileEditStep,
   hasNoOperations,
-  describeListEdit,
   noHostEverLeft,
   noHostLeaves,
   requireMasterFacts,
@@ -204,7 +203,11 @@ export function clientUrlsStep(
   const finish = (text: string) =>
     newMasters(change).length > 0 ? withMasterCount(text, stayingMasters(change).length) : text;
   const list = editedList(host, file, change, { ...editor, toAdd, finish });
-  return list && fileEditStep(host, list.edit, describeConfigEdit(list), list.dropped);
+  if (list === undefined) return undefined;
+  const [oldCount, newCount] = [list.edit.before.text, list.edit.after].map(masterCountOf);
+  const countEdit = oldCount === newCount ? "" : `set masterCount to ${newCount ?? ""}`;
+  const title = [describeListEdit(list, "etcdClientInfo.urls"), countEdit].filter(Boolean).join(", ");
+  return fileEditStep(host, list.edit, title, list.dropped);
 }
 
 function masterEnvStep(host: string, file: FileFacts, change: Change): Step | undefined {
@@ -213,15 +216,6 @@ function masterEnvStep(host: string, file: FileFacts, change: Change): Step | un
     toAdd: adoptedMasters(change),
   });
   return list && fileEditStep(host, list.edit, describeListEdit(list, "NO_PROXY"), list.dropped);
-}
-
-function describeConfigEdit(list: EditedList): string {
-  const [oldCount, newCount] = [list.edit.before.text, list.edit.after].map(masterCountOf);
-  const parts = [
-    describeListEdit(list, "etcdClientInfo.urls"),
-    oldCount === newCount ? "" : `set masterCount to ${newCount ?? ""}`,
-  ];
-  return parts.filter((part) => part !== "").join(", ");
 }
 
 /** Returns the masters whose running API still uses a removed host, because the setting `restart` is `later`. */

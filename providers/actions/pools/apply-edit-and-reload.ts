@@ -62,7 +62,11 @@ export async function editAndReload(
     for (const edit of edits) {
       // Check before each edit that changes are still allowed, because Pulumi may have exited during the drain.
       await requireChangeAllowed(context);
-      await validateAndEdit(context, name, facts, edit);
+      // haproxy validates the new text together with its other configuration files.
+      const unitEnvShell = unitEnvironmentShell(haproxySettings(context, name).service);
+      const check = (tempPath: string) =>
+        `${unitEnvShell}\nas_unit ${configCheckCommand(facts, { [edit.before.path]: tempPath })} 2>&1`;
+      await applyEdit(context, remoteHostOf(context, name), edit, check);
       appliedEdits.push(edit);
     }
     const isTwoPhase = removal.loaded !== undefined && facts.stats !== undefined;
@@ -83,19 +87,6 @@ export async function editAndReload(
     const details = [...rollback.details, reason, `A copy of the old configuration is in ${savedPaths} on ${name}.`];
     throw new ExplainedError({ ...rollback, details }, { cause: error });
   }
-}
-
-/** Edits one haproxy file, after haproxy has validated the new text together with its other configuration files. */
-function validateAndEdit(
-  context: StepContext,
-  name: string,
-  facts: BalancerFacts,
-  edit: FileReplacement,
-): Promise<void> {
-  const unitEnvShell = unitEnvironmentShell(haproxySettings(context, name).service);
-  const check = (tempPath: string) =>
-    `${unitEnvShell}\nas_unit ${configCheckCommand(facts, { [edit.before.path]: tempPath })} 2>&1`;
-  return applyEdit(context, remoteHostOf(context, name), edit, check);
 }
 
 /** Reloads haproxy if `mode` is "load", then waits for the `wanted` server states. @throws Error if either fails */

@@ -88,6 +88,9 @@ export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, ne
     const others = roles.filter((role) => role !== "etcd");
     return name in lost ? undefined : { address, roles: members.includes(name) ? [...others, "etcd"] : others };
   });
+  const histories = ranking.copies.flatMap(({ kind, name, position }) =>
+    kind === "member" ? [[name, position?.recovery ?? ""] as const] : [],
+  );
   const stillLost = unfinished ? lostHosts(world) : settledHosts(world);
   return {
     record: {
@@ -108,7 +111,7 @@ export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, ne
       memberIds: {},
       base: isRestored || phase !== "begun" ? continued?.base : baseOf(copy),
       // A host may have come back since the recovery began.
-      dataAfter: { ...historiesOfHosts(ranking), ...(phase !== "begun" && continued?.dataAfter) },
+      dataAfter: { ...Object.fromEntries(histories), ...(phase !== "begun" && continued?.dataAfter) },
       earlier: earlierRecoveries(survey, ranking).filter(({ id }) => id !== continued?.id),
     },
     isContinued: continued !== undefined,
@@ -122,11 +125,6 @@ export function decideScope(survey: RecoverySurvey, request: RecoveryRequest, ne
 
 const baseOf = (copy: DataCopy | undefined): DataPosition | undefined =>
   copy?.position && { ...copy.position, ...(copy.hasReusedId && { clusterId: undefined }) };
-
-const historiesOfHosts = ({ copies }: Ranking): Record<string, string> =>
-  Object.fromEntries(
-    copies.flatMap(({ kind, name, position }) => (kind === "member" ? [[name, position?.recovery ?? ""]] : [])),
-  );
 
 /** The sets also name the recoveries that no surviving host took part in. */
 function earlierRecoveries({ sets }: RecoverySurvey, { recoveries }: Ranking): PastRecovery[] {

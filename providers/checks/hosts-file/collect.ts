@@ -28,13 +28,10 @@ export const collectHostsCleanup: FactCollector = async (session, world, present
   const keepReasons = Object.fromEntries(
     names.map((name) => [name, cleanupBlocker ?? findClusterUse(name, world, change, cleanupChange)]),
   );
-  const collectVolumes = async (): Promise<Partial<World>> => {
-    const collectedFacts = await collect("storage");
-    return collectedFacts.storage === undefined
-      ? collectStorage(session, world, cleanupChange, collect)
-      : collectedFacts;
-  };
-  const storage = Object.values(keepReasons).includes(undefined) ? await collectVolumes() : {};
+  const needsVolumes = Object.values(keepReasons).includes(undefined);
+  let storage = needsVolumes ? await collect("storage") : {};
+  if (needsVolumes && storage.storage === undefined)
+    storage = await collectStorage(session, world, cleanupChange, collect);
   return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, cleanupChange, keepReasons) };
 };
 

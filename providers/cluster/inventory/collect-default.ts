@@ -110,20 +110,16 @@ function findAnsibleCfg(context: AnsibleContext): { config: string | undefined; 
   const projectConfig = join(context.folder, "ansible.cfg");
   const isWorldWritable = (statSync(context.folder).mode & 0o002) !== 0;
   const passedOver = isWorldWritable && existsSync(projectConfig) ? projectConfig : undefined;
-  const envConfigPath = context.environment["ANSIBLE_CONFIG"];
+  const { ANSIBLE_CONFIG } = context.environment;
+  const given = ANSIBLE_CONFIG ? [resolve(context.folder, expandAnsiblePath(ANSIBLE_CONFIG, context))] : [];
   const configPaths = [
-    ...(envConfigPath === undefined || envConfigPath === ""
-      ? []
-      : [toConfigFile(resolve(context.folder, expandAnsiblePath(envConfigPath, context)))]),
+    ...given.map((path) => (existsSync(path) && statSync(path).isDirectory() ? join(path, "ansible.cfg") : path)),
     ...(isWorldWritable ? [] : [projectConfig]),
     join(context.home, ".ansible.cfg"),
     join(context.system, "ansible.cfg"),
   ];
   return { config: configPaths.find((path) => existsSync(path)), passedOver };
 }
-
-const toConfigFile = (path: string): string =>
-  existsSync(path) && statSync(path).isDirectory() ? join(path, "ansible.cfg") : path;
 
 /** Expands `{{CWD}}`, environment variables and the user's own `~`, as Ansible does in the paths of its settings. */
 export function expandAnsiblePath(

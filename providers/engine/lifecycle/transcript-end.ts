@@ -14,10 +14,8 @@ function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
   if (begin === undefined || begin.only !== undefined) return false;
   const { stack } = runOrigin();
   if (begin.stack !== undefined && stack !== undefined && begin.stack !== stack) return false;
-  const resourceTypes = [...resources, ...[...steps.values()].map((step) => step.begin)].map(
-    ({ resource }) => resource,
-  );
-  return resourceTypes.some((type) => type !== "restore");
+  const entries = [...resources, ...[...steps.values()].map((step) => step.begin)];
+  return entries.some(({ resource }) => resource !== "restore");
 }
 
 export const readLastUp = async (archive: string): Promise<RecordedRun | undefined> =>

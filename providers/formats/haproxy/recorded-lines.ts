@@ -134,7 +134,18 @@ function findMissingServers(
     .map((server) => {
       const needsNewName = otherServerNames.has(server.name);
       // Servers may share a `cookie` on purpose. But a host that took this server's name needs another cookie.
-      refuseSharedOptions(server, otherServers, needsNewName ? ["id", "cookie"] : ["id"], host);
+      for (const option of needsNewName ? ["id", "cookie"] : ["id"]) {
+        const value = optionValue(server, option);
+        const other =
+          value === undefined ? undefined : otherServers.find((each) => optionValue(each, option) === value);
+        if (other === undefined) continue;
+        throw new Refusal("lines-not-restorable", {
+          summary: `Another haproxy server now has the \`${option}\` value that ${host.name} had.`,
+          details: `The other server is ${other.name} (${other.address}), in ${lineLocation(other.line)}. Two servers must not have the same \`${option}\` value.`,
+          fix: `Add a server line for ${server.address} manually, with a unique name and a unique \`${option}\` value.`,
+        });
+      }
+
       const { body } = server.line;
       if (!needsNewName) return { ...server, body };
       const name = unusedServerName(server.name, host, host, usedNames);
@@ -142,24 +153,6 @@ function findMissingServers(
       const [, oldName] = haproxyWords(body).words;
       return { ...server, name, body: body.slice(0, oldName?.start) + name + body.slice(oldName?.end) };
     });
-}
-
-function refuseSharedOptions(
-  server: ServerLine,
-  otherServers: readonly ServerLine[],
-  options: readonly string[],
-  host: HostIdentity,
-): void {
-  for (const option of options) {
-    const value = optionValue(server, option);
-    const other = value === undefined ? undefined : otherServers.find((each) => optionValue(each, option) === value);
-    if (other === undefined) continue;
-    throw new Refusal("lines-not-restorable", {
-      summary: `Another haproxy server now has the \`${option}\` value that ${host.name} had.`,
-      details: `The other server is ${other.name} (${other.address}), in ${lineLocation(other.line)}. Two servers must not have the same \`${option}\` value.`,
-      fix: `Add a server line for ${server.address} manually, with a unique name and a unique \`${option}\` value.`,
-    });
-  }
 }
 
 function optionValue(server: ServerLine, option: string): string | undefined {

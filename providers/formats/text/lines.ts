@@ -73,15 +73,13 @@ export interface Insertion {
 
 /** Applies the insertions to the lines. Two insertions at the same index keep their order. */
 export const withInsertions = (lines: readonly TextLine[], insertions: readonly Insertion[]): readonly TextLine[] =>
-  insertions.toSorted((a, b) => a.index - b.index).reduceRight(applyInsertion, lines);
-
-function applyInsertion(
-  lines: readonly TextLine[],
-  { index, deleteCount, lines: newLines }: Insertion,
-): readonly TextLine[] {
-  const remainingLines = [...lines.slice(0, index), ...lines.slice(index + deleteCount)];
-  return newLines.reduceRight<readonly TextLine[]>((result, line) => insertLine(result, index, line), remainingLines);
-}
+  insertions
+    .toSorted((a, b) => a.index - b.index)
+    .reduceRight(
+      (current, { index, deleteCount, lines: added }) =>
+        added.reduceRight((result, line) => insertLine(result, index, line), current.toSpliced(index, deleteCount)),
+      lines,
+    );
 
 /** A word with its quotes and escapes removed, and its offsets in the line. */
 export interface Word {

@@ -167,7 +167,19 @@ export class SshHost implements RemoteHost {
         output: stderr(),
       });
     }
-    return { line: line.text, ask: createChannelRequester(channel), ...watchLockCommand(command, stderr) };
+    let isReleased = false;
+    const lost = deferred<RemoteError>();
+    void ended.then((end) => {
+      if (!isReleased) lost.resolve(command.exitError(end, stderr()));
+    });
+    const release = () => {
+      if (isReleased) return;
+      isReleased = true;
+      channel.end();
+      const closeTimer = setTimeout(() => channel.close(), 1000);
+      void ended.then(() => clearTimeout(closeTimer));
+    };
+    return { line: line.text, ask: createChannelRequester(channel), lost: lost.promise, release };
   }
 
   /** Sends a script. The same command first writes any audit lines that are queued for the host's journal. */
@@ -226,21 +238,4 @@ function createChannelRequester(channel: ClientChannel): LockHoldingCommand["ask
       pendingReplies.push(resolve);
       channel.write(text);
     });
-}
-
-function watchLockCommand(command: SentCommand, stderr: () => string): Pick<LockHoldingCommand, "lost" | "release"> {
-  const { channel, ended } = command.running;
-  let isReleased = false;
-  const lost = deferred<RemoteError>();
-  void ended.then((end) => {
-    if (!isReleased) lost.resolve(command.exitError(end, stderr()));
-  });
-  const release = () => {
-    if (isReleased) return;
-    isReleased = true;
-    channel.end();
-    const closeTimer = setTimeout(() => channel.close(), 1000);
-    void ended.then(() => clearTimeout(closeTimer));
-  };
-  return { lost: lost.promise, release };
 }

@@ -1,10 +1,5 @@
 /** Plans to drain leaving nodes in waves (parallel groups), and to scale down routers or the registry if needed. */
-import {
-  type NodeToDrain,
-  type AwaitedController,
-  nodesToDrain,
-  planAwaitedPods,
-} from "../../actions/drain/applications.ts";
+import { type NodeToDrain, nodesToDrain, planAwaitedPods } from "../../actions/drain/applications.ts";
 import { type Scaling, predictRescheduling } from "../../actions/drain/capacity.ts";
 import { blockingFinishedPods, namespacedName } from "../../actions/drain/dry-run.ts";
 import { ocCommand, uncordonCommand } from "../../cluster/commands.ts";
@@ -72,38 +67,22 @@ export function planNodeDrains(world: World, change: Change): Step[] {
       const viaMaster = masters[index % masters.length] ?? "";
       const awaitedPods = waitsByNode.get(node.name) ?? [];
       const finishedPods = blockingFinishedPods(node.name, pods[node.name] ?? [], world.budgets);
-      return [
-        ...planPodDeletion(node.name, viaMaster, finishedPods),
-        nodeDrainStep(node, viaMaster, awaitedPods, world, change),
-      ].map((step) => ({ ...step, wave: { number, node: node.name } }));
+      const { commands: evicting, ...eviction } = commonDrainFields(node.name, node.pods, awaitedPods, world, change);
+      const uncordon = node.isSchedulable && change.settings.drain.blocked === "put-back";
+      const commands = [
+        ...evicting,
+        `# if this drain is still blocked after ${eviction.timeout} s, the run drains the other nodes and then stops`,
+        uncordon
+          ? `#   before it stops, it runs: ${uncordonCommand(nodeNameOf(node.name, change))}`
+          : `#   ${node.name} then stays cordoned`,
+      ];
+      const steps = planPodDeletion(node.name, viaMaster, finishedPods);
+      steps.push({ do: "drain-node", host: viaMaster, ...eviction, uncordon, commands });
+      return steps.map((step) => ({ ...step, wave: { number, node: node.name } }));
     }),
   );
   const scalings = (capacity?.scalings ?? []).filter(({ to }) => to > 0);
   return [...drains, ...scalings.map((scaling) => scaleStep(scaling, masters[0] ?? ""))];
-}
-
-function nodeDrainStep(
-  { name: node, pods, isSchedulable }: NodeToDrain,
-  viaMaster: string,
-  awaitedPods: readonly AwaitedController[],
-  world: World,
-  change: Change,
-): Step<"drain-node"> {
-  const { commands, ...eviction } = commonDrainFields(node, pods, awaitedPods, world, change);
-  const shouldUncordon = isSchedulable && change.settings.drain.blocked === "put-back";
-  return {
-    do: "drain-node",
-    host: viaMaster,
-    ...eviction,
-    uncordon: shouldUncordon,
-    commands: [
-      ...commands,
-      `# if this drain is still blocked after ${eviction.timeout} s, the run drains the other nodes and then stops`,
-      shouldUncordon
-        ? `#   before it stops, it runs: ${uncordonCommand(nodeNameOf(node, change))}`
-        : `#   ${node} then stays cordoned`,
-    ],
-  };
 }
 
 export const scaleArgs = ({ workload: { kind, name, namespace }, from, to }: Steps["scale"]): string[] => [

@@ -78,7 +78,7 @@ export function addressOfMaster(host: string): string {
   );
 }
 
-const nodeNameOf = (host: string): string =>
+const labNodeName = (host: string): string =>
   savedOptions().shape?.includes("short-names") === true && isMasterName(host) ? host : qualifiedName(host);
 
 /**
@@ -102,10 +102,10 @@ const runningMasters = async (): Promise<string[]> => (await runningHosts()).fil
 
 /** Waits until another master's API server reports the master's Node as ready, or as not ready. */
 export const waitForNodeState = (host: string, state: "ready" | "not ready"): Promise<void> =>
-  waitForLab(`the Node ${nodeNameOf(host)} is ${state}`, async () => {
+  waitForLab(`the Node ${labNodeName(host)} is ${state}`, async () => {
     const others = (await runningMasters()).filter((name) => name !== host);
     const nodes = await readyConditions(others, "status");
-    return nodes !== undefined && (nodes.get(nodeNameOf(host)) === "True") === (state === "ready");
+    return nodes !== undefined && (nodes.get(labNodeName(host)) === "True") === (state === "ready");
   });
 
 /**
@@ -117,7 +117,7 @@ export async function currentLabHosts(): Promise<LabHosts> {
   for (const host of await runningMasters())
     if ((await runInHost(host, "[ ! -e /etc/origin/node/pods/apiserver.yaml ] || echo yes")) !== "") serving.push(host);
   const nodes = await readyConditions(serving, "status");
-  const counts = (host: string): boolean => serving.includes(host) || (nodes?.has(nodeNameOf(host)) ?? true);
+  const counts = (host: string): boolean => serving.includes(host) || (nodes?.has(labNodeName(host)) ?? true);
   return Object.fromEntries(Object.entries(labHostsSoFar()).filter(([host]) => !isMasterName(host) || counts(host)));
 }
 
@@ -185,7 +185,7 @@ export async function rebootHost(host: string): Promise<void> {
   // The Node may still be ready from before the reboot.
   await waitForLab(`the kubelet of ${host} has reported since the reboot`, async () => {
     const heartbeats = await readyConditions(await runningMasters(), "lastHeartbeatTime");
-    return Date.parse(heartbeats?.get(nodeNameOf(host)) ?? "") > stopped;
+    return Date.parse(heartbeats?.get(labNodeName(host)) ?? "") > stopped;
   });
   await waitForNodeState(host, "ready");
 }

@@ -84,12 +84,12 @@ export const labKindOf = (options: LabOptions): LabKind => {
   return { grace, shape, programs: programsOf(options) };
 };
 
-const addedMasters = (): string[] => (existsSync(mastersFile) ? readFileSync(mastersFile, "utf8").split("\n") : []);
+const addedLabMasters = (): string[] => (existsSync(mastersFile) ? readFileSync(mastersFile, "utf8").split("\n") : []);
 
 /** Returns the lab's initial hosts and the masters' machines that were added since, including lost and retired ones. */
 export function labHostsSoFar(): LabHosts {
   const { masters, shape } = savedOptions();
-  const added = addedMasters();
+  const added = addedLabMasters();
   return {
     ...labHosts(masters, shape),
     ...Object.fromEntries(Object.entries(everyHost).filter(([host]) => added.includes(host))),

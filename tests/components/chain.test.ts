@@ -110,7 +110,7 @@ const secretMark = "4dabf18193072939515e22adb298388d";
 const isSecret = (value: unknown): value is { value: unknown } =>
   typeof value === "object" && value !== null && secretMark in value;
 
-const beforePools = ["preflight", "backup", "snapshot", "certificate-authority", "controllers"];
+const beforePools = ["preflight", "backup", "snapshot", "addition", "certificate-authority", "controllers"];
 const rest = [
   "drain",
   "static-pods",
@@ -157,7 +157,7 @@ describe("a stack with load balancers of kind: command", () => {
     const others: Record<string, readonly string[]> = {
       command: [],
       snapshot: ["preflight"],
-      "certificate-authority": ["backup", "snapshot"],
+      addition: ["backup", "snapshot"],
       f5: ["certificate-authority"],
       drain: ["aws", "controllers"],
     };

@@ -18,7 +18,7 @@ import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import { TestStack, assertSucceeded, eventually, outputOn, runScriptOn } from "./stack.ts";
 
 const oldMasters = ["master-0", "master-1", "master-2"];
-const newMasters = ["master-3", "master-4", "master-5"];
+const successors = ["master-3", "master-4", "master-5"];
 let stack: TestStack;
 
 async function declareEmptyMachine(host: string): Promise<void> {
@@ -29,7 +29,7 @@ async function declareEmptyMachine(host: string): Promise<void> {
 
 /** Runs the move to the `n`th new master under load, from outside the cluster and through the `kubernetes` Service. */
 async function moveUnderLoad(n: number, up: () => Promise<unknown>): Promise<void> {
-  const masters = [...oldMasters, ...newMasters].slice(n + 1, n + 4);
+  const masters = [...oldMasters, ...successors].slice(n + 1, n + 4);
   const pods = await startServiceLoad("192.168.55.5", 250);
   const [moved] = await Promise.allSettled([underClientLoad(`master-${n} moves`, masters, up)]);
   const throughService = await pods.stop();
@@ -83,11 +83,11 @@ for (const n of [1, 2])
 
 test("without the old machines, each new one survives a reboot", async () => {
   for (const host of oldMasters) await removeOneHost(host);
-  for (const host of newMasters) {
+  for (const host of successors) {
     await rebootHost(host);
     await waitHealthy(await currentLabHosts());
   }
-  await assertMembers(newMasters, newMasters);
+  await assertMembers(successors, successors);
   await assertNothingToDo(stack);
 });
 
@@ -112,9 +112,9 @@ test("on each new master, `oc logs` and `oc exec` work, and a pod reaches the AP
   );
   assert.deepEqual(
     endpoints.split(" ").sort(),
-    newMasters.map((host) => everyHost[host]),
+    successors.map((host) => everyHost[host]),
   );
-  for (const [n, host] of newMasters.entries()) {
+  for (const [n, host] of successors.entries()) {
     // The lab has no kube-proxy. Each host forwards the Service's address to another endpoint.
     const proxy = `socat TCP-LISTEN:443,bind=172.30.0.1,fork TCP:${endpoints.split(" ").sort()[(n + 1) % 3] ?? ""}:8443`;
     await outputOn(
@@ -142,7 +142,7 @@ test("no file or certificate on a new master names an old one, except as history
   ].join("|")}'); do
   { cat "$file"; case $file in *.crt | *.pem) openssl x509 -in "$file" -noout -text ;; esac; } 2>/dev/null |
     grep -vE '^[A-Za-z0-9+/=]{60,}$|-data:' | grep -qE '${old}' && echo "$file"; done; echo searched`;
-  for (const host of newMasters) assert.equal(await outputOn(host, script), "searched\n", host);
+  for (const host of successors) assert.equal(await outputOn(host, script), "searched\n", host);
 });
 
 test("an addition that is killed while it signs, and after its member has joined, is called off", async () => {
@@ -150,7 +150,7 @@ test("an addition that is killed while it signs, and after its member has joined
   await stack.killedBy("MasterAddition:issue-certificates:in:kill-provider");
   await stack.killedBy("MasterAddition:join-member:after:kill-engine");
   assertSucceeded(await stack.drop("master-6").upInBrief());
-  await assertMembers(newMasters, newMasters);
-  await assertServing(newMasters);
+  await assertMembers(successors, successors);
+  await assertServing(successors);
   await assertNothingToDo(stack);
 });

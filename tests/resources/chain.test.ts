@@ -383,9 +383,12 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
   for (const [name, plan] of chainPlanners)
     it(`${name} needs no facts if no host leaves`, () =>
       assert.deepEqual(plan(nothing, removalPlanOf(4, []).change), []));
-  it("clusterPlanners has the chain's planners, except those for the CAs, controllers, drain, static pods and return", () => {
+  it("clusterPlanners has the chain's planners, except those for the CAs, controllers, drain, static pods, return and addition", () => {
     const cluster = chainPlanners.filter(
-      ([name]) => !["CertificateAuthority", "Controllers", "NodeDrain", "StaticPods", "MasterReturn"].includes(name),
+      ([name]) =>
+        !["CertificateAuthority", "Controllers", "NodeDrain", "StaticPods", "MasterReturn", "MasterAddition"].includes(
+          name,
+        ),
     );
     assert.deepEqual(
       clusterPlanners(change, resourceChain).map((plan) => briefSteps(plan(world, change))),

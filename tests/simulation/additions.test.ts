@@ -250,7 +250,7 @@ describe("an addition is refused before any change", () => {
       "a cloud provider",
       editSibling((text) => `${text}  controllerArguments:\n    cloud-provider: [aws]\n`),
       "addition-unsupported",
-      /cloud provider.*scale-up/,
+      /cloud provider.*with openshift-ansible/,
     ],
     [
       "a service on the sibling",

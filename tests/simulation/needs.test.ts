@@ -143,6 +143,6 @@ it("a step declares needs, unless it only reads, uses an API, or copes with a si
   const kinds = Object.entries(retirementChain.actions).flatMap(([kind, { needs }]) => (needs ? [] : kind));
   const expected = `await-endpoints await-nodes backup check-fence commit-inventory cordon delete-finished delete-node
     drill move-leader prove-cluster prune record-cleanup record-end renew-kubeconfig report
-    restart-flannel restart-kubelet scale snapshot verify-write`;
+    restart-flannel restart-kubelet scale snapshot verify-tls verify-write`;
   assert.deepEqual(kinds.toSorted(), expected.split(/\s+/));
 });

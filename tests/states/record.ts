@@ -45,13 +45,13 @@ interface NodeList {
   readonly items: readonly { readonly metadata: { readonly name: string; readonly creationTimestamp: string } }[];
 }
 
-const runningHosts = (): string[] => Object.keys({ ...labHostsSoFar(), ...(hasAddedNodes() && workerHosts) });
+const liveHosts = (): string[] => Object.keys({ ...labHostsSoFar(), ...(hasAddedNodes() && workerHosts) });
 
 async function collectIdentities(): Promise<Record<string, RecordedIdentity>> {
   const members = await memberIdsByHost("master-0");
   const { items } = await requestLabApi<NodeList>("GET", "/api/v1/nodes");
   const identities: Record<string, RecordedIdentity> = {};
-  for (const host of runningHosts()) {
+  for (const host of liveHosts()) {
     const created = items.find(({ metadata }) => metadata.name === qualifiedName(host))?.metadata.creationTimestamp;
     identities[qualifiedName(host)] = {
       machine: (await runScriptOn(host, "cat /etc/machine-id")).output.trim(),
@@ -64,7 +64,7 @@ async function collectIdentities(): Promise<Record<string, RecordedIdentity>> {
 
 async function collectJournals(): Promise<Record<string, string[]>> {
   const journals: Record<string, string[]> = {};
-  for (const host of runningHosts()) {
+  for (const host of liveHosts()) {
     const ran = await runScriptOn(host, "journalctl --quiet -t openshift-masters -o cat --no-pager");
     assertSucceeded(ran);
     journals[qualifiedName(host)] = ran.output.split("\n").filter(Boolean);

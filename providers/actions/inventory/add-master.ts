@@ -24,7 +24,7 @@ function refuse(summary: string): never {
 }
 
 /** Returns the edited inventory, and a note on what is left to set. @throws Refusal if the result would be wrong */
-export function addMaster(before: Inventories, name: string, change: Change) {
+export function appendMaster(before: Inventories, name: string, change: Change) {
   const [host, siblings] = [identityOf(name, change), siblingNames(before, change)];
   const [[alias = name], lines] = [namesInInventory(before, host), modelLines(before, name, change)];
   const isUnjoined = (group: string): boolean => !hostsOf(before, group).includes(alias);

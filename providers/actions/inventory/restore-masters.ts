@@ -25,7 +25,7 @@ import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { joinSentences } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { addMaster } from "./add-master.ts";
+import { appendMaster } from "./add-master.ts";
 
 export type InventoryFileTexts = InventoryTexts<InventoryFileFacts>;
 
@@ -196,7 +196,7 @@ export function restoreMasters(
   const firstHosts = entries.length === 0 ? [] : caHolders;
   for (const name of namesOfEntries(missingHosts).filter(isNew))
     try {
-      const { after, lines, notes: manualSteps } = addMaster(currentTexts.read(), name, change);
+      const { after, lines, notes: manualSteps } = appendMaster(currentTexts.read(), name, change);
       for (const { path, text } of after.files)
         for (const { group, file = path } of lines) if (file === path) restoredFiles.push({ path, text, name, group });
       entries.push(...lines.map(({ group }) => ({ name, group })));

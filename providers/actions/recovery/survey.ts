@@ -39,7 +39,7 @@ export interface RecoverySurvey extends Observation, SnapshotSets {
   readonly ports: Readonly<Record<string, { readonly open: readonly string[] } | Unknown>>;
 }
 
-const isEmptyMachine = (facts: MasterFacts): boolean =>
+const hasNoClusterData = (facts: MasterFacts): boolean =>
   isFreshInstall(facts) && !facts.etcdData && !runsEtcd(facts) && facts.trust.etcd.length === 0;
 
 /** Returns the masters that need their files from an archive. If a master and a member survive, `up` replaces them later. */
@@ -67,7 +67,7 @@ export const archivedPods = (name: string, world: World): readonly string[] =>
 
 /** Returns the masters and etcd hosts that answer, and that have their files or will get them from an archive. */
 export const survivingHosts = ({ hosts }: World): Record<string, MasterFacts> =>
-  mapValues(hosts, (facts) => (isReachable(facts) && !isEmptyMachine(facts) ? facts : undefined));
+  mapValues(hosts, (facts) => (isReachable(facts) && !hasNoClusterData(facts) ? facts : undefined));
 
 /** Returns the hosts on which etcd is enabled, or was until a recovery stopped it. Others may have been retired. */
 export function survivingMembers(world: World): Record<string, MasterFacts> {

@@ -16,6 +16,7 @@ import {
   omitUndefined,
   operationsOn,
   withField,
+  withHostSteps,
 } from "../../engine/ledger/ledger.ts";
 import { beforeRetirements, masterToBuild, mastersInService } from "../../engine/model/additions.ts";
 import { leavingMasters, returningHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
@@ -51,7 +52,7 @@ export function decideAddition(
   const confirmed = isEmpty ? confirmedMachine(name, input) : undefined;
   if (isKnown && isReturn(last)) {
     if (observedNode(name, world)?.returned === last.left) return undefined;
-    const resumed = { ...last, kind: "addition", state: "open", listsOnly: undefined } as const;
+    const resumed = { ...last, kind: "addition", state: "open", ...withHostSteps } as const;
     return omitUndefined<OperationOf<"addition">>({ ...resumed, machine: confirmed ?? last.machine });
   }
   const masters = Object.keys(mastersInService(world, change)).filter((master) => master !== name);

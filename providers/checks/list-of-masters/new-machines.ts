@@ -141,7 +141,7 @@ export function refuseWrongHostName(name: string, world: World, change: Change, 
 }
 
 /** @param model the machine whose packages and images are needed */
-export function refuseMissingSoftware(name: string, world: World, model = "the old machine"): Refusal[] {
+export function refuseLackingSoftware(name: string, world: World, model = "the old machine"): Refusal[] {
   const { packages, images = [], withoutDigest = [] } = pendingArchive(name, world)?.lacks ?? {};
   const refuseMissing = (what: string, commands: readonly string[], moreAdvice: readonly string[] = []): Refusal[] => {
     const explanation = {
@@ -194,7 +194,7 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
           change,
           `delete the entry of ${name} from \`openshift-masters:masters\`. ${name} is then treated as retired, and is not restored.`,
         ),
-        ...refuseMissingSoftware(name, world),
+        ...refuseLackingSoftware(name, world),
       ],
       transient:
         observedNode(name, world)?.ready === true

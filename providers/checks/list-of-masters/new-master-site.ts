@@ -26,7 +26,7 @@ import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { compareWithPeers, formatDifference, formatDifferenceFix } from "../master-comparison/compare.ts";
 import { scaleUpAdvice, scaleUpAlternative } from "./advice.ts";
-import { notesOnArchive, refuseMissingSoftware } from "./new-machines.ts";
+import { notesOnArchive, refuseLackingSoftware } from "./new-machines.ts";
 
 const refuse = (name: string, code: RefusalCode, subject: string, explanation: Explanation): Refusal =>
   new Refusal(code, explanation, {
@@ -56,7 +56,7 @@ export function refuseUnusableFiles(name: string, world: World, change: Change):
     ...(problems.length > 0
       ? [refuse(name, "addition-unsupported", "files", { summary, details: bullets(problems), fix })]
       : []),
-    ...refuseMissingSoftware(name, world, sibling),
+    ...refuseLackingSoftware(name, world, sibling),
   ];
 }
 

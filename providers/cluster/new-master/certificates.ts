@@ -84,7 +84,7 @@ case $serial in '' | *[!0-9A-Fa-f]*) echo "ca.serial.txt is not a hexadecimal nu
 [ $(($(printf %s "$serial" | wc -c) % 2)) = 0 ] || serial=0$serial
 echo "$serial" >"$work/serial"
 quietly openssl x509 -req -sha256 -CA ca.crt -CAkey ca.key -CAserial "$work/serial" "$@"
-cp -a -- ca.serial.txt .ca.serial.txt.new
+command cp -a -- ca.serial.txt .ca.serial.txt.new
 cat "$work/serial" >.ca.serial.txt.new
 flush .ca.serial.txt.new
 mv -f -- .ca.serial.txt.new ca.serial.txt

@@ -72,6 +72,7 @@ export const editsOnlyLists = (operation: Operation): boolean => "listsOnly" in 
 
 /** Makes a member removal or a return one that `editsOnlyLists`. */
 export const onlyListEdits = { listsOnly: true } as const;
+export const withHostSteps = { listsOnly: undefined } as const;
 
 export const fieldByHost = <K extends keyof HostRecord>(
   { hosts }: Ledger,

@@ -2,7 +2,7 @@
 import type { Settings } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { asAdopted, masterToBuild } from "./additions.ts";
-import { isNodeRestored } from "./joining.ts";
+
 import { withAdopted, withNodesLeaving, withRejoining, withRetiredNodes } from "./change-edits.ts";
 import { hasOperation } from "./change-hosts.ts";
 import { changeToPlan } from "./declared-hosts.ts";
@@ -53,9 +53,7 @@ export function planRestoreStages(world: World, change: Change, plans: ResourceP
 export function afterAddition(observed: Observation, plans: ResourcePlans): Observation {
   const name = masterToBuild(observed.change);
   if (name === undefined) return observed;
-  const predict = isNodeRestored(name, observed.world, observed.change)
-    ? undefined
-    : plans.find((kind) => kind.predict)?.predict;
+  const predict = plans.find((kind) => kind.predict)?.predict;
   return { world: predict?.(name, observed, plans) ?? observed.world, change: asAdopted(observed.change) };
 }
 

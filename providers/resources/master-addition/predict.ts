@@ -8,6 +8,7 @@ import { siblingOf } from "../../engine/model/additions.ts";
 import { returningHosts } from "../../engine/model/change-hosts.ts";
 import { deviationsOf } from "../../engine/model/deviations.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
+import { isNodeRestored } from "../../engine/model/joining.ts";
 import { matchingMembers } from "../../engine/model/members.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -33,6 +34,7 @@ export function withFinishedMaster(name: string, steps: readonly Step[], world: 
   const [own, master] = [ifReachable(world.hosts[name]), returningHosts(change)[name]];
   const [siblingName = "", sibling] = siblingOf(name, world, change) ?? [];
   if (own === undefined || master === undefined || sibling === undefined) return world;
+  if (isNodeRestored(name, world, change)) return world;
   const { address, roles, marks, left } = master;
   const hasEtcd = roles.includes("etcd");
   const urlAt = (port: number): string => `https://${bracketIpv6(address)}:${port}`;

@@ -4,18 +4,18 @@ import { describe, it } from "node:test";
 import { deriveFiles, isCopied } from "../../../providers/cluster/new-master/files.ts";
 import { filterKeys, mapValues } from "../../../providers/formats/collections.ts";
 import {
-  type Host,
+  type StockHost,
   asTexts,
   derivationFrom,
   kubeconfigFor,
-  newcomer,
+  stockNewcomer,
   paths,
-  second,
+  otherMaster,
   sibling,
   stockFiles,
 } from "./stock-master.ts";
 
-const stock = stockFiles(sibling, [sibling, second]);
+const stock = stockFiles(sibling, [sibling, otherMaster]);
 
 function derive(given: Record<string, string | undefined>, derivation = derivationFrom(sibling)) {
   const { files, problems } = deriveFiles(asTexts(given), derivation);
@@ -23,17 +23,17 @@ function derive(given: Record<string, string | undefined>, derivation = derivati
 }
 
 /** What the playbooks would have written on the new master, which joins the lists that it needs to be in. */
-function expectedFrom(from: Host, hasProxy = false): Record<string, string> {
-  const files = stockFiles(newcomer, [from, second], hasProxy);
-  const lastUrl = `  - https://${second.name}:2379\n`;
+function expectedFrom(from: StockHost, hasProxy = false): Record<string, string> {
+  const files = stockFiles(stockNewcomer, [from, otherMaster], hasProxy);
+  const lastUrl = `  - https://${otherMaster.name}:2379\n`;
   return {
     ...files,
     [paths.config]: `${files[paths.config]}`
       .replace("masterCount: 2", "masterCount: 3")
-      .replace(lastUrl, `$&  - https://${newcomer.name}:2379\n`),
+      .replace(lastUrl, `$&  - https://${stockNewcomer.name}:2379\n`),
     [paths.env]: `${files[paths.env]}`.replace(
       `${from.address},${from.name},`,
-      `${from.address},${newcomer.address},${from.name},${newcomer.name},`,
+      `${from.address},${stockNewcomer.address},${from.name},${stockNewcomer.name},`,
     ),
   };
 }
@@ -46,8 +46,8 @@ describe("a stock master's files become those that the playbooks would write", (
         const from = { ...sibling, name };
         // A name without dots or without dashes does not show how they are written in that place.
         const plain = (text: string) =>
-          name === sibling.name ? text : text.replaceAll(/master\\?-3\\?[.-]example\\?[.-]com/g, newcomer.name);
-        const { files, problems } = derive(stockFiles(from, [from, second], hasProxy), derivationFrom(from));
+          name === sibling.name ? text : text.replaceAll(/master\\?-3\\?[.-]example\\?[.-]com/g, stockNewcomer.name);
+        const { files, problems } = derive(stockFiles(from, [from, otherMaster], hasProxy), derivationFrom(from));
         assert.deepEqual([mapValues(files, plain), problems], [mapValues(expectedFrom(from, hasProxy), plain), []]);
       });
 });
@@ -75,7 +75,7 @@ describe("the way in which a file is written is kept", () => {
   for (const [title, restyle] of Object.entries(styles))
     it(title, () => {
       const files = mapValues(expectedFrom(sibling, true), restyle);
-      assert.deepEqual(derive(mapValues(stockFiles(sibling, [sibling, second], true), restyle)), {
+      assert.deepEqual(derive(mapValues(stockFiles(sibling, [sibling, otherMaster], true), restyle)), {
         files,
         problems: [],
       });
@@ -83,12 +83,12 @@ describe("the way in which a file is written is kept", () => {
 });
 
 it("a name in upper case is replaced", () => {
-  const { files, problems } = derive(stockFiles({ ...sibling, name: "MASTER-1.Example.COM" }, [sibling, second]));
+  const { files, problems } = derive(stockFiles({ ...sibling, name: "MASTER-1.Example.COM" }, [sibling, otherMaster]));
   assert.deepEqual([files, problems], [expectedFrom(sibling), []]);
 });
 
 it("a master without a member gets neither etcd's files nor a URL of its own", () => {
-  const expected = { ...stockFiles(newcomer, [sibling, second]) };
+  const expected = { ...stockFiles(stockNewcomer, [sibling, otherMaster]) };
   const files = filterKeys(expected, (path) => path !== paths.etcdConf && path !== paths.etcdPod);
   assert.deepEqual(derive(stock, derivationFrom(sibling, { hasEtcd: false, masterCount: 2 })), { files, problems: [] });
 });
@@ -100,7 +100,7 @@ it("the kubelet starts from the administrator's credential, not from the sibling
 
 describe("these are copied unchanged", () => {
   const cases: Record<string, [path: string, text: string]> = {
-    "another master": ["/etc/origin/master/old.kubeconfig", kubeconfigFor(second.name, "system:admin")],
+    "another master": ["/etc/origin/master/old.kubeconfig", kubeconfigFor(otherMaster.name, "system:admin")],
     "a comment": ["/etc/sysconfig/docker-network", `# from ${sibling.name}\n`],
     "flannel's members": ["/etc/sysconfig/flanneld", `FLANNEL_ETCD_ENDPOINTS=https://${sibling.name}:2379\n`],
     "kube-proxy's rules, which the playbooks save with their own": [

@@ -2,15 +2,15 @@
 import type { Derivation } from "../../../providers/cluster/new-master/files.ts";
 import { fileFromBytes } from "../../../providers/formats/facts.ts";
 
-export interface Host {
+export interface StockHost {
   readonly name: string;
   readonly address: string;
 }
 
 /** Each name and address of the sibling is a prefix of those of the second master. */
-export const sibling: Host = { name: "master-1.example.com", address: "10.0.0.1" };
-export const second: Host = { name: "master-10.example.com", address: "10.0.0.12" };
-export const newcomer: Host = { name: "master-3.example.com", address: "10.0.0.3" };
+export const sibling: StockHost = { name: "master-1.example.com", address: "10.0.0.1" };
+export const otherMaster: StockHost = { name: "master-10.example.com", address: "10.0.0.12" };
+export const stockNewcomer: StockHost = { name: "master-3.example.com", address: "10.0.0.3" };
 
 export const paths = {
   config: "/etc/origin/master/master-config.yaml",
@@ -21,8 +21,8 @@ export const paths = {
   etcdPod: "/etc/origin/node/pods/etcd.yaml",
 } as const;
 
-export const derivationFrom = ({ name, address }: Host, more: Partial<Derivation> = {}): Derivation => ({
-  ...{ sibling: name, renames: { [name]: newcomer.name, [address]: newcomer.address } },
+export const derivationFrom = ({ name, address }: StockHost, more: Partial<Derivation> = {}): Derivation => ({
+  ...{ sibling: name, renames: { [name]: stockNewcomer.name, [address]: stockNewcomer.address } },
   ...{ otherAddresses: ["10.128.0.1"], hasEtcd: true, masterCount: 3, ...more },
 });
 
@@ -71,8 +71,9 @@ const buildDefaults = (noProxy: string): string => `
         kind: BuildDefaultsConfig`;
 
 /** @param members the masters at the time of the installation */
-export function stockFiles(own: Host, members: readonly Host[], hasProxy = false): Record<string, string> {
-  const listOf = (hosts: readonly Host[]) => [".svc", ...hosts.flatMap(({ name, address }) => [address, name])].join();
+export function stockFiles(own: StockHost, members: readonly StockHost[], hasProxy = false): Record<string, string> {
+  const listOf = (hosts: readonly StockHost[]) =>
+    [".svc", ...hosts.flatMap(({ name, address }) => [address, name])].join();
   const proxy = (text: string): string => (hasProxy ? text : "");
   const ownList = listOf(members.map((member, at) => (at === 0 ? own : member)));
   const admin = kubeconfigFor("api.example.com", "system:admin");

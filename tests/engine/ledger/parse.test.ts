@@ -69,10 +69,14 @@ describe("a stored ledger", () => {
     it(`of commit ${commit} loses nothing when it is stored again`, () => {
       const ledgers = Object.values(readRecordings(commit)).flatMap(({ state }) => ledgersIn(state));
       assert.ok(ledgers.length > 100);
-      const asFormat4 = (key: string, value: unknown): unknown =>
-        key === "version" ? 4 : key === "machine" && typeof value === "string" ? { machineId: value } : value;
+      const asCurrent = (key: string, value: unknown): unknown =>
+        key === "version"
+          ? ledgerVersion
+          : key === "machine" && typeof value === "string"
+            ? { machineId: value }
+            : value;
       for (const text of new Set(ledgers.map((ledger) => JSON.stringify(ledger))))
-        assert.deepEqual(toStoredLedger(parse({ ledger: JSON.parse(text) })), JSON.parse(text, asFormat4));
+        assert.deepEqual(toStoredLedger(parse({ ledger: JSON.parse(text) })), JSON.parse(text, asCurrent));
     });
 
   const damaged = {

@@ -61,7 +61,7 @@ for (const commit of ["3785390", "ede7d90"])
     const stored = storedBy(commit);
     // These resources are not in the old states. The first `up` creates them.
     const declared = declaredResources(retirementChain, settingsAt(stored)).filter(
-      ({ kind }) => !["Controllers", "MasterReturn"].includes(kind.type),
+      ({ kind }) => !["MasterAddition", "Controllers", "MasterReturn"].includes(kind.type),
     );
     it("has these resources and no others", () => assert.equal(stored.length, declared.length));
     for (const { kind, name, inputs } of declared)

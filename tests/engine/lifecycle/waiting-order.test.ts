@@ -48,12 +48,13 @@ describe("the batches of load balancers", () => {
 describe("the dependencies between resources", () => {
   it("the snapshot runs in parallel with the backup, and the controllers with the load balancers", () =>
     assert.deepEqual(
-      [...resourceDependencies(retirementChain, settingsWithBalancers(["reloads", "reloads", "reloads"]))].slice(0, 10),
+      [...resourceDependencies(retirementChain, settingsWithBalancers(["reloads", "reloads", "reloads"]))].slice(0, 11),
       [
         ["Preflight", []],
         ["MasterBackup", ["Preflight"]],
         ["EtcdSnapshot", ["Preflight"]],
-        ["CertificateAuthority", ["MasterBackup", "EtcdSnapshot"]],
+        ["MasterAddition", ["MasterBackup", "EtcdSnapshot"]],
+        ["CertificateAuthority", ["MasterAddition"]],
         ["Controllers", ["CertificateAuthority"]],
         [poolLabel(0), ["CertificateAuthority"]],
         [poolLabel(1), [poolLabel(0)]],
@@ -90,7 +91,7 @@ describe("the dependencies between resources", () => {
 
 describe("the check for skipped resources", () => {
   const settings = settingsWithBalancers(["reloads", "reloads", "reloads", "command"]);
-  const backedUp = ["Preflight", "MasterBackup", "EtcdSnapshot", "CertificateAuthority"];
+  const backedUp = ["Preflight", "MasterBackup", "EtcdSnapshot", "MasterAddition", "CertificateAuthority"];
   const check = (label: string, checked: readonly string[]): void =>
     refuseSkippedResources(
       {
@@ -112,11 +113,11 @@ describe("the check for skipped resources", () => {
   it("requires all direct and indirect dependencies", () => {
     assert.throws(
       () => check("CertificateAuthority", ["Preflight", "MasterBackup"]),
-      /Skipped: EtcdSnapshot\. Without/,
+      /Skipped: EtcdSnapshot, MasterAddition\. Without/,
     );
     assert.throws(
       () => check("NodeDrain", ["Preflight", "EtcdSnapshot", "CertificateAuthority", poolLabel(0), poolLabel(2)]),
-      /Skipped: MasterBackup, Controllers, LoadBalancerPool lb-1\. Without/,
+      /Skipped: MasterBackup, MasterAddition, Controllers, LoadBalancerPool lb-1\. Without/,
     );
   });
 });

@@ -206,7 +206,7 @@ describe("a changed entry", () => {
     const stack = declareNewMaster(start, 3).configure({ credentials: "destroy", etcHosts: "clean" });
     const { cluster } = stack;
     cluster.write(cluster.machine(m3), hostsFilePath, textOf(cluster.machine(m1), hostsFilePath));
-    await stack.deleteLine(m0).mustUp();
+    assert.doesNotMatch((await stack.deleteLine(m0).mustUp()).plan, /Fix the reference/);
     await assertMasters(stack, [m1, m2, m3]);
     assert.equal(textOf(cluster.machine(m0), masterPaths.masterConfig), "");
   });

@@ -23,10 +23,13 @@ export function plannedRemoval(
   path: string,
   pattern: string,
 ): { type: string; lines: number[] } | undefined {
-  for (const { type, steps } of plans)
-    for (const step of steps)
-      for (const edit of step.host === host ? editsOfStep(step) : [])
-        if (edit.before.path === path) return { type, lines: removedLines(edit, pattern) };
+  for (const { type, steps } of plans) {
+    const hostEdits = steps.flatMap((step) => (step.host === host ? editsOfStep(step) : []));
+    // A pool gets a new master in one edit, and loses the old one in the next.
+    const edits = hostEdits.filter(({ before }) => before.path === path);
+    const [first, last] = [edits[0], edits.at(-1)];
+    if (first && last) return { type, lines: removedLines({ ...last, before: first.before }, pattern) };
+  }
   return undefined;
 }
 

@@ -245,6 +245,10 @@ function completeScaleUp(cluster: Cluster, added: Machine, members: readonly tex
     cluster.write(machine, masterPaths.flanneld, texts.flanneldFile(members));
     cluster.startService(machine, "flanneld");
   }
+  addServerLines(cluster, added);
+}
+
+export function addServerLines(cluster: Cluster, added: texts.NamedHost): void {
   const line = texts.serverLine(added, 8443);
   editHaproxies(cluster, (text) => (text.includes(line) ? text : text.replace(/(?:.*:8443 check.*\n)+/, `$&${line}`)));
 }

@@ -116,6 +116,14 @@ describe("a new entry for an empty machine", () => {
     });
   });
 
+  it("is finished with a state from before it began [slow]", async () => {
+    const stack = await adding();
+    const { state } = stack;
+    await quickUp(stack, killAt("join-member", "after"));
+    await stack.restoreState(state).mustUp();
+    await assertMasters(stack, [m0, m1, m2, m3]);
+  });
+
   it("is called off at any stage by deleting the entry, and can then be added again [slow]", async () => {
     await afterKills(await adding(), async (stack) => {
       await stack.deleteLine(m3).mustUp();

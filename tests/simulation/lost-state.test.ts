@@ -6,7 +6,7 @@ import { describeStep } from "../harness/describe.ts";
 import { killAt } from "../harness/interruption.ts";
 import { followAdvice } from "../harness/invariants/advice.ts";
 import { announcesSecondRun, checkNothingLeft } from "../harness/invariants/second-run.ts";
-import { reinstall, site } from "../../simulator/model/install.ts";
+import { addServerLines, reinstall, site } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../harness/prepared-stacks.ts";
 import type { Stack } from "../harness/stack.ts";
 import { isFullGrid, isFullRun } from "../support/samples.ts";
@@ -45,6 +45,8 @@ for (const [name, { before, request }] of Object.entries(requestedOperations))
       await quickUp(killed, killAt(steps.indexOf(step), "within"));
       for (const state of states) {
         const stack = killed.copy().restoreState(state);
+        // Without a state, a new master's server lines must be added manually, as the refusals say.
+        if (/addition|move/.test(name) && state === undefined) addServerLines(stack.cluster, site.master(8));
         // Only the state shows that a machine is half set up, so the manual says to install it again.
         if (name === "a replacement" && (await stack.preflight()).refusal !== "") request(stack, 1);
         else if (await needsManualWork(stack, accepted)) continue;

@@ -3,7 +3,8 @@ import { memberJoinRefusals } from "../../actions/etcd/join-refusals.ts";
 import type { LabelsAndTaints } from "../../cluster/api/node-labels.ts";
 import { faultTolerance, quorum } from "../../cluster/etcd/quorum.ts";
 import { hasHostName } from "../../cluster/host/facts.ts";
-import { isEmptyMachine, isFreshInstall } from "../../cluster/master/facts.ts";
+import { isEmptyMachine, isFreshInstall, isManifestDisabled } from "../../cluster/master/facts.ts";
+import { controllersPod } from "../../cluster/paths.ts";
 import type { DecisionInput } from "../../engine/ledger/decision.ts";
 import {
   type Ledger,
@@ -46,10 +47,14 @@ export function decideAddition(
 ): OperationOf<"addition"> | undefined {
   const { ledger, world, change, isFirstRun, newId } = input;
   const { lines, identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
-  const isEmpty = isEmptyMachine(ifReachable(world.hosts[name]));
+  const facts = ifReachable(world.hosts[name]);
   const isKnown = lines?.master !== undefined || last?.address === address;
-  if (isFirstRun || (isKnown ? !isOfNewMaster(last) || last?.address !== address : !isEmpty)) return undefined;
-  const confirmed = isEmpty ? confirmedMachine(name, input) : undefined;
+  // A state from before the addition does not know its half-built machine. The playbooks disable no manifest.
+  const isHalfBuilt = !isKnown && facts !== undefined && isManifestDisabled(facts, controllersPod.manifest);
+  const isEmpty = isEmptyMachine(facts);
+  const confirmed = isEmpty || isHalfBuilt ? confirmedMachine(name, input) : undefined;
+  const isAddition = isKnown ? isOfNewMaster(last) && last?.address === address : isEmpty || confirmed !== undefined;
+  if (isFirstRun || !isAddition) return undefined;
   if (isKnown && isReturn(last)) {
     if (observedNode(name, world)?.returned === last.left) return undefined;
     const resumed = { ...last, kind: "addition", state: "open", ...withHostSteps } as const;

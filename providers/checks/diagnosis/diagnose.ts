@@ -156,7 +156,7 @@ const emptyMachine = (host: string): Finding => ({
   explanation: {
     summary: `${host} is an empty machine.`,
     details: "It has no master-config.yaml and no static pod manifests.",
-    fix: `If you reinstalled it, run \`${pulumiCli("preview")}\` to restore it from its backup. Otherwise, correct its address.`,
+    fix: `If it is new, or you reinstalled it, run \`${pulumiCli("preview")}\` to make it a master. Otherwise, correct its address.`,
   },
 });
 

@@ -135,19 +135,21 @@ test("no file or certificate on a new master names an old one, except as history
   const old = String.raw`master(\\?-)?[012]\b|\b55\\?[.-](8|12|13)\b`;
   const script = `cd /; for file in $(find etc root usr/local -xdev -type f -size -1024k | grep -vE '${[
     String.raw`\.before-`,
+    // What `oc` has cached of the API's responses.
+    String.raw`^root/\.kube/(http-)?cache/`,
     // The lab's DNS.
     "^etc/hosts$",
     // What the etcd CA has issued.
     "^etc/etcd/(ca|generated_certs)/",
   ].join("|")}'); do
   { cat "$file"; case $file in *.crt | *.pem) openssl x509 -in "$file" -noout -text ;; esac; } 2>/dev/null |
-    grep -vE '^[A-Za-z0-9+/=]{60,}$|-data:' | grep -qE '${old}' && echo "$file"; done; echo searched`;
+    grep -avE '^[A-Za-z0-9+/=]{60,}$|-data:' | grep -aqE '${old}' && echo "$file"; done; echo searched`;
   for (const host of successors) assert.equal(await outputOn(host, script), "searched\n", host);
 });
 
 test("an addition that is killed while it signs, and after its member has joined, is called off", async () => {
   await declareEmptyMachine("master-6");
-  await stack.killedBy("MasterAddition:issue-certificates:in:kill-provider");
+  await stack.killedBy("MasterAddition:issue-certificates:in:kill-engine");
   await stack.killedBy("MasterAddition:join-member:after:kill-engine");
   assertSucceeded(await stack.drop("master-6").upInBrief());
   await assertMembers(successors, successors);

@@ -58,8 +58,8 @@ const beyondRhel7 =
 export const rhel7Tests = (): string[] =>
   [...testFilesOf("local"), ...hostScriptTests()].filter((path) => !beyondRhel7.test(path));
 
-/** The stories that a release needs on RHEL 7's tools. They retire, restore, replace, recover and rebuild. */
-export const rhel7Stories: readonly string[] = ["first-master", "replace", "recover", "rebuild"].map(
+/** The stories that a release needs on RHEL 7's tools. They retire, restore, replace, move, recover and rebuild. */
+export const rhel7Stories: readonly string[] = ["first-master", "replace", "move", "recover", "rebuild"].map(
   (name) => `tests/lab/${name}.test.ts`,
 );
 

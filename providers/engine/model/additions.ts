@@ -48,7 +48,7 @@ export function siblingOf(name: string, world: World, change: Change): [name: st
 
 /** Returns undefined if the new machine or every possible sibling is unreachable. */
 export function derivationOf(name: string, world: World, change: Change): Derivation | undefined {
-  const [own, [sibling, facts] = []] = [ifReachable(world.hosts[name])?.identity, siblingOf(name, world, change) ?? []];
+  const [own, [sibling, facts]] = [ifReachable(world.hosts[name])?.identity, siblingOf(name, world, change) ?? []];
   if (own === undefined || sibling === undefined || facts === undefined) return undefined;
   const [address = ""] = identityOf(name, change).addresses;
   const [declaredAddress = ""] = identityOf(sibling, change).addresses;

@@ -7,17 +7,18 @@ const commandsLog = "/run/commands-of-the-test";
 
 /**
  * Wraps each program that can change a host or the cluster in a script that logs its arguments. The wrappers are in
- * /usr/local/bin, which comes first on the PATH, because files in /usr/bin may be mounts. Each line is logged with one
- * write, because commands run concurrently.
+ * /usr/local/bin, because files in /usr/bin may be mounts. If the program there is a mount too, as 3.11's own `oc` is,
+ * they are in /usr/local/sbin. Each line is logged with one write, because commands run concurrently.
  */
 const recordCommandsScript = `: >${commandsLog}; chmod 666 ${commandsLog}
 [ ! -e /opt/recorded ] || exit 0
 mkdir -p /opt/recorded
 for name in systemctl oc etcdctl master-restart; do
   there=$(command -v "$name") || continue
-  case $there in /usr/local/*) cp -p "$there" /opt/recorded/; real=/opt/recorded/$name ;; *) real=$there there=/usr/local/bin/$name ;; esac
+  if grep -qF " /usr/local/bin/$name " /proc/self/mountinfo; then real=$there there=/usr/local/sbin/$name
+  else case $there in /usr/local/*) cp -p "$there" /opt/recorded/; real=/opt/recorded/$name ;; *) real=$there there=/usr/local/bin/$name ;; esac; fi
   printf '#!/bin/sh\\nprintf "%%s\\\\n" "$(printf "%%s " %s "$@" | tr "\\\\n" " ")" >>${commandsLog}\\nexec %s "$@"\\n' "$name" "$real" >"$there.new"
-  chmod 755 "$there.new"; mv "$there.new" "$there"
+  chmod 755 "$there.new"; mv "$there.new" "$there" || exit
 done`;
 
 const changingVerbs = {

@@ -49,7 +49,7 @@ it("[slow] finds a bug that is injected into the product, and reports the shorte
   const [[name, [seed = 0]] = assert.fail("nothing was found")] = found;
   const [title, , ...lines] = (await describeFinding(seed, name)).split("\n").map((line) => line.trim());
   assert.equal(title, `seed ${seed} breaks invariant 2: a declared host loses its scheduling`);
-  const events = lines.filter((line) => !/^(?:up|=>)/.test(line));
+  const events = lines.filter((line) => !/^(?:up|as advised|=>)/.test(line));
   assert.equal(events.length, 1, events.join("\n"));
   assert.match(events.join(), /delete a (?:master|node)'s line|its line is deleted/);
 });

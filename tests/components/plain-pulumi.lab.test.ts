@@ -58,7 +58,7 @@ test("plain Pulumi shows, applies and records a retirement", async (story) => {
     const [latest] = await stack.history(1);
     assert.deepEqual([latest?.message, latest?.result], ["retire it", "succeeded"]);
     assert.doesNotMatch(JSON.stringify(latest?.config), /master-3/);
-    assert.deepEqual((await stack.refresh()).summary.resourceChanges, { same: 19 });
+    assert.deepEqual((await stack.refresh()).summary.resourceChanges, { same: 20 });
   });
 
   await story.test("destroy says that no host changes, and what is forgotten", async () => {

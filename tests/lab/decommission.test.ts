@@ -773,7 +773,7 @@ test("… the report lists the remaining references to each host and the credent
 test("a further up has nothing to do", async () => {
   const again = await stack.up();
   assertSucceeded(again);
-  assert.match(again.output, /19 unchanged/);
+  assert.match(again.output, /20 unchanged/);
 });
 
 test("no cluster secret appears in the history, the checkpoints and their copies, the output, or a host's journal", async () => {

@@ -7,7 +7,7 @@ import { workFolder } from "../../lab/cluster.ts";
 import { checkoutRoot, folderWithPackage, installationFolder, runInFolder, shellIn } from "./installed.ts";
 import { type TestStack, assertSucceeded } from "./stack.ts";
 
-/** Replaces each provider's text with that of commit 3785390. Two later types keep their current text. */
+/** Replaces each provider's text with that of commit 3785390. Three later types keep their current text. */
 function withFirstReleaseProviders(state: string): string {
   const fixture = readFileSync(join(checkoutRoot, "tests/fixtures/states/released-3785390.json"), "utf8");
   const { checkpoint } = JSON.parse(fixture) as {
@@ -15,7 +15,7 @@ function withFirstReleaseProviders(state: string): string {
   };
   const providerText = /(?<="__provider": )"(?:[^"\\]|\\.)*?\.providers\[\\"(\w+)\\"\][^"]*"/g;
   return state.replace(providerText, (current, type: string) => {
-    if (["Controllers", "MasterReturn"].includes(type)) return current;
+    if (["MasterAddition", "Controllers", "MasterReturn"].includes(type)) return current;
     const resource = checkpoint.latest.resources.find((resource) => resource.type.endsWith(`:${type}`));
     return JSON.stringify(resource?.inputs?.__provider ?? assert.fail(`the first release had no ${type}`));
   });
@@ -37,9 +37,9 @@ export async function assertMigrationToPackage(stack: TestStack): Promise<void> 
     runInFolder(where, "npx", "openshift-masters", ...words, "--stack", stack.name);
   const message = await shellIn(where).typed("npx openshift-masters migrate --stack prod", { prod: stack.name });
   const [, kept = ""] = /stack import --file ([^\s`]+)/.exec(message) ?? [];
-  assert.match(await run("preview"), / 19 unchanged/);
+  assert.match(await run("preview"), / 20 unchanged/);
   assert.match(await run("migrate"), /Nothing to migrate/);
   await run("stack", "import", "--file", kept);
   const back = await stack.preview();
-  assert.match(back.output, / 19 unchanged/, back.output.slice(-4000));
+  assert.match(back.output, / 20 unchanged/, back.output.slice(-4000));
 }

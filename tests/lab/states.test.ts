@@ -56,12 +56,12 @@ for (const commit of ["3785390", "ede7d90"])
     const opened = await released.preview("--refresh=false");
     assertSucceeded(opened);
     assert.match(opened.output, / 17 unchanged/, "the program alone is no reason for an update");
-    assert.match(opened.output, / 2 to create/, "Controllers and MasterReturn came later");
+    assert.match(opened.output, / 3 to create/, "MasterAddition, Controllers and MasterReturn came later");
     assertSucceeded(await released.refresh());
     const seen = await released.preview();
     assertSucceeded(seen);
     assert.doesNotMatch(seen.output, /to (delete|replace)/, "each resource is taken for what it was");
-    assert.match(seen.output, / 2 to create/, "these two, and no other");
+    assert.match(seen.output, / 3 to create/, "these three, and no other");
     assert.match(seen.output, /to back up every master again/, "its backups are not here");
     const after = await released.outputs();
     for (const name of ["masters", "etcd", "backups", "certificateAuthorities", "endpoints", "retired"])
@@ -142,7 +142,7 @@ describe("a lost state", () => {
     const { retired } = (await stack.outputs()) as { retired: Record<string, { steps: { step: string }[] }> };
     assert.deepEqual(Object.keys(retired), [name]);
     assert.ok(retired[name]?.steps.some(({ step }) => step.startsWith("NodeRemoval: delete the Node")));
-    assert.match((await stack.up()).output, /19 unchanged/);
+    assert.match((await stack.up()).output, /20 unchanged/);
   });
 
   test("the end state is that of an undisturbed run", async () => {

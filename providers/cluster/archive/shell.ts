@@ -167,4 +167,6 @@ export function parseBackupListing(stdout: string): BackupListing {
 
 export const removeBackupsScript = (paths: readonly string[]): string => sh`rm -f -- ${paths}`;
 
-export const discardBackupScript = (place: BackupLocation): string => sh`rm -rf -- ${place.work} ${place.part}`;
+export const discardBackupScript = (place: BackupLocation): string =>
+  // An aborted backup's script may still create its last few files, and `rm` then finds the folder not empty.
+  sh`for _ in 1 2 3 4 5; do rm -rf -- ${place.work} ${place.part} && break; done`;

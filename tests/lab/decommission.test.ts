@@ -284,7 +284,7 @@ test("the state holds no key material, and the provider's text is small and cons
     .join("");
   assert.doesNotMatch(state, secret);
   const texts = new Set([...state.matchAll(/"__provider":\s*"((?:[^"\\]|\\.)*)"/g)].map((match) => match[1] ?? ""));
-  assert.equal(texts.size, 16, "one text for each type");
+  assert.equal(texts.size, 17, "one text for each type");
   for (const text of texts) assert.ok(text.length < 3000, `${text.length} bytes`);
 });
 

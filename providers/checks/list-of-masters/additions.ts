@@ -25,7 +25,7 @@ import { type PreflightResult, catchRefusals, mergeCheckResults } from "../../en
 import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { currentEtcdMembers, hasMember } from "../../engine/model/members.ts";
-import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
+import { type ResourcePlans, planHostStage } from "../../engine/model/resource-plans.ts";
 import { pendingArchive } from "../../engine/model/returns.ts";
 import { type Change, type Observation, type World, observedNode, observedNodes } from "../../engine/model/world.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
@@ -169,7 +169,7 @@ export function withAdditionChecks(
       transient: [...refuseBusyPorts(host), ...(host.hasEtcd && !joins ? refuseFailingMember(host) : [])],
     },
   ]);
-  const planHost = () => plans.flatMap(({ restores }) => restores?.host?.(world, beforeRetirements(change)) ?? []);
+  const planHost = () => planHostStage(world, beforeRetirements(change), plans);
   const unplanned = result.refusals.length > 0 ? [] : catchRefusals(planHost);
   return mergeCheckResults([result, { refusals: unplanned, notes: joins ? toleranceNotes(name, world, change) : [] }]);
 }

@@ -9,7 +9,7 @@ import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { Derivation } from "../../cluster/new-master/files.ts";
 import { apiNamesOf, beforeRetirements, derivationOf } from "../../engine/model/additions.ts";
 import { allWithRole, returningHosts } from "../../engine/model/change-hosts.ts";
-import { type PreflightResult, mergeCheckResults } from "../../engine/model/check-result.ts";
+import type { PreflightResult } from "../../engine/model/check-result.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -17,6 +17,7 @@ import { isAddressOf } from "../../formats/addresses.ts";
 import { mapValues, valueAt } from "../../formats/collections.ts";
 import { hostOfUrl } from "../../formats/etcd/conf.ts";
 import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
+import { parentFolder } from "../../formats/host-paths.ts";
 import { parseMasterSettings } from "../../formats/master-config.ts";
 import { isHostName } from "../../formats/settings.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
@@ -71,26 +72,25 @@ export function checkSiteForNewMaster(name: string, world: World, change: Change
     fix: scaleUpAdvice(name),
   };
   if (obstacles.length > 0) return { refusals: [refuse(name, "addition-unsupported", "site", unsupported)] };
-  return mergeCheckResults([
-    {
-      refusals: [
-        ...refuseUnusableFiles(name, world, change),
-        ...refuseUnpreparedMachine(name, derivation, world, change),
-        ...refuseUnresolvedNames(name, derivation, world, change),
-        ...refuseUnusableCas(name, sibling, world, change),
-        ...refuseDifferingSibling(name, derivation.sibling, world),
-        // The new master gets the sibling's client certificates, with their expiry dates.
-        ...refuseExpiringCerts(derivation.sibling, sibling, false, true),
-      ],
-      notes: notesOnArchive(name, world, derivation.sibling),
-    },
-  ]);
+  return {
+    refusals: [
+      ...refuseUnusableFiles(name, world, change),
+      ...refuseUnpreparedMachine(name, derivation, world, change),
+      ...refuseUnresolvedNames(name, derivation, world, change),
+      ...refuseUnusableCas(name, sibling, world, change),
+      ...refuseDifferingSibling(name, derivation.sibling, world),
+      // The new master gets the sibling's client certificates, with their expiry dates.
+      ...refuseExpiringCerts(derivation.sibling, sibling, false, true),
+    ],
+    notes: notesOnArchive(name, world, derivation.sibling),
+  };
 }
 
 function* findSiteObstacles(name: string, derivation: Derivation, world: World, change: Change): Generator<string> {
   const { files, flanneld, certificates } = requireMasterFacts(world, derivation.sibling);
   const config = files.masterConfig?.text ?? "";
-  const setting = (path: string): string => [valueAt(parseMasterSettings(config), path.split("."))].flat().join("");
+  const settings = parseMasterSettings(config);
+  const setting = (path: string): string => [valueAt(settings, path.split("."))].flat().join("");
   if (
     ["apiServerArguments", "controllerArguments"].some((key) => setting(`kubernetesMasterConfig.${key}.cloud-provider`))
   )
@@ -177,7 +177,7 @@ function* refuseUnusableCas(name: string, sibling: MasterFacts, world: World, ch
     const details =
       holder === undefined
         ? `No host has ${caHolderFiles[ca]}, with the CA's certificate and key.`
-        : unusable.some((folder) => holder.path === `${folder}/${holder.path.replace(/.*\//, "")}`)
+        : unusable.includes(parentFolder(holder.path))
           ? `On ${holder.host}, the ca.key beside ${holder.path} is encrypted, damaged, or not the key of ca.crt.`
           : trusted.length > 0 && !hasSameCertificate(holder.certificate, trusted)
             ? `The masters do not trust the ca.crt beside ${holder.path} on ${holder.host}.`

@@ -17,6 +17,9 @@ export const ownKeyPairs = {
   api: `${masterFolder}/master.server`,
 } as const;
 
+/** The API server of a master trusts etcd's CA through this file, even if the master has no member. */
+export const etcdCaOfMaster = `${masterFolder}/master.etcd-ca.crt`;
+
 export interface CertificateOrder {
   readonly stem: string;
   readonly ca: CaName;

@@ -49,6 +49,10 @@ export function planRestoreStages(world: World, change: Change, plans: ResourceP
   );
 }
 
+/** Plans only a restore's steps on the host itself, which a new master needs too. */
+export const planHostStage = (world: World, change: Change, plans: ResourcePlans): Step[] =>
+  plans.flatMap(({ restores }) => restores?.host?.(world, change) ?? []);
+
 /** Returns the facts and the change that the resources after MasterAddition will find. */
 export function afterAddition(observed: Observation, plans: ResourcePlans): Observation {
   const name = masterToBuild(observed.change);

@@ -7,6 +7,7 @@ import { bulletList, entriesToRestore } from "../../backup/restore/compare.ts";
 import { packAsTar, readListedFiles } from "../../backup/store/master-archives.ts";
 import { pathsToInspect } from "../../cluster/archive/master-files.ts";
 import {
+  etcdCaOfMaster,
   installCertificateScript,
   requestCertificateScript,
   signCertificateScript,
@@ -20,9 +21,6 @@ import { groupBy } from "../../formats/collections.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-
-/** The API server of a master trusts etcd's CA through this file, even if the master has no member. */
-const etcdCaOfMaster = `${masterPaths.masterFolder}/master.etcd-ca.crt`;
 
 export async function copyMaster(context: StepContext, step: Step<"copy-master">): Promise<void> {
   const { source, derivation, machine, paths, privateFolders } = step;

@@ -4,7 +4,12 @@ import { etcdConfigBackupStep, masterBackupStep } from "../../backup/plan.ts";
 import { refuseUnusableFiles } from "../../checks/list-of-masters/new-master-site.ts";
 import type { CaName } from "../../cluster/archive/archived-ca.ts";
 import { apiCertificatePath } from "../../cluster/master/certificates.ts";
-import { type CertificateOrder, certificateOrders, ownKeyPairs } from "../../cluster/new-master/certificates.ts";
+import {
+  type CertificateOrder,
+  certificateOrders,
+  etcdCaOfMaster,
+  ownKeyPairs,
+} from "../../cluster/new-master/certificates.ts";
 import type { Derivation } from "../../cluster/new-master/files.ts";
 import type { Handshake } from "../../cluster/new-master/network.ts";
 import { apiPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
@@ -14,7 +19,7 @@ import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
-import type { ResourcePlans } from "../../engine/model/resource-plans.ts";
+import { type ResourcePlans, planHostStage } from "../../engine/model/resource-plans.ts";
 import type { RowSummary, Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
@@ -58,7 +63,7 @@ export function planAddition(world: World, wholeChange: Change, plans: ResourceP
   if (refusal !== undefined) throw refusal;
   const change = beforeRetirements(wholeChange);
   const master = { name, derivation, world, change };
-  const shared = plans.flatMap(({ restores }) => restores?.host?.(world, change) ?? []);
+  const shared = planHostStage(world, change, plans);
   const inRow = (line: string): Step[] => shared.filter((step) => step.line === line);
   const isFileStep = (step: Step): boolean => step.do === "restore-master" || step.do === "restore-credentials";
   const issue = certificateStep(master);
@@ -138,7 +143,7 @@ function tlsStep({ name, derivation, world, change }: NewMaster, orders: readonl
   const [address = ""] = identityOf(name, change).addresses;
   const { server, peer, client, api } = ownKeyPairs;
   const { etcdCa, masterCa, masterFolder } = masterPaths;
-  const asClient = { ca: `${masterFolder}/master.etcd-ca.crt`, stem: client };
+  const asClient = { ca: etcdCaOfMaster, stem: client };
   const asPeer: Pick<Handshake, "ca" | "stem"> = { ca: etcdCa, stem: peer };
   const outbound = (urls: readonly string[], pair: typeof asPeer): Handshake[] =>
     urls

@@ -1,6 +1,7 @@
 /** Renders a plan as one HTML file for a change board. It suits desktops, phones, printing and screen readers. */
-import { type PlanDocument, type StepDocument, formatUndoHint } from "../../providers/engine/pages/document.ts";
+import { type PlanDocument, formatUndoHint } from "../../providers/engine/pages/document.ts";
 import { formatUtcMinute, shortNames } from "../../providers/engine/pages/layout.ts";
+import { type MergedStep, mergeSameSteps } from "../../providers/engine/pages/steps.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTable, prose } from "./html.ts";
 
@@ -46,16 +47,16 @@ function stepDetails({ parts }: PlanDocument): Markup {
   const sections = parts.map(
     ({ what, steps, open }, at) =>
       html`<h3 id="step-${at + 1}">${at + 1} ${what}</h3>
-        <ol>
-          ${[...open.map((item) => html`<li>${prose(item)}</li>`), ...steps.map(renderStep)]}
-        </ol> `,
+        <ul>
+          ${[...open.map((item) => html`<li>${prose(item)}</li>`), ...mergeSameSteps(steps).map(renderStep)]}
+        </ul> `,
   );
   return html`<h2>Files and commands</h2>
     ${sections}`;
 }
 
-function renderStep({ host, title, commands, notes, files }: StepDocument): Markup {
-  const summary = html`<strong>${host}</strong>: ${prose(title)}`;
+function renderStep({ label, title, commands, notes, files }: MergedStep): Markup {
+  const summary = html`<strong>${label}</strong>: ${prose(title)}`;
   if (commands.length + notes.length + files.length === 0) return html`<li>${summary}</li>`;
   return html`<li>
     <details>

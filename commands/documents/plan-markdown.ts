@@ -1,5 +1,6 @@
 /** Renders a plan as Markdown, for a ticket or a merge request. */
-import { type PlanDocument, type StepDocument, formatUndoHint } from "../../providers/engine/pages/document.ts";
+import { type PlanDocument, formatUndoHint } from "../../providers/engine/pages/document.ts";
+import { type MergedStep, mergeSameSteps } from "../../providers/engine/pages/steps.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { disarm } from "../../providers/formats/text/invocation.ts";
 
@@ -18,7 +19,8 @@ const escapeMarkdown = (text: string): string =>
       return part
         .replaceAll("&", "&amp;")
         .replaceAll("<", "&lt;")
-        .replaceAll(/[\\`*_[\]|~]/g, String.raw`\$&`);
+        .replaceAll("`", "&#96;")
+        .replaceAll(/[\\*_[\]|~]/g, String.raw`\$&`);
     })
     .join("")
     .replace(/^ ?(\d*)([>+.)/-])/, String.raw`$1\$2`);
@@ -40,7 +42,7 @@ function fenced(text: string, language: string, indent = ""): string {
 const list = (title: string, items: readonly string[]): string =>
   items.length === 0 ? "" : `\n## ${title}\n\n${items.map((item) => `- ${escapeMarkdown(item)}\n`).join("")}`;
 
-/** @param command the command line that applies exactly this plan */
+/** The files and commands are folded. @param command the command line that applies exactly this plan */
 export function planMarkdown(plan: PlanDocument, command: string): string {
   const { title, warnings = [], standing, parts, seconds } = plan;
   const warned = warnings.map((warning) => `> **Warning:** ${escapeMarkdown(warning)}\n\n`).join("");
@@ -56,24 +58,26 @@ export function planMarkdown(plan: PlanDocument, command: string): string {
   );
   const details = parts.map(
     ({ what, steps, open }, at) =>
-      `\n### ${at + 1} ${escapeMarkdown(what)}\n\n${[...open.map((item) => `1. ${escapeMarkdown(item)}\n`), ...steps.map(renderStep)].join("")}`,
+      `\n### ${at + 1} ${escapeMarkdown(what)}\n\n${[...open.map((item) => `- ${escapeMarkdown(item)}\n`), ...mergeSameSteps(steps).map(renderStep)].join("")}`,
   );
   return `${head}${about}
 | # | what | where | time |
 | --- | --- | --- | --- |
 ${rows.join("")}${lists}
-## Files and commands
+<details><summary>Files and commands</summary>
 ${details.join("")}
+</details>
+
 To apply exactly this plan, run:
 
 ${fenced(command, "sh")}`;
 }
 
-function renderStep({ host, title, commands, notes, files }: StepDocument): string {
+function renderStep({ label, title, commands, notes, files }: MergedStep): string {
   const blocks = [
-    ...notes.map((note) => `   ${escapeMarkdown(note)}\n`),
-    ...(commands.length === 0 ? [] : [fenced(commands.join("\n"), "sh", "   ")]),
-    ...files.map(({ diff }) => fenced(diff, "diff", "   ")),
+    ...notes.map((note) => `  ${escapeMarkdown(note)}\n`),
+    ...(commands.length === 0 ? [] : [fenced(commands.join("\n"), "sh", "  ")]),
+    ...files.map(({ diff }) => fenced(diff, "diff", "  ")),
   ];
-  return `1. **${escapeMarkdown(host)}**: ${escapeMarkdown(title)}\n${blocks.map((block) => `\n${block}`).join("")}`;
+  return `- **${escapeMarkdown(label)}**: ${escapeMarkdown(title)}\n${blocks.map((block) => `\n${block}`).join("")}`;
 }

@@ -198,23 +198,30 @@ describe("text from users is escaped", () => {
       ["@all a@b.example #12 g/p!12 GH-3 :x: $a$", "`@all` `a@b.example` `#12` `g/p!12` `GH-3` `:x:` `$a$`"],
       ["run `oc get pods | grep a_b`.", "run `oc get pods | grep a_b`."],
       ["`a`@all `b``c`", "`a` `@all` `b` `c`"],
-      ["\\`a` <b> `@all", "\\\\`a` &lt;b> \\``@all`"],
+      ["\\`a` <b> `@all", "\\\\`a` &lt;b> &#96;`@all`"],
       [" > a\n/close", "\\> a /close"],
     ])
       assert.equal(/## Notes\n\n- (.*)/.exec(planMarkdown({ ...document, toKnow: [text] }, "up"))?.[1], expected);
     const parts = document.parts.map((part) => ({ ...part, what: "a|b", on: "`a|@all`" }));
-    assert.ok(planMarkdown({ ...document, parts }, "up").includes("\n| 1 | a\\|b | \\`a\\|`@all`\\` | "));
+    assert.ok(planMarkdown({ ...document, parts }, "up").includes("\n| 1 | a\\|b | &#96;a\\|`@all`&#96; | "));
   });
   it("in Markdown, where it cannot form a tag or a link, or close a code block", () => {
     const text = planMarkdown(filled, "up");
     const blocks = /^( *)(`{3,})\w+\n[^]*?^\1\2\n/gm;
-    const outside = text.replaceAll(blocks, "");
+    const outside = text.replaceAll(blocks, "").replaceAll(/`[^`\n]+`/g, "");
     assert.doesNotMatch(outside, /<script|(?<!\\)\]\(/);
     assert.match(
       planMarkdown(document, "up"),
       /\n\| 7 \| etcd \| remove member ed4f0efd277d7599 \(master-3\) \| \d+ s \|\n/,
     );
   });
+});
+
+it("a plan in Markdown folds its details, in which a step that is the same on several hosts appears once", () => {
+  const [shown = "", folded = "", rest = ""] = planMarkdown(document, "up").split(/^<\/?details>.*\n/m);
+  assert.doesNotMatch(shown + rest, /```diff/);
+  assert.match(folded, /^- \*\*3, 4, 5\. master-0\S+, master-1\S+, master-2\S+\*\*: .*etcd\.conf/m);
+  assert.equal(folded.match(/^ *tar -cf/gm)?.length, 1);
 });
 
 describe("the doctor command", () => {

@@ -1,5 +1,6 @@
 /** Compares a run's plan with what the hosts observed: every changed file below /etc, and every mutating command. */
-import type { PlanDocument, StepDocument } from "../../providers/engine/pages/document.ts";
+import type { PlanDocument } from "../../providers/engine/pages/document.ts";
+import type { StepDocument } from "../../providers/engine/pages/steps.ts";
 import { fingerprintOf, runScriptOn } from "./stack.ts";
 
 /** The file in which a host logs the commands that were run on it. */

@@ -4,9 +4,7 @@ import { apiPod, controllersPod } from "../../cluster/paths.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
-import { disarm } from "../../formats/text/invocation.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
-import { sha256Hex } from "../../formats/text/sha256.ts";
 import { onlyLeavingAs } from "../model/change-edits.ts";
 import {
   hasOperation,
@@ -24,7 +22,7 @@ import type { Step } from "../model/step.ts";
 import { isAcknowledgedGone } from "../model/world.ts";
 import { type Plan, dependentsInChange, goneMasterWarnings, newlyLeavingHosts, outlineOf } from "./outline.ts";
 import { planHash } from "./plan-hash.ts";
-import { diffInStep, editsOfStep } from "./steps.ts";
+import { stepDocument } from "./steps.ts";
 
 const textSchema = z.string();
 const textList = z.array(textSchema);
@@ -93,7 +91,6 @@ export const planSchema = z
   .describe("A plan made by openshift-masters");
 
 export type PlanDocument = z.infer<typeof planSchema>;
-export type StepDocument = z.infer<typeof stepSchema>;
 
 /** Returns a suffix such as `; to undo, …`, or an empty string. Unlike the terminal page, it says where an entry is. */
 export function formatUndoHint({ goingBack }: PlanDocument): string {
@@ -127,18 +124,7 @@ export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
       on: escapeControls(brief.on),
       seconds: Math.round(seconds),
       open: escapeMessages(open),
-      steps: steps.map((step) => ({
-        host: step.host,
-        title: escapeControls(step.title),
-        commands: (step.commands ?? []).map((command) => disarm(escapeControls(command))),
-        notes: escapeMessages(step.notes ?? []),
-        files: editsOfStep(step).map((edit) => ({
-          path: edit.before.path,
-          before: edit.before.sha256,
-          after: sha256Hex(edit.after),
-          diff: diffInStep(step, edit),
-        })),
-      })),
+      steps: steps.map(stepDocument),
     })),
     accepted: [...accepted],
     leftToYou: escapeMessages([...goneMasterWarnings(plan), ...(plan.degraded ?? []), ...plan.left]),

@@ -1,10 +1,12 @@
 /** Renders steps as a numbered list with commands and unified diffs. */
+import { groupBy } from "../../formats/collections.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
 import { maskedDiff } from "../../formats/masked-file.ts";
 import { disarm, disarmProse } from "../../formats/text/invocation.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
 import type { Step } from "../model/step.ts";
 
 export const editsOfStep = (step: Step): readonly FileReplacement[] =>
@@ -24,20 +26,47 @@ export function diffInStep(step: Step, edit: FileReplacement): string {
   return maskedDiff(edit, path === hostsFilePath ? "hosts" : /\.ya?ml$/.test(path) ? "yaml" : "shell");
 }
 
-export function renderSteps(steps: readonly Step[]): string {
-  return steps
-    .map((step, index) => {
-      const details = [
-        ...(step.commands ?? [])
-          .map(disarm)
-          .map((command) => `${command.startsWith("# ") ? "" : "$ "}${escapeControls(command)}`),
-        ...(step.notes ?? []).map((note) => `(${escapeAsOneLine(disarmProse(note))})`),
-        ...editsOfStep(step).flatMap((edit) => diffInStep(step, edit).split("\n")),
-      ];
-      return [`  ${index + 1}. ${escapeControls(stepLabel(step))}`, ...details].join("\n       ");
-    })
-    .join("\n");
+/** Describes a step for the plan's document. */
+export const stepDocument = (step: Step) => ({
+  host: step.host,
+  title: escapeControls(step.title),
+  commands: (step.commands ?? []).map((command) => disarm(escapeControls(command))),
+  notes: (step.notes ?? []).map(escapeAsOneLine),
+  files: editsOfStep(step).map((edit) => ({
+    path: edit.before.path,
+    before: edit.before.sha256,
+    after: sha256Hex(edit.after),
+    diff: diffInStep(step, edit),
+  })),
+});
+
+export type StepDocument = ReturnType<typeof stepDocument>;
+export type MergedStep = StepDocument & { readonly label: string };
+
+/** Lists a step that is the same on several hosts once. Its `label`, such as `1, 3. lb-0, lb-1`, keeps the order. */
+export function mergeSameSteps(steps: readonly StepDocument[]): MergedStep[] {
+  const anyHostTitle = ({ host, title }: StepDocument): string => title.replaceAll(`/${host}/`, "/<host>/");
+  const groups = groupBy([...steps.entries()], ([, step]) =>
+    JSON.stringify([anyHostTitle(step), step.commands, step.notes, step.files.map(({ diff }) => diff)]),
+  );
+  return [...groups.values()].map((same) => {
+    const [[, step]] = same;
+    const label = `${same.map(([at]) => at + 1).join(", ")}. ${same.map(([, { host }]) => host).join(", ")}`;
+    return { ...step, label, ...(same.length > 1 && { title: anyHostTitle(step) }) };
+  });
 }
+
+export const renderSteps = (steps: readonly Step[]): string =>
+  mergeSameSteps(steps.map(stepDocument))
+    .map(({ label, title, commands, notes, files }) =>
+      [
+        `  ${escapeControls(label)}: ${title}`,
+        ...commands.map((command) => (command.startsWith("# ") ? command : `$ ${command}`)),
+        ...notes.map((note) => `(${disarmProse(note)})`),
+        ...files.flatMap(({ diff }) => diff.split("\n")),
+      ].join("\n       "),
+    )
+    .join("\n");
 
 /** Describes a step as drift for `pulumi refresh`: what differs on the host, and what the next `up` will do. */
 export function describeStepDrift(step: Step): string {

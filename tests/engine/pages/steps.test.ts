@@ -147,6 +147,30 @@ describe("render", () => {
     assert.match(text, /^ {7}\+ETCD_INITIAL_CLUSTER=.*,master-2\.example\.com=https:\/\/192\.168\.55\.13:2380$/m);
   });
 
+  it("lists a step that is the same on several hosts once, with its positions", () => {
+    const on = (host: string, title: string, ...commands: string[]): Step => ({
+      do: "record-end",
+      ids: [],
+      host,
+      title,
+      commands,
+    });
+    const steps = [
+      on("a", "save to /backup/a/", "tar"),
+      on("a", "restart", "restart a"),
+      on("b", "save to /backup/b/", "tar"),
+      on("b", "restart", "restart b"),
+    ];
+    assert.deepEqual(renderSteps(steps).split(/\n */), [
+      "  1, 3. a, b: save to /backup/<host>/",
+      "$ tar",
+      "2. a: restart",
+      "$ restart a",
+      "4. b: restart",
+      "$ restart b",
+    ]);
+  });
+
   it("renders nothing if there are no steps", () => assert.equal(renderSteps([]), ""));
 
   it("sends no control character from a host to the terminal", () => {

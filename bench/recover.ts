@@ -25,7 +25,7 @@ import { median } from "../providers/formats/collections.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { awaitLostQuorum, cutPower } from "../tests/lab/recovery.ts";
 import { assertSucceeded, runScriptOn } from "../tests/lab/stack.ts";
-import { main, showProgress } from "../tools/progress.ts";
+import { main } from "../tools/progress.ts";
 
 const [survivor, gone] = ["master-1", ["master-0", "master-2"]] as const;
 
@@ -87,7 +87,7 @@ async function measure(method: "script" | "recover", outageSeconds: number): Pro
     // The script waits for the plan too, so that both start equally long after the failure.
     const plan = await prepareRecovery(session, request);
     session.forget();
-    const withTool = async () => applyRecovery(session, await lockRecovery(session, plan), showProgress);
+    const withTool = async () => applyRecovery(session, await lockRecovery(session, plan));
     return await secondsToFirstWrite(method === "script" ? recoverWithScript : withTool);
   } finally {
     await session.close();

@@ -54,20 +54,24 @@ export function withDefaultOptions(args: readonly string[], message?: string): s
   return args.toSpliced(parsed.verbIndex + 1, 0, ...displayOptions, ...runProgram);
 }
 
-const displayableOptions = "stack config-file message yes skip-preview refresh color skip-plugin-pre-install".split(
-  " ",
-);
+const displayableOptions =
+  /^(?:stack|config-file|message|yes|skip-preview|refresh|color|non-interactive|skip-plugin-pre-install)$/;
 
 /** Checks whether our progress display can replace pulumi's table. Any other option may ask for pulumi's own output. */
-export function canDisplayProgress(args: readonly string[], environment: NodeJS.ProcessEnv): boolean {
+export function canDisplayProgress(
+  args: readonly string[],
+  environment: NodeJS.ProcessEnv,
+  isTerminal: boolean,
+): boolean {
   const parsed = new PulumiArgs(args, environment);
   const fromEnvironment = Object.keys(environment).flatMap((name) =>
     environment[name] ? (/^PULUMI_OPTION_(.*)/.exec(name)?.[1]?.toLowerCase().replaceAll("_", "-") ?? []) : [],
   );
   const names = [...parsed.options.map(({ name }) => name), ...fromEnvironment];
-  // `preview` has neither of these options, so they must not be left for it.
-  const needsPreview = !parsed.isOn("yes") && ["yes", "skip-preview"].some((name) => names.includes(name));
-  return parsed.verb === "up" && !needsPreview && names.every((name) => displayableOptions.includes(name));
+  // Our question follows a `preview`, which has neither of these options.
+  const canAsk = isTerminal && !["yes", "skip-preview"].some((name) => names.includes(name));
+  const isDisplayable = parsed.verb === "preview" || (parsed.verb === "up" && (parsed.isOn("yes") || canAsk));
+  return isDisplayable && names.every((name) => displayableOptions.test(name));
 }
 
 const pathOptionPattern =

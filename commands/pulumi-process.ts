@@ -66,7 +66,10 @@ export async function runPulumiChild(
   }
   const timer = setInterval(keep, 1000);
   try {
-    return await exitStatusOf(child, reader?.onStop ?? explainWait);
+    return await exitStatusOf(child, () => {
+      reader?.onStop();
+      explainWait();
+    });
   } finally {
     clearInterval(timer);
     if (backend) repairStates(backend);

@@ -21,6 +21,7 @@ import {
 } from "./pulumi-args.ts";
 import { runPulumiChild } from "./pulumi-process.ts";
 import { showsCommands } from "./show-commands.ts";
+import { isWatched } from "./up/display.ts";
 
 /** Runs pulumi as a child and returns its exit status. If no update needs that, replaces this process with pulumi. */
 export async function pulumiCommand(args: readonly string[]): Promise<number> {
@@ -50,10 +51,10 @@ async function runInProject(typed: readonly string[], more?: Readonly<Record<str
   const env = { ...engineEnv, ...more };
   if (isUpdateVerb(verb)) await warnOfPluginDownload(env);
   const argsFor = await prepareArgs(takeOption(takeOption(typed, "table").rest, "all-options").rest);
-  // A CI job may have a terminal, but nobody to answer a question.
-  const isTerminal = process.stdin.isTTY && process.stdout.isTTY && env["TERM"] !== "dumb" && !env["CI"];
-  if (isTerminal && canDisplayProgress(typed, env)) {
-    const code = await (await import("./up/run.ts")).upWithDisplay({ program, argsFor, env });
+  const isTerminal =
+    process.stdin.isTTY && isWatched(process.stdout) && !new PulumiArgs(typed, env).isOn("non-interactive");
+  if (canDisplayProgress(typed, env, isTerminal)) {
+    const code = await (await import("./up/run.ts")).runWithDisplay({ program, argsFor, env, isTerminal });
     if (code !== undefined) return code;
   }
   // Pulumi's table would be drawn over the commands.

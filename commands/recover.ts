@@ -3,6 +3,7 @@ import { markSetsOffSite } from "../providers/backup/off-site/apply-markers.ts";
 import { surveyCluster } from "../providers/actions/recovery/collect.ts";
 import { testRestoreIn, untestedNotes } from "../providers/backup/snapshot-record.ts";
 import { RefusedCheck } from "../providers/engine/lifecycle/check.ts";
+import { sendProgress } from "../providers/engine/lifecycle/progress-events.ts";
 import type { Session } from "../providers/engine/lifecycle/session.ts";
 import { renderRefusals } from "../providers/engine/pages/error-page.ts";
 import { renderSteps } from "../providers/engine/pages/steps.ts";
@@ -19,10 +20,18 @@ import { backupFolderOf } from "./backup/sets.ts";
 import { optionParser } from "./options.ts";
 import { inSession } from "./own-session.ts";
 import { promptToConfirm } from "./prompts.ts";
-import { recoveryFailure, recoveryPlanPage, recoverySummaryPage } from "./recover/pages.ts";
-import { applyRecovery, backUpRecovered, lockRecovery, prepareRecovery, recoverySettings } from "./recover/run.ts";
+import { recoveryFailure, recoveryPlanPage, recoverySummaryPage, recoveryRows } from "./recover/pages.ts";
+import {
+  applyRecovery,
+  backUpRecovered,
+  lockRecovery,
+  prepareRecovery,
+  recoverySettings,
+  type RecoveryPlan,
+} from "./recover/run.ts";
 import { surveyPage } from "./recover/survey-page.ts";
 import { openStack } from "./stack-settings.ts";
+import { ProgressDisplay } from "./up/display.ts";
 
 type RecoverOptions = ReturnType<typeof recoverOptions>;
 
@@ -52,23 +61,32 @@ export async function recoverCommand(args: readonly string[]): Promise<number> {
     { ...stack, backup: { ...stack.backup, ...(identity && { identity }) } },
     request?.gone,
   );
-  const log = (text: string): void => (options.quiet ? undefined : showProgress(escapeControls(text)));
-  log("checking the hosts and the backups …");
+  if (!options.quiet) showProgress("checking the hosts and the backups …");
   if (request === undefined) {
     const page = async (session: Session): Promise<string> =>
       surveyPage(await surveyCluster(session), session.driver.clock.now(), identityArgs(options));
     process.stdout.write(await inSession(settings, "recover", page));
     return 0;
   }
-  const done = await inSession(settings, "recover", (session) => recover(session, request, options, log)).catch(
-    (error: unknown) => showRefusals(error, stack.acknowledge),
+  let display: ProgressDisplay | undefined;
+  const showRows = (plan: RecoveryPlan): void => {
+    if (options.quiet) return;
+    Object.assign(process.env, (display = new ProgressDisplay(process.stderr)).environment);
+    sendProgress({ is: "plan", id: plan.id, rows: recoveryRows(plan) });
+  };
+  const done = await inSession(settings, "recover", (session) => recover(session, request, options, showRows)).catch(
+    (error: unknown) => {
+      display?.finish(false);
+      return showRefusals(error, stack.acknowledge);
+    },
   );
   if (done === undefined) return 1;
   // The outage is over, so this backup can wait for the right settings.
   const backup =
     misplaced[0]?.message ??
-    (await inSession(stack, "backup", (session) => backUpRecovered(session, done.plan, log)).catch(messageOf));
-  process.stdout.write(`\n${done.summary}`);
+    (await inSession(stack, "backup", (session) => backUpRecovered(session, done.plan)).catch(messageOf));
+  display?.finish(typeof backup !== "string");
+  process.stdout.write(done.summary);
   for (const note of untestedNotes(typeof backup === "string" ? undefined : testRestoreIn(backup.records)))
     console.log(`\nThe recovered cluster has its first backup. ${note}`);
   await markSetsOffSite(backupFolderOf(stack)).catch((error: unknown) =>
@@ -94,7 +112,7 @@ async function recover(
   session: Session,
   request: RecoveryRequest,
   options: RecoverOptions,
-  log: (text: string) => void,
+  showRows: (plan: RecoveryPlan) => void,
 ) {
   if ("set" in request.source) session.namedSet = request.source.set;
   const shown = await prepareRecovery(session, request);
@@ -115,7 +133,8 @@ async function recover(
     });
   process.env[approvedPlanEnvVar] = shown.input.record.plan;
   const plan = await lockRecovery(session, shown);
-  const progress = await applyRecovery(session, plan, log).catch((error: unknown) => {
+  showRows(plan);
+  const progress = await applyRecovery(session, plan).catch((error: unknown) => {
     throw recoveryFailure(error, command);
   });
   return {

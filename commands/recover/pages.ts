@@ -13,6 +13,7 @@ import {
   stepsAfterRecovery,
 } from "../../providers/checks/recovery/advice.ts";
 import type { StepProgress } from "../../providers/engine/lifecycle/apply-steps.ts";
+import type { DisplayRow } from "../../providers/engine/lifecycle/progress-events.ts";
 import { unfinishedRecovery } from "../../providers/engine/model/recovered-cluster.ts";
 import {
   labelledItems,
@@ -21,8 +22,9 @@ import {
   toPage,
   wrapBullets,
   wrapText,
+  wrapSegments,
 } from "../../providers/engine/pages/layout.ts";
-import { formatHosts, formatStepHosts } from "../../providers/engine/pages/outline.ts";
+import { formatHosts, formatStepHosts, withStack } from "../../providers/engine/pages/outline.ts";
 import type { LocalBackup } from "../../providers/formats/archive-entries.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import {
@@ -33,12 +35,12 @@ import {
 } from "../../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { combinedError } from "../../providers/remote/machine/concurrently.ts";
-import type { RecoveryPlan } from "./run.ts";
+import { type RecoveryPlan, lastRecoveryRow, recoveryResource } from "./run.ts";
 
 export const pageSection = (title: string, items: readonly string[]): string[] =>
   items.length === 0 ? [] : ["", `${title}:`, ...wrapBullets(items, 2)];
 
-function planRows({ steps, input: { backup, lost, leftOut, change } }: RecoveryPlan): [string, string][] {
+export function recoveryRows({ steps, input: { backup, lost, leftOut, change } }: RecoveryPlan): DisplayRow[] {
   const removed = formatHosts([...Object.keys(lost), ...leftOut], change);
   const texts: Readonly<Record<string, string>> = {
     "back up": "the masters and etcd, as they are now",
@@ -48,26 +50,27 @@ function planRows({ steps, input: { backup, lost, leftOut, change } }: RecoveryP
     build: backup
       ? "restore the backup beside the current data, and verify it"
       : "save the data on this machine; force a copy into a cluster of one member, and verify it",
-    stop: "API servers and controllers, then etcd",
+    stop: "API servers, controllers, then etcd",
     "start etcd": "rename the old data; start the first member, which is the point of no return",
-    join: "add the other members, one at a time",
+    join: "add the members, one at a time",
     "cut off":
       removed === ""
         ? "reconnect etcd's clients"
         : `remove ${removed} from etcd's clients${Object.keys(lost).length > 0 ? " and the pools" : ""}`,
-    "start API": "verify a write; start the controllers",
-    restart: "the node service; pods keep running",
+    "start API": "verify a write; start controllers",
+    restart: "node service (pods stay up)",
   };
   const rows = [...groupBy(steps, ({ line = "" }) => line)].filter(([line]) => line !== "");
   return [
-    ...rows.map(([line, group]): [string, string] => [line, `${formatStepHosts(group, change)}: ${texts[line] ?? ""}`]),
-    ["back up", "the recovered cluster; no old backup is deleted"],
-  ];
+    ...rows.map(([key, group]) => ({ key, what: key, on: `${formatStepHosts(group, change)}: ${texts[key] ?? ""}` })),
+    { key: lastRecoveryRow, what: "back up", on: "the recovered cluster; no old backup is deleted" },
+  ].map((row) => ({ ...row, resources: [recoveryResource] }));
 }
 
 export function recoveryPlanPage(plan: RecoveryPlan): string {
   const { survey, input } = plan;
   const { record, leftOut, backup } = input;
+  const lost = formatHosts(Object.keys(input.lost), input.change);
   const earlier = input.isContinued ? undefined : unfinishedRecovery(survey.world);
   const title = input.isContinued
     ? `Continue the recovery ${record.id}`
@@ -77,10 +80,13 @@ export function recoveryPlanPage(plan: RecoveryPlan): string {
   return toPage([
     ...wrapText(`${title} from ${describeSource(record.request.source)}`, pageColumns),
     "",
-    `    etcd will have ${pluralize(record.members.length, "member")} · no data is deleted · plan ${plan.id}`,
+    ...wrapSegments(
+      withStack(`etcd will have ${pluralize(record.members.length, "member")} · no data is deleted · plan ${plan.id}`),
+      pageColumns - 4,
+    ).map((line) => `    ${line}`),
     "",
-    ...planRows(plan).flatMap(([what, text], at) =>
-      labelledItems(what, [text]).map((line, row) => (row === 0 ? String(at + 1).padStart(3) + line.slice(3) : line)),
+    ...recoveryRows(plan).flatMap(({ what, on }, at) =>
+      labelledItems(what, [on]).map((line, row) => (row === 0 ? String(at + 1).padStart(3) + line.slice(3) : line)),
     ),
     "",
     ...labelledItems("try first", smallerRepairs(survey)),
@@ -94,7 +100,7 @@ export function recoveryPlanPage(plan: RecoveryPlan): string {
       ...record.rebuilt.flatMap((name) => notesOnArchive(name, survey.world)),
       ...(backup ? describeNodeChanges(survey, backup.nodes) : []),
     ]),
-    ...labelledItems("manual steps", manualRecoverySteps(input)),
+    ...labelledItems("warning", lost === "" ? [] : [`Keep ${lost} off until wiped.`]),
   ]);
 }
 

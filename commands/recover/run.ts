@@ -15,6 +15,7 @@ import {
 import { apiPod } from "../../providers/cluster/paths.ts";
 import { applyPlannedSteps, newStepProgress, type StepProgress } from "../../providers/engine/lifecycle/apply-steps.ts";
 import { RefusedCheck } from "../../providers/engine/lifecycle/check.ts";
+import { sendProgress } from "../../providers/engine/lifecycle/progress-events.ts";
 import type { Session, StepContext } from "../../providers/engine/lifecycle/session.ts";
 import { stayingAs } from "../../providers/engine/model/change-hosts.ts";
 import { stayingEtcd } from "../../providers/engine/model/members.ts";
@@ -101,28 +102,27 @@ const stepsBeforeRollBack = (survey: RecoverySurvey): Step[] =>
     ? backupSteps(survey)
     : Object.keys(mapValues(survey.disks, ifKnown)).map((host) => memberDataBackupStep(host, survey.world));
 
-async function applySteps(
-  session: Session,
-  change: Change,
-  steps: readonly Step[],
-  log: (text: string) => void,
-): Promise<StepProgress> {
-  const progress = newStepProgress();
-  const planned = {
-    resource: "recover",
-    steps,
-    refused: () => undefined,
-    begin: (text: string) => log(text),
-    note: () => undefined,
+/** The name under which a recovery's steps are recorded and displayed, and the row of the backup that follows them. */
+export const [recoveryResource, lastRecoveryRow] = ["recover", "first backup"];
+
+async function applySteps(session: Session, change: Change, steps: readonly Step[]): Promise<StepProgress> {
+  const [progress, resource] = [newStepProgress(), recoveryResource];
+  const showStatus = (text: string): void => sendProgress({ is: "status", resource, text });
+  // A step without a row of its own is shown in the current row. The display has the rows' texts from the plan.
+  const begin = (text: string, step = steps.find((next) => !progress.startTimes.has(next))): void => {
+    if (step?.line === undefined) showStatus(text);
+    else sendProgress({ is: "step", resource, text, row: { key: step.line, what: "", on: "", resources: [resource] } });
   };
+  const log: StepContext["log"] = (text, kind) => showStatus(kind === "done" ? "" : text);
+  const planned = { resource, steps, refused: () => undefined, begin, note: () => undefined };
   try {
-    // Of the steps' own progress, only the long waits are worth a line during an outage.
-    const logWaits: StepContext["log"] = (text, kind) => (kind === "wait" ? log(text) : undefined);
-    await applyPlannedSteps({ session, change, sharedFacts: session.sharedFacts, log: logWaits }, planned, progress);
-    session.record.ended(planned.resource);
+    await applyPlannedSteps({ session, change, sharedFacts: session.sharedFacts, log }, planned, progress);
+    session.record.ended(resource);
+    sendProgress({ is: "end", resource, hasFailed: false });
     return progress;
   } catch (error) {
-    session.record.ended(planned.resource, error);
+    session.record.ended(resource, error);
+    sendProgress({ is: "end", resource, hasFailed: true });
     throw error;
   }
 }
@@ -147,19 +147,12 @@ export async function lockRecovery(session: Session, plan: RecoveryPlan): Promis
   });
 }
 
-export const applyRecovery = (
-  session: Session,
-  { input, steps }: RecoveryPlan,
-  log: (text: string) => void,
-): Promise<StepProgress> => applySteps(session, input.change, steps, log);
+export const applyRecovery = (session: Session, { input, steps }: RecoveryPlan): Promise<StepProgress> =>
+  applySteps(session, input.change, steps);
 
 /** Takes the first backup of the recovered cluster, and prunes nothing. It needs a new session, for a set of its own. */
-export async function backUpRecovered(
-  session: Session,
-  { input }: RecoveryPlan,
-  log: (text: string) => void,
-): Promise<StepProgress> {
+export async function backUpRecovered(session: Session, { input }: RecoveryPlan): Promise<StepProgress> {
   const { change } = input;
   const world = { ...input.world, hosts: await session.hosts(stayingAs(change, "master", "etcd")) };
-  return applySteps(session, change, backupSteps({ world, change }), log);
+  return applySteps(session, change, inRow(lastRecoveryRow, backupSteps({ world, change })));
 }

@@ -7,6 +7,7 @@ import { type TimedProgressEvent, progressFileVariable } from "../../providers/e
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { tryOrUndefined } from "../../providers/formats/text/explained-error.ts";
 import { pulumiCli } from "../../providers/formats/text/own-command.ts";
+import { escapeAsOneLine } from "../../providers/formats/text/quote.ts";
 import type { Screen } from "../../tools/progress.ts";
 import { printCommandsWith } from "../show-commands.ts";
 import { PlanRows, type RowState, type ScreenLine } from "./rows.ts";
@@ -20,9 +21,17 @@ const colours: Partial<Record<RowState, Parameters<typeof styleText>[0]>> = {
 
 const redrawMs = 200;
 
-/** On a terminal, the rows are redrawn in place. Elsewhere, each row is printed when it has finished. */
+/** In a log, a wait gets its first line after 15 s of silence, and then one in every minute. */
+const [firstWaitMs, nextWaitMs] = [15_000, 60_000];
+
+/** A CI job may have a terminal, but nobody who watches it or answers a question. */
+export const isWatched = (screen: Screen, env = process.env): boolean =>
+  screen.isTTY === true && env["TERM"] !== "dumb" && !env["CI"];
+
+/** On a terminal, the rows are redrawn in place. A log gets a line when a row starts or ends, and while it waits. */
 export class ProgressDisplay {
   readonly #screen: Screen & { readonly rows?: number };
+  readonly #isLive: boolean;
   readonly #hasColours: boolean;
   readonly rows = new PlanRows();
   readonly #folder = mkdtempSync(join(tmpdir(), "openshift-masters-"));
@@ -33,10 +42,11 @@ export class ProgressDisplay {
   #unread = Buffer.alloc(0);
   #drawnWidths: number[] = [];
   #drawnText = "";
-  readonly #printedRows = new Set<string>();
+  #waitLineDueAt = Date.now() + firstWaitMs;
+  #loggedInterruption: string | undefined;
 
-  constructor(screen: Screen & { readonly rows?: number }, hasColours: boolean) {
-    [this.#screen, this.#hasColours] = [screen, hasColours];
+  constructor(screen: Screen & { readonly rows?: number }, isLive = isWatched(screen), hasColours = true) {
+    [this.#screen, this.#isLive, this.#hasColours] = [screen, isLive, isLive && hasColours && !process.env["NO_COLOR"]];
     process.once("exit", this.#removeFile);
     printCommandsWith((text) => this.#replaceWith([], text));
   }
@@ -67,8 +77,8 @@ export class ProgressDisplay {
     printCommandsWith();
     this.#readEvents();
     this.rows.finish(hasSucceeded, Date.now());
-    const lines = this.rows.hasStarted ? this.#unprintedRows(() => true) : [];
-    this.#replaceWith([], this.#render(lines) + (this.rows.hasStarted ? "\n" : ""));
+    const lines = this.#isLive ? this.rows.rowLines(this.#width, Date.now()) : this.rows.newLogLines(Date.now());
+    this.#replaceWith([], this.rows.hasStarted ? `${this.#render(lines)}\n` : "");
     closeSync(this.#descriptor);
     process.removeListener("exit", this.#removeFile);
     this.#removeFile();
@@ -88,25 +98,26 @@ export class ProgressDisplay {
     for (const line of bytes.toString("utf8", 0, end).split("\n")) {
       // A full disk can leave half a line.
       const event = tryOrUndefined(() => JSON.parse(line) as TimedProgressEvent);
-      if (event !== undefined) this.rows.take(event);
+      if (event === undefined) continue;
+      this.rows.take(event);
+      if (!this.#isLive) this.#log(this.rows.newLogLines(event.at), firstWaitMs);
     }
   }
 
-  #unprintedRows(isDue: (state: RowState | undefined) => boolean): ScreenLine[] {
-    const lines = this.rows.rowLines(this.#width, Date.now());
-    return lines.filter(
-      ({ text, state }) => isDue(state) && !this.#printedRows.has(text) && this.#printedRows.add(text),
-    );
+  #log(lines: readonly ScreenLine[], silenceMs: number): void {
+    if (lines.length === 0) return;
+    this.#screen.write(this.#render(lines));
+    this.#waitLineDueAt = Date.now() + silenceMs;
   }
 
   #draw(): void {
     this.#readEvents();
-    const printed = this.#screen.isTTY ? [] : this.#unprintedRows((state) => state === "done");
-    const idleText = `checking the cluster (${formatDuration((Date.now() - this.#startedAt) / 1000)} since the start)`;
-    const live = this.#screen.isTTY
-      ? this.rows.liveLines(this.#width, (this.#screen.rows || 24) - 1, Date.now(), idleText)
-      : [];
-    this.#replaceWith(live, this.#render(printed));
+    const [now, { interruption }] = [Date.now(), this.rows];
+    const idleText = `checking the cluster (${formatDuration((now - this.#startedAt) / 1000)} since the start)`;
+    if (this.#isLive) this.#replaceWith(this.rows.liveLines(this.#width, (this.#screen.rows || 24) - 1, now, idleText));
+    else if (interruption !== this.#loggedInterruption)
+      this.#log([{ text: escapeAsOneLine((this.#loggedInterruption = interruption) ?? "") }], firstWaitMs);
+    else if (now >= this.#waitLineDueAt) this.#log([this.rows.waitLine(now, idleText)], nextWaitMs);
   }
 
   #render(lines: readonly ScreenLine[]): string {

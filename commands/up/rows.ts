@@ -14,6 +14,8 @@ export interface ScreenLine {
 
 interface Row extends DisplayRow {
   state: RowState;
+  /** The state that a log has shown last. */
+  logged: RowState;
   /** The resources that have not finished their part of the row. */
   readonly open: Set<string>;
   from?: number;
@@ -119,15 +121,37 @@ export class PlanRows {
     for (const row of this.#rows) {
       if (row.state === "waiting") row.state = hasSucceeded ? "skipped" : "not run";
       if (row.state === "running")
-        Object.assign(row, { state: hasSucceeded ? "done" : "stopped", until: row.until ?? now });
+        Object.assign(row, {
+          state: hasSucceeded ? "done" : "stopped",
+          until: hasSucceeded ? (row.until ?? now) : now,
+        });
     }
+  }
+
+  /** For a log, returns a line for each row that has started or ended since the last call. */
+  newLogLines(now: number): ScreenLine[] {
+    return this.#rows.flatMap((row, at) => {
+      if (row.logged === row.state) return [];
+      row.logged = row.state;
+      const hasEnded = row.from !== undefined && row.state !== "running";
+      return logLine(row, at, hasEnded ? elapsedTime(row, now) : row.on);
+    });
+  }
+
+  /** For a log, says in one line what the run is waiting for. */
+  waitLine(now: number, idleText: string): ScreenLine {
+    const [activity] = [...this.#activities.values()].toSorted((a, b) => Number(!a.row) - Number(!b.row));
+    const { row, step = "", status = "" } = activity ?? {};
+    const text = [step, status.trim(), this.#wait].filter((part) => part !== "").join("; ");
+    if (row === undefined) return { text: escapeAsOneLine(`${idleText}${text === "" ? "" : `: ${text}`}`) };
+    return logLine(row, this.#rows.indexOf(row), `for ${elapsedTime(row, now)}: ${text}`);
   }
 
   /** Returns one line for each row. */
   rowLines(width: number, now: number): ScreenLine[] {
-    return this.#rows.map(({ what, on, state, from, until = now }, at) => {
-      const time = from === undefined ? "" : formatDuration(((state === "running" ? now : until) - from) / 1000);
-      const start = `${String(at + 1).padStart(3)} ${state.padEnd(stateWidth)}`;
+    return this.#rows.map((row, at) => {
+      const { what, on, state } = row;
+      const [start, time] = [rowStart(row, at), elapsedTime(row, now)];
       const room = Math.max(0, Math.min(width, 100) - start.length - timeWidth - 1);
       const text = clip(escapeAsOneLine(what).padEnd(actionWidth) + escapeAsOneLine(on), room).padEnd(room);
       return { text: clip(`${start}${text} ${time.padStart(timeWidth)}`.trimEnd(), width), state };
@@ -159,4 +183,19 @@ export class PlanRows {
   }
 }
 
-const newRow = (row: DisplayRow): Row => ({ ...row, state: "waiting", open: new Set(row.resources) });
+const newRow = (row: DisplayRow): Row => ({
+  ...row,
+  state: "waiting",
+  logged: "waiting",
+  open: new Set(row.resources),
+});
+
+const rowStart = ({ state }: Row, at: number): string => `${String(at + 1).padStart(3)} ${state.padEnd(stateWidth)}`;
+
+const elapsedTime = ({ state, from, until }: Row, now: number): string =>
+  from === undefined ? "" : formatDuration(((state === "running" ? now : (until ?? now)) - from) / 1000);
+
+const logLine = (row: Row, at: number, text: string): ScreenLine => ({
+  text: rowStart(row, at) + escapeAsOneLine(row.what).padEnd(actionWidth) + escapeAsOneLine(text),
+  state: row.state,
+});

@@ -1,4 +1,4 @@
-/** Runs `up` on a terminal, with our progress display in place of pulumi's table. */
+/** Runs `preview` and `up` with the plan's rows in place of pulumi's own output. */
 import type { ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";
 import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
@@ -16,6 +16,8 @@ interface PulumiCall {
   /** The arguments depend on the environment, because the history's message names the plan. */
   readonly argsFor: (env: NodeJS.ProcessEnv) => readonly string[];
   readonly env: NodeJS.ProcessEnv;
+  /** Whether somebody watches the run, and can answer a question. */
+  readonly isTerminal: boolean;
 }
 
 interface DisplayedRun {
@@ -27,22 +29,24 @@ interface DisplayedRun {
 }
 
 /** @returns pulumi's exit status, or undefined if pulumi could not begin and may have a question for the user */
-export async function upWithDisplay(call: PulumiCall): Promise<number | undefined> {
+export async function runWithDisplay(call: PulumiCall): Promise<number | undefined> {
   const { argsFor, env } = call;
   const parsed = new PulumiArgs(argsFor(env), env);
   const withVerb = (...words: readonly string[]): PulumiCall => ({
     ...call,
     argsFor: (runEnv) => argsFor(runEnv).toSpliced(parsed.verbIndex, 1, ...words),
   });
-  const isConfirmed = parsed.isOn("yes");
-  const first = await runDisplayed(isConfirmed ? call : withVerb("preview"));
+  const asks = parsed.verb === "up" && !parsed.isOn("yes");
+  const first = await runDisplayed(asks ? withVerb("preview") : call);
   if (first.startError !== undefined) {
+    if (!call.isTerminal) console.error(first.startError);
+    if (!call.isTerminal) return first.code;
     if (!/passphrase must be set/.test(first.startError) || "PULUMI_CONFIG_PASSPHRASE" in env) return undefined;
     const passphrase = await promptForSecret("Enter the passphrase of the stack: ");
     if (passphrase === undefined) return 1;
-    return upWithDisplay({ ...call, env: { ...env, PULUMI_CONFIG_PASSPHRASE: passphrase } });
+    return runWithDisplay({ ...call, env: { ...env, PULUMI_CONFIG_PASSPHRASE: passphrase } });
   }
-  if (isConfirmed || first.code !== 0) return first.code;
+  if (!asks || first.code !== 0) return first.code;
   if (first.isInterrupted || !(await promptToConfirm("Do you want to apply this plan?"))) {
     console.error("Nothing was changed.");
     return 1;
@@ -58,10 +62,10 @@ export async function upWithDisplay(call: PulumiCall): Promise<number | undefine
 }
 
 /** @param isPlanShown if true, the output of a successful preview is dropped */
-async function runDisplayed({ program, argsFor, env }: PulumiCall, isPlanShown = false): Promise<DisplayedRun> {
+async function runDisplayed(call: PulumiCall, isPlanShown = false): Promise<DisplayedRun> {
+  const { program, argsFor, env, isTerminal } = call;
   const args = argsFor(env);
-  const hasColours = !env["NO_COLOR"] && new PulumiArgs(args, env).value("color") !== "never";
-  const display = new ProgressDisplay(process.stdout, hasColours);
+  const display = new ProgressDisplay(process.stdout, isTerminal, new PulumiArgs(args, env).value("color") !== "never");
   const seen = { lines: [] as string[], phases: 0, isInterrupted: false };
   const take = (line: string): void => {
     if (isPhaseHeading(line) && (seen.phases += 1) > 1) {

@@ -127,7 +127,7 @@ export async function runLabDemo(): Promise<number> {
     Object.entries(hosts).flatMap(([host, address]) => (host.startsWith("lb-") ? [address] : [])),
     { fresh: 200, kept: 160, reads: 1000, watches: true },
   );
-  const display = new ProgressDisplay(process.stdout, !process.env["NO_COLOR"]);
+  const display = new ProgressDisplay(process.stdout);
   const showInterruption = (): void => display.showInterruption();
   process.on("SIGINT", showInterruption);
   const retired = run("decommission", up, display.environment);

@@ -48,6 +48,16 @@ function applyDiff(diff: string): void {
   }
 }
 
+/** The latest output of each command. */
+const screens = new Map<string, string>();
+
+/** The lines about a wait do not count, because a busy machine prints more of them. */
+function assertLines(screen: string | undefined, limit: number): void {
+  const lines = screen?.split("\n").filter((line) => !/^checking the cluster|^ +\d+ running .* for \d.*: /.test(line));
+  assert.ok(lines !== undefined && lines.length - 1 <= limit, screen);
+  assert.doesNotMatch(screen ?? "", /[^ ] …$/m);
+}
+
 async function follow(section: string): Promise<string> {
   let outputs = "";
   for (const [, language, block = ""] of section.matchAll(/^```(sh|diff)\n([^]*?)^```/gm)) {
@@ -62,6 +72,7 @@ async function follow(section: string): Promise<string> {
       const [risks] = /openshift-masters:acknowledge: .*machine-changed.*/.exec(output) ?? [];
       if (risks) editConfig((text) => `${text.replace(/.*:acknowledge.*\n/, "")}  ${risks}\n`);
       outputs += output;
+      screens.set(command.replace(/^npx openshift-masters (\S+(?: --from-member)?).*/, "$1"), output);
     }
   }
   return outputs;
@@ -90,6 +101,12 @@ describe("the tutorial", () => {
     );
   });
 
+  it("shows that retirement on screens that can be read in a minute", () => {
+    assertLines(screens.get("preview"), 35);
+    assertLines(screens.get("up"), 70);
+    assert.match(screens.get("up") ?? "", /^ {2}7 running etcd +remove member .*\n {2}7 done +etcd +\d/m);
+  });
+
   it("moves a master", async () => {
     assert.match(
       await follow(second),
@@ -116,6 +133,7 @@ describe("the tutorial", () => {
     const offered = /^npx .* --from-member.*/m.exec(fourth)?.[0] ?? assert.fail();
     const inOrder = ["lost its quorum", offered, "The API accepts writes", "4 of 4 etcd members healthy"];
     assert.match(await follow(fourth), new RegExp(inOrder.join("[^]*")));
+    assertLines(screens.get("recover --from-member"), 70);
   });
 
   it("names the line of a wrong indentation, and a host that is not off as declared", async () => {
@@ -136,6 +154,17 @@ describe("the tutorial", () => {
     assert.match(output, /master-3.example.com is acknowledged as gone, but still answers/);
     await run(project, "npx openshift-masters demo cure master-3");
     editConfig(() => config);
+  });
+
+  it("writes a plan for a merge request, which is short until it is unfolded", async () => {
+    editConfig((text) => text.replace(/^ +master-3.*\n/m, "").replace(/.*:acknowledge.*\n/, ""));
+    const save = "npx openshift-masters plan --json --output plan.json";
+    const { output } = await run(
+      project,
+      `${save} 2>/dev/null && npx openshift-masters plan --from plan.json 2>/dev/null`,
+    );
+    assert.match(output, /^# Retire master-3.*\n\nstack simulated · /);
+    assertLines(output.replace(/(?<=^<details>.*\n)[^]*^<\/details>\n/m, ""), 35);
   });
 
   it("works with plain pulumi, which also says that the hosts are simulated", async () => {

@@ -1,6 +1,6 @@
 /** Runs `up` in a real terminal of 80 columns and 24 lines, with the real engine and simulated hosts. */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync, cpSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { writeDemoFiles } from "../../commands/demo/files.ts";
@@ -59,6 +59,25 @@ test("a real stack's passphrase is asked for without an echo", async () => {
   await terminal.waitFor(hasEnded);
   assert.match(terminal.screen("-S-"), /Could not read the SSH key/);
   assert.doesNotMatch(terminal.screen("-S-"), /canary|simulated/);
+});
+
+test("a retirement fits on a few screens", async () => {
+  const [folder, saved] = [project.folder, `${project.folder}-saved`];
+  cpSync(folder, saved, { recursive: true });
+  declareMastersBut(project, 3);
+  const printedLines = async (): Promise<string[]> => {
+    await terminal.waitFor(hasEnded);
+    return /^Retire master-3[^]*?(?=\s*^exit status 0)/m.exec(terminal.screen("-S-"))?.[0].split("\n") ?? assert.fail();
+  };
+  await terminal.start(`${cli} preview`);
+  // The notice about the simulated hosts comes first.
+  assert.ok((await printedLines()).length + 1 <= 35, terminal.screen("-S-"));
+  assert.doesNotMatch(terminal.screen("-S-"), /pulumi:Stack|Diagnostics/);
+  await terminal.start(`${cli} up --yes`);
+  // Without --yes, the question adds one line.
+  assert.ok((await printedLines()).length + 2 <= 50, terminal.screen("-S-"));
+  rmSync(folder, { recursive: true });
+  renameSync(saved, folder);
 });
 
 test("a plan that changes during the question is not applied", async () => {

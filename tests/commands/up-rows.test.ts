@@ -50,6 +50,32 @@ test("shows each row's state and time, and what the running step waits for", () 
   );
 });
 
+test("a log gets a whole line when a row starts or ends, and one that says what it waits for", () => {
+  const long = { ...pools, on: "a long text, ".repeat(20) };
+  const rows = rowsAfter([backup, long, drain]);
+  const linesAt = (at: number) => rows.newLogLines(at).map(({ text }) => text);
+  assert.equal(rows.waitLine(0, "idle").text, "idle");
+  const lines = halfway.flatMap((event, n) => {
+    rows.take({ ...event, at: n * 1000 });
+    return linesAt(n * 1000);
+  });
+  assert.deepEqual(lines, [
+    "  1 running backup        the backup of master-3",
+    "  1 done    backup        1.0 s",
+    `  2 running pools         ${long.on.trim()}`,
+  ]);
+  rows.take({ is: "status", resource: "lb-1", text: "   waiting for \x1b[2J", at: 5000 });
+  assert.equal(
+    rows.waitLine(20_000, "idle").text,
+    "  2 running pools         for 18 s: 1/1 work; waiting for \\x1b[2J",
+  );
+  rows.finish(false, 21_000);
+  assert.deepEqual(linesAt(21_000), [
+    "  2 stopped pools         19 s",
+    "  3 not run drain         the drain of master-3",
+  ]);
+});
+
 test("names the slow queries below everything else, until they have finished", () => {
   const wait = { is: "wait", text: "waiting for master-0 (collecting facts)" } as const;
   const linesAfter = (...events: ProgressEvent[]) =>
@@ -95,20 +121,26 @@ test("fits any terminal, and keeps the running row on it", () => {
 });
 
 test("pulumi's own output is kept for every option that the display does not know", () => {
-  const isDisplayed = (words: string, environment = {}): boolean => canDisplayProgress(words.split(" "), environment);
+  const isDisplayed = (words: string, environment = {}, isTerminal = true): boolean =>
+    canDisplayProgress(words.split(" "), environment, isTerminal);
+  // Without a terminal, pulumi says that it needs --yes.
   assert.deepEqual(
-    ["up", "-s prod up -m text", "up -yf"].filter((words) => !isDisplayed(words)),
+    ["preview", "up", "up -y --non-interactive"].map((words) => isDisplayed(words, {}, false)),
+    [true, false, true],
+  );
+  assert.deepEqual(
+    ["up", "-s prod up -m text", "up -yf", "preview"].filter((words) => !isDisplayed(words)),
     [],
   );
   const others = [
-    "preview",
+    "preview --diff",
     "up --table",
     "up --diff",
     "up --json",
     "up -t urn",
     "up -f",
     "up --yes=false",
-    "up --non-interactive",
+    "refresh",
   ];
   assert.deepEqual(
     others.filter((words) => isDisplayed(words)),

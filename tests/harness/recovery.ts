@@ -69,11 +69,11 @@ export async function simulateRecovery(
       if (afterPlan) session.forget();
       const plan = await lockRecovery(session, shown);
       [run.plan, manual] = [recoveryPlanPage(plan), planCutOff(plan.input).manual];
-      const progress = await applyRecovery(session, plan, () => undefined);
+      const progress = await applyRecovery(session, plan);
       run.summary = recoverySummaryPage(plan, progress, session.archive);
       return plan;
     });
-    await inSession((session) => backUpRecovered(session, applied, () => undefined));
+    await inSession((session) => backUpRecovered(session, applied));
   } catch (error) {
     if (error instanceof RefusedCheck) run.refusals = error.errors;
     else run.error = messageOf(error);

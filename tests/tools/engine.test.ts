@@ -162,7 +162,7 @@ suite("environment", () => {
       path: "/nowhere",
       here: () => ({ bin: folder, origin: "path", version: "3.260.0" }),
     });
-    assert.ok(canDisplayProgress(["up"], env));
+    assert.ok(canDisplayProgress(["up"], env, true));
   });
 
   test("copies the dynamic provider next to a built engine, instead of adding it to PATH", async () => {

@@ -237,7 +237,6 @@ export class RunPages {
       added: newlyAdoptedMasters(change, before),
       built: newMasters(change),
       hasOnlyBackups: areOnlyBackups(this.#doneSteps.map(({ step }) => step)),
-      stepCount: this.#doneSteps.length,
       seconds: (Date.now() - this.#startedAt) / 1000,
       status: describeCurrentStatus(world, afterReturn(change)),
       degraded: describeCauses(faults),

@@ -1,6 +1,7 @@
 /** The outline of a plan: what a person must know before approving it, independent of the output format. */
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
+import { invocation } from "../../formats/text/invocation.ts";
 import { manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import {
@@ -50,6 +51,8 @@ export interface Plan extends Observation {
   readonly parts: readonly PlannedResource[];
   /** The hosts whose operation an earlier run began. */
   readonly resumed?: readonly string[];
+  /** The ids of the stored operations that this plan continues or replaces. They tell it from the same plan, made earlier. */
+  readonly follows?: readonly string[];
   readonly notes: readonly string[];
   /** The tasks that the administrator must do manually. */
   readonly left: readonly string[];
@@ -102,7 +105,6 @@ export function outlineOf(plan: Plan): Outline {
     title: parts.length === 0 ? "Nothing to do" : headline(plan, leavingNames),
     warnings:
       parts.length === 0 ? [] : [...aliveWarnings(plan, leavingNames), ...nodeWarnings(plan), ...outageWarnings(plan)],
-    standing: describeStatusAfter(world, change, leavingNames),
     parts,
     seconds: sumOf(parts, ({ seconds }) => seconds + checkSeconds) - overlapSeconds(plan),
     restoreFrom: removalIndex < 0 ? undefined : removalIndex + 1,
@@ -112,8 +114,13 @@ export function outlineOf(plan: Plan): Outline {
         ? []
         : change.settings.acknowledge,
     ...plan.heading,
+    standing: withStack(plan.heading?.standing ?? describeStatusAfter(world, change, leavingNames)),
   };
 }
+
+/** Puts the stack's name before the segments of a status line. */
+export const withStack = (status: string): string =>
+  invocation.stackName === undefined ? status : `stack ${escapeControls(invocation.stackName)} · ${status}`;
 
 /** Warns if a host that is acknowledged as gone answers. The user may have deleted the wrong entry. */
 const aliveWarnings = ({ world, change }: Plan, leavingNames: readonly string[]): string[] =>
@@ -258,9 +265,6 @@ function headline(plan: Plan, leavingNames: readonly string[]): string {
   return "Repair drift: the hosts differ from their expected state";
 }
 
-const maxNodesListed = 40;
-const maxNodeListChars = 450;
-
 /** Builds the headline for retired nodes. Nodes with a different Node name come first, as the match may be wrong. */
 function nodesHeadline(change: Change, verb: string): string[] {
   const isRenamed = (name: string): boolean => nodeNameOf(name, change) !== name;
@@ -276,9 +280,7 @@ function nodesHeadline(change: Change, verb: string): string[] {
   }
   const labels = formatHosts(names, change).split(", ");
   const items = names.map((name, at) => `${labels[at] ?? name}${isRenamed(name) ? ` (${nodeLabel(name)})` : ""}`);
-  let limit = maxNodesListed;
-  while (limit > 1 && truncatedList(items, limit).length > maxNodeListChars) limit -= 1;
-  return [`${verb} ${names.length} nodes: ${truncatedList(items, limit)}`];
+  return [`${verb} ${names.length} nodes: ${items.join(", ")}`];
 }
 
 export function outlineRows({

@@ -4,6 +4,7 @@ import { cliCommand, withPlainCommands } from "../../formats/text/own-command.ts
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { type HostReport, summarizeFollowUp } from "./follow-up.ts";
 import { labelledItems, pluralize, truncateItems, wrapHanging } from "./layout.ts";
+import { withStack } from "./outline.ts";
 
 export interface RunSummaryInput {
   readonly retired: readonly string[];
@@ -19,7 +20,6 @@ export interface RunSummaryInput {
   readonly returned?: readonly string[];
   readonly replaced?: readonly string[];
   readonly hasOnlyBackups?: boolean;
-  readonly stepCount: number;
   readonly seconds: number;
   readonly status: string;
   /** The faults of the masters, each with its fix. */
@@ -96,15 +96,15 @@ export const summaryOutput = (summary: RunSummaryInput, by: string, at: Date): S
 });
 
 export function renderRunSummary(summary: RunSummaryInput): string {
-  const { stepCount, seconds, status, troubles, backupDir, warnings } = summary;
+  const { seconds, status, troubles, backupDir, warnings } = summary;
   return [
-    `${headlineOf(summary)}: ${pluralize(stepCount, "step")} in ${formatDuration(seconds)}`,
-    ...wrapHanging(status, "  ", "  "),
+    `${headlineOf(summary)}: took ${formatDuration(seconds)}`,
+    ...wrapHanging(withStack(status), "  ", "  "),
     ...degradedLines(summary.degraded ?? []),
     ...labelledItems("problems", troubles),
     ...labelledItems("notes", summary.notes ?? []),
     ...labelledItems("warning", warnings),
-    ...dependentLines(summary.dependents ?? [], cliCommand("report")),
+    ...labelledItems("dependents", truncateItems(summary.dependents ?? [], 10, `see \`${cliCommand("report")}\``)),
     ...labelledItems("backups", backupDir === undefined ? [] : [backupDir]),
     ...labelledItems("postponed", postponedLines(summary)),
     ...labelledItems("follow-up", followUpLines(summary)),
@@ -113,10 +113,6 @@ export function renderRunSummary(summary: RunSummaryInput): string {
 
 export const degradedLines = (faults: readonly string[]): string[] =>
   labelledItems("degraded", truncateItems(faults, maxListItems, `see \`${cliCommand("doctor")}\``));
-
-/** The list is limited, because a hundred nodes may leave at once. */
-export const dependentLines = (dependents: readonly string[], commandForAll: string): string[] =>
-  labelledItems("dependents", truncateItems(dependents, 10, `see \`${commandForAll}\``));
 
 const describeHosts = (names: readonly string[], state: string): string[] =>
   names.length === 0 ? [] : [`${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${state}`];

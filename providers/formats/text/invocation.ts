@@ -7,6 +7,8 @@ export interface Invocation extends Readonly<Partial<Record<"stack" | "config-fi
   /** Whether npm finds this program from the user's folder. If not, npx would look its name up in a registry. */
   readonly isInstalled: boolean;
   readonly isSimulated: boolean;
+  /** The name of the stack, however it was chosen. */
+  readonly stackName?: string | undefined;
 }
 
 export let invocation: Invocation = { isOwnCli: false, isInstalled: true, isSimulated: false };

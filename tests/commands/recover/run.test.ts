@@ -1,6 +1,7 @@
 /** What `recover` checks before its plan, what it saves before a roll-back, and which plan it then carries out. */
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
+import { recoveryRows } from "../../../commands/recover/pages.ts";
 import {
   applyRecovery,
   backUpRecovered,
@@ -8,9 +9,11 @@ import {
   prepareRecovery,
   recoverySettings,
 } from "../../../commands/recover/run.ts";
+import { ProgressDisplay } from "../../../commands/up/display.ts";
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { RefusedCheck } from "../../../providers/engine/lifecycle/check.ts";
 import type { Probes } from "../../../providers/engine/lifecycle/probes.ts";
+import { progressFileVariable, sendProgress } from "../../../providers/engine/lifecycle/progress-events.ts";
 import { Session, type Driver } from "../../../providers/engine/lifecycle/session.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
@@ -167,27 +170,31 @@ it("the rest of a plan is accepted only for the same unfinished recovery", async
   );
 });
 
-it("the steps show their starts and their long waits, and the audit record gets their end", async (t) => {
+it("the steps send their rows to the display, and the audit record gets their end", async (t) => {
   const failure = new Error("no connection");
   const applied: string[] = [];
-  const apply: Driver["apply"] = ({ log }, step) => {
-    log("a detail");
-    log("a wait", "wait");
+  const apply: Driver["apply"] = (_context, step) => {
     applied.push(backupOf(step));
     return step.do === "verify-write" ? Promise.reject(failure) : Promise.resolve();
   };
   const { session, prepare } = await createSession(t, { driver: { apply } });
   const [plan, ended, lines] = [await prepare(), t.mock.method(session.record, "ended"), [] as string[]];
-  const log = (text: string): void => void lines.push(text.trim());
-  await backUpRecovered(session, plan, log);
-  assert.deepEqual([applied, lines.filter((text) => text === "a wait").length], [fullBackup, fullBackup.length]);
-  lines.length = 0;
+  const display = new ProgressDisplay({ write: (text: string) => lines.push(text) });
+  Object.assign(process.env, display.environment);
+  t.after(() => Reflect.deleteProperty(process.env, progressFileVariable));
+  sendProgress({ is: "plan", id: plan.id, rows: recoveryRows(plan).slice(-3) });
+  await backUpRecovered(session, plan);
+  assert.deepEqual(applied, fullBackup);
   const steps = plan.steps.filter((step) => step.do === "verify-write");
-  await assert.rejects(applyRecovery(session, { ...plan, steps }, log), failure);
-  assert.deepEqual(
-    lines.map((text) => text.replace(/:.*/, "")),
-    [`1/1 ${m0}`, "a wait"],
-  );
+  await assert.rejects(applyRecovery(session, { ...plan, steps }), failure);
+  display.finish(false);
+  assert.deepEqual(lines.join("").match(/^ +\d .{7} \w+ ?\w*/gm), [
+    "  3 running back up",
+    "  3 done    back up",
+    "  1 running start API",
+    "  1 failed  start API",
+    "  2 not run restart ",
+  ]);
   assert.deepEqual(
     ended.mock.calls.map((call) => call.arguments),
     [["recover"], ["recover", failure]],

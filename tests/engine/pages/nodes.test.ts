@@ -58,10 +58,11 @@ describe("the warning that most nodes are retired", () => {
     assert.ok(!("warnings" in planDocument(retiring(5, 10), new Date())));
   });
 
-  it("does not make the page longer than one screen", () => {
+  it("names every node, because the user approves that list", () => {
     for (const renamed of [[], workers(100)]) {
       const lines = renderPlan(retiring(100, 100, renamed), "footer").split("\n");
-      assert.ok(lines.length <= 40 && lines.every((line) => line.length <= 76), lines.join("\n"));
+      assert.ok(lines.every((line) => line.length <= 76));
+      assert.equal(lines.join(" ").match(/\bworker-\d+/g)?.length, 100);
     }
   });
 });

@@ -235,7 +235,6 @@ it("the summary at the end of a run", () => {
   const page = renderRunSummary({
     retired: ["master-3.example.com"],
     adopted: [],
-    stepCount: 42,
     seconds: 164,
     status: "3 of 3 masters ready, etcd 3 of 3 healthy, 4 of 4 nodes ready",
     troubles: ["node-1.example.com is NotReady: Kubelet stopped posting node status"],
@@ -247,7 +246,7 @@ it("the summary at the end of a run", () => {
   fits(page);
   assert.equal(
     page,
-    `master-3.example.com is retired: 42 steps in 2 min 44 s
+    `master-3.example.com is retired: took 2 min 44 s
   3 of 3 masters ready, etcd 3 of 3 healthy, 4 of 4 nodes ready
     problems      node-1.example.com is NotReady: Kubelet stopped posting
                     node status
@@ -265,7 +264,6 @@ it("the summary's follow-up has at most four lines of tasks, and points to the r
   const page = renderRunSummary({
     retired: ["master-3.example.com"],
     adopted: [],
-    stepCount: 42,
     seconds: 164,
     status: "3 of 3 masters ready, etcd 3 of 3 healthy",
     troubles: [],
@@ -279,7 +277,7 @@ it("the summary's follow-up has at most four lines of tasks, and points to the r
   });
   assert.equal(
     page,
-    `master-3.example.com is retired: 42 steps in 2 min 44 s
+    `master-3.example.com is retired: took 2 min 44 s
   3 of 3 masters ready, etcd 3 of 3 healthy
     warning       Do not start master-3.example.com on the cluster's
                     network. Its API server and controllers would run

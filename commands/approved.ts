@@ -1,8 +1,8 @@
 /** Implements `up --approved`, which applies exactly the approved plan or changes nothing. */
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { planFileVariable, refuseUnplanned } from "../providers/engine/lifecycle/approval.ts";
+import { planFileVariable, refuseUnplanned, previewedPlanSchema } from "../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../providers/engine/pages/document.ts";
 import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
@@ -38,13 +38,15 @@ export async function upApproved(
   approved: string,
   run: (environment: Readonly<Record<string, string>>) => Promise<number>,
 ): Promise<number> {
-  const document =
-    statSync(approved, { throwIfNoEntry: false })?.isFile() === true ? readPlanFile(approved) : undefined;
+  const document = /^[\w-]+$/.test(approved) && !existsSync(approved) ? undefined : readPlanFile(approved);
   return withPlanFile(async (path) => {
     const code = await run({ [approvedPlanEnvVar]: document?.plan ?? approved, [planFileVariable]: path });
     if (code === 0 && !existsSync(path)) throw refuseUnplanned();
     if (code !== 0 && document !== undefined && existsSync(path)) {
-      const differences = planDifferences(document, readPlanFile(path));
+      const current = previewedPlanSchema.parse(JSON.parse(readFileSync(path, "utf8")));
+      // For a plan that continues an operation, the refusal lists the differences, without the steps that are done.
+      const isExplained = current.approval.plan === document.plan || current.continues !== undefined;
+      const differences = isExplained ? [] : planDifferences(document, current);
       if (differences.length > 0)
         console.error(`Differences from the approved plan:\n${differences.map((line) => `  ${line}`).join("\n")}`);
     }
@@ -112,13 +114,12 @@ const withoutRevision = (title: string): string => title.replace(/ at revision \
 
 /** @throws Refusal if the file was not written by `plan --json` */
 export function readPlanFile(path: string): PlanDocument {
-  // `trim` also removes a byte order mark.
-  const text = readFileSync(path, "utf8").trim();
   try {
-    return planSchema.parse(JSON.parse(text));
+    // `trim` also removes a byte order mark.
+    return planSchema.parse(JSON.parse(readFileSync(path, "utf8").trim()));
   } catch {
     throw new Refusal("usage", {
-      summary: `${path} is not a valid plan file.`,
+      summary: `${path} ${existsSync(path) ? "is not a valid plan file" : "does not exist"}.`,
       fix: `Use a file written by \`${cliCommand("plan", "--json")}\`, and saved as UTF-8.`,
     });
   }

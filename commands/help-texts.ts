@@ -42,6 +42,9 @@ export const stackHelp = (
 });
 
 const pulumiStackHelp = { "-s, --stack <name>": "The stack to use. Defaults to the currently selected stack." };
+const tableHelp = {
+  "--table": "Show Pulumi's table of resources instead of the plan's rows. Most of Pulumi's own options do that too.",
+};
 const yesHelp = { "--yes": "Do not ask for confirmation." };
 const outputHelp = { "--output <file>": "Write to this file instead of stdout." };
 const formatHelp = {
@@ -55,21 +58,24 @@ export const pulumiCommandHelp = {
   preview: {
     what: "Show what a configuration change would do on each host",
     description: ["Runs the safety checks and prints the plan. Nothing is changed on the hosts."],
-    options: { "--diff": "Also show the file edits, the notes and a summary of the commands.", ...pulumiStackHelp },
+    options: {
+      "--diff": "Also show the file edits, the notes and a summary of the commands.",
+      ...tableHelp,
+      ...pulumiStackHelp,
+    },
     example: "--diff",
     manual: "docs/concepts/how-it-works.md",
   },
   up: {
     what: "Apply the stack configuration, or resume an interrupted run",
     description: [
-      "Shows the plan, asks for confirmation, and then changes the hosts. On a terminal, it shows the state of each row of the plan. After a failure or an interruption, run `up` again to continue.",
+      "Shows the plan, asks for confirmation, and then changes the hosts. It shows the state of each row of the plan. After a failure or an interruption, run `up` again to continue.",
     ],
     options: {
       "--approved <plan>":
-        "Apply the change only if it still matches this plan. Pass the plan's ID, or a file written by `plan --json`.",
+        "Apply the change only if it still matches this plan. Pass the plan's ID, or a file written by `plan --json`. After an interruption, the same approval lets the change finish.",
       "--diff": "Show the file edits and commands, and print a line for each step.",
-      "--table":
-        "Show Pulumi's table of resources instead of the plan's rows. Most of Pulumi's own options do that too.",
+      ...tableHelp,
       ...yesHelp,
       "-m <message>": "The message for `stack history`. Defaults to a description of the change.",
       "--suppress-outputs=false": "Print the stack outputs, which are hidden by default.",
@@ -222,6 +228,7 @@ export const ownCommandHelp = {
       "--markdown": "Print Markdown, for example for a ticket. This is the default.",
       "--json": "Print JSON. To see what each field means, use --schema.",
       "--schema": "Print the JSON Schema of the --json output, without running a preview.",
+      "--from <file>": "Print the plan in this file, which --json has written, without running a preview.",
       ...outputHelp,
       ...pulumiStackHelp,
       "--config-file <file>": "Read the stack configuration from this file.",

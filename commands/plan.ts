@@ -18,13 +18,16 @@ import { projectFolder } from "./project.ts";
 import { relevantOutput } from "./up/pulumi-output.ts";
 
 export async function planCommand(args: readonly string[]): Promise<number> {
-  const { form, output, stack, configFile } = parseCommandLine("plan", args);
+  const { form, output, from, stack, configFile } = parseCommandLine("plan", args);
   requireWritable(output);
   const previewed = [
     ...(stack === undefined ? [] : ["--stack", stack]),
     ...(configFile === undefined ? [] : ["--config-file", configFile]),
   ];
-  const text = form === "schema" ? jsonText(z.toJSONSchema(planSchema)) : planText(await previewPlan(previewed), form);
+  const text =
+    form === "schema"
+      ? jsonText(z.toJSONSchema(planSchema))
+      : planText(from === undefined ? await previewPlan(previewed) : readPlanFile(from), form);
   printOrWrite(text, output);
   return 0;
 }

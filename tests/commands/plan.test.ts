@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseApprovedOption, upApproved } from "../../commands/approved.ts";
-import { planFileVariable, refusalUnlessApproved } from "../../providers/engine/lifecycle/approval.ts";
+import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { planDocument } from "../../providers/engine/pages/document.ts";
 import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { planOf } from "../engine/pages/plan.ts";
@@ -34,10 +34,7 @@ test("--approved is removed from pulumi's arguments, and requires a preview", ()
 test("a preview that produces a different plan is refused, and the differences are shown", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "approved-"));
   const file = join(folder, "approved.json");
-  t.after(() => {
-    rmSync(folder, { recursive: true });
-    Reflect.deleteProperty(process.env, approvedPlanEnvVar);
-  });
+  t.after(() => rmSync(folder, { recursive: true }));
   const of = (acknowledge: string[]) => {
     const { world, change } = removalPlanOf(4, [3], acknowledge);
     return planDocument(planOf(world, change, mastersOf(4)), new Date());
@@ -50,14 +47,8 @@ test("a preview that produces a different plan is refused, and the differences a
   let used = "";
   const code = await upApproved(file, (environment) => {
     assert.equal(environment[approvedPlanEnvVar], approved.plan);
-    process.env[approvedPlanEnvVar] = approved.plan;
-    assert.equal(refusalUnlessApproved(approved.plan), undefined);
-    assert.match(
-      refusalUnlessApproved(other.plan)?.message ?? "",
-      new RegExp(`approved plan has the id ${approved.plan}, but the current plan has the id ${other.plan}`),
-    );
     used = environment[planFileVariable] ?? "";
-    writeFileSync(used, JSON.stringify(other));
+    writeFileSync(used, JSON.stringify({ ...other, approval: { plan: other.plan, parts: [] } }));
     return Promise.resolve(255);
   });
   assert.equal(code, 255);
@@ -66,6 +57,12 @@ test("a preview that produces a different plan is refused, and the differences a
   ]);
   assert.ok(!existsSync(used) && readFileSync(file, "utf8") !== "");
 });
+
+test("a missing plan file is refused before pulumi starts", () =>
+  assert.rejects(
+    upApproved("/nonexistent/plan.json", () => assert.fail()),
+    /plan\.json does not exist/,
+  ));
 
 test("an approved run that succeeds without making a plan is reported as failed", () =>
   assert.rejects(

@@ -198,13 +198,24 @@ const hostRecordSchema = z.object({
     .optional(),
 });
 
+/** The last plan that was applied with an approval. It lets an interrupted run be continued under that approval. */
+export const approvalSchema = z.object({
+  plan: z.string(),
+  /** The hashes of the plan's hosts, risks, steps and resulting files. */
+  parts: z.array(z.string()).readonly(),
+  /** The ids of the operations that the ledger had when the approved run began. */
+  operations: z.array(z.string()).readonly().optional(),
+});
+
 export const ledgerSchema = z.object({
+  approval: approvalSchema.optional(),
   version: z.literal([3, 4, ledgerVersion]).transform((): typeof ledgerVersion => ledgerVersion),
   hosts: z.record(z.string(), hostRecordSchema),
 });
 
-export const toStoredLedger = ({ version, hosts }: z.infer<typeof ledgerSchema>): object => ({
+export const toStoredLedger = ({ version, hosts, approval }: z.infer<typeof ledgerSchema>): object => ({
   version,
+  ...(approval && { approval }),
   hosts: mapValues(hosts, ({ operations, ...record }) => ({
     ...record,
     ...(operations && {

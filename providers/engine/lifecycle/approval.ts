@@ -1,36 +1,78 @@
 /** Refuses a run if its plan, or a file that the plan edits, has changed since the approval, or if it is partial. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import type { z } from "zod";
 import { groupBy } from "../../formats/collections.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { approvedPlanEnvVar } from "../../remote/record/origin.ts";
+import { approvedPlanEnvVar, hasApprovedPlan } from "../../remote/record/origin.ts";
+import { noDecision } from "../ledger/decision.ts";
+import { type Ledger, listOperations, isHostFinished } from "../ledger/ledger.ts";
+import { approvalSchema } from "../ledger/schema.ts";
 import { inventoryHost } from "../model/inventory.ts";
 import type { Change, World } from "../model/world.ts";
 import { type PlanDocument, planDocument, planSchema } from "../pages/document.ts";
-import { type Plan, outlineOf } from "../pages/outline.ts";
-import { planHash } from "../pages/plan-hash.ts";
+import { truncateItems } from "../pages/layout.ts";
+import type { Plan } from "../pages/outline.ts";
+import { fixedPartsOf, planId } from "../pages/plan-hash.ts";
 import { allDependenciesOf } from "./declared-resources.ts";
+import type { ResourceCall } from "./resource-call.ts";
 import type { Session } from "./session.ts";
 
 /** The environment variable with the path to which a preview writes its plan as JSON. */
 export const planFileVariable = "OPENSHIFT_MASTERS_PLAN";
 
-/** Saves the plan if that was requested, and returns its id. @throws Refusal if a different plan was approved */
-export function requireApproval(plan: Plan): string {
-  const path = process.env[planFileVariable];
-  if (path !== undefined) writeFileSync(path, JSON.stringify(planDocument(plan, new Date())), { mode: 0o600 });
-  const id = planHash(outlineOf(plan), plan.change);
-  const refusal = refusalUnlessApproved(id);
-  if (refusal !== undefined) throw refusal;
+/** What a preview writes to that file. `approval` names the plan whose approval lets this one be applied. */
+export const previewedPlanSchema = planSchema.extend({ approval: approvalSchema });
+
+/**
+ * Saves the plan if that was requested, and returns its id.
+ * @param call the last resource, or the first in a preliminary run
+ * @throws Refusal unless this plan was approved, or is the rest of the approved plan
+ */
+export function requireApproval(plan: Plan, call: ResourceCall): string {
+  const [id, path, begun] = [planId(plan), process.env[planFileVariable], begunApproval(call)];
+  if (path === undefined && !(approvedPlanEnvVar in process.env)) return id;
+  const [parts, allowed] = [fixedPartsOf(plan), new Set(begun?.parts)];
+  const excess = begun ? [...parts].flatMap(([hash, text]) => (allowed.has(hash) ? [] : text)) : [];
+  const approval = begun && excess.length === 0 ? begun : { plan: id, parts: [...parts.keys()] };
+  if (path !== undefined)
+    writeFileSync(path, JSON.stringify({ ...planDocument(plan, new Date()), approval }), { mode: 0o600 });
+  refuseUnlessApproved(approval.plan, excess);
   return id;
 }
 
-export function refusalUnlessApproved(id: string): Refusal | undefined {
+/** Returns the stored approval if this run has it too, its run has not ended, and no other operation has begun since. */
+function begunApproval({ session, kind, newOperations }: ResourceCall): Ledger["approval"] {
+  const { ledger } = session.sharedFacts.decision ?? noDecision;
+  const { approval } = ledger;
+  const open = listOperations(ledger).filter(({ operation }) => operation.state === "open");
+  // The last resource stores an operation only at the end of a run, which may have postponed the work on some hosts.
+  const unfinished = kind.endsRun
+    ? [...newOperations, ...open.filter(({ operation }) => isHostFinished(operation))]
+    : open;
+  const began = new Set(approval?.operations);
+  const isSame = [...open, ...unfinished].every(({ operation }) => began.has(operation.id));
+  return approval?.plan === process.env[approvedPlanEnvVar] && unfinished.length > 0 && isSame ? approval : undefined;
+}
+
+/** Adds the approval of this update to the ledger that its first resource stores, before any host changes. */
+export function withApproval(ledger: Ledger): Ledger {
+  if (!hasApprovedPlan()) return ledger;
+  const operations = listOperations(ledger).map(({ operation }) => operation.id);
+  return { ...ledger, approval: { ...requirePreviewedPlan().approval, operations } };
+}
+
+/** @param excess what keeps the current plan from being the rest of the approved one */
+function refuseUnlessApproved(id: string, excess: readonly string[] = []): void {
   const approvedId = process.env[approvedPlanEnvVar] ?? id;
-  if (approvedId === id) return undefined;
-  return new Refusal("not-approved", {
+  if (approvedId === id) return;
+  throw new Refusal("not-approved", {
     summary: "The current plan is not the plan that was approved.",
-    details: `The approved plan has the id ${approvedId}, but the current plan has the id ${id}.`,
+    details: [
+      `The approved plan has the id ${approvedId}, but the current plan has the id ${id}.`,
+      ...(excess.length === 0 ? [] : ["An earlier run began the approved plan, but what remains differs from it in:"]),
+      ...truncateItems(excess, 10, "see the current plan").map((text) => `- ${text}`),
+    ],
     fix: `Review the current plan with \`${pulumiCli("preview")}\`, and approve that plan if it is correct.`,
   });
 }
@@ -47,12 +89,11 @@ export const refuseUnplanned = (): Refusal =>
  * Returns the plan that the preview of this update has saved. A preview without errors proves nothing by itself,
  * because Pulumi may have skipped its checks. @throws Refusal unless that is the approved plan
  */
-export function requirePreviewedPlan(): PlanDocument {
+export function requirePreviewedPlan(): z.infer<typeof previewedPlanSchema> {
   const path = process.env[planFileVariable];
   if (path === undefined || !existsSync(path)) throw refuseUnplanned();
-  const plan = planSchema.parse(JSON.parse(readFileSync(path, "utf8")));
-  const refusal = refusalUnlessApproved(plan.plan);
-  if (refusal !== undefined) throw refusal;
+  const plan = previewedPlanSchema.parse(JSON.parse(readFileSync(path, "utf8")));
+  refuseUnlessApproved(plan.approval.plan);
   return plan;
 }
 

@@ -55,7 +55,7 @@ export class PreliminaryCall extends ResourceCall {
         heading: { title, standing: reason, goingBack: "" },
         left: [`After this run: ${next.join(" ")}`],
       };
-      await pages.showPlan(plan, requireApproval(plan), [this.label]);
+      await pages.showPlan(plan, requireApproval(plan, this), [this.label]);
     }
     return this.withInputs({ due: [title], files: plannedFileHashes(steps) });
   }

@@ -88,7 +88,7 @@ export function ledgerForResource(run: ResourceRun, olds: Inputs): Ledger {
   const hosts = mapValues(ledger.hosts, (record) =>
     filterKeys(record, (key) => key !== "lines" && (key !== "node" || record.operations?.node !== undefined)),
   );
-  return updateOperations(withField({ ...ledger, hosts }, "identity", {}), (entry) => {
+  return updateOperations(withField({ version: ledger.version, hosts }, "identity", {}), (entry) => {
     if (shouldProcess(entry, newIds.has(entry.operation.id), run)) return { state: "open" };
     return entry.operation.state === "open" ? { state: "waiting" } : undefined;
   });

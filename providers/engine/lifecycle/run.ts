@@ -14,7 +14,8 @@ import { type Outputs, withoutHosts } from "../model/inputs.ts";
 import { afterReturn } from "../model/returns.ts";
 import type { StepRecord } from "../model/step.ts";
 import type { Observation } from "../model/world.ts";
-import { outdatedApprovalRefusals, requireApproval } from "./approval.ts";
+import type { Plan } from "../pages/outline.ts";
+import { outdatedApprovalRefusals, requireApproval, withApproval } from "./approval.ts";
 import { type PreparedCheck, RefusedCheck, followDecision, planResource } from "./check.ts";
 import { resourceDependencies } from "./declared-resources.ts";
 import { hasChanges } from "./diff.ts";
@@ -93,7 +94,8 @@ async function decideAndCheck(call: ResourceCall): Promise<ResourceCall> {
   const planSteps = () => decision.preliminary?.plan(world, change) ?? session.chain.planAll(world, change);
   const bound = usesSavedPlan(session) ? call.withInputs(await bindSavedPlan(call, planSteps(), change)) : call;
   if (decision.preliminary) return new PreliminaryCall(bound, decision.preliminary).check({ world, change });
-  const ledger = withRecordedNames(kind.recordObserved?.(world, change, decision) ?? decision.ledger, change);
+  const observed = withRecordedNames(kind.recordObserved?.(world, change, decision) ?? decision.ledger, change);
+  const ledger = session.pages.isPreview ? observed : withApproval(observed);
   share(call, { ...decision, ledger });
   return planResource({ world, change, ledger, call: bound.withInputs(ledgerInput(ledger)) });
 }
@@ -153,19 +155,23 @@ async function finishChecks({ call: given, world, change, ledger }: PreparedChec
   if (!pages.isPreview && !hasChanges(call)) await summarize(call, ledger, []).then(() => call.session.endRun());
   if (pages.isPreview && pages.log.hasEngine) {
     const labels = [...resourceDependencies(chain, settings).keys()];
-    const resumed = resumedHosts(call.session.sharedFacts.decision ?? noDecision);
-    const plan = { ...(await pages.wholePlan(world, change, previousHosts(call), labels)), resumed };
-    await pages.showPlan(plan, requireApproval(plan), labels);
+    const earlier = earlierOperations(call.session.sharedFacts.decision ?? noDecision);
+    const plan = { ...(await pages.wholePlan(world, change, previousHosts(call), labels)), ...earlier };
+    await pages.showPlan(plan, requireApproval(plan, call), labels);
   }
   return call;
 }
 
-/** Returns the hosts whose operation an earlier run began. */
-function resumedHosts({ ledger, oldLedger }: Decision): string[] {
-  const oldIds = new Set(listOperations(oldLedger).map(({ operation }) => operation.id));
-  return listOperations(ledger).flatMap(({ name, operation: { id, state } }) =>
-    state === "open" && oldIds.has(id) ? [name] : [],
-  );
+/** Finds the stored operations of the hosts that this run works on. */
+function earlierOperations({ ledger, oldLedger }: Decision): Pick<Plan, "resumed" | "follows"> {
+  const pairs = listOperations(ledger).flatMap(({ name, role, operation: { id, state } }) => {
+    const oldId = oldLedger.hosts[name]?.operations?.[role]?.id;
+    return state === "open" && oldId !== undefined ? { name, oldId, isSame: id === oldId } : [];
+  });
+  return {
+    resumed: pairs.flatMap(({ name, isSame }) => (isSame ? name : [])),
+    follows: pairs.map(({ oldId }) => oldId),
+  };
 }
 
 /** Checks whether a host is being returned, rejoined or adopted. That may start services, so its end is recorded. */

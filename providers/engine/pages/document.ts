@@ -4,6 +4,7 @@ import { apiPod, controllersPod } from "../../cluster/paths.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
+import { invocation } from "../../formats/text/invocation.ts";
 import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { onlyLeavingAs } from "../model/change-edits.ts";
 import {
@@ -21,7 +22,7 @@ import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
 import type { Step } from "../model/step.ts";
 import { isAcknowledgedGone } from "../model/world.ts";
 import { type Plan, dependentsInChange, goneMasterWarnings, newlyLeavingHosts, outlineOf } from "./outline.ts";
-import { planHash } from "./plan-hash.ts";
+import { planId } from "./plan-hash.ts";
 import { stepDocument } from "./steps.ts";
 
 const textSchema = z.string();
@@ -59,6 +60,7 @@ export const planSchema = z
   .object({
     format: z.literal(1),
     plan: textSchema.describe("The plan's id. It changes only if the plan's files, commands or hosts change"),
+    stack: textSchema.optional(),
     made: textSchema.describe("When the plan was made, in ISO 8601"),
     title: textSchema,
     continues: textSchema.optional().describe("Set if an earlier run began the change. It says what is already done"),
@@ -102,13 +104,13 @@ export function formatUndoHint({ goingBack }: PlanDocument): string {
 }
 
 export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
-  const outline = outlineOf(plan);
-  const { title, warnings, standing, parts, seconds, restoreFrom, goingBack, accepted } = outline;
+  const { title, warnings, standing, parts, seconds, restoreFrom, goingBack, accepted } = outlineOf(plan);
   const [continues] = doneSoFar(plan);
   const escapeMessages = (messages: readonly string[]): string[] => messages.map(escapeAsOneLine);
   return {
     format: 1,
-    plan: planHash(outline, plan.change),
+    plan: planId(plan),
+    ...(invocation.stackName !== undefined && { stack: invocation.stackName }),
     made: createdAt.toISOString(),
     title,
     ...(continues !== undefined && { continues }),

@@ -1,11 +1,13 @@
 /** Computes the hash that identifies a plan when the user approves it. No wording is part of it. */
 import { sortedKeysJson } from "../../formats/collections.ts";
 import { addressesOf } from "../../formats/roles.ts";
+import { declaredHosts } from "../../formats/settings.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { adoptedMasters, leavingHosts, leavingNodes, rejoiningMasters, returningHosts } from "../model/change-hosts.ts";
+import type { Step } from "../model/step.ts";
 import type { Change } from "../model/world.ts";
-import type { Outline, OutlineRow } from "./outline.ts";
-import { editsOfStep } from "./steps.ts";
+import { type Outline, type OutlineRow, type Plan, outlineOf } from "./outline.ts";
+import { editsOfStep, stepLabel } from "./steps.ts";
 
 /** The fields of a step that say what it acts on. Facts that vary between runs, such as etcd's revision, are not listed. */
 const subjectFields = [
@@ -22,12 +24,45 @@ export function planHash(
   { parts, accepted }: Pick<Outline, "accepted"> & { readonly parts: readonly HashedPart[] },
   change: Change,
 ): string {
-  const { directory, archive, keep, encrypt, rehearsal, drill, programs } = change.settings.backup;
-  const backupSettings = [directory, archive, keep, encrypt !== undefined, rehearsal, drill, programs];
   const hosts = [leavingHosts(change), returningHosts(change), leavingNodes(change)].map(addressesOf);
   const joining = [rejoiningMasters(change), adoptedMasters(change)];
-  const hash = sha256Hex(sortedKeysJson([hosts, joining, accepted, backupSettings, parts.map(hashInputOf)]));
+  const hash = hashOf([hosts, joining, accepted, backupSettings(change), parts.map(hashInputOf)]);
   return [0, 4, 8].map((offset) => hash.slice(offset, offset + 4)).join("-");
+}
+
+/** A path in the project counts from its folder, because a plan is made in one checkout and applied in another. */
+const hashOf = (value: unknown): string => sha256Hex(sortedKeysJson(value).replaceAll(`${process.cwd()}/`, "./"));
+
+export function planId(plan: Plan): string {
+  const { parts, accepted } = outlineOf(plan);
+  return planHash({ parts, accepted: [...accepted, ...(plan.follows ?? [])] }, plan.change);
+}
+
+function backupSettings({ settings }: Change): unknown[] {
+  const { directory, archive, keep, encrypt, rehearsal, drill, programs } = settings.backup;
+  return [directory, archive, keep, encrypt !== undefined, rehearsal, drill, programs];
+}
+
+/** These steps are repeated, depend on pods and leaders, or start what an interrupted run had stopped. */
+const varyingSteps: readonly Step["do"][] = ["backup", "snapshot", "drill", "prune", "start-member"];
+
+/** Returns a hash and a description of everything in a plan that must not change while its operation is continued. */
+export function fixedPartsOf({ parts, change }: Plan): Map<string, string> {
+  const { settings } = change;
+  const steps = parts.flatMap((part) => part.steps);
+  const entries: (readonly [unknown, string])[] = [
+    [[declaredHosts(settings), Object.keys(settings.loadBalancers).sort()], "the declared hosts"],
+    [settings.acknowledge.toSorted(), "the acknowledged risks"],
+    [backupSettings(change), "the backup settings"],
+    ...steps.flatMap((step) => [
+      ...(varyingSteps.includes(step.do) ? [] : [[[step.host, step.do], stepLabel(step)] as const]),
+      ...editsOfStep(step).map(
+        ({ before: { path }, after }) =>
+          [[step.host, path, sha256Hex(after)], `${step.host}: the new content of ${path}`] as const,
+      ),
+    ]),
+  ];
+  return new Map(entries.map(([key, text]) => [hashOf(key).slice(0, 16), text]));
 }
 
 function hashInputOf({ steps, open }: HashedPart): object {

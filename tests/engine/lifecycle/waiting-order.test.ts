@@ -1,12 +1,13 @@
 /** Tests the dependencies between resources, and that the order of parallel resources does not affect the result. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { refuseSkippedResources, requireApproval } from "../../../providers/engine/lifecycle/approval.ts";
+import { refuseSkippedResources } from "../../../providers/engine/lifecycle/approval.ts";
 import { declaredResources, resourceDependencies } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { resourceLabel } from "../../../providers/engine/model/inputs.ts";
 import { balancerBatches } from "../../../providers/engine/model/schedule.ts";
+import { planId } from "../../../providers/engine/pages/plan-hash.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import type { Settings } from "../../../providers/formats/settings.ts";
 import { resourceChain, retirementChain } from "../../../providers/resources/chain.ts";
@@ -141,7 +142,7 @@ it("the plan, its details and its hash do not depend on the order in which the r
     }
     const labels = [...resourceDependencies(retirementChain, change.settings).keys()];
     const plan = await pages.wholePlan(world, change, mastersOf(4), labels);
-    await pages.showPlan(plan, requireApproval(plan), labels);
+    await pages.showPlan(plan, planId(plan), labels);
     return shown;
   }
   const inOrder = await pageAfter(resources);

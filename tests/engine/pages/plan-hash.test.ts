@@ -47,3 +47,12 @@ test("other backup settings need a new approval", () => {
     assert.notEqual(planHash(outline, { ...change, settings }), approvedHash, JSON.stringify(backup));
   }
 });
+
+test("a plan has the same id in another checkout of the project", (t) => {
+  const hashIn = (folder: string, path: string): string => {
+    t.mock.method(process, "cwd", () => folder);
+    return hashWith((step) => ({ ...step, commands: [`edit ${path}`] }));
+  };
+  assert.equal(hashIn("/builds/1", "/builds/1/hosts"), hashIn("/home/alice", "/home/alice/hosts"));
+  assert.notEqual(hashIn("/builds/1", "/builds/10/hosts"), hashIn("/builds/2", "/builds/20/hosts"));
+});

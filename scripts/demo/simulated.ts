@@ -14,7 +14,6 @@ import { Failed } from "../../tools/command.ts";
 import { hasEngine, pulumiProgram } from "../../tools/engine.ts";
 import { setupAnnouncement, setupParts } from "../../tools/first-run.ts";
 import { showProgress } from "../../tools/progress.ts";
-import { extractMessages } from "./pulumi-output.ts";
 import { print, printTitle } from "./screen.ts";
 
 const folder = join(programRoot, ".demo");
@@ -59,7 +58,7 @@ async function runInDemo(args: readonly string[], outcome: Outcome = "succeeds")
 async function play(args: readonly string[], outcome?: Outcome): Promise<string> {
   print(`$ ${typed(args)}\n`);
   const [stdout, stderr] = await runInDemo(args, outcome);
-  const page = isOwnCommand(args[0] ?? "") ? stdout.replaceAll(/^(?=.)/gm, "    ") : extractMessages(stdout + stderr);
+  const page = stdout.replaceAll(/^(?=.)/gm, "    ");
   if (outcome === "is killed") print("    Killed\n");
   else if (page !== "") print(`${page.trimEnd()}\n`);
   return stdout + stderr;

@@ -496,7 +496,7 @@ test("… and showed each step once, followed by a summary and the manual follow
   const lines = page.split("\n").map((line) => line.trim());
   // The command for the details has a line of its own, because of its options.
   assert.ok(lines.length <= 25, page);
-  assert.match(lines[0] ?? "", /^master-3\.example\.com, master-4\.example\.com are retired: took \d+ min \d+ s$/);
+  assert.match(lines[0] ?? "", /^master-3\.example\.com, master-4\.example\.com are retired: stack \S+ · took \d+ min \d+ s$/);
   assert.equal(lines[1], "3 of 3 masters ready, 3 of 3 etcd members healthy, 3 of 3 nodes ready");
   const all = lines.join(" ");
   for (const part of [

@@ -37,7 +37,7 @@ export async function assertMigrationToPackage(stack: TestStack): Promise<void> 
     runInFolder(where, "npx", "openshift-masters", ...words, "--stack", stack.name);
   const message = await shellIn(where).typed("npx openshift-masters migrate --stack prod", { prod: stack.name });
   const [, kept = ""] = /stack import --file ([^\s`]+)/.exec(message) ?? [];
-  assert.match(await run("preview"), / 20 unchanged/);
+  assert.match(await run("preview", "--table"), / 20 unchanged/);
   assert.match(await run("migrate"), /Nothing to migrate/);
   await run("stack", "import", "--file", kept);
   const back = await stack.preview();

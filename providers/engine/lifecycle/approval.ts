@@ -6,7 +6,7 @@ import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { approvedPlanEnvVar, hasApprovedPlan } from "../../remote/record/origin.ts";
 import { noDecision } from "../ledger/decision.ts";
-import { type Ledger, listOperations, isHostFinished } from "../ledger/ledger.ts";
+import { type Ledger, listOperations } from "../ledger/ledger.ts";
 import { approvalSchema } from "../ledger/schema.ts";
 import { inventoryHost } from "../model/inventory.ts";
 import type { Change, World } from "../model/world.ts";
@@ -46,10 +46,8 @@ function begunApproval({ session, kind, newOperations }: ResourceCall): Ledger["
   const { ledger } = session.sharedFacts.decision ?? noDecision;
   const { approval } = ledger;
   const open = listOperations(ledger).filter(({ operation }) => operation.state === "open");
-  // The last resource stores an operation only at the end of a run, which may have postponed the work on some hosts.
-  const unfinished = kind.endsRun
-    ? [...newOperations, ...open.filter(({ operation }) => isHostFinished(operation))]
-    : open;
+  // The last resource stores an operation only when a run has reached its end.
+  const unfinished = kind.endsRun ? newOperations : open;
   const began = new Set(approval?.operations);
   const isSame = [...open, ...unfinished].every(({ operation }) => began.has(operation.id));
   return approval?.plan === process.env[approvedPlanEnvVar] && unfinished.length > 0 && isSame ? approval : undefined;

@@ -1,4 +1,5 @@
 /** Computes the hash that identifies a plan when the user approves it. No wording is part of it. */
+import { etcdPod } from "../../cluster/paths.ts";
 import { sortedKeysJson } from "../../formats/collections.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { declaredHosts } from "../../formats/settings.ts";
@@ -43,8 +44,18 @@ function backupSettings({ settings }: Change): unknown[] {
   return [directory, archive, keep, encrypt !== undefined, rehearsal, drill, programs];
 }
 
-/** These steps are repeated, depend on pods and leaders, or start what an interrupted run had stopped. */
-const varyingSteps: readonly Step["do"][] = ["backup", "snapshot", "drill", "prune", "start-member"];
+/** These steps are repeated, depend on pods and leaders, or put back what an interrupted step had stopped. */
+const varyingSteps: readonly Step["do"][] = [
+  ...(["backup", "snapshot", "drill", "prune", "drain", "drain-node", "delete-finished", "move-leader"] as const),
+  ...(["start-member", "put-back", "balance"] as const),
+];
+
+/** The leader's etcd is stopped by a step of its own, and an interrupted join begins again by stopping etcd. */
+function actionOf(step: Step): string {
+  const action = "manifest" in step ? `${step.do} ${step.manifest}` : step.do;
+  const etcdStops = ["stop-leader", "stop-etcd-service", `disable-manifest ${etcdPod.manifest}`, "join-member"];
+  return etcdStops.includes(action) ? "stop etcd" : action;
+}
 
 /** Returns a hash and a description of everything in a plan that must not change while its operation is continued. */
 export function fixedPartsOf({ parts, change }: Plan): Map<string, string> {
@@ -55,7 +66,7 @@ export function fixedPartsOf({ parts, change }: Plan): Map<string, string> {
     [settings.acknowledge.toSorted(), "the acknowledged risks"],
     [backupSettings(change), "the backup settings"],
     ...steps.flatMap((step) => [
-      ...(varyingSteps.includes(step.do) ? [] : [[[step.host, step.do], stepLabel(step)] as const]),
+      ...(varyingSteps.includes(step.do) ? [] : [[[step.host, actionOf(step)], stepLabel(step)] as const]),
       ...editsOfStep(step).map(
         ({ before: { path }, after }) =>
           [[step.host, path, sha256Hex(after)], `${step.host}: the new content of ${path}`] as const,

@@ -98,8 +98,8 @@ export const summaryOutput = (summary: RunSummaryInput, by: string, at: Date): S
 export function renderRunSummary(summary: RunSummaryInput): string {
   const { seconds, status, troubles, backupDir, warnings } = summary;
   return [
-    `${headlineOf(summary)}: took ${formatDuration(seconds)}`,
-    ...wrapHanging(withStack(status), "  ", "  "),
+    `${headlineOf(summary)}: ${withStack(`took ${formatDuration(seconds)}`)}`,
+    ...wrapHanging(status, "  ", "  "),
     ...degradedLines(summary.degraded ?? []),
     ...labelledItems("problems", troubles),
     ...labelledItems("notes", summary.notes ?? []),

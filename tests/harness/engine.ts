@@ -63,6 +63,8 @@ export interface PassResult {
   readonly updated: readonly string[];
   /** The steps that were planned for the updated resources. */
   readonly planned: readonly Step[];
+  /** The visible inputs that each updated resource loses and gains, as in `pulumi preview --diff`. */
+  readonly diffs: Readonly<Record<string, readonly string[]>>;
 }
 
 type Provider = Required<pulumi.dynamic.ResourceProvider<Inputs, Outputs>>;
@@ -71,6 +73,11 @@ type Provider = Required<pulumi.dynamic.ResourceProvider<Inputs, Outputs>>;
 const viaJson = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;
 
 const labelOf = ({ kind, inputs }: DeclaredResource<ResourceKind>): string => resourceLabel(kind, inputs);
+
+const linesOnlyIn = (sign: string, inputs: Inputs = {}, others: Inputs = {}): string[] =>
+  Object.entries(inputs).flatMap(([key, value]) =>
+    key.startsWith("__") || key in others ? [] : `${sign} ${key}${typeof value === "string" ? `: ${value}` : ""}`,
+  );
 
 function openSession(
   settings: Settings,
@@ -113,6 +120,7 @@ function groupIntoWaves(settings: Settings): DeclaredResource<ResourceKind>[][] 
 class Pass {
   readonly resources: Record<string, ResourceState>;
   readonly updated: string[] = [];
+  readonly diffs: Record<string, string[]> = {};
   refusal = "";
   error = "";
   readonly #session: Session;
@@ -146,6 +154,7 @@ class Pass {
       return;
     }
     this.updated.push(label);
+    this.diffs[label] = [...linesOnlyIn("-", stored?.inputs, inputs), ...linesOnlyIn("+", inputs, stored?.inputs)];
     if (!isPreview) await this.#update(provider, label, inputs);
   }
 
@@ -193,6 +202,7 @@ export async function runPass(
     reasons: pages.refusals,
     error: options.isKilled() ? "" : pass.error,
     updated: pass.updated,
+    diffs: pass.diffs,
     planned: pass.updated.flatMap((label) => pages.plans.get(label) ?? []),
   };
 }

@@ -5,7 +5,6 @@ import { checkRetiredHosts } from "../../commands/report.ts";
 import { retirementsInState } from "../../commands/stack-state.ts";
 import { surveyCluster } from "../../providers/actions/recovery/collect.ts";
 import type { RecoverySurvey } from "../../providers/actions/recovery/survey.ts";
-import type { StoredRetirements } from "../../providers/checks/follow-up/collect.ts";
 import type { FollowUpReport } from "../../providers/checks/follow-up/report.ts";
 import type { Probes } from "../../providers/engine/lifecycle/probes.ts";
 import { Session } from "../../providers/engine/lifecycle/session.ts";
@@ -51,7 +50,7 @@ export interface UpOptions extends Pick<PassOptions, "atDeletion"> {
   readonly probes?: ((simulated: Probes) => Partial<Probes>) | undefined;
 }
 
-export interface Run extends Pick<PassResult, "notes" | "refusal" | "reasons" | "error" | "updated"> {
+export interface Run extends Pick<PassResult, "notes" | "refusal" | "reasons" | "error" | "updated" | "diffs"> {
   /** `plan` is the output of the preview, and `summary` is the final output of `up`. */
   readonly plan: string;
   readonly summary: string;
@@ -68,6 +67,7 @@ export interface Run extends Pick<PassResult, "notes" | "refusal" | "reasons" | 
 }
 
 const notRun = {
+  diffs: {},
   plan: "",
   summary: "",
   steps: [],
@@ -98,9 +98,9 @@ function unplannedSteps(steps: readonly Step[], preview: readonly Step[]): Viola
 }
 
 /** Reads the state as the `report` command reads the output of `pulumi stack export`. */
-export function storedRetirementsOf(state: StackState): StoredRetirements {
+export function storedRetirementsOf(state: StackState): ReturnType<typeof retirementsInState> {
   const resources = Object.entries(state.resources).map(([label, resource]) => ({
-    type: `pulumi-nodejs:dynamic/openshift:${label}`,
+    type: `pulumi-nodejs:dynamic/openshift:${label.replace(/ .*/, "")}`,
     ...resource,
   }));
   return retirementsInState(JSON.stringify({ deployment: { resources } }));
@@ -273,6 +273,7 @@ export class Stack {
     return {
       ...done,
       plan: preview?.page ?? "",
+      diffs: (preview ?? done).diffs,
       summary: done.page,
       steps,
       actions: steps.filter(changesCluster).map(describeStep),

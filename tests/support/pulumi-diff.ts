@@ -14,30 +14,34 @@ export function resourceDiffs(output: string): Record<string, string> {
 /** Asserts on every diff of a retirement of masters that hold no CA. `others` are the other resources to update. */
 export function assertRetirementDiffs(output: string, host: string, others: readonly string[] = []): void {
   const diffs = resourceDiffs(output);
-  const pool = (name: string) => `${name}: remove .*${host}.* from the pools`;
+  // The line about a resource's work has no value in a saved plan.
+  const line = (key: string, text: string): string =>
+    `^ +\\+ step ${key} *: (?:\\[unknown\\]|".*(?:${text}|listed in the plan).*")$`;
+  const removed = (what: string): string => `^(?: +- ${what} \\S+ \\(.+\\) *: \\{\\}\\n?)+$`;
   const expected = {
     preflight: `^ +- ${host}\\.example\\.com: `,
-    backup: "back up: \\d masters",
-    snapshot: "back up etcd: snapshot on master-\\d",
-    controllers: `stop the controllers.*${host}|${host}.*stop the controllers`,
-    "lb-0.example.com": pool("lb-0"),
-    "lb-1.example.com": pool("lb-1"),
-    drain: `drain: .*${host}`,
-    "static-pods": `stop the API server.*${host}|${host}.*stop the API server`,
-    etcd: `etcd: remove member .*[0-9a-f]{8,16} \\(${host}\\)`,
-    "master-config": "restart API: master-\\d",
-    flannel: "update etcd endpoints",
-    endpoints: "kubernetes service",
-    nodes: `node: .*${host}.*delete the Node`,
-    inventory: `remove .*${host}.* from every group`,
-    report: "check cluster health",
+    backup: line("back up", "\\d masters"),
+    snapshot: line("back up etcd", "snapshot on master-\\d"),
+    controllers: line("controllers", host),
+    "lb-0.example.com": removed("server"),
+    "lb-1.example.com": removed("server"),
+    drain: line("drain", host),
+    "static-pods": line("stop API", host),
+    etcd: removed("member"),
+    "master-config": line("restart API", "master-\\d"),
+    flannel: line("flannel", "update etcd endpoints"),
+    endpoints: line("endpoints", "kubernetes service"),
+    nodes: line("node", "delete the Node"),
+    inventory: removed("host"),
+    report: line("verify", "check cluster health"),
   };
   assert.deepEqual(Object.keys(diffs).sort(), [...Object.keys(expected), ...others].sort());
   for (const [name, pattern] of Object.entries(expected)) {
     const diff = diffs[name] ?? "";
-    assert.match(diff, new RegExp(pattern, "m"), name);
-    assert.ok(diff.split("\n").length <= 8, diff);
-    if (name !== "preflight") assert.doesNotMatch(diff, /^ +- /m, "a diff shows an old value");
+    assert.match(diff, new RegExp(pattern), name);
+    if (pattern.includes("- ")) assert.ok(diff.includes(` ${host}.example.com`), diff);
+    assert.doesNotMatch(diff, /\.\.\."/, "Pulumi has cut off a value");
   }
+  assert.doesNotMatch(output, /^ {2}[-+] \w+ *: /m, "an input has replaced an output of the stack");
   assert.doesNotMatch(output, /\(refresh\)\n.*\n.*\n +--outputs:--/, "the refresh shows old outputs");
 }

@@ -21,7 +21,7 @@ import type { ResourceKind } from "./resource-definition.ts";
 import { lifecycleOf } from "./run.ts";
 import { usesSavedPlan, varyingInputs } from "./saved-plan.ts";
 import { type Chain, type Driver, Session } from "./session.ts";
-import { shownInputs } from "./shown-inputs.ts";
+import { isDeclaredHost, shownInputs } from "./shown-inputs.ts";
 
 const pulumiProperties = ["__provider", "__defaults"];
 
@@ -33,7 +33,7 @@ export function unhideProperties(properties: Properties): Properties {
   const entries = Object.entries(properties);
   const isHidden = (key: string): boolean => key.startsWith("__") && !pulumiProperties.includes(key);
   return Object.fromEntries([
-    ...entries.filter(([key]) => !isHidden(key)),
+    ...entries.filter(([key]) => !isHidden(key) && !isDeclaredHost(key)),
     ...entries.filter(([key]) => isHidden(key)).map(([key, value]) => [key.slice(2), value] as const),
   ]);
 }
@@ -101,8 +101,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): Dyna
         const isSaved = preview === true && usesSavedPlan(call.session);
         const inputs = { ...checked.news, ...(isSaved && varyingInputs) };
         const stored = hasChanges(checked) ? hideUnlessStored(inputs, olds) : hidden(inputs);
-        const isShown = preview === true && call.session.pages.log.hasEngine;
-        return { inputs: { ...stored, ...(isShown && escapeForPulumi(await shownInputs(checked))) } };
+        return { inputs: { ...stored, ...escapeForPulumi(await shownInputs(checked, olds)) } };
       } catch (error) {
         if (!(error instanceof Refusal || error instanceof RefusedCheck)) throw error;
         return failure("", refusalPage(call, error instanceof Refusal ? [error] : error.errors));

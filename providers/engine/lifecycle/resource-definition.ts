@@ -17,6 +17,8 @@ import type { Session, StepActions } from "./session.ts";
 export interface ResourceDefinition<I = object, O = object> extends ResourceDeclaration<I>, DeclaredPlans {
   /** The names of the inputs that cause an update when they change. The list of hosts always does. */
   readonly updateOn?: readonly string[];
+  /** Lists entries such as `member <host>`, which Pulumi's diff shows with `-` or `+`. They never cause an update. */
+  declares?(settings: Settings): string[];
   /** The names of the resource's own outputs. The inputs and `record`, which every resource has, are not listed. */
   readonly outputs?: readonly string[];
   /** Set if the resource has no work for a retired node once its Node object is gone. */

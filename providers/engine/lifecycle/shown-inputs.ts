@@ -1,67 +1,44 @@
-/**
- * The inputs that show a resource's part of the change in Pulumi's diff. Only a preview has them. They are never stored,
- * so a diff never begins with what an earlier run did.
- */
-import { groupBy } from "../../formats/collections.ts";
-import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
-import { hasOperation } from "../model/change-hosts.ts";
+/** The inputs that exist only for Pulumi's diff: the hosts that a resource declares, or else one line about its work. */
+import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import type { Inputs } from "../model/inputs.ts";
-import { planRestoreStages } from "../model/resource-plans.ts";
-import type { Step } from "../model/step.ts";
-import type { Change } from "../model/world.ts";
-import { truncateItems } from "../pages/layout.ts";
-import { formatStepHosts, outlineRows } from "../pages/outline.ts";
-import { stepLabel } from "../pages/steps.ts";
+import { pluralize } from "../pages/layout.ts";
+import { outlineRows } from "../pages/outline.ts";
 import type { ResourceCall } from "./resource-call.ts";
 import { storedLedger } from "./resource-ledger.ts";
 import { unknownValue, usesSavedPlan } from "./saved-plan.ts";
 
-const maxLines = 6;
-const restoreRow = "restore, done by MasterReturn";
+/** Pulumi cuts off a longer value. */
+const maxBytes = 150;
 
-/** A step that is repeated on several hosts is listed once. */
-function describeSteps(steps: readonly Step[], change: Change): string[] {
-  const lines = [...groupBy(steps, ({ title }) => title)].map(([title, same]) =>
-    escapeAsOneLine(`on ${truncatedList(formatStepHosts(same, change).split(", "), 5)}: ${title}`),
-  );
-  return truncateItems(lines, maxLines, "see the plan");
-}
-
-/** Describes the steps of a restore that concern this resource. The resource that plans all stages runs them. */
-async function partOfRestore(call: ResourceCall): Promise<Record<string, string[]>> {
-  const { kind, session, news } = call;
-  const stages = Object.keys(kind.restores ?? {});
-  if (stages.length === 0 || stages.includes("host")) return {};
-  const { world, change } = await call.observe(storedLedger(kind, news), ["returnFacts", "hostsRestore"]);
-  const own = planRestoreStages(world, change, [kind]).map(stepLabel);
-  const steps = planRestoreStages(world, change, session.chain.plans)
-    .filter((step) => step.do in (kind.actions ?? {}) || own.includes(stepLabel(step)))
-    .filter(({ host }) => (news["loadBalancer"] ?? host) === host);
-  return steps.length === 0 ? {} : { [restoreRow]: describeSteps(steps, change) };
-}
-
-export async function shownInputs(call: ResourceCall): Promise<Inputs> {
+async function describeWork(call: ResourceCall): Promise<[key: string, text: string] | undefined> {
   const planned = call.session.pages.planOf(call.label);
-  if (planned === undefined) return {};
-  const { world, change } = await call.observe(storedLedger(call.kind, call.news));
-  const parts = [{ ...planned, open: [] }];
-  const rows = hasOperation(change, "return") ? await partOfRestore(call) : {};
-  // Pulumi sorts the inputs by name, so several rows are numbered.
-  outlineRows({ world, change, parts, secondsOf: () => 0 }).forEach(({ brief, steps }, at, all) => {
-    const number = all.length > 1 ? `${String(at + 1).padStart(String(all.length).length)}. ` : "";
-    rows[escapeAsOneLine(`${number}${brief.what}: ${brief.on}`)] = describeSteps(steps, change);
-  });
+  if (planned === undefined) return undefined;
+  const observed = await call.observe(storedLedger(call.kind, call.news));
+  const [row, next] = outlineRows({ ...observed, parts: [{ ...planned, open: [] }], secondsOf: () => 0 });
   // Pulumi shows this only if it updates the resource. Preflight's own inputs already show the change.
-  if (Object.keys(rows).length === 0 && call.kind.checkChange === undefined)
-    rows["state only"] = ["store new outputs and settings; no host is changed"];
-  if (!usesSavedPlan(call.session)) return rows;
-  // `up --plan` may omit an input only if its saved value is unknown, so the name must say everything.
-  return Object.fromEntries(
-    Object.entries(rows).flatMap(([row, lines], _at, all) =>
-      (row === restoreRow || (lines.length === 1 && all.length === 1) ? lines : [row]).map((name) => [
-        name,
-        unknownValue,
-      ]),
-    ),
-  );
+  if (row === undefined) return call.kind.checkChange ? undefined : ["state only", "no steps of its own"];
+  const text = escapeAsOneLine(row.brief.on);
+  const count = `${pluralize(planned.steps.length, "step")}, listed in the plan`;
+  // In a preview, an input replaces the output of the same name, such as `etcd`. So the key has a prefix.
+  return next ? ["steps", count] : [`step ${row.brief.what}`, Buffer.byteLength(text) > maxBytes ? count : text];
+}
+
+/** No other stored property has a space in its name. */
+export const isDeclaredHost = (key: string): boolean => key.includes(" ");
+
+/**
+ * Each declared host is an input of its own. Its value is empty, because Pulumi then omits the unchanged ones. The line
+ * about the work is never stored, so a diff never begins with what an earlier run did.
+ * @param olds the stored inputs, which have no hosts until the first `up` after an upgrade
+ */
+export async function shownInputs(call: ResourceCall, olds: Inputs): Promise<Inputs> {
+  const { pages, settings } = call.session;
+  const [before, hosts] = [Object.keys(olds).filter(isDeclaredHost), call.kind.declares?.(settings) ?? []];
+  const showsChange = before.length > 0 && before.toSorted().join() !== hosts.toSorted().join();
+  const line = pages.isPreview && pages.log.hasEngine && !showsChange ? await describeWork(call) : undefined;
+  return {
+    ...Object.fromEntries(hosts.map((host) => [host, {}])),
+    // `up --plan` may omit an input only if its saved value is unknown.
+    ...(line && { [line[0]]: usesSavedPlan(call.session) ? unknownValue : line[1] }),
+  };
 }

@@ -6,6 +6,7 @@ import { editNeed, writeNeeds } from "../../engine/model/need.ts";
 import { everyRole } from "../../engine/model/nodes.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { inventoryGroups } from "../../formats/inventory/files.ts";
+import { declaredHosts } from "../../formats/settings.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { commitInventory, moveHostVars, replaceInventoryFile, restoreHostVars } from "./apply.ts";
 
@@ -14,6 +15,10 @@ export const ansibleInventory = {
   name: "inventory",
   /** `path` is a file or a folder. If it is empty, Ansible's default inventory is used. */
   inputs: ({ inventory: { path = "" } }) => ({ path }),
+  declares: (settings) =>
+    Object.entries(declaredHosts({ ...settings, loadBalancers: {} })).map(
+      ([name, { roles }]) => `host ${name} (${roles.join(", ")})`,
+    ),
   outputs: ["inventory"],
   list: "masters",
   roles: everyRole,

@@ -24,6 +24,8 @@ import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { bracketIpv6 } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
+import { withRole } from "../../formats/roles.ts";
+import { declaredHosts } from "../../formats/settings.ts";
 import { joinMember } from "./apply-join.ts";
 import { findRemovalProblem, planEtcdConfEdits, planEtcdConfReturn, planMembership } from "./plan.ts";
 
@@ -44,6 +46,8 @@ export const etcdMembership = {
   inputs: ({ masters }) => ({
     members: mapValues(masters, ({ address }) => `https://${bracketIpv6(address)}:${etcdPod.peerPort}`),
   }),
+  declares: (settings) =>
+    Object.entries(withRole(declaredHosts(settings), "etcd")).map(([name, address]) => `member ${name} (${address})`),
   outputs: ["etcd"],
   list: "members",
   roles: controlPlaneRoles,

@@ -42,6 +42,7 @@ export const loadBalancerPool = {
     const { config, service } = entry?.kind === "haproxy" ? entry : {};
     return { servers: endpointsAtPort(addressesOf(masters), defaultApiPort), loadBalancer, config, service };
   },
+  declares: ({ masters }) => Object.entries(masters).map(([name, { address }]) => `server ${name} (${address})`),
   outputs: ["pools"],
   list: "servers",
   roles: everyRole,

@@ -14,7 +14,10 @@ export const {
   endpoints,
   inventory,
   certificateAuthorities,
-  retired,
-  report,
   summary,
 } = stackControlPlane;
+
+/** The steps and the reports would bury the result of `up`, so only `report --json` shows them. */
+export const retired = stackControlPlane.retired.apply((hosts) =>
+  Object.fromEntries(Object.entries(hosts).map(([name, { at }]) => [name, { at }])),
+);

@@ -129,10 +129,9 @@ export const pulumiCommandHelp = {
       endpoints: "The addresses of the `kubernetes` Service.",
       inventory: "The masters, nodes and etcd hosts in the Ansible inventory.",
       certificateAuthorities: "The hosts that hold the CAs.",
-      retired: "The steps that were run for each retired host, with their times.",
-      report: "The remaining references to each retired host, and the credentials that are still on it.",
+      retired: "When each host was retired. `report --json` has the steps and the reports.",
     },
-    example: "report",
+    example: "etcd",
     manual: "docs/reference/outputs.md",
   },
   destroy: {
@@ -242,6 +241,7 @@ export const ownCommandHelp = {
     description: [
       "Checks the hosts again each time, so a step disappears from the list once you have done it. Nothing is changed on the hosts.",
       "If the SSH host key or the machine id at a retired host's address has changed, the address may now belong to a different machine, so that host is not checked further.",
+      "--json also prints the stored report and steps of each retirement, even if the hosts cannot be checked.",
     ],
     options: {
       "<host>…": "Report only on these hosts. Defaults to all retired hosts in the Pulumi state.",

@@ -3,29 +3,50 @@ import { type StoredRetirements, collectFollowUp, needsNoCheck } from "../provid
 import { retirementsByHost } from "../providers/checks/follow-up/former-hosts.ts";
 import { type FollowUpReport, followUpReport } from "../providers/checks/follow-up/report.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
+import { filterKeys } from "../providers/formats/collections.ts";
 import { declaredHosts } from "../providers/formats/settings.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { escapeControls, truncatedList } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { withProgress } from "../tools/progress.ts";
-import { printOrWrite, renderDocument, requireWritable } from "./command-line.ts";
+import { jsonText, printOrWrite, requireWritable } from "./command-line.ts";
 import { reportHtml, reportText } from "./documents/report-page.ts";
 import { parseCommandLine } from "./options.ts";
 import { projectDriver } from "./project.ts";
-import { openStack } from "./stack-settings.ts";
+import { openStack, passphraseVariable } from "./stack-settings.ts";
 import { readStoredRetirements } from "./stack-state.ts";
 
 export async function reportCommand(args: readonly string[]): Promise<number> {
   const options = parseCommandLine("report", args);
   requireWritable(options.output);
-  const settings = await openStack(options);
-  const stored = await readStoredRetirements(process.env["PULUMI_STACK"] ?? "");
-  const session = new Session(retirementChain, settings, await projectDriver());
-  const check = () => checkRetiredHosts(session, stored, options.operands).finally(() => session.close());
-  const report = await (options.quiet ? check() : withProgress("checking the retired hosts", check));
-  printOrWrite(renderDocument(options.form, report, { text: reportText, html: reportHtml }), options.output);
+  const { form, operands, output } = options;
+  const opened = openStack(options);
+  // The stored part of the JSON needs no SSH key, and so no passphrase.
+  const reopen = () => openStack({ ...options, quiet: true }, { [passphraseVariable]: "unused" });
+  await (form === "json" ? opened.catch(reopen) : opened);
+  const state = await readStoredRetirements(process.env["PULUMI_STACK"] ?? "");
+  const check = async (): Promise<FollowUpReport> => {
+    const session = new Session(retirementChain, await opened, await projectDriver());
+    return checkRetiredHosts(session, state, operands).finally(() => session.close());
+  };
+  const checked = options.quiet ? check() : withProgress("checking the retired hosts", check);
+  if (form !== "json") {
+    const report = await checked;
+    printOrWrite((form === "html" ? reportHtml : reportText)(report), output);
+    return report.done ? 0 : 1;
+  }
+  const report = await checked.catch((error: unknown) => {
+    if (error instanceof Refusal && error.code === "usage") throw error;
+    return { format: 1, made: new Date().toISOString(), done: false, error: messageOf(error) };
+  });
+  const only = (hosts: Readonly<Record<string, unknown>>) => filterKeys(hosts, (name) => isWanted(name, operands));
+  printOrWrite(jsonText({ ...report, stored: { report: only(state.reports), retired: only(state.retired) } }), output);
   return report.done ? 0 : 1;
 }
+
+const isWanted = (name: string, wanted: readonly string[]): boolean =>
+  wanted.length === 0 || wanted.some((word) => name === word || name.startsWith(`${word}.`));
 
 /** @param wanted host names, with or without their domain; empty means all retired hosts */
 export async function checkRetiredHosts(
@@ -34,8 +55,7 @@ export async function checkRetiredHosts(
   wanted: readonly string[],
 ): Promise<FollowUpReport> {
   const retired = Object.keys(retirementsByHost(stored.ledger));
-  const matches = (word: string, name: string): boolean => name === word || name.startsWith(`${word}.`);
-  const unknown = wanted.find((word) => !retired.some((name) => matches(word, name)));
+  const unknown = wanted.find((word) => !retired.some((name) => isWanted(name, [word])));
   if (unknown !== undefined) {
     throw new Refusal("usage", {
       summary: `${escapeControls(unknown)} is not a retired host of this stack.`,
@@ -44,7 +64,7 @@ export async function checkRetiredHosts(
         : { fix: `Specify one of the retired hosts: ${truncatedList(retired, 10)}.` }),
     });
   }
-  const names = retired.filter((name) => wanted.length === 0 || wanted.some((word) => matches(word, name)));
+  const names = retired.filter((name) => isWanted(name, wanted));
   const facts = await collectFollowUp(session, stored, names);
   // The ledger drops a retired node when `retireNodes` is turned off.
   const declared = declaredHosts(session.settings);

@@ -3,7 +3,7 @@ import { Provider } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import { resourceDependencies } from "../providers/engine/lifecycle/declared-resources.ts";
 import type { ResourceKind } from "../providers/engine/lifecycle/resource-definition.ts";
-import { resourceLabel } from "../providers/engine/model/inputs.ts";
+import { type Retired, mergeRetired, resourceLabel } from "../providers/engine/model/inputs.ts";
 import { mapValues } from "../providers/formats/collections.ts";
 import { applyEvenIfUnknown } from "../providers/remote/library-internals.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
@@ -14,8 +14,7 @@ import type { ControlPlaneSettings } from "./given-settings.ts";
 import { ProgramSettings } from "./program-settings.ts";
 import * as classes from "./resource-classes.ts";
 
-type Retired = Record<string, { at: string; steps: object[] }>;
-
+/** `report` and `retired` are left out, because their hundreds of lines would bury the result of `up`. */
 const outputNames = [
   "masters",
   "etcd",
@@ -25,8 +24,6 @@ const outputNames = [
   "endpoints",
   "inventory",
   "certificateAuthorities",
-  "retired",
-  "report",
   "summary",
 ] as const;
 
@@ -162,16 +159,4 @@ function classForKind(kind: ResourceKind): ResourceClass<unknown> {
   const found = Object.values(classes).find((Class) => Class.kind === kind);
   if (found === undefined) throw new Error(`${kind.type} has no class in components/resource-classes.ts`);
   return found;
-}
-
-/** Merges the steps of all resources for each retired host, in the chain's order. */
-function mergeRetired(records: readonly (Retired | undefined)[]): Retired {
-  const retired: Retired = {};
-  for (const record of records)
-    for (const [host, { at, steps }] of Object.entries(record ?? {})) {
-      const retirement = (retired[host] ??= { at, steps: [] });
-      retirement.at = at > retirement.at ? at : retirement.at;
-      retirement.steps.push(...steps);
-    }
-  return retired;
 }

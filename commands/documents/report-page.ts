@@ -45,7 +45,7 @@ const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
   forgotten === undefined
     ? []
     : [
-        `Not checked: ${truncatedList(forgotten, 10)}. The Pulumi state no longer tracks ${forgotten.length === 1 ? "this retired host" : "these retired hosts"}. That happens when a retired host is replaced, or when \`retireNodes\` is turned off. To see which manual steps remained at the time of the retirement, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
+        `Not checked: ${truncatedList(forgotten, 10)}. The Pulumi state no longer tracks ${forgotten.length === 1 ? "this retired host" : "these retired hosts"}. That happens when a retired host is replaced, or when \`retireNodes\` is turned off. To see which manual steps remained at the time of the retirement, run \`${cliCommand("report", "--json")}\`.`,
       ];
 
 /** Lists the retired hosts that an action concerns, and the hosts on which it must be performed. */

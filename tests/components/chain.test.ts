@@ -355,7 +355,7 @@ describe("Inputs in the settings", () => {
 it("the control plane registers its outputs, and exposes its resources for dependsOn", async () => {
   const { plane, outputs } = await declared({ "lb-0.example.com": { address: "192.168.55.5" }, aws });
   assert.deepEqual(outputs["loadBalancers"], { aws: { pool } });
-  assert.deepEqual(Object.keys(outputs["retired"] as object), ["gone"]);
+  assert.ok(!("retired" in outputs) && !("report" in outputs));
   const { masterBackup, etcdSnapshot, loadBalancerPools, etcdMembership, ansibleInventory } = plane;
   const exposed = [masterBackup, etcdSnapshot, ...Object.values(loadBalancerPools), etcdMembership, ansibleInventory];
   assert.deepEqual(await valueOfOutput(pulumi.all(exposed.map(({ id }) => id))), [

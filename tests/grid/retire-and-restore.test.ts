@@ -7,7 +7,6 @@ import { existsSync, readFileSync } from "node:fs";
 import { qualifiedName } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";
 import { assertCaHolders, caFilesOn } from "../lab/authorities.ts";
 import { controlPlaneProcesses, etcdOfApi, giveLeasesTo, leaseHoldersOn } from "../lab/control-plane.ts";
 import { assertMembers } from "../lab/members.ts";
@@ -69,7 +68,7 @@ async function assertRetired(): Promise<void> {
 
 async function assertCredentialsDestroyed(stack: TestStack): Promise<void> {
   assert.equal(await outputOn("master-0", "ls /etc/origin/master/*.key 2>/dev/null"), "");
-  const { report } = (await stack.outputs()) as { report: Record<string, RetirementRecord> };
+  const { reports: report } = await stack.stored();
   const record = report["master-0.example.com"] ?? assert.fail("no report");
   assert.equal(record.seen, undefined);
   assert.deepEqual(

@@ -19,7 +19,6 @@ import { type WriteResult, describeWrites, startWriter } from "../../lab/writer.
 import { removeEndpointScript } from "../../providers/cluster/api/change-scripts.ts";
 import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../../providers/engine/pages/document.ts";
-import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";
 import type { RecordEntry } from "../../providers/remote/record/entries.ts";
 import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
@@ -649,13 +648,15 @@ test("… the outputs and the history show the retirement", async () => {
   const outputs = await stack.outputs();
   const { retired, etcd, endpoints, inventory, summary } = outputs as {
     summary: { change: string };
-    retired: Record<string, { at: string; steps: { step: string }[] }>;
+    retired: Record<string, { at: string }>;
     etcd: { members: object; faultTolerance: number };
     endpoints: { https: string[] };
     inventory: Record<string, string[]>;
   };
   assert.deepEqual(Object.keys(retired).sort(), ["master-3.example.com", "master-4.example.com"]);
-  const steps = (retired["master-3.example.com"]?.steps ?? []).map((step) => step.step);
+  const stored = (await stack.stored()).retired["master-3.example.com"] ?? assert.fail("no steps are stored");
+  assert.deepEqual(retired["master-3.example.com"], { at: stored.at });
+  const steps = (stored.steps as { step: string }[]).map((step) => step.step);
   const isRemoval = (step: string): boolean => /^EtcdMembership: .*remove etcd member/.test(step);
   assert.ok(steps.findIndex((step) => step.startsWith("EtcdSnapshot")) < steps.findIndex(isRemoval));
   assert.equal(steps.filter(isRemoval).length, 2);
@@ -742,7 +743,7 @@ test("… independent steps ran concurrently, and steps that safety requires in 
 });
 
 test("… the report lists the remaining references to each host and the credentials on it, but shows no key", async () => {
-  const { report } = (await stack.outputs()) as { report: Record<string, RetirementRecord> };
+  const { reports: report } = await stack.stored();
   const record = report["master-3.example.com"];
   assert.ok(record?.reachable);
   assert.deepEqual([record.notMended, record.notSwept], [[], []]);

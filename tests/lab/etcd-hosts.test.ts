@@ -75,7 +75,7 @@ test("the leader, which holds the CA, is retired although pulumi is killed while
   await assertMembers(["etcd-1", ...living], fourMasters);
   await assertEtcdServiceOff("etcd-0");
   assert.equal((await runScriptOn("etcd-1", caHashScript)).output, authority);
-  const { report } = (await stack.outputs()) as { report: Record<string, { credentials: { path: string }[] }> };
+  const { reports: report } = await stack.stored();
   const left = report["etcd-0.example.com"]?.credentials.map(({ path }) => path);
   assert.deepEqual(left, ["/backup/etcd-0.example.com", "/var/lib/etcd"]);
   assert.equal((await runScriptOn("etcd-0", `find /etc/etcd -name '*.key'; ls ${otherKey} 2>/dev/null`)).output, "");

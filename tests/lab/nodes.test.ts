@@ -6,7 +6,6 @@ import { requestLabApi } from "../../lab/cluster-api.ts";
 import { qualifiedName } from "../../lab/cluster.ts";
 import type { NodeSimulator } from "../../lab/simulated-nodes.ts";
 import { allowNoDisruption, allowOneDisruption } from "../../lab/workloads.ts";
-import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";
 import { assertNothingToDo, upAsPlanned } from "./members.ts";
 import {
   assertNodesRetired,
@@ -112,7 +111,7 @@ test("two are drained while the third is blocked; later runs finish all three, a
   for (const name of ["infra-1", "node-1"]) assert.equal(await nodeServiceStateOn(name), "inactive disabled");
   assert.equal((await runScriptOn("node-0", "systemctl is-active flanneld")).output, "inactive\n");
   assert.deepEqual(await apiProcessesOn(threeMasters), apis);
-  const { report } = (await stack.outputs()) as { report: Record<string, RetirementRecord> };
+  const { reports: report } = await stack.stored();
   const found = report["node-1.example.com"]?.credentials.map(({ path }) => path);
   assert.ok(found?.includes("/etc/origin/node/node.kubeconfig"), String(found));
   assert.deepEqual(report["node-0.example.com"]?.dependents, [

@@ -54,13 +54,12 @@ KUBECONFIG=/etc/origin/master/admin.kubeconfig oc get node ${name} --no-headers`
     endpoints: { https: string[] };
     loadBalancers: Record<string, Record<string, object>>;
     retired: object;
-    report: object;
   };
   assert.deepEqual(Object.keys(outputs.etcd.members).toSorted(), outputs.masters);
   assert.ok(outputs.masters.includes(name));
   assert.equal(outputs.endpoints.https.length, outputs.masters.length);
   assert.ok(server in (outputs.loadBalancers["lb-0.example.com"]?.["atomic-openshift-api"] ?? {}));
-  assert.ok(!(name in { ...outputs.retired, ...outputs.report }));
+  assert.ok(!(name in { ...outputs.retired, ...(await stack.stored()).reports }));
 }
 
 /** Brings back one of the main scenario's retired masters in one run. Returns the output of `up`. */

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { appendFileSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { retirementsInState } from "../../commands/stack-state.ts";
 import { type LabHosts, everyHost, isMasterName, labHosts, workFolder } from "../../lab/cluster.ts";
 import { podProgramsFolder } from "../../lab/etcd-in-pod.ts";
 import { containerName } from "../../lab/hosts.ts";
@@ -109,6 +110,11 @@ export class TestStack {
   }
   destroy(): Promise<PulumiRun> {
     return this.#run("destroy", "--yes", "--skip-preview");
+  }
+  /** Returns what `report --json` shows as `stored`, without querying any host. */
+  async stored(): Promise<ReturnType<typeof retirementsInState>> {
+    const { output } = await this.pulumi("stack", "export", "--stack", this.name);
+    return retirementsInState(output.slice(output.indexOf("{")));
   }
   async outputs(): Promise<Record<string, unknown>> {
     const { output } = await this.pulumi("stack", "output", "--json", "--stack", this.name);

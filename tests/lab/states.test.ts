@@ -139,9 +139,9 @@ describe("a lost state", () => {
 
   test("up finishes it, remembers it as retired, and then has nothing to do", async () => {
     assertSucceeded(await stack.up());
-    const { retired } = (await stack.outputs()) as { retired: Record<string, { steps: { step: string }[] }> };
+    const { retired } = await stack.stored();
     assert.deepEqual(Object.keys(retired), [name]);
-    assert.ok(retired[name]?.steps.some(({ step }) => step.startsWith("NodeRemoval: delete the Node")));
+    assert.ok(JSON.stringify(retired[name]).includes('"step":"NodeRemoval: delete the Node'));
     assert.match((await stack.up()).output, /20 unchanged/);
   });
 

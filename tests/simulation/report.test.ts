@@ -56,6 +56,8 @@ it("[slow] with `credentials: destroy` and `etcHosts: clean`, the summary and th
   const report = await stack.report();
   assert.deepEqual([report.done, kindsIn(report)], [true, ["wipe-disk"]]);
   assert.match(reportText(report), /^The only remaining manual step concerns the retired host's disk\./);
+  for (const machine of stack.cluster.machines) setPower(stack.cluster, machine, false);
+  assert.equal((await stack.report()).done, false, "nothing is known while no host answers");
 });
 
 describe("the API's audit logs", () => {

@@ -22,7 +22,7 @@ const textsByKey = z.record(z.string(), z.coerce.string()).catch({});
 const retirement = z.looseObject({ at: z.string().catch(""), steps: z.array(z.unknown()) });
 
 /** What the engine stores with every resource. Old states lack some of these keys. */
-const workSchema = z.object({
+export const workSchema = z.object({
   /** The steps that `check` found although the inputs are unchanged. */
   due: labels,
   /** The hashes of the files that `check` planned to edit. */

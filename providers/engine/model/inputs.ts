@@ -1,6 +1,6 @@
 /** The types of resources' inputs and outputs, and helpers that read them. */
 import { stripSchemeAndPort } from "../../formats/addresses.ts";
-import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { filterKeys, groupBy, mapValues } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 
 const asStringMap = (value: unknown): Record<string, string> =>
@@ -30,4 +30,16 @@ export interface OutputsAfterReturn {
   /** The `address:port` of each endpoint of the `kubernetes` Service. */
   endpoints: { https: string[]; dns: string[] };
   pools: Record<string, PoolsOutput>;
+}
+
+/** The output `record`: for each retired host, the time of its retirement and the steps that were run. */
+export type Retired = Record<string, { at: string; steps: object[] }>;
+
+/** Merges the steps of all resources for each retired host, in the order of `records`. */
+export function mergeRetired(records: readonly (Retired | undefined)[]): Retired {
+  const entries = records.flatMap((record) => Object.entries(record ?? {}));
+  return mapValues(Object.fromEntries(groupBy(entries, ([host]) => host)), (parts) => ({
+    at: parts.reduce((latest, [, { at }]) => (at > latest ? at : latest), ""),
+    steps: parts.flatMap(([, { steps }]) => steps),
+  }));
 }

@@ -5,19 +5,13 @@ import { loadBundled } from "./providers/remote/machine/bundled.ts";
 const loaded = loadBundled("components/control-plane.ts") as typeof component;
 const stackControlPlane = new loaded.ControlPlane("control-plane");
 
-export const {
-  masters,
-  etcd,
-  loadBalancers,
-  backups,
-  snapshot,
-  endpoints,
-  inventory,
-  certificateAuthorities,
-  summary,
-} = stackControlPlane;
+export const { masters, etcd, loadBalancers, snapshot, endpoints, inventory, certificateAuthorities, summary } =
+  stackControlPlane;
 
-/** The steps and the reports would bury the result of `up`, so only `report --json` shows them. */
+// More would bury the result of `up`. A backup's manifest and `report --json` have the rest.
+export const backups = stackControlPlane.backups.apply((hosts) =>
+  Object.fromEntries(Object.entries(hosts).map(([name, { archive, takenAt }]) => [name, { archive, takenAt }])),
+);
 export const retired = stackControlPlane.retired.apply((hosts) =>
   Object.fromEntries(Object.entries(hosts).map(([name, { at }]) => [name, { at }])),
 );

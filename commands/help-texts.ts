@@ -123,7 +123,7 @@ export const pulumiCommandHelp = {
       masters: "The names of the masters, sorted.",
       etcd: "The etcd members with their IDs and peer URLs, the leader, and how many members can fail without losing quorum.",
       loadBalancers: "The servers in each backend.",
-      backups: "The location, hash, size and time of each master's backup.",
+      backups: "The location and time of each master's backup.",
       snapshot:
         "The location, hash, size and time of the etcd snapshot, and the results of two tests. The field `rehearsal` shows whether the snapshot could be restored into a temporary etcd. The field `drill` shows whether an API server could also be started from the backup.",
       endpoints: "The addresses of the `kubernetes` Service.",

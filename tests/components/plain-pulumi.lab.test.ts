@@ -74,7 +74,7 @@ test("plain Pulumi shows, applies and records a retirement", async (story) => {
     const { stdout, outputs } = await stack.up({ ...options, plan, message: "retire it" });
     assert.equal(countMembers(), 3);
     assert.match(stdout, /^ +[+~]? *summary *: \{\n(?: {4,}.*\n)+\n?Resources:/m);
-    assertAtMost(162, stdout.slice(stdout.lastIndexOf("--outputs:--")));
+    assertAtMost(150, stdout.slice(stdout.lastIndexOf("--outputs:--")));
     assert.equal(outputs["report"], undefined);
     assert.deepEqual(Object.keys((outputs["retired"]?.value as Record<string, object>)[leaving] ?? {}), ["at"]);
     const { by, change, toDo } = outputs["summary"]?.value as Record<string, unknown>;

@@ -118,7 +118,7 @@ gridTest("the first master is retired and restored", async (runWithFaults, conte
     await assertSavedWithoutVolume("master-0", stack);
   });
 
-  const { backups } = (await stack.outputs()) as { backups: Record<string, { archive: string; path: string }> };
+  const backups = await stack.backups();
   await runWithFaults(
     "restore",
     stack.edit(() => config),

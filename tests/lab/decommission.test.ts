@@ -227,8 +227,8 @@ test("doctor reports for each master whether it could be retired, and which risk
 });
 
 test("the backups are complete and private, both on the host and on this machine", async () => {
-  const { backups, snapshot } = (await stack.outputs()) as {
-    backups: Record<string, { path: string; archive: string; sha256: string }>;
+  const backups = await stack.backups();
+  const { snapshot } = (await stack.outputs()) as {
     snapshot: { archive: string; path: string; sha256: string; keys: number };
   };
   assert.equal(Object.keys(backups).length, 5);

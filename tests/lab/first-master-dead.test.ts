@@ -100,7 +100,7 @@ test("is refused with the remedy if its loss is not acknowledged, and with what 
 test("the preview shows the archive with its age and hash, and up takes both CAs from it", async () => {
   const seen = await stack.preview();
   assertSucceeded(seen);
-  const { backups } = (await stack.outputs()) as { backups: Record<string, { sha256: string }> };
+  const backups = await stack.backups();
   assert.ok(seen.output.includes((backups["master-0.example.com"]?.sha256 ?? "none").slice(0, 12)), "its hash");
   assert.doesNotMatch(seen.output, /master-0\.example\.com: (back up|stop the API server|stop the controllers)/);
   const ran = await stack.up();

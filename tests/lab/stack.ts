@@ -9,7 +9,9 @@ import { podProgramsFolder } from "../../lab/etcd-in-pod.ts";
 import { containerName } from "../../lab/hosts.ts";
 import { labEnvironment, labSshArgs } from "../../lab/lab.ts";
 import { commandLog, savedOptions, stackConfig } from "../../lab/stack.ts";
+import type { BackupRecord } from "../../providers/backup/apply-archive.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
+import { type CheckpointResource, resourcesIn } from "../simulation/stored-state.ts";
 import { unwrappedErrors } from "../support/environment.ts";
 import { reapEarlierProviders } from "./orphans.ts";
 
@@ -115,6 +117,12 @@ export class TestStack {
   async stored(): Promise<ReturnType<typeof retirementsInState>> {
     const { output } = await this.pulumi("stack", "export", "--stack", this.name);
     return retirementsInState(output.slice(output.indexOf("{")));
+  }
+  /** Returns the component's `backups`, which has more fields than the stack's output. */
+  async backups(): Promise<Record<string, BackupRecord>> {
+    const { output } = await this.pulumi("stack", "export", "--stack", this.name);
+    const state = JSON.parse(output.slice(output.indexOf("{"))) as { deployment: { resources: CheckpointResource[] } };
+    return resourcesIn(state.deployment.resources)["MasterBackup"]?.outputs["backups"] as Record<string, BackupRecord>;
   }
   async outputs(): Promise<Record<string, unknown>> {
     const { output } = await this.pulumi("stack", "output", "--json", "--stack", this.name);

@@ -50,7 +50,7 @@ for (const commit of ["3785390", "ede7d90"])
     const file = join(workFolder, "state-released/.pulumi/stacks/openshift-masters/released.json");
     const written = readFileSync(join(import.meta.dirname, `../fixtures/states/released-${commit}.json`), "utf8");
     writeFileSync(file, written.replaceAll("/home/admin/openshift-masters/.lab", workFolder));
-    const before = await released.outputs();
+    const [before, backups] = [await released.outputs(), await released.backups()];
     // Use the same configuration as when the state was written.
     await makeLeader("master-2");
     const opened = await released.preview("--refresh=false");
@@ -63,8 +63,9 @@ for (const commit of ["3785390", "ede7d90"])
     assert.doesNotMatch(seen.output, /to (delete|replace)/, "each resource is taken for what it was");
     assert.match(seen.output, / 3 to create/, "these three, and no other");
     assert.match(seen.output, /to back up every master again/, "its backups are not here");
+    assert.deepEqual(await released.backups(), backups);
     const after = await released.outputs();
-    for (const name of ["masters", "etcd", "backups", "certificateAuthorities", "endpoints", "retired"])
+    for (const name of ["masters", "etcd", "certificateAuthorities", "endpoints", "retired"])
       assert.deepEqual(after[name], before[name], name);
   });
 

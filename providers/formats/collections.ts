@@ -1,6 +1,7 @@
 /** This file has helpers for records and arrays that JavaScript lacks. All of them preserve the order of items. */
 
 type StringMap<T> = Readonly<Record<string, T>>;
+type AnyMap<K, V> = Readonly<{ get(key: K): V | undefined; set(key: K, value: V): unknown }>;
 
 /** Transforms each value. A key whose new value is undefined is left out. */
 export function mapValues<T, U>(
@@ -43,6 +44,13 @@ export function filterKeys<T>(map: StringMap<T>, shouldKeep: (key: string, value
 
 export const sumOf = <T>(items: readonly T[], amountOf: (item: T) => number): number =>
   items.reduce((sum, item) => sum + amountOf(item), 0);
+
+/** Returns the value of `key`. If there is none, stores the result of `create` first. */
+export function getOrCreate<K, V>(map: AnyMap<K, V>, key: K, create: () => NoInfer<V>): V {
+  const value = map.get(key) ?? create();
+  map.set(key, value);
+  return value;
+}
 
 /** A replacement for `Map.groupBy`, which Node 20 lacks. */
 export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {

@@ -1,7 +1,7 @@
 /** Finds where anti-affinity forbids a pod to run. Pods are indexed, as a namespace may have tens of thousands. */
 import type { CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { meetsRequirement } from "../../cluster/api/disruption-budgets.ts";
-import { sumOf } from "../../formats/collections.ts";
+import { sumOf, getOrCreate } from "../../formats/collections.ts";
 
 interface PlacedPod {
   readonly pod: CapacityPod;
@@ -36,9 +36,8 @@ export class PlacedPods {
 
   /** Returns the topology domains (such as zones or hosts) that already run a pod matching the anti-affinity term. */
   takenDomains(namespace: string, term: CapacityPod["apart"][number]): ReadonlySet<string> {
-    const name = JSON.stringify([namespace, term]);
-    const state = this.#terms.get(name) ?? { candidates: this.#candidates(namespace, term), taken: new Set<string>() };
-    this.#terms.set(name, state);
+    const create = (): TermCache => ({ candidates: this.#candidates(namespace, term), taken: new Set() });
+    const state = getOrCreate(this.#terms, JSON.stringify([namespace, term]), create);
     for (const list of state.candidates) {
       for (const { pod, node } of list.pods.slice(list.read)) {
         const domain = node.labels.get(term.by);
@@ -61,9 +60,6 @@ export class PlacedPods {
   }
 
   #podList(...keyParts: readonly string[]): PlacedPod[] {
-    const name = keyParts.join("\0");
-    const list = this.#podLists.get(name) ?? [];
-    this.#podLists.set(name, list);
-    return list;
+    return getOrCreate(this.#podLists, keyParts.join("\0"), () => []);
   }
 }

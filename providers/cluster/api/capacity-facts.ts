@@ -1,5 +1,5 @@
 /** Parses the output of `capacityProbe`. */
-import { groupBy, sumOf } from "../../formats/collections.ts";
+import { groupBy, sumOf, getOrCreate } from "../../formats/collections.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { parseFramedOutput } from "../host/sections.ts";
 import type { CapacityList } from "./capacity-probe.ts";
@@ -152,8 +152,6 @@ function parsePodRow(row: URLSearchParams, rulesByText: Map<string, SchedulingRu
   const text = JSON.stringify(
     ["ask", "first", "port", "select", "near", "apart", "tolerate"].map((name) => row.getAll(name)),
   );
-  const rules = rulesByText.get(text) ?? parseSchedulingRules(row);
-  rulesByText.set(text, rules);
   return {
     ...parsePodIdentity(row),
     mirror: Boolean(row.get("mirror")),
@@ -165,7 +163,7 @@ function parsePodRow(row: URLSearchParams, rulesByText: Map<string, SchedulingRu
     ending: Boolean(row.get("ending")),
     ready: hasCondition(row, "Ready True "),
     isUnschedulable: hasCondition(row, "PodScheduled False Unschedulable"),
-    ...rules,
+    ...getOrCreate(rulesByText, text, () => parseSchedulingRules(row)),
     volumes: parsePodVolumes(row),
     pinned: false,
   };

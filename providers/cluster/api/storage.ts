@@ -1,5 +1,6 @@
 /** Queries the cluster's volumes, and finds out which addresses their servers have. */
 import { isIpLiteral } from "../../formats/addresses.ts";
+import { groupBy } from "../../formats/collections.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
@@ -55,12 +56,9 @@ export function parseServerAddresses(stdout: string): ServerAddresses | Unknown 
   const rows = readRows(parseFramedOutput(stdout), "names", "endpoints");
   if ("unknown" in rows) return rows;
   const addressesByName = (part: string): Map<string, string[]> => {
-    const addresses = new Map<string, string[]>();
-    for (const row of rows(part, (row) => row)) {
-      const name = row.get("name") ?? "";
-      addresses.set(name, [...new Set([...(addresses.get(name) ?? []), ...row.getAll("ip")])]);
-    }
-    return addresses;
+    const all = rows(part, (row) => row);
+    const byName = groupBy(all, (row) => row.get("name") ?? "");
+    return new Map([...byName].map(([name, own]) => [name, [...new Set(own.flatMap((row) => row.getAll("ip")))]]));
   };
   return { endpoints: addressesByName("endpoints"), resolved: addressesByName("names") };
 }

@@ -1,6 +1,6 @@
 /** Saves enough of haproxy's configuration in the Pulumi state to restore a removed server line, but no secrets. */
 import type { HostIdentity } from "../addresses.ts";
-import { groupBy, mapValues } from "../collections.ts";
+import { groupBy, mapValues, getOrCreate } from "../collections.ts";
 import { maskHaproxyLine } from "../masked-file.ts";
 import { showInvalidBytes } from "../text/encoding.ts";
 import { joinLines } from "../text/lines.ts";
@@ -215,11 +215,7 @@ const isServer = (line: ConfigLine): boolean => line.keyword === "server";
 /** Returns a function that hashes a line, e.g. to `~3f0a`. Hashes are cached, as lines repeat thousands of times. */
 function lineHasher(): (body: string) => string {
   const cache = new Map<string, string>();
-  return (body) => {
-    const shortHash = cache.get(body) ?? `~${sha256Hex(body).slice(0, 4)}`;
-    cache.set(body, shortHash);
-    return shortHash;
-  };
+  return (body) => getOrCreate(cache, body, () => `~${sha256Hex(body).slice(0, 4)}`);
 }
 
 /** Parses a saved section. Its real line numbers are unknown, so messages say that the line is from a saved copy. */

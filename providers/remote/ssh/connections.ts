@@ -4,6 +4,7 @@
  */
 import type { Duplex } from "node:stream";
 import pLimit from "p-limit";
+import { getOrCreate } from "../../formats/collections.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { faultAfterSend } from "../fault-injection/inject.ts";
 import { HostKeyMismatch, NoConnection } from "../host/errors.ts";
@@ -164,10 +165,8 @@ export class ConnectionPool {
   }
 
   async #logIn(route: SshRoute): Promise<SshConnection> {
-    const cacheKey = JSON.stringify(route.keys);
-    const identityPromise = this.#identities.get(cacheKey) ?? loadIdentity(route.keys, this.#settings.sshPassphrase);
-    this.#identities.set(cacheKey, identityPromise);
-    const identity = await identityPromise;
+    const load = () => loadIdentity(route.keys, this.#settings.sshPassphrase);
+    const identity = await getOrCreate(this.#identities, JSON.stringify(route.keys), load);
     return this.#open(route, loadHostKeyCheck(route.hostKey), identity).catch((error: unknown) => {
       if (!(error instanceof NoConnection) || route.ignoredOptions.length === 0) throw error;
       const ignoredNote = `unsupported ssh_config options were ignored: ${route.ignoredOptions.join(", ")}`;

@@ -1,5 +1,5 @@
 import { type HostIdentity, addressMatcher, canonicalAddress, withoutReusedAddresses } from "../../addresses.ts";
-import { groupBy } from "../../collections.ts";
+import { groupBy, getOrCreate } from "../../collections.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { HostDeclaration, Inventory, Variables } from "./inventory.ts";
 import { type ResolvedHost, type ResolvedInventory, variableOf } from "./resolve.ts";
@@ -74,16 +74,15 @@ const declarationsByName = new WeakMap<Inventory["hosts"], ReadonlyMap<string, r
 
 /** Returns the inventory's hosts whose name or `ansible_host` matches this host, in inventory order. */
 function findMatchingHosts(resolved: ResolvedInventory, host: HostIdentity): IndexedHost[] {
-  const index =
-    hostIndexes.get(resolved) ??
+  const index = getOrCreate(hostIndexes, resolved, () =>
     groupBy(
       [...resolved.hosts].flatMap(([name, each], at) => {
         const listed = { name, each, at };
         return [name, ...addressTexts(each).map(unquotePython)].map((word) => ({ word, listed }));
       }),
       ({ word }) => canonicalAddress(word),
-    );
-  hostIndexes.set(resolved, index);
+    ),
+  );
   const lookUp = ({ name, addresses }: HostIdentity) =>
     [name, ...addresses].flatMap((word) => index.get(canonicalAddress(word)) ?? []);
   const matches = [
@@ -95,9 +94,7 @@ function findMatchingHosts(resolved: ResolvedInventory, host: HostIdentity): Ind
 
 /** Returns every place where the inventory lists a host name, in inventory order. */
 export function declarationsOfName({ hosts }: Pick<Inventory, "hosts">, name: string): readonly HostDeclaration[] {
-  const index = declarationsByName.get(hosts) ?? groupBy(hosts, (entry) => entry.name);
-  declarationsByName.set(hosts, index);
-  return index.get(name) ?? [];
+  return getOrCreate(declarationsByName, hosts, () => groupBy(hosts, (entry) => entry.name)).get(name) ?? [];
 }
 
 /** Returns a function that checks whether an address belongs to any of the hosts. */

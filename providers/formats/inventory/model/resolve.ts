@@ -3,7 +3,7 @@
  * `all`; the other groups by depth, `ansible_group_priority` and name; their `group_vars` in the same order; the host's
  * own variables; its `host_vars`.
  */
-import { reachableFrom } from "../../collections.ts";
+import { reachableFrom, getOrCreate } from "../../collections.ts";
 import { Refusal } from "../../text/refusal.ts";
 import {
   type GroupChild,
@@ -56,10 +56,8 @@ export function resolveInventory(files: readonly Inventory[], varsFiles: VarsFil
   const hosts = new Map<string, ResolvedHost>();
   for (const [name, hostGroups] of memberships.groupsByHost) {
     const key = hostGroups.length === 1 ? (hostGroups[0] ?? "") : hostGroups.toSorted().join("\n");
-    const groupData = inheritedCache.get(key) ?? inheritFromGroups(hostGroups, graph, groups, varsFiles);
-    inheritedCache.set(key, groupData);
     hosts.set(name, {
-      ...groupData,
+      ...getOrCreate(inheritedCache, key, () => inheritFromGroups(hostGroups, graph, groups, varsFiles)),
       ownVariables: ownVariables.hosts.get(name) ?? NO_VARIABLES,
       hostVars: varsFiles.byAnsible?.get(name) ?? varsFiles.hosts.get(name) ?? NO_VARIABLES,
     });
@@ -113,11 +111,7 @@ function buildGroupGraph(files: readonly Inventory[]): GroupGraph {
   return { parents, children, ...ancestorsOf(parents, childLines) };
 }
 
-const getOrCreateList = <K>(map: Map<K, string[]>, key: K): string[] => {
-  const list = map.get(key) ?? [];
-  map.set(key, list);
-  return list;
-};
+const getOrCreateList = <K>(map: Map<K, string[]>, key: K): string[] => getOrCreate(map, key, () => []);
 
 /** Sorts the parent-child links in Ansible's order. A link to a group that is declared later is made only then. */
 function sortChildEdges(

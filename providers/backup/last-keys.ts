@@ -1,7 +1,7 @@
 /** Finds the archives that have the last copy of a CA's key or of an encryption key. Neither can be made again. */
 import { z } from "zod";
 import { contentHash } from "../cluster/archive/archived-ca.ts";
-import { manifestEntrySchema } from "../formats/archive-entries.ts";
+import { contentEntrySchema } from "../formats/archive-entries.ts";
 import { groupBy } from "../formats/collections.ts";
 import { cliCommand } from "../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../formats/text/quote.ts";
@@ -25,7 +25,7 @@ const caKeyPattern =
 
 const keyManifestSchema = z.object({
   encryptionFiles: z.array(z.string()).default([]),
-  entries: z.array(manifestEntrySchema.omit({ mode: true, uid: true, gid: true })),
+  entries: z.array(contentEntrySchema),
 });
 
 /** An empty file is no key. The usual name of the encryption configuration counts even if nothing refers to it. */

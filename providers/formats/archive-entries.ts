@@ -1,6 +1,9 @@
 /** These types describe a backup archive: the local file, and the list of the files that it contains. */
 import { z } from "zod";
 
+export const sha256Pattern = /^[0-9a-f]{64}$/;
+export const sha256Schema = z.string().regex(sha256Pattern);
+
 export const manifestEntrySchema = z.object({
   /** The path relative to `/`, e.g. `etc/origin/master/ca.crt`. Bytes that are not valid UTF-8 become U+FFFD. */
   path: z.string(),
@@ -17,10 +20,12 @@ export const manifestEntrySchema = z.object({
 });
 export type ArchiveEntry = Readonly<z.infer<typeof manifestEntrySchema>>;
 
+/** What shows an entry's content, without its owner and mode. */
+export const contentEntrySchema = manifestEntrySchema.omit({ mode: true, uid: true, gid: true });
+export type ManifestEntry = Readonly<z.infer<typeof contentEntrySchema>>;
+
 /** Drops hard links that point to their own path. tar writes such a link if it is given the same file twice. */
-export function withoutSelfLinks<
-  T extends Pick<ArchiveEntry, "type" | "path"> & { readonly target?: string | undefined },
->(entries: readonly T[]): T[] {
+export function withoutSelfLinks<T extends Pick<ArchiveEntry, "type" | "path" | "target">>(entries: readonly T[]): T[] {
   const seenPaths = new Set<string>();
   return entries.filter(({ type, path, target }) => {
     const isSelfLink = type === "link" && target === path && seenPaths.has(path);

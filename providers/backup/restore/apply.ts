@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 import { z } from "zod";
 import { masterArchiveContent } from "../../cluster/archive/script.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
-import { type ArchiveEntry, manifestEntrySchema } from "../../formats/archive-entries.ts";
+import { manifestEntrySchema, sha256Schema, type ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { type MachineIdentity, machineSchema, withoutHostname } from "../../formats/machines.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
@@ -42,7 +42,7 @@ const manifestSchema = z.object({
   host: z.string(),
   ...machineSchema.shape,
   takenAt: z.string(),
-  sha256: z.string().regex(/^[0-9a-f]{64}$/),
+  sha256: sha256Schema,
   paths: z.array(z.string().regex(/^\/[^\0]*[^/\0]$/)),
   entries: z.array(manifestEntrySchema),
 });

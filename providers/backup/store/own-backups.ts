@@ -4,7 +4,7 @@ import { z } from "zod";
 import { type ArchivedCa, findArchivedCas } from "../../cluster/archive/archived-ca.ts";
 import { extraCaFolders } from "../../cluster/paths.ts";
 import type { BackupFolder, StoredSnapshot } from "../../engine/lifecycle/probes.ts";
-import { type LocalBackup, manifestEntrySchema } from "../../formats/archive-entries.ts";
+import { sha256Schema, contentEntrySchema, type LocalBackup } from "../../formats/archive-entries.ts";
 import { type BackupKind, isIncompleteArchive, parseBackupSetId } from "../../formats/backup-names.ts";
 import { type MachineIdentity, isCloneOf, machineSchema } from "../../formats/machines.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -108,17 +108,21 @@ export async function intactOrNewerSnapshot(
   return later === undefined ? record : { ...later, member: basename(dirname(later.archive)) };
 }
 
-const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
-const manifestSchema = z.object({
+/** The manifest of a host's archive. An encrypted archive can be checked only if it has `stored`. */
+export const verifiableManifestSchema = z.object({
   host: z.string(),
-  sha256,
-  bytes: z.number(),
+  sha256: sha256Schema,
   takenAt: z.iso.datetime(),
-  entries: z.array(manifestEntrySchema.omit({ mode: true, uid: true, gid: true })),
+  encrypted: z.object({}).optional(),
+  stored: z.object({ sha256: sha256Schema }).optional(),
+});
+
+const manifestSchema = verifiableManifestSchema.extend({
+  bytes: z.number(),
+  entries: z.array(contentEntrySchema),
   serials: z.record(z.string(), z.string()).default({}),
   unreadable: z.array(z.string()).default([]),
-  encrypted: z.object({}).optional(),
-  stored: z.object({ sha256, bytes: z.number() }).optional(),
+  stored: z.object({ sha256: sha256Schema, bytes: z.number() }).optional(),
 });
 
 /** Returns the host's intact archives that contain a CA, newest first. Stops as soon as each CA has been found. */
@@ -155,17 +159,11 @@ export async function readCaArchive(archive: string, host: string): Promise<Arch
     ({ path }) => !signingFiles.some((name) => data.unreadable.includes(`${dirname(path)}/${name}`)),
   );
   if (caCopies.length === 0) return undefined;
-  return {
-    archive,
-    sha256: data.sha256,
-    bytes: data.bytes,
-    takenAt: data.takenAt,
-    ...(data.stored === undefined ? {} : { stored: data.stored }),
-    places: caCopies,
-    signers: extraCaFolders.filter(
-      (folder) =>
-        data.entries.some(({ path }) => path === folder.slice(1)) &&
-        !data.unreadable.some((path) => path.startsWith(`${folder}/`)),
-    ),
-  };
+  const { sha256, bytes, takenAt, stored } = data;
+  const signers = extraCaFolders.filter(
+    (folder) =>
+      data.entries.some(({ path }) => path === folder.slice(1)) &&
+      !data.unreadable.some((path) => path.startsWith(`${folder}/`)),
+  );
+  return { archive, sha256, bytes, takenAt, ...(stored && { stored }), places: caCopies, signers };
 }

@@ -2,6 +2,7 @@
 import { lstat } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
+import { sha256Schema } from "../../formats/archive-entries.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { backupFilesIn, isCompleteSet, type BackupSet, type ListedBackup } from "../sets.ts";
 import { markDamage } from "./check-marks.ts";
@@ -23,7 +24,7 @@ export async function storedBackups(archive: string, hosts?: readonly string[]):
   return (await Promise.all(listings)).flat();
 }
 
-const hashAndSizeSchema = z.object({ sha256: z.string().regex(/^[0-9a-f]{64}$/), bytes: z.int().min(0) });
+const hashAndSizeSchema = z.object({ sha256: sha256Schema, bytes: z.int().min(0) });
 
 /** The fields that the manifests of all kinds of backup have in common. */
 export const storedFileSchema = hashAndSizeSchema.extend({

@@ -1,17 +1,18 @@
 /** Finds the CAs in a master's archive by reading the archive's manifest. */
 import { createHash } from "node:crypto";
-import { type ArchiveEntry, type LocalBackup, caSerialFiles, withoutSelfLinks } from "../../formats/archive-entries.ts";
+import {
+  caSerialFiles,
+  withoutSelfLinks,
+  sha256Pattern,
+  type LocalBackup,
+  type ManifestEntry,
+} from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { isWithin, parentFolder } from "../../formats/host-paths.ts";
 import { maxCaBytes } from "../master/ca-shell.ts";
 import type { CaFacts } from "../master/facts.ts";
 
 export type CaName = "openshift" | "etcd";
-
-export type ManifestEntry = Pick<ArchiveEntry, "path" | "type" | "size"> & {
-  readonly sha256?: string | undefined;
-  readonly target?: string | undefined;
-};
 
 export interface ArchivedCaFiles extends CaFacts {
   /** The archive entries to extract for this CA, including the targets of its hard links. */
@@ -26,8 +27,6 @@ export interface ArchivedCa extends Readonly<LocalBackup> {
   /** The folders of other CAs in the archive, such as the CA for logging. */
   readonly signers?: readonly string[];
 }
-
-const sha256Pattern = /^[0-9a-f]{64}$/;
 
 /** Lists the CAs in a backup archive. `serialByPath` holds the content of each CA's serial file. */
 export function findArchivedCas(

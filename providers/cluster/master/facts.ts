@@ -1,5 +1,6 @@
 /** Parses the output of `masterProbe` and `nodeProbe`. Only the format is checked here; Preflight checks the values. */
 import { defaultApiPort, isIpLiteral } from "../../formats/addresses.ts";
+import { sha256Pattern } from "../../formats/archive-entries.ts";
 import { filterKeys, sumOf } from "../../formats/collections.ts";
 import type { ConfReader } from "../../formats/etcd/conf.ts";
 import {
@@ -323,8 +324,6 @@ export function parseStoredData(parts: Sections): Pick<MasterFacts, "etcdData" |
     backupBytes: sumOf(duLines, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
   };
 }
-
-const sha256Pattern = /^[0-9a-f]{64}$/;
 
 /** Parses the line `path serial sha256 sha256 key digest`, in which `-` means a missing value. */
 function parseCaLine(line: string): CaFacts[] {

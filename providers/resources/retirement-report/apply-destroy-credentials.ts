@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { z } from "zod";
 import { hashFile, readManifest, tarArchivesIn } from "../../backup/store/local-archive.ts";
+import { verifiableManifestSchema } from "../../backup/store/own-backups.ts";
 import { findReasonNotToDestroy, retiredAs } from "../../checks/destroying-credentials.ts";
 import { probeDestroyableFiles } from "../../cluster/credentials/collect.ts";
 import { destroyFilesScript, shredFileCommands } from "../../cluster/credentials/destroy-script.ts";
@@ -13,6 +14,7 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
+import { contentEntrySchema, sha256Schema, type ManifestEntry } from "../../formats/archive-entries.ts";
 import { splitIntoChunks } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { type MachineIdentity, isSameMachine, machineSchema } from "../../formats/machines.ts";
@@ -134,23 +136,9 @@ const shredRefusal = (name: string, reason: string): Refusal =>
     ],
   });
 
-const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
-const archiveManifestSchema = z.object({
-  host: z.string(),
+const archiveManifestSchema = verifiableManifestSchema.extend({
   ...machineSchema.shape,
-  sha256,
-  takenAt: z.iso.datetime(),
-  entries: z.array(
-    z.object({
-      path: z.string(),
-      type: z.string(),
-      size: z.number(),
-      sha256: sha256.optional(),
-      target: z.string().optional(),
-    }),
-  ),
-  encrypted: z.object({}).optional(),
-  stored: z.object({ sha256 }).optional(),
+  entries: z.array(contentEntrySchema.extend({ sha256: sha256Schema.exactOptional() })),
 });
 
 interface CandidateArchive {
@@ -190,7 +178,7 @@ export async function findArchivedFiles(
 }
 
 /** Returns an `archivedFileId` for each restorable file in an archive. A hard link counts as a copy of its target. */
-function restorableFileIds(entries: z.infer<typeof archiveManifestSchema>["entries"]): string[] {
+function restorableFileIds(entries: readonly ManifestEntry[]): string[] {
   const files = new Map(entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
   return entries.flatMap(({ path, type, target = "" }) => {
     const { sha256: hash, size = 0 } = files.get(type === "link" ? target : path) ?? {};

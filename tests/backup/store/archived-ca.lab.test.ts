@@ -22,7 +22,7 @@ import { Encrypter, generateX25519Identity, identityToRecipient } from "age-encr
 import { findCaArchives } from "../../../providers/backup/store/own-backups.ts";
 import { openArchive } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
-import type { ManifestEntry } from "../../../providers/cluster/archive/archived-ca.ts";
+import type { ManifestEntry } from "../../../providers/formats/archive-entries.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, it } from "node:test";
-import { type ManifestEntry, findArchivedCas } from "../../../providers/cluster/archive/archived-ca.ts";
+import { findArchivedCas } from "../../../providers/cluster/archive/archived-ca.ts";
+import type { ManifestEntry } from "../../../providers/formats/archive-entries.ts";
 import { sha256OfText } from "../../support/world.ts";
 
 const file = (path: string, text = path, overrides: Partial<ManifestEntry> = {}): ManifestEntry => ({
@@ -124,7 +125,7 @@ describe("finding CAs in an archive's manifest", () => {
     for (const invalid of [
       link("etc/etcd/ca/x", "etc/gone"),
       link("etc/etcd/ca/x", "etc/etcd/ca/x"),
-      { ...file("etc/etcd/ca/x"), sha256: undefined },
+      { path: "etc/etcd/ca/x", type: "file", size: 1 } satisfies ManifestEntry,
       file("etc/etcd/ca/x", "x", { sha256: "0".repeat(63) }),
     ])
       assert.equal(singleCa([...tree("etc/etcd"), invalid]).digest, "", invalid.target);

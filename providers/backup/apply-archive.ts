@@ -31,7 +31,7 @@ import type { DataPosition } from "../formats/recovery-record.ts";
 import { probeMemberDisk } from "../cluster/recovery/collect.ts";
 import { ifKnown, ifReachable } from "../formats/facts.ts";
 import { quote, sh } from "../formats/text/quote.ts";
-import { RemoteError } from "../remote/host/errors.ts";
+import { RemoteError, failedOn } from "../remote/host/errors.ts";
 import { type RemoteHost, queryHost } from "../remote/host/host.ts";
 import type { EncryptionKeys } from "../remote/machine/encryption.ts";
 import { noteBackupAfterHandOver, singleCopyNote } from "./plan.ts";
@@ -208,14 +208,9 @@ function listWhileStreaming(isCompressed: boolean) {
     await listingDone.catch(() => undefined);
     const isParseError = error === parseError || (error instanceof RemoteError && error.cause === parseError);
     if (parseError === undefined || !isParseError) return error;
-    return new RemoteError({
-      host: host.name,
-      what: `creating the backup ${place.path}`,
-      outcome: "failed",
-      seen: `the copy that was downloaded to the local machine is incomplete or damaged (${parseError instanceof Error ? parseError.message : "unreadable"})`,
-      remedy: `Start the backup again. If the error repeats, check ${host.name} for disk or network problems.`,
-      cause: parseError,
-    });
+    const seen = `the copy that was downloaded to the local machine is incomplete or damaged (${parseError instanceof Error ? parseError.message : "unreadable"})`;
+    const remedy = `Start the backup again. If the error repeats, check ${host.name} for disk or network problems.`;
+    return failedOn(host, `creating the backup ${place.path}`, seen, { remedy, cause: parseError });
   };
   return { tap, done: listingDone, failure: errorToReport };
 }

@@ -45,7 +45,7 @@ import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
-import { RemoteError } from "../../remote/host/errors.ts";
+import { failedOn } from "../../remote/host/errors.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { queryVerificationFacts } from "../collect-cluster.ts";
@@ -155,8 +155,7 @@ async function buildMember(
   });
   const fields = groupLinesByKey(stdout);
   const [revision = ""] = fields.get("revision") ?? [];
-  if (!/^\d{1,19}$/.test(revision))
-    throw new RemoteError({ host: host.name, what, outcome: "failed", seen: "the script reported no revision" });
+  if (!/^\d{1,19}$/.test(revision)) throw failedOn(host, what, "the script reported no revision");
   return { revision, discarded: Number(fields.get("discarded")?.[0] ?? 0), wasCompacted: fields.has("compacted") };
 }
 

@@ -7,7 +7,7 @@ import type { Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { RemoteError } from "../../remote/host/errors.ts";
+import { RemoteError, failedOn } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { type EncryptionKeys, encryptBytes } from "../../remote/machine/encryption.ts";
 import type { SetOwner } from "../owner.ts";
@@ -113,7 +113,7 @@ async function downloadToFile(
   part: string,
 ): Promise<ReceivedFile> {
   const transferError = (problem: string, remedy: string, cause?: unknown) =>
-    new RemoteError({ host: host.name, what: transfer.what, outcome: "failed", seen: problem, remedy, cause });
+    failedOn(host, transfer.what, problem, { remedy, cause });
   // The timeout assumes at least 1 MB/s, and is never less than ten minutes.
   const options = { what: transfer.what, deadline: Math.max(600, Math.ceil(transfer.announced / 1e6)), idle: 120 };
   const { stdout, done } = await host.stream(transfer.script, options);
@@ -154,11 +154,7 @@ async function downloadToFile(
     transfer.tap?.destroy(new Error("the download was interrupted"));
   // The host's exit status is more useful than a write error that only says that the stream ended.
   if (exitResult.status === "fulfilled" && exitResult.value.code !== 0 && hasNoLocalWriteError(writeResult))
-    throw new RemoteError({
-      host: host.name,
-      what: transfer.what,
-      outcome: "failed",
-      seen: `exit code ${exitResult.value.code}`,
+    throw failedOn(host, transfer.what, `exit code ${exitResult.value.code}`, {
       exit: exitResult.value.code,
       output: exitResult.value.stderr,
       remedy: `Fix the problem on ${host.name}, then run the same command again.`,

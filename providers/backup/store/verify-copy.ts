@@ -2,8 +2,8 @@
 import { type ArchiveCounts, groupLinesByKey, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { discardBackupScript, finalizeBackupScript, verifyBackupScript } from "../../cluster/archive/shell.ts";
 import type { BackupLocation } from "../../formats/backup-names.ts";
-import { Refusal } from "../../formats/text/refusal.ts";
-import { RemoteError } from "../../remote/host/errors.ts";
+import { Refusal, orRefusal } from "../../formats/text/refusal.ts";
+import { failedOn } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { StoredCopy } from "../snapshot-record.ts";
 import type { ReceivedFile } from "./receive.ts";
@@ -27,14 +27,11 @@ export async function compareWithHost(
     host.run(verifyBackupScript(place), { what, deadline }),
   ]);
   const remote = parseHostOutput(host, what, () => parseSizeAndHash(hashResult.stdout));
-  if (remote.bytes !== download.bytes || remote.sha256 !== local)
-    throw new RemoteError({
-      host: host.name,
-      what,
-      outcome: "failed",
-      seen: `the local copy (${download.bytes} bytes, SHA-256 ${local}) differs from the file on the host (${remote.bytes} bytes, SHA-256 ${remote.sha256})`,
-      remedy: `Run the same command again. If the error repeats, check the disks of ${host.name} and of this machine.`,
-    });
+  if (remote.bytes !== download.bytes || remote.sha256 !== local) {
+    const seen = `the local copy (${download.bytes} bytes, SHA-256 ${local}) differs from the file on the host (${remote.bytes} bytes, SHA-256 ${remote.sha256})`;
+    const remedy = `Run the same command again. If the error repeats, check the disks of ${host.name} and of this machine.`;
+    throw failedOn(host, what, seen, { remedy });
+  }
   const [noHostCopy] = groupLinesByKey(hashResult.stdout).get("dropped") ?? [];
   return { sha256: local, ...(noHostCopy !== undefined && { noHostCopy }) };
 }
@@ -56,13 +53,9 @@ export async function finalizeBackup(
 export async function verifyStreamed(host: RemoteHost, download: ReceivedFile): Promise<string> {
   const local = await download.sha256();
   if (groupLinesByKey(download.stderr).get("sha256")?.[0] === local) return local;
-  throw new RemoteError({
-    host: host.name,
-    what: `verifying ${download.archive}`,
-    outcome: "failed",
-    seen: "the local copy does not have the SHA-256 hash that the host reported",
-    remedy: `Run the same command again. If the error repeats, check the network connection to ${host.name}.`,
-  });
+  const seen = "the local copy does not have the SHA-256 hash that the host reported";
+  const remedy = `Run the same command again. If the error repeats, check the network connection to ${host.name}.`;
+  throw failedOn(host, `verifying ${download.archive}`, seen, { remedy });
 }
 
 /** Checks that the local archive has as many entries as were counted on the host. @throws RemoteError */
@@ -73,13 +66,9 @@ export function checkCounts(
   remote: ArchiveCounts,
 ): void {
   if (local.entries === remote.entries && local.files === remote.files) return;
-  throw new RemoteError({
-    host: host.name,
-    what: `verifying ${place.path}`,
-    outcome: "failed",
-    seen: `the downloaded archive has ${local.entries} entries (${local.files} files), but the original has ${remote.entries} entries (${remote.files} files)`,
-    remedy: `Run the same command again. If the error repeats, check ${host.name} for disk or network problems.`,
-  });
+  const seen = `the downloaded archive has ${local.entries} entries (${local.files} files), but the original has ${remote.entries} entries (${remote.files} files)`;
+  const remedy = `Run the same command again. If the error repeats, check ${host.name} for disk or network problems.`;
+  throw failedOn(host, `verifying ${place.path}`, seen, { remedy });
 }
 
 /** Runs `work`. If it fails, deletes the unfinished backup from the host, provided that the host is reachable. */
@@ -95,11 +84,8 @@ export async function discardOnFailure<T>(host: RemoteHost, place: BackupLocatio
 }
 
 /** Runs `parse`, and converts a Refusal to a RemoteError that identifies the host and the action. */
-export function parseHostOutput<T>(host: RemoteHost, what: string, parse: () => T): T {
-  try {
-    return parse();
-  } catch (cause) {
-    if (!(cause instanceof Refusal)) throw cause;
-    throw new RemoteError({ host: host.name, what, outcome: "failed", seen: cause.message, cause });
-  }
+export function parseHostOutput<T>(host: Pick<RemoteHost, "name">, what: string, parse: () => T, remedy?: string): T {
+  const result = orRefusal(parse);
+  if (result instanceof Refusal) throw failedOn(host, what, result.message, { remedy, cause: result });
+  return result;
 }

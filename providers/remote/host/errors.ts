@@ -73,6 +73,14 @@ export class RemoteError extends ExplainedError {
   }
 }
 
+/** Builds the error for a command that ran to its end, but gave a wrong result. */
+export const failedOn = (
+  { name }: { readonly name: string },
+  what: string,
+  seen: string,
+  more?: Partial<RemoteFailure>,
+): RemoteError => new RemoteError({ host: name, what, outcome: "failed", seen, ...more });
+
 /** Returns the errors with the outcome `unknown`, including those inside an AggregateError. */
 export function unknownOutcomeErrors(error: unknown): readonly RemoteError[] {
   if (error instanceof AggregateError) return error.errors.flatMap(unknownOutcomeErrors);

@@ -2,7 +2,7 @@ import type { Readable } from "node:stream";
 import { QueryFailed, type Unknown, type Unreachable } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { lastLines } from "../../formats/text/quote.ts";
-import { HostKeyMismatch, RemoteError, redact } from "./errors.ts";
+import { HostKeyMismatch, RemoteError, redact, failedOn } from "./errors.ts";
 
 export interface CommandOptions {
   /** The purpose of the command in its -ing form, for error messages: `reading haproxy.cfg`. */
@@ -106,7 +106,7 @@ export async function queryOrThrow<T>(
   } catch (error) {
     if (!(error instanceof QueryFailed)) throw error;
     const output = lastLines(redact(stderr || stdout, []), 2).join("\n");
-    throw new RemoteError({ host: host.name, what: options.what, outcome: "failed", seen: error.message, output });
+    throw failedOn(host, options.what, error.message, { output });
   }
 }
 

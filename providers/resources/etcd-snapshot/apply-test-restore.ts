@@ -3,6 +3,7 @@ import type { Readable } from "node:stream";
 import { withClusterEtcd } from "../../backup/drill/apply-drill.ts";
 import type { ProgramSources } from "../../backup/drill/apply-programs.ts";
 import type { TestRestore } from "../../backup/snapshot-record.ts";
+import { parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { chooseEtcd, etcdBinariesScript, parseEtcdBinaries } from "../../cluster/etcd/binaries.ts";
 import {
   parseTestRestoreOutput,
@@ -12,8 +13,8 @@ import {
 } from "../../cluster/etcd/test-restore-script.ts";
 import { joinSentences } from "../../formats/text/explained-error.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { RemoteError, type RemoteFailure } from "../../remote/host/errors.ts";
-import type { CommandResult, ScriptRunner } from "../../remote/host/host.ts";
+import { RemoteError, failedOn } from "../../remote/host/errors.ts";
+import type { ScriptRunner } from "../../remote/host/host.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
 
 export interface TestRestoreOptions {
@@ -41,7 +42,7 @@ export async function testRestore(options: TestRestoreOptions): Promise<TestRest
   if (options.on === "nowhere") return { rehearsed: false, why: "backup.rehearsal is false" };
   const result = await restoreOn(options.on === "this machine" ? localRunner : options.on, options);
   if (result.rehearsed) return result;
-  if (options.on !== "this machine") throw testRestoreError(options.on, result.why, missingEtcdRemedy);
+  if (options.on !== "this machine") throw failedOn(options.on, what, result.why, { remedy: missingEtcdRemedy });
   const second = await restoreInSandbox(options);
   if (second.rehearsed) return second;
   const why = `${result.why}, or set backup.rehearsal.host to a machine that has a suitable etcd. The test restore also tried the cluster's own etcd, in a drill's sandbox: ${second.why}`;
@@ -66,29 +67,25 @@ async function restoreOn(runner: ScriptRunner, options: TestRestoreOptions): Pro
   options.log(`restoring the snapshot into a temporary etcd ${etcd.version} on ${runner.name}, as a test`);
   const script = testRestoreScript({ ...etcd, bytes: options.bytes, revision: options.revision });
   const deadline = testRestoreLimits(options.bytes).whole;
-  const result = await runner.run(script, { what: taskDescription, deadline, stdin: options.open, ok: "any" });
-  if (result.code !== 0) {
-    const remedy = testRestoreRemedy(runner, result.code, etcd.version, options.clusterVersion);
-    throw testRestoreError(runner, `exit code ${result.code}`, remedy, { output: result.stderr, exit: result.code });
+  const { code, stdout, stderr, took } = await runner.run(script, { what, deadline, stdin: options.open, ok: "any" });
+  if (code !== 0) {
+    const remedy = testRestoreRemedy(runner, code, etcd.version, options.clusterVersion);
+    throw failedOn(runner, what, `exit code ${code}`, { remedy, output: stderr, exit: code });
   }
-  const restoredEtcd = { ...readRestoreResult(runner, result), where: runner.name };
+  const remedy = `Check that etcd and etcdctl work on ${runner.name}.`;
+  const restoredEtcd = {
+    ...parseHostOutput(runner, what, () => parseTestRestoreOutput(stdout), remedy),
+    where: runner.name,
+  };
   requireMatchesCluster(runner, options, restoredEtcd);
-  return { rehearsed: true, ...restoredEtcd, seconds: Math.round(result.took / 100) / 10 };
+  return { rehearsed: true, ...restoredEtcd, seconds: Math.round(took / 100) / 10 };
 }
 
 /** A missing etcd is an error only on a host that the user configured for the test restore. */
 const missingEtcdRemedy =
   "Alternatively, remove `backup.rehearsal` from the stack configuration. The test then runs in its default place, the machine on which you run openshift-masters. To skip the test, set `backup.rehearsal` to `false`.";
 
-const taskDescription = "test-restoring the etcd snapshot";
-
-const testRestoreError = (
-  runner: ScriptRunner,
-  seen: string,
-  remedy: string,
-  details?: Partial<RemoteFailure>,
-): RemoteError =>
-  new RemoteError({ host: runner.name, what: taskDescription, outcome: "failed", seen, remedy, ...details });
+const what = "test-restoring the etcd snapshot";
 
 function testRestoreRemedy(runner: ScriptRunner, code: number, version: string, liveVersion: string): string {
   if (code !== testRestoreExitCodes.restore && code !== testRestoreExitCodes.serve)
@@ -99,15 +96,6 @@ function testRestoreRemedy(runner: ScriptRunner, code: number, version: string, 
     : "The snapshot may be damaged. Run the same openshift-masters command again to take a new snapshot. If the error repeats, check the disk of the etcd host on which the snapshot was taken.";
 }
 
-function readRestoreResult(runner: ScriptRunner, { stdout }: CommandResult): ReturnType<typeof parseTestRestoreOutput> {
-  try {
-    return parseTestRestoreOutput(stdout);
-  } catch (cause) {
-    if (!(cause instanceof Refusal)) throw cause;
-    throw testRestoreError(runner, cause.message, `Check that etcd and etcdctl work on ${runner.name}.`);
-  }
-}
-
 function requireMatchesCluster(
   runner: ScriptRunner,
   options: TestRestoreOptions,
@@ -115,7 +103,7 @@ function requireMatchesCluster(
 ): void {
   const remedy =
     "This snapshot is not usable for restoring the cluster. Run the same openshift-masters command again to take a new snapshot. If the error repeats, check the health of the etcd members.";
-  const mismatchError = (text: string): RemoteError => testRestoreError(runner, text, remedy);
+  const mismatchError = (text: string): RemoteError => failedOn(runner, what, text, { remedy });
   if (restoredEtcd.revision !== options.revision)
     throw mismatchError(
       `the restored etcd is at revision ${restoredEtcd.revision}, but the snapshot was taken at revision ${options.revision}`,

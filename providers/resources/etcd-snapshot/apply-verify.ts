@@ -5,7 +5,7 @@ import type { CompareCopies } from "../../backup/store/fetch.ts";
 import { streamFromAsync } from "../../backup/store/open-archive.ts";
 import type { ReceivedFile } from "../../backup/store/receive.ts";
 import type { BackupLocation } from "../../formats/backup-names.ts";
-import { RemoteError } from "../../remote/host/errors.ts";
+import { RemoteError, failedOn } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { deferred } from "../../remote/ssh/deferred.ts";
 import { type TestRestoreOptions, testRestore } from "./apply-test-restore.ts";
@@ -60,11 +60,7 @@ export async function inspectSnapshot(bytes: AsyncIterable<Buffer>): Promise<{ s
 }
 
 const damagedSnapshotError = (host: RemoteHost, path: string, problem: string): RemoteError =>
-  new RemoteError({
-    host: host.name,
-    what: `verifying the snapshot ${path}`,
-    outcome: "failed",
-    seen: "the file on that host is damaged",
+  failedOn(host, `verifying the snapshot ${path}`, "the file on that host is damaged", {
     details: problem,
     remedy: `Run the same command again to take a new snapshot. If the error repeats, check the disk of ${host.name}.`,
   });

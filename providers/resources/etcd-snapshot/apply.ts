@@ -29,7 +29,7 @@ import {
 import type { SetHistory } from "../../formats/recovery-record.ts";
 import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { RemoteError } from "../../remote/host/errors.ts";
+import { RemoteError, failedOn } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { TestRestoreOptions } from "./apply-test-restore.ts";
 import { verifyAndRestore } from "./apply-verify.ts";
@@ -50,6 +50,7 @@ export interface SnapshotOptions extends BackupOptions, MemberAccess {
 
 /** Seconds to save and move the snapshot. This assumes at most 8 GB of data and at least 5 MB/s. */
 const saveTimeoutSeconds = 1800;
+const verifying = "verifying the etcd snapshot";
 
 /**
  * Takes and verifies the snapshot, and copies it to this machine. A failure leaves no file under a final name, and
@@ -141,11 +142,7 @@ async function saveSnapshot(
   const liveKeys = await countLiveKeys(host, options, snapshot.revision);
   if (liveKeys !== undefined) return { ...snapshot, liveKeys };
   if (isRetry)
-    throw new RemoteError({
-      host: host.name,
-      what: "verifying the etcd snapshot",
-      outcome: "failed",
-      seen: "etcd has already compacted (discarded) the revision of the snapshot",
+    throw failedOn(host, verifying, "etcd has already compacted (discarded) the revision of the snapshot", {
       details:
         "Without that revision, the snapshot cannot be compared with the live etcd. This happened twice in this run.",
       remedy:
@@ -169,14 +166,7 @@ async function countLiveKeys(
   const { code, stdout, stderr } = await host.ask(command, { what, deadline: 60, ok: "any" });
   if (/revision has been compacted/.test(`${stdout}${stderr}`)) return undefined;
   if (code === 0) return parseHostOutput(host, what, () => parseKeyCount(stdout)).count;
-  throw new RemoteError({
-    host: host.name,
-    what,
-    outcome: "failed",
-    seen: `exit code ${code}`,
-    exit: code,
-    output: stderr,
-  });
+  throw failedOn(host, what, `exit code ${code}`, { exit: code, output: stderr });
 }
 
 async function askEtcdctl<T>(
@@ -196,7 +186,7 @@ async function queryEndpointStatus(host: RemoteHost, options: SnapshotOptions): 
   const [status] = await askEtcdctl(host, options, what, ["endpoint", "status", "-w", "json"], parseEndpointStatus);
   if (status !== undefined) return status;
   const remedy = `Check that etcd is running on ${host.name}, then run the same command again.`;
-  throw new RemoteError({ host: host.name, what, outcome: "failed", seen: "etcdctl returned no status", remedy });
+  throw failedOn(host, what, "etcdctl returned no status", { remedy });
 }
 
 function describeTestRestore(rehearsal: TestRestore): string {
@@ -207,8 +197,7 @@ function describeTestRestore(rehearsal: TestRestore): string {
 
 /** The snapshot must include everything written before it was requested, and must not be far behind the live member. */
 function requireNoLag(host: RemoteHost, options: SnapshotOptions, revision: string, liveStatus: EndpointStatus): void {
-  const lagError = (seen: string, remedy: string) =>
-    new RemoteError({ host: host.name, what: "verifying the etcd snapshot", outcome: "failed", seen, remedy });
+  const lagError = (seen: string, remedy: string) => failedOn(host, verifying, seen, { remedy });
   if (BigInt(revision) < BigInt(options.liveRevision))
     throw lagError(
       `the snapshot is at revision ${revision}, but the cluster was already at revision ${options.liveRevision}`,

@@ -4,10 +4,10 @@ export const waitSeconds = (seconds: number): Promise<void> =>
   new Promise((resolve) => setTimeout(resolve, seconds * 1000));
 
 /** Waits for `work`, for at most `seconds`. The timer is cleared, so that it does not keep the process alive. */
-export async function waitAtMost(seconds: number, work: Promise<unknown>): Promise<void> {
+export function waitAtMost<T>(seconds: number, work: Promise<T>): Promise<T | "late"> {
   let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise((resolve) => (timer = setTimeout(resolve, seconds * 1000)));
-  await Promise.race([work, timeout]).finally(() => clearTimeout(timer));
+  const timeout = new Promise<"late">((resolve) => (timer = setTimeout(() => resolve("late"), seconds * 1000)));
+  return Promise.race([work, timeout]).finally(() => clearTimeout(timer));
 }
 
 /** A point in time on two clocks, because the wall clock can be changed and the uptime stops while a VM is paused. */

@@ -1,6 +1,7 @@
 import { performance } from "node:perf_hooks";
 import type { Client } from "ssh2";
 import { destroySshSocket } from "../library-internals.ts";
+import { waitAtMost } from "../machine/clock.ts";
 
 /** By default sshd allows 10 sessions per connection (MaxSessions). Two of them are kept free. */
 const maxChannels = 8;
@@ -96,19 +97,18 @@ export class SshConnection {
 
   drop(): Promise<void> {
     this.client.destroy();
+    return this.#untilLost();
+  }
+
+  #untilLost(): Promise<void> {
     return new Promise((resolve) => this.onLost(() => resolve()));
   }
 
   /** Closes the connection gracefully, and destroys the socket if that takes more than 2 s. */
-  close(): Promise<void> {
-    if (this.lost !== undefined) return Promise.resolve();
-    return new Promise((resolve) => {
-      const destroyTimer = setTimeout(() => destroySshSocket(this.client), 2000);
-      this.onLost(() => {
-        clearTimeout(destroyTimer);
-        resolve();
-      });
-      this.client.end();
-    });
+  async close(): Promise<void> {
+    if (this.lost !== undefined) return;
+    this.client.end();
+    if ((await waitAtMost(2, this.#untilLost())) === "late") destroySshSocket(this.client);
+    await this.#untilLost();
   }
 }

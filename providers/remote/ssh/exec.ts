@@ -1,4 +1,5 @@
 import type { ClientChannel } from "ssh2";
+import { waitAtMost } from "../machine/clock.ts";
 import type { SshConnection } from "./connection.ts";
 
 /** How a command finished. The exit code is null after a signal or a lost connection. */
@@ -19,8 +20,8 @@ export class StartTimeout extends Error {
   override readonly name = "StartTimeout";
 }
 
-/** Milliseconds that a command gets to clean up after SIGTERM, before its channel is closed. */
-const killGraceMs = 1000;
+/** How long a command gets to clean up after SIGTERM, before its channel is closed. */
+const killGraceSeconds = 1;
 
 /** Starts a command. @throws StartTimeout, or ssh2's error (with a numeric `reason` if the channel was refused) */
 export function startCommand(connection: SshConnection, command: string, timeoutMs: number): Promise<RunningCommand> {
@@ -57,22 +58,14 @@ export function startCommand(connection: SshConnection, command: string, timeout
  * root, or to processes started by sudo, and ssh2 sends none once stdin is closed. The reliable limit is `timeout` on
  * the host (see command-line.ts).
  */
-export function stopCommand({ channel, ended }: RunningCommand): Promise<void> {
+export async function stopCommand({ channel, ended }: RunningCommand): Promise<void> {
   // Discard the remaining output, because unread output would keep the channel open.
   channel.resume();
   channel.stderr.resume();
   channel.signal("TERM");
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => {
-      channel.signal("KILL");
-      channel.close();
-      resolve();
-    }, killGraceMs);
-    void ended.then(() => {
-      clearTimeout(timer);
-      resolve();
-    });
-  });
+  if ((await waitAtMost(killGraceSeconds, ended)) !== "late") return;
+  channel.signal("KILL");
+  channel.close();
 }
 
 /** Checks whether the host refused to open a channel (RFC 4254, 5.1), which means that the command did not run. */

@@ -13,6 +13,7 @@ import {
   defaultOutputLimit,
   isAcceptedExit,
 } from "../host/host.ts";
+import { waitAtMost } from "../machine/clock.ts";
 import { reportIfSlow } from "../machine/slow-queries.ts";
 import { withTiming } from "../machine/timings.ts";
 import { type JournalBatch, emptyJournalBatch } from "../record/journal.ts";
@@ -149,10 +150,8 @@ export class SshHost implements RemoteHost {
     const command = await this.#begin("hold", script, options, { stdin: true }, emptyJournalBatch, lockContext);
     const { channel, ended } = command.running;
     const stderr = keepTail(channel.stderr);
-    const timeout = deferred<"late">();
-    const timer = setTimeout(() => timeout.resolve("late"), options.deadline * 1000);
-    const line = await Promise.race([readFirstLine(channel), timeout.promise, ended.then((end) => ({ end }))]);
-    clearTimeout(timer);
+    const firstLine = Promise.race([readFirstLine(channel), ended.then((end) => ({ end }))]);
+    const line = await waitAtMost(options.deadline, firstLine);
     if (typeof line === "object" && "end" in line) throw command.exitError(line.end, stderr());
     if (line === "late" || line === undefined) {
       void stopCommand(command.running);

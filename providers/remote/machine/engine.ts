@@ -1,4 +1,5 @@
 /** A provider keeps running if the Pulumi engine is killed, so it checks that the engine is alive before each change. */
+import { once } from "node:events";
 import { connect } from "node:net";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
@@ -22,16 +23,12 @@ export async function isEngineAlive(): Promise<boolean> {
  * Only a refusal proves that nothing listens. There is no timer, because it would fire first after this process has
  * stalled. Any other error, such as a lack of file descriptors, says nothing about the port.
  */
-export const refusesConnections = (host: string, port: number): Promise<boolean> =>
-  new Promise((resolve) => {
-    const socket = connect({ host, port });
-    socket
-      .on("connect", () => {
-        socket.destroy();
-        resolve(false);
-      })
-      .on("error", (error) => resolve(errorCode(error) === "ECONNREFUSED"));
-  });
+export async function refusesConnections(host: string, port: number): Promise<boolean> {
+  const socket = connect({ host, port });
+  const failure = await once(socket, "connect").then(() => "", errorCode);
+  socket.destroy();
+  return failure === "ECONNREFUSED";
+}
 
 export async function requireEngineAlive(): Promise<void> {
   if (await isEngineAlive()) return;

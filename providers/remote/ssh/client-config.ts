@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { homedir, tmpdir, userInfo } from "node:os";
 import { join, resolve } from "node:path";
+import { promisify } from "node:util";
 import { groupBy } from "../../formats/collections.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
 import { escapeControls, lastLines, quote } from "../../formats/text/quote.ts";
@@ -77,28 +78,28 @@ export class OpenSshConfig {
   }
 }
 
-function querySsh(file: string | undefined, host: string, extraArgs: readonly string[]): Promise<SshConfigOptions> {
-  const refusal = (explanation: Explanation): Refusal => new Refusal("ssh-config", explanation);
+async function querySsh(
+  file: string | undefined,
+  host: string,
+  extraArgs: readonly string[],
+): Promise<SshConfigOptions> {
   // Refuse unusual host names, because ssh inserts the name into shell commands without quoting it.
   if (!/^[\w:][\w.:-]*$/.test(host))
-    return Promise.reject(
-      refusal({
-        summary: `The host name "${escapeControls(host)}" cannot be passed to ssh.`,
-        details:
-          "`ssh.config` is set, so each host name is passed to `ssh -G`. ssh could run the special characters in this name as shell code.",
-        fix: "Use a host name that has only letters, digits, dots, colons, hyphens and underscores.",
-      }),
-    );
-  const args = ["-G", "-T", ...(file === undefined ? [] : ["-F", file]), ...extraArgs, "--", host];
-  return new Promise((resolve, reject) => {
-    execFile("ssh", args, { env: envWithoutSecrets(), timeout: timeoutSeconds * 1000 }, (error, stdout, stderr) => {
-      if (error === null) resolve(parseOptions(stdout));
-      else reject(refusal(explainSshFailure(error, host, stderr)));
+    throw new Refusal("ssh-config", {
+      summary: `The host name "${escapeControls(host)}" cannot be passed to ssh.`,
+      details:
+        "`ssh.config` is set, so each host name is passed to `ssh -G`. ssh could run the special characters in this name as shell code.",
+      fix: "Use a host name that has only letters, digits, dots, colons, hyphens and underscores.",
     });
+  const args = ["-G", "-T", ...(file === undefined ? [] : ["-F", file]), ...extraArgs, "--", host];
+  const options = { env: envWithoutSecrets(), timeout: timeoutSeconds * 1000 };
+  const { stdout } = await promisify(execFile)("ssh", args, options).catch((error: unknown) => {
+    throw new Refusal("ssh-config", explainSshFailure(error as ExecFileException, host));
   });
+  return parseOptions(stdout);
 }
 
-function explainSshFailure(error: ExecFileException, host: string, stderr: string): Explanation {
+function explainSshFailure(error: ExecFileException, host: string): Explanation {
   if (error.code === "ENOENT")
     return {
       summary: "The ssh command was not found on PATH.",
@@ -114,7 +115,7 @@ function explainSshFailure(error: ExecFileException, host: string, stderr: strin
     };
   return {
     summary: "The ssh command rejects the OpenSSH configuration on this machine.",
-    details: [purpose, `That command failed: ${escapeControls(lastLines(stderr, 3).join("; "))}`],
+    details: [purpose, `That command failed: ${escapeControls(lastLines(error.stderr ?? "", 3).join("; "))}`],
     fix: "Fix the OpenSSH configuration file.",
   };
 }

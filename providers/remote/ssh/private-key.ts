@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
+import { promisify } from "node:util";
 import ssh2, { type BaseAgent, type IdentityCallback, type ParsedKey } from "ssh2";
 import { hiddenKey, isPrivateKeyText, keyFileAdvice } from "../../formats/inline-keys.ts";
 import { type Explanation, messageOf, verbatim } from "../../formats/text/explained-error.ts";
@@ -126,24 +127,17 @@ class FilteringAgent extends ssh2.OpenSSHAgent {
 }
 
 /** Counts the keys in the ssh-agent at `socket`. @throws Refusal if the agent does not respond */
-function countAgentKeys(socket: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    ssh2.createAgent(socket).getIdentities((cause, keys) => {
-      if (cause)
-        reject(
-          new Refusal(
-            "private-key",
-            {
-              summary: "`ssh.agent` is true, but the ssh-agent does not respond.",
-              details: `SSH_AUTH_SOCK points to ${socket}, but no agent responds on that socket.`,
-              fix: startAgentAdvice,
-            },
-            { cause },
-          ),
-        );
-      else resolve(keys?.length ?? 0);
-    });
+async function countAgentKeys(socket: string): Promise<number> {
+  const agent = ssh2.createAgent(socket);
+  const keys = await promisify(agent.getIdentities.bind(agent))().catch((cause: unknown) => {
+    const explanation = {
+      summary: "`ssh.agent` is true, but the ssh-agent does not respond.",
+      details: `SSH_AUTH_SOCK points to ${socket}, but no agent responds on that socket.`,
+      fix: startAgentAdvice,
+    };
+    throw new Refusal("private-key", explanation, { cause });
   });
+  return keys?.length ?? 0;
 }
 
 /** Loads a private key file. `setting` is the name of the setting that holds its path, for error messages. */

@@ -59,8 +59,7 @@ export function removeFromEntry(
   const span = rangeOfEntry(file, pair);
   const removesAllNames = pair.names.every((name) => names.has(name));
   if (removesAllNames) return [...relocateAnchors(file, pair, removedPairs), ...deleteEntry(text, span)];
-  const { patternOffset } = pair;
-  if (patternOffset === undefined) return refuseEscapedRange(pair.line);
+  if (pair.patternOffset === undefined) return refuseEscapedRange(pair.line);
   const anchor = anchorsInHostEntry(pair)[0]?.anchor;
   const remainder = removeFromPattern(pair.pattern, (name) => names.has(name));
   if (anchor !== undefined && remainder.length > 1)
@@ -69,11 +68,10 @@ export function removeFromEntry(
       fix: "Move the anchor to another entry.",
     });
   refuseDuplicateKey(pair, remainder);
-  const withPattern = (pattern: string): string => entryWithPattern(text, span, { ...pair, patternOffset }, pattern);
-  return [{ from: span.from, to: span.to, text: joinEntries(text, span, remainder.map(withPattern)) }];
+  return [splitEntry(file, pair, remainder)];
 }
 
-export function refuseEscapedRange(line: number): never {
+function refuseEscapedRange(line: number): never {
   refuseLine("inventory-line-uneditable", line, "has a host range with escape sequences, which cannot be edited", {
     fix: "Write the range without escape sequences.",
   });
@@ -118,12 +116,14 @@ export function rangeOfEntry({ text }: YamlInventory, { written, start, endOffse
   return { from, to: lineEnd(text, endOffset), isFlowStyle: false };
 }
 
-export const entryWithPattern = (
-  text: string,
-  { from, to }: EntryRange,
-  { pattern, patternOffset }: { readonly pattern: string; readonly patternOffset: number },
-  newPattern: string,
-): string => text.slice(from, patternOffset) + newPattern + text.slice(patternOffset + pattern.length, to);
+/** Returns the edit that replaces a host entry with one copy for each pattern. */
+export function splitEntry(file: YamlInventory, pair: YamlHost, patterns: readonly string[]): Splice {
+  const [{ text }, span] = [file, rangeOfEntry(file, pair)];
+  const offset = pair.patternOffset ?? refuseEscapedRange(pair.line);
+  const [head, tail] = [text.slice(span.from, offset), text.slice(offset + pair.pattern.length, span.to)];
+  const entries = patterns.map((pattern) => head + pattern + tail);
+  return { from: span.from, to: span.to, text: joinEntries(text, span, entries) };
+}
 
 /** Joins host entries with commas in YAML flow style, and with line endings in block style. */
 export function joinEntries(text: string, { isFlowStyle }: EntryRange, pairs: readonly string[]): string {

@@ -18,7 +18,7 @@ import { Refusal, orRefusal, undefinedIfRefused } from "../../text/refusal.ts";
 import { findDifferingKey } from "../model/compare.ts";
 import { expandPattern, removeFromPattern } from "../model/ranges.ts";
 import { type YamlHost, type YamlInventory, readYamlPairs } from "./read.ts";
-import { entryWithPattern, joinEntries, rangeOfEntry, removeFromEntry } from "./remove.ts";
+import { joinEntries, rangeOfEntry, removeFromEntry, splitEntry } from "./remove.ts";
 import { type Splice, applySplices } from "./splice.ts";
 
 export function restoreToYaml(text: string, formerText: string, names: ReadonlySet<string>): string {
@@ -173,22 +173,17 @@ function endOfBlock(lines: readonly KeyedLine[], from: number, indent: number): 
 
 /** Rewrites the former inventory so that the host has its own entry instead of being part of a host range. */
 function separateHostFromRanges(oldFile: YamlInventory, lostPairs: readonly MissingPair[]): string {
-  const { text } = oldFile;
   return applySplices(
-    text,
+    oldFile.text,
     uniquePairs(lostPairs).flatMap(({ pair, names, rest }) => {
       if (rest.length === 0 || pair.patternOffset === undefined) return [];
-      const { patternOffset, pattern } = pair;
-      const span = rangeOfEntry(oldFile, pair);
       const all = [
         ...rest.map((word) => ({ word, first: expandPattern(word)[0] ?? word })),
         ...[...names].map((word) => ({ word, first: word })),
       ];
       const sortedPatterns = all.toSorted((a, b) => pair.names.indexOf(a.first) - pair.names.indexOf(b.first));
-      const withPattern = (newPattern: string): string =>
-        entryWithPattern(text, span, { pattern, patternOffset }, newPattern);
-      const pairs = sortedPatterns.map(({ word }) => withPattern(word));
-      return [{ from: span.from, to: span.to, text: joinEntries(text, span, pairs) }];
+      const words = sortedPatterns.map(({ word }) => word);
+      return splitEntry(oldFile, pair, words);
     }),
   );
 }

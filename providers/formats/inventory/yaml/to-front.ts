@@ -4,7 +4,7 @@ import { refuseLine } from "../model/inventory.ts";
 import { type MoveToFront, firstHostReason } from "../model/move-to-front.ts";
 import { removeFromPattern } from "../model/ranges.ts";
 import type { YamlHost, YamlInventory } from "./read.ts";
-import { deleteEntry, entryWithPattern, joinEntries, rangeOfEntry, refuseEscapedRange } from "./remove.ts";
+import { deleteEntry, joinEntries, rangeOfEntry, splitEntry } from "./remove.ts";
 import { type Splice, applySplices } from "./splice.ts";
 
 /** @throws Refusal with the number of the line that cannot be split or moved */
@@ -34,20 +34,12 @@ export function moveToFrontInYaml(file: YamlInventory, { ownerGroup: listingGrou
 function movePairToFront(file: YamlInventory, first: YamlHost, from: YamlHost, name: string): Splice[] {
   const { text } = file;
   const span = rangeOfEntry(file, from);
-  const { patternOffset, pattern } = from;
-  const withPattern = (newPattern: string): string => {
-    if (patternOffset === undefined) return refuseEscapedRange(from.line);
-    return entryWithPattern(text, span, { pattern, patternOffset }, newPattern);
-  };
-  const remainder = removeFromPattern(pattern, (candidate) => candidate === name);
-  if (first === from) return [{ ...span, text: joinEntries(text, span, [name, ...remainder].map(withPattern)) }];
+  const remainder = removeFromPattern(from.pattern, (candidate) => candidate === name);
+  if (first === from) return [splitEntry(file, from, [name, ...remainder])];
   const targetRange = rangeOfEntry(file, first);
   if (remainder.length > 0) {
-    const insertedText = joinEntries(text, span, [withPattern(name), ""]);
-    return [
-      { from: targetRange.from, to: targetRange.from, text: insertedText },
-      { ...span, text: joinEntries(text, span, remainder.map(withPattern)) },
-    ];
+    const insertedText = joinEntries(text, span, [splitEntry(file, from, [name]).text, ""]);
+    return [{ from: targetRange.from, to: targetRange.from, text: insertedText }, splitEntry(file, from, remainder)];
   }
   const start = span.isFlowStyle ? span.from : startOfCommentsAbove(text, span.from);
   const offset = targetRange.isFlowStyle ? targetRange.from : firstHostOffset(text, targetRange.from);

@@ -26,14 +26,12 @@ import { configTextOf, portablePath } from "./files.ts";
 import { renewedKeys } from "./host-keys.ts";
 import { initConcurrency } from "./hosts.ts";
 import { ownKnownHosts } from "./setup.ts";
+import type { LogInChoice } from "./ssh-settings.ts";
 
 export const restoredPaths = { archive: "./backups", inventory: "./inventory", publicKey: "./backup.pub" } as const;
 
-export interface OwnChoices {
-  readonly identity: string | undefined;
+export interface OwnChoices extends Omit<LogInChoice, "inventory">, Pick<BackupChoice, "identity"> {
   readonly inventory: string | undefined;
-  readonly user: string | undefined;
-  readonly key: string | undefined;
 }
 
 /** Returns the secret settings as paths for `config set`. */

@@ -2,13 +2,14 @@
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { unitEnvironmentShell } from "../../cluster/haproxy/probe.ts";
 import {
-  type ExpectedServer,
   balancerExitCodes,
   drainScript,
   formatHaproxyOutput,
   reloadScript,
   runtimeCommandsScript,
   verifyBalancerScript,
+  type ExpectedServer,
+  type ServerDrain,
 } from "../../cluster/haproxy/scripts.ts";
 import {
   type PoolServer,
@@ -215,13 +216,8 @@ export async function editPools(context: StepContext, step: Step<"balance">): Pr
   return editAndReload(context, name, on, edits, wanted, { gone: step.gone, drained: drain });
 }
 
-/** The haproxy servers to drain (empty if a reload already removed them), and their `address:port` values (`peers`). */
-interface DrainRequest {
-  readonly servers: readonly PoolServer[];
-  readonly peers: readonly string[];
-  /** The haproxy runtime commands to send after waiting for the connections to close. */
-  readonly then: readonly string[];
-}
+/** `servers` is empty if a reload has already removed them. */
+type DrainRequest = Pick<ServerDrain, "peers" | "then"> & { readonly servers: readonly PoolServer[] };
 
 /**
  * Drains servers of one haproxy: stops new connections to them, and waits for the open connections to close. The wait

@@ -1,14 +1,10 @@
 /** Decides which off-site sets have expired. It looks only at the remote, so a loss on this machine changes nothing. */
 import { lastHolders } from "../last-keys.ts";
-import { expiryAmong, seriesOf } from "../retention.ts";
+import { expiryAmong, seriesOf, type RetentionPolicy } from "../retention.ts";
 import { type LabelledBackup, type OffSiteSet, isUsableOffSite } from "./objects.ts";
 
-export interface OffSitePolicy {
-  readonly keep: number;
-  /** Nothing expires unless this set is usable off-site. */
-  readonly current: string;
-  readonly keptSets: readonly string[];
-}
+/** Nothing expires unless the set `current` is usable off-site. */
+export type OffSitePolicy = Pick<RetentionPolicy, "keep" | "current" | "keptSets">;
 
 /**
  * Returns a test for expiry, which also applies to the leftovers of unfinished uploads.

@@ -19,7 +19,15 @@ import { type DecryptionOptions, isGzipped, openArchive, openTar } from "../stor
 import { readEntries } from "../store/tar-entries.ts";
 import { parseHostOutput } from "../store/verify-copy.ts";
 import { type FileDifference, type FileOnHost, bulletList, compareFiles } from "./compare.ts";
-import { cleanUpScript, parseFileStats, restoreFileList, restoreScript, statFilesScript, statInput } from "./script.ts";
+import {
+  cleanUpScript,
+  parseFileStats,
+  restoreFileList,
+  restoreScript,
+  statFilesScript,
+  statInput,
+  type RestoreLocation,
+} from "./script.ts";
 import { findArchiveProblems, isVolumeEntry } from "./validate.ts";
 
 /** A backup archive whose hash matches its manifest, or the hash that the user gave. */
@@ -120,19 +128,13 @@ export async function probeFiles(
   return parseHostOutput(host, what, () => parseFileStats(stdout, entries.length));
 }
 
-export interface RestoreRequest {
+export interface RestoreRequest extends Omit<RestoreLocation, "root">, Partial<Pick<RestoreLocation, "root">> {
   readonly backup: VerifiedBackup;
   readonly decryption: DecryptionOptions;
   /** An in-memory tar to send instead of the backup's archive. */
   readonly tarBuffer?: Buffer;
   /** The result of `compareFiles`. Files that already match are not touched. */
   readonly differences: readonly FileDifference[];
-  /** The absolute path of the host's backup folder. */
-  readonly folder: string;
-  /** The run id (`YYYYMMDD-HHMMSS-` and six hex digits). Replaced files are saved under names that contain it. */
-  readonly run: string;
-  /** A prefix for every path, used by tests. */
-  readonly root?: string;
 }
 
 /** The timeout for a restore's checks and renames. The upload time, computed from `minBytesPerSecond`, is added. */

@@ -82,6 +82,7 @@ export interface RestoreLocation {
   readonly root: RestoreRoot;
   /** The host's backup folder, in which the scratch folder is created. */
   readonly folder: string;
+  /** The run id (`YYYYMMDD-HHMMSS-` and six hex digits). Replaced files are saved under names that contain it. */
   readonly run: string;
 }
 

@@ -5,6 +5,7 @@ import { open, readdir, rename, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import type { LocalBackup } from "../../formats/archive-entries.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError, failedOn } from "../../remote/host/errors.ts";
@@ -39,16 +40,10 @@ export interface FileTransfer {
   readonly tap?: Writable;
 }
 
-/** A downloaded file that still has its temporary name. */
-export interface ReceivedFile {
-  /** The unencrypted size, which is the size on the host. */
-  readonly bytes: number;
+/** A downloaded file that still has its temporary name. It gets the path `archive` once it is verified. */
+export interface ReceivedFile extends Readonly<Omit<LocalBackup, "sha256">> {
   /** Returns the hash of the unencrypted bytes. For an encrypted file, it was computed during the download. */
   readonly sha256: () => Promise<string>;
-  /** The local path that the file gets once it is verified. */
-  readonly archive: string;
-  /** Size and hash of the encrypted file, if it is encrypted. */
-  readonly stored?: { readonly bytes: number; readonly sha256: string };
   /** Opens the local file and streams its unencrypted bytes. */
   readonly open: () => Promise<Readable>;
   /** The last 64 KiB of the command's stderr. */

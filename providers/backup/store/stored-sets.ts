@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { sha256Schema } from "../../formats/archive-entries.ts";
 import { isHostName } from "../../formats/settings.ts";
+import type { BackupCopy } from "../retention.ts";
 import { backupFilesIn, isCompleteSet, type BackupSet, type ListedBackup } from "../sets.ts";
 import { markDamage } from "./check-marks.ts";
 import { hostCopyPath, isUnaltered, listFolder, manifestPath, readManifest } from "./local-archive.ts";
@@ -33,11 +34,6 @@ export const storedFileSchema = hashAndSizeSchema.extend({
   stored: hashAndSizeSchema.exactOptional(),
 });
 
-export interface CheckedBackup extends ListedBackup {
-  /** True if the backup file's hash matches the hash in its manifest. */
-  readonly verified: boolean;
-}
-
 /** Compares only the size. A file or a manifest that cannot be read does not match. */
 export async function compareWithManifest({ archive }: ListedBackup): Promise<{
   data: z.infer<typeof storedFileSchema> | undefined;
@@ -53,8 +49,8 @@ export async function compareWithManifest({ archive }: ListedBackup): Promise<{
 }
 
 /** Hashes the files one at a time, regardless of their size, and compares each with its manifest. Retention learns of damage. */
-export async function checkBackups(files: readonly ListedBackup[]): Promise<CheckedBackup[]> {
-  const checkedBackups: CheckedBackup[] = [];
+export async function checkBackups(files: readonly ListedBackup[]): Promise<BackupCopy[]> {
+  const checkedBackups: BackupCopy[] = [];
   for (const file of files) {
     const { data, hasManifestSize } = await compareWithManifest(file);
     const verified = data !== undefined && hasManifestSize && (await isUnaltered({ ...data, archive: file.archive }));

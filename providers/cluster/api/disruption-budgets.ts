@@ -10,12 +10,8 @@ import { hasCondition, parseLabelFields, parseJsonRows, parseRowsPart } from "./
 
 export type Labels = ReadonlyMap<string, string>;
 
-export interface Requirement {
-  readonly key: string;
-  /** `In`, `NotIn`, `Exists` or `DoesNotExist`; for Nodes also `Gt` or `Lt`. */
-  readonly operator: string;
-  readonly values: readonly string[];
-}
+/** `operator` is `In`, `NotIn`, `Exists` or `DoesNotExist`; for Nodes also `Gt` or `Lt`. */
+export type Requirement = Readonly<z.infer<typeof requirementSchema>>;
 
 export interface Pdb {
   readonly namespace: string;

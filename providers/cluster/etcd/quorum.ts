@@ -1,22 +1,18 @@
 /** Decides whether etcd members may be removed, and in which order. The caller checks again before each removal. */
+import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
 import { cliCommand, pulumiCli } from "../../formats/text/own-command.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 /** The observed state of an etcd member. `healthy` means that it responds and can commit. */
-export interface ObservedMember {
-  readonly name: string;
-  readonly id: string;
-  readonly started: boolean;
+export interface ObservedMember extends Pick<ListedMember, "name" | "id" | "started" | "learner"> {
   readonly healthy: boolean;
   /** Set if the member runs, but could not be queried. It neither counts towards a quorum nor proves that there is none. */
   readonly isUnknown?: true;
   /** Set if the member is unhealthy, and the user has accepted that it remains in the cluster. */
   readonly down?: true;
   readonly leader: boolean;
-  /** Whether the member is a learner, which has no vote. */
-  readonly learner: boolean;
   readonly alarms: readonly string[];
   /** The member's etcd version, such as `3.2.32`. Empty if unknown. */
   readonly version: string;

@@ -1,5 +1,6 @@
 /** Finds lines, other than a host's server lines, that send traffic to the host. */
 import { type HostIdentity, addressMatcher, withoutReusedAddresses } from "../addresses.ts";
+import type { Bind } from "./binds.ts";
 import type { HaproxyConfig } from "./config.ts";
 import type { ConfigLine } from "./lines.ts";
 import { type ServerLine, addressPart, lineRefusal, quotedLine } from "./servers.ts";
@@ -56,9 +57,7 @@ function healthCheckRoute(words: readonly string[]): Route {
 }
 
 /** Returns the location of every `server-template`, and the address from which its servers are created. */
-export const findServerTemplates = (
-  config: HaproxyConfig,
-): { file: string; line: number; section: string; address: string }[] =>
+export const findServerTemplates = (config: HaproxyConfig): Omit<Bind, "port">[] =>
   config.lines
     .filter(({ keyword }) => keyword === "server-template")
     .map(({ file, number, section, words }) => ({

@@ -7,7 +7,7 @@ import { sh } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { RemoteError } from "./errors.ts";
 import { type RemoteHost, type ScriptRunner, defaultOutputLimit } from "./host.ts";
-import { replaceFailures, replaceScript } from "./replace-script.ts";
+import { type ReplaceFileOptions, replaceFailures, replaceScript } from "./replace-script.ts";
 
 const notFoundExitCode = 94;
 
@@ -61,28 +61,6 @@ printf '%s\\0' "\${hash%% *}"
 cat -- ${path}`;
 }
 
-export interface ReplaceFileOptions {
-  /** The file to replace. Symbolic links are followed, and are not replaced themselves. */
-  readonly path: string;
-  /** The SHA-256 (hexadecimal) that the file must still have. */
-  readonly expected: string;
-  readonly content: Buffer;
-  /** Builds a script that validates the new file at its temporary path. Unless it exits with 0, nothing changes. */
-  readonly validate?: (tempPath: string) => string;
-  /** Full path for the old file's backup (mode 0600). Folders are created, and an earlier backup is renamed. */
-  readonly backupPath: string;
-  /** The folder for the temporary file, by default that of the old file. It must be on the same file system. */
-  readonly temporaryFolder?: string;
-  /** Full paths of other files to delete after the replacement is verified. Links and folders are not deleted. */
-  readonly remove?: readonly string[];
-  /** Whether the new file keeps the modification time of the old file. */
-  readonly keepsTime?: boolean;
-  /** A shell condition that must hold immediately before the rename. */
-  readonly onlyIf?: string | undefined;
-  /** Timeout in seconds, including validation. */
-  readonly deadline: number;
-}
-
 /**
  * Replaces a file atomically with a rename, and preserves its owner, mode, extended attributes and SELinux label. The
  * rename happens only after all bytes have arrived, `validate` has passed, and the old file is backed up.
@@ -98,17 +76,8 @@ export async function replaceFile(host: ScriptRunner, options: ReplaceFileOption
   const path = readlinkResult.stdout.replace(/\0$/, "");
   const { temporaryFolder = posix.dirname(path) } = options;
   const tempPath = posix.join(temporaryFolder, `.${posix.basename(path)}.${randomBytes(6).toString("hex")}`);
-  const script = replaceScript({
-    path,
-    temporary: tempPath,
-    backupPath: options.backupPath,
-    expected: options.expected,
-    newSha256: sha256Hex(options.content),
-    validation: options.validate?.(tempPath),
-    remove: options.remove ?? [],
-    keepsTime: options.keepsTime === true,
-    onlyIf: options.onlyIf,
-  });
+  const [newSha256, validation] = [sha256Hex(options.content), options.validate?.(tempPath)];
+  const script = replaceScript({ ...options, path, temporary: tempPath, newSha256, validation });
   const expectedCodes = [0, ...Object.values(replaceFailures).map((each) => each.exit)];
   const { code, stderr, took } = await host.run(script, {
     what,

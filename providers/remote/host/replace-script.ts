@@ -32,20 +32,35 @@ export const replaceFailures = {
   },
 } as const;
 
-export interface ReplaceScriptOptions {
+export interface ReplaceFileOptions {
+  /** The file to replace. Symbolic links are followed, and are not replaced themselves. */
+  readonly path: string;
+  /** The SHA-256 (hexadecimal) that the file must still have. */
+  readonly expected: string;
+  readonly content: Buffer;
+  /** Builds a script that validates the new file at its temporary path. Unless it exits with 0, nothing changes. */
+  readonly validate?: (tempPath: string) => string;
+  /** Full path for the old file's backup (mode 0600). Folders are created, and an earlier backup is renamed. */
+  readonly backupPath: string;
+  /** The folder for the temporary file, by default that of the old file. It must be on the same file system. */
+  readonly temporaryFolder?: string;
+  /** Full paths of other files to delete after the replacement is verified. Links and folders are not deleted. */
+  readonly remove?: readonly string[];
+  /** Whether the new file keeps the modification time of the old file. */
+  readonly keepsTime?: boolean;
+  /** A shell condition that must hold immediately before the rename. */
+  readonly onlyIf?: string | undefined;
+  /** Timeout in seconds, including validation. */
+  readonly deadline: number;
+}
+
+export interface ReplaceScriptOptions extends Omit<ReplaceFileOptions, "content" | "validate" | "deadline"> {
   /** The path of the file to replace, with all symbolic links resolved. */
   readonly path: string;
   /** Where the new content is written first. It must be on the file system of `path`, so the rename is atomic. */
   readonly temporary: string;
-  readonly backupPath: string;
-  /** The SHA-256 that the old file must still have. */
-  readonly expected: string;
   readonly newSha256: string;
   readonly validation: string | undefined;
-  /** Full paths of other files to delete after the file has been replaced. */
-  readonly remove: readonly string[];
-  readonly keepsTime?: boolean;
-  readonly onlyIf?: string | undefined;
 }
 
 /**
@@ -77,7 +92,7 @@ as_read || exit ${replaceFailures.changed.exit}`,
     options.onlyIf === undefined ? "" : `{ ${options.onlyIf}; } || exit ${replaceFailures.validation.exit}`,
     sh`mv -fT -- ${temporary} ${path} || exit 1
 flush ${parentFolder(path)} || :`,
-    options.remove.length === 0 ? "" : removeFilesScript(path, options),
+    options.remove?.length ? removeFilesScript(options) : "",
   ].join("\n");
 }
 
@@ -104,7 +119,7 @@ chmod 600 -- ${backupPath} && cmp -s -- ${path} ${backupPath} || exit ${exit}`;
 }
 
 /** Deletes the regular files among `remove`. The replacement still succeeds if one of them cannot be deleted. */
-const removeFilesScript = (path: string, { newSha256, remove }: ReplaceScriptOptions): string =>
+const removeFilesScript = ({ path, newSha256, remove = [] }: ReplaceScriptOptions): string =>
   sh`[ "$(hash ${path})" = ${newSha256} ] || exit 0
 for one in ${remove}; do [ ! -f "$one" ] || [ -L "$one" ] || rm -f -- "$one" || :; done
 :`;

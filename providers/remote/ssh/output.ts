@@ -1,4 +1,5 @@
 import { PassThrough, type Readable } from "node:stream";
+import type { CommandOptions } from "../host/host.ts";
 import { deferred } from "./deferred.ts";
 import { stopCommand, type CommandExit, type RunningCommand } from "./exec.ts";
 
@@ -10,11 +11,7 @@ export type CollectedOutput = CommandExit & {
   readonly stdinError?: Error;
 };
 
-export interface CollectOptions {
-  readonly stdin?: string | Buffer | (() => Readable) | undefined;
-  readonly deadline: number;
-  readonly limit: number;
-}
+export type CollectOptions = Readonly<{ stdin?: CommandOptions["stdin"]; deadline: number; limit: number }>;
 
 /** Sends stdin and collects the output, up to `limit` bytes and `deadline` milliseconds. Never rejects. */
 export async function collectOutput(command: RunningCommand, options: CollectOptions): Promise<CollectedOutput> {

@@ -3,14 +3,9 @@ import type { LogInSettings, Settings } from "../../formats/settings.ts";
 /** The `ssh` settings of the stack. In paths, `~` is the home directory of the user who runs pulumi. */
 export type SshSettings = Readonly<Omit<Settings["ssh"], "bastion"> & { bastion?: Bastion | undefined }>;
 
-export interface Bastion {
-  readonly host: string;
-  /** The login user on the bastion. Defaults to the user in the OpenSSH configuration, and then to the local user. */
-  readonly user?: string | undefined;
-  readonly port?: number | undefined;
-  /** The private key for the bastion. Defaults to the key that is used for the host behind the bastion. */
-  readonly privateKeyPath?: string | undefined;
-}
+/** The user defaults to that of the OpenSSH configuration or the local one, and the key to that of the host behind it. */
+export type Bastion = Readonly<Pick<DeclaredBastion, "host"> & Partial<DeclaredBastion>>;
+type DeclaredBastion = NonNullable<Settings["ssh"]["bastion"]>;
 
 export type HostLogIn = Omit<LogInSettings, "bastion"> & { readonly bastion?: Bastion | false | undefined };
 

@@ -119,12 +119,7 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
   return record;
 }
 
-interface SavedSnapshot {
-  bytes: number;
-  revision: string;
-  keys: number;
-  liveKeys: number;
-}
+type SavedSnapshot = Pick<SnapshotRecord, "bytes" | "revision" | "keys" | "liveKeys">;
 
 /** Saves the snapshot and counts the live keys at its revision. Repeats once if etcd compacted that revision. */
 async function saveSnapshot(

@@ -1,4 +1,4 @@
-import { type Word, splitLines } from "../../text/lines.ts";
+import { splitLines, type Word, type TextLine } from "../../text/lines.ts";
 import { type HostPattern, parseHostPattern } from "../model/host-pattern.ts";
 import { type VariableValue, type Variables, refuseEncrypted, refuseLine } from "../model/inventory.ts";
 import { NO_VARIABLES } from "../model/resolve.ts";
@@ -25,11 +25,9 @@ export interface IniHost extends HostPattern {
   readonly hasInnerQuotes: boolean;
 }
 
-export interface IniLine {
+export interface IniLine extends TextLine {
   /** The 1-based line number. */
   readonly number: number;
-  readonly body: string;
-  readonly eol: string;
   readonly section: IniSection;
   readonly host?: IniHost;
   readonly child?: string;

@@ -22,6 +22,7 @@ import { type Credential, destroyableCredentials } from "../cluster/credentials/
 import type { ArchivedCredentials } from "../cluster/master/return-facts.ts";
 import { isInVolumeFolder, masterPaths, sdnCniFile } from "../cluster/paths.ts";
 import type { ProbeContext, Probes } from "../engine/lifecycle/probes.ts";
+import { filePathsIn } from "../formats/archive-entries.ts";
 import { type FileFacts, type Unknown, fileFromBytes } from "../formats/facts.ts";
 import { type MachineIdentity, isCloneOf } from "../formats/machines.ts";
 import type { Settings } from "../formats/settings.ts";
@@ -29,6 +30,7 @@ import { messageOf } from "../formats/text/explained-error.ts";
 import { sh } from "../formats/text/quote.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import { type RemoteHost, queryOrThrow } from "../remote/host/host.ts";
+import { textsOf } from "./new-machine/collect-sibling.ts";
 import { fetchLastArchives } from "./off-site/apply-fetch.ts";
 import { type VerifiedBackup, probeFiles, readBackup } from "./restore/apply.ts";
 import { type FileDifference, compareFiles } from "./restore/compare.ts";
@@ -125,13 +127,9 @@ function selectOnHost<T>(
 /** Lists the keys and password files that the archived configuration refers to. */
 async function readConfiguredSecrets(backup: VerifiedBackup, settings: Settings): Promise<readonly string[]> {
   const { masterConfig, etcdConf } = masterPaths;
-  const archivedPaths = [masterConfig, etcdConf, ...manifestPaths].filter((wanted) =>
-    backup.entries.some(({ path, type }) => `/${path}` === wanted && (type === "file" || type === "link")),
-  );
-  const archivedFiles = await readVerifiedFiles(backup, archivedPaths, settings);
-  const texts = new Map(
-    archivedFiles.map(({ entry: { path }, bytes }) => [`/${path}`, fileFromBytes(`/${path}`, bytes)]),
-  );
+  const present = filePathsIn(backup.entries);
+  const archivedPaths = [masterConfig, etcdConf, ...manifestPaths].filter((path) => present.has(path));
+  const texts = textsOf(await readVerifiedFiles(backup, archivedPaths, settings));
   const files = { masterConfig: texts.get(masterConfig), etcdConf: texts.get(etcdConf) };
   return filesReadByPods({ files, manifests: manifestsIn(texts) }, "secrets");
 }

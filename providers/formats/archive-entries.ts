@@ -24,6 +24,10 @@ export type ArchiveEntry = Readonly<z.infer<typeof manifestEntrySchema>>;
 export const contentEntrySchema = manifestEntrySchema.omit({ mode: true, uid: true, gid: true });
 export type ManifestEntry = Readonly<z.infer<typeof contentEntrySchema>>;
 
+/** Returns the absolute paths of the files and hard links. */
+export const filePathsIn = (entries: readonly { readonly path: string; readonly type: string }[]): Set<string> =>
+  new Set(entries.flatMap(({ path, type }) => (type === "file" || type === "link" ? `/${path}` : [])));
+
 /** Drops hard links that point to their own path. tar writes such a link if it is given the same file twice. */
 export function withoutSelfLinks<T extends Pick<ArchiveEntry, "type" | "path" | "target">>(entries: readonly T[]): T[] {
   const seenPaths = new Set<string>();

@@ -19,7 +19,7 @@ import { imagesOf } from "../../cluster/master/pod-mounts.ts";
 import type { NewMachineFacts, SiblingModel } from "../../cluster/master/return-facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
-import type { ArchiveEntry } from "../../formats/archive-entries.ts";
+import { filePathsIn, type ArchiveEntry } from "../../formats/archive-entries.ts";
 import { parseBackupSetId } from "../../formats/backup-names.ts";
 import { parentFolder, resolveHostPath } from "../../formats/host-paths.ts";
 import type { MachineIdentity } from "../../formats/machines.ts";
@@ -128,9 +128,7 @@ const savedImagesOf = (context: ProbeContext): Promise<{ images: SavedImages | u
 async function kubeletCertificateIn(backup: VerifiedBackup, { settings }: ProbeContext): Promise<CertificateFacts[]> {
   const read = async (path: string): Promise<string> => {
     const target = linkResolver(backup.entries)(path) ?? path;
-    const isSaved = backup.entries.some(
-      (entry) => `/${entry.path}` === target && ["file", "link"].includes(entry.type),
-    );
+    const isSaved = filePathsIn(backup.entries).has(target);
     return isSaved ? ((await readVerifiedFiles(backup, [target], settings))[0]?.bytes.toString() ?? "") : "";
   };
   const endOf = async (path: string): Promise<number | undefined> => {

@@ -4,7 +4,7 @@ import tar from "tar-stream";
 import { z } from "zod";
 import { maxFileBytes } from "../../cluster/host/framed-output.ts";
 import { masterPaths } from "../../cluster/paths.ts";
-import type { ArchiveEntry } from "../../formats/archive-entries.ts";
+import { filePathsIn, type ArchiveEntry } from "../../formats/archive-entries.ts";
 import { isIncompleteArchive, parseBackupSetId } from "../../formats/backup-names.ts";
 import { type MachineIdentity, machineSchema, withoutHostname } from "../../formats/machines.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -37,13 +37,7 @@ export async function archivesOfMaster(archives: readonly string[]): Promise<Lis
     archives.map(async (archive) => {
       const { data } = manifestSchema.safeParse(await readManifest(archive));
       if (data === undefined || isIncompleteArchive(archive)) return [];
-      const files = data.entries.filter(({ type }) => type === "file" || type === "link");
-      return {
-        archive,
-        machine: withoutHostname(data),
-        takenAt: data.takenAt,
-        listed: [...new Set(files.map(({ path }) => `/${path}`))],
-      };
+      return { archive, machine: withoutHostname(data), takenAt: data.takenAt, listed: [...filePathsIn(data.entries)] };
     }),
   );
   const masterArchives = listings.flat().filter(({ listed }) => listed.includes(masterPaths.masterConfig));

@@ -1,5 +1,4 @@
 /** Restores a master's files from a local archive. Archive and host are checked first, and the result is verified. */
-import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { z } from "zod";
 import { masterArchiveContent } from "../../cluster/archive/script.ts";
@@ -16,6 +15,7 @@ import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { manifestPath, readManifest } from "../store/local-archive.ts";
 import { type DecryptionOptions, isGzipped, openArchive, openTar } from "../store/open-archive.ts";
+import { byteCounter } from "../store/receive.ts";
 import { readEntries } from "../store/tar-entries.ts";
 import { parseHostOutput } from "../store/verify-copy.ts";
 import { type FileDifference, type FileOnHost, bulletList, compareFiles } from "./compare.ts";
@@ -79,7 +79,10 @@ export async function readBackup(
       fix: "Check the path and the file's permissions, or use another archive.",
     });
   };
-  const { sha256, bytes } = await openArchive(archive, options).then(hashStream).catch(refuseUnreadable);
+  const counter = byteCounter(true);
+  const count = (stream: Readable) => Readable.from(counter.through(stream)).forEach(() => undefined);
+  await openArchive(archive, options).then(count).catch(refuseUnreadable);
+  const [sha256, bytes] = [counter.sha256(), counter.bytes()];
   if (sha256 !== expectedHash)
     throw new Refusal("backup-altered", {
       summary: `The archive ${archive} is damaged or was modified.`,
@@ -104,16 +107,6 @@ export async function readBackup(
       ? {}
       : { host: manifestData.host, machine: withoutHostname(manifestData), takenAt: manifestData.takenAt };
   return { archive, entries, volumeEntries: volumeEntryCount, bytes, compressed: isGzipped(archive), ...metadata };
-}
-
-async function hashStream(stream: Readable): Promise<{ sha256: string; bytes: number }> {
-  const hash = createHash("sha256");
-  let bytes = 0;
-  for await (const chunk of stream as AsyncIterable<Buffer>) {
-    hash.update(chunk);
-    bytes += chunk.length;
-  }
-  return { sha256: hash.digest("hex"), bytes };
 }
 
 /** Queries the current state of the chosen paths on the host. `root` is a path prefix, used by tests. */

@@ -119,8 +119,7 @@ async function downloadToFile(
   const reportProgress = progressReporter(transfer, host.name);
   let bytesAtDiskCheck = 0;
   async function* checkedChunks(): AsyncIterable<Uint8Array> {
-    for await (const chunk of stdout as AsyncIterable<Buffer>) {
-      plainCounter.take(chunk);
+    for await (const chunk of plainCounter.through(stdout)) {
       reportProgress(plainCounter.bytes());
       if (plainCounter.bytes() > maxAcceptedBytes(transfer.announced))
         throw transferError(
@@ -199,20 +198,18 @@ async function writeToTap(tap: Writable, chunk: Uint8Array): Promise<void> {
   }
 }
 
-function byteCounter(needsHash: boolean) {
+/** Counts, and if needed hashes, the chunks that pass `through` it. */
+export function byteCounter(needsHash: boolean) {
   const hash = createHash("sha256");
   let bytes = 0;
-  const addChunk = (chunk: Uint8Array) => {
-    bytes += chunk.length;
-    if (needsHash) hash.update(chunk);
-  };
-  async function* countStream(source: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  async function* through(source: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
     for await (const chunk of source) {
-      addChunk(chunk);
+      bytes += chunk.length;
+      if (needsHash) hash.update(chunk);
       yield chunk;
     }
   }
-  return { take: addChunk, through: countStream, bytes: () => bytes, sha256: () => hash.digest("hex") };
+  return { through, bytes: () => bytes, sha256: () => hash.digest("hex") };
 }
 
 /** Returns a function that reports progress, at most once every five seconds. */

@@ -1,10 +1,10 @@
 /** Plans the edits of master-config.yaml and master.env on the remaining masters, and the restarts of their APIs. */
+import { requireHostFile } from "./etcd/plan.ts";
 import { withAdoptedServers } from "./pools/changed-pools.ts";
 import { describePoolRemoval, putBackStep } from "./pools/plan-out-of-service.ts";
 import { endpointRemovalCommands } from "../cluster/api/change-scripts.ts";
 import { leasesHeldBy } from "../cluster/api/leases.ts";
 import { apiManifestPath, restartAnnotation } from "../cluster/master/restart-annotation.ts";
-import { masterPaths } from "../cluster/paths.ts";
 import { onlyLeavingAs } from "../engine/model/change-edits.ts";
 import {
   adoptedMasters,
@@ -47,7 +47,7 @@ import {
   masterCountOf,
   withMasterCount,
 } from "../formats/master-config.ts";
-import { FactsUnavailable, undefinedIfRefused } from "../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../formats/text/refusal.ts";
 
 declare module "../engine/model/step.ts" {
   interface Steps {
@@ -107,16 +107,8 @@ function hasPendingRestart(host: string, world: World, change: Change): boolean 
 
 function planOnMaster(host: string, world: World, change: Change): { back: Step[]; steps: Step[] } {
   const facts = requireMasterFacts(world, host);
-  const { masterConfig, masterEnv } = facts.files;
-  if (masterConfig === undefined)
-    throw new FactsUnavailable(
-      {
-        summary: `Could not read ${masterPaths.masterConfig} on ${host}.`,
-        fix: "Check that the file exists and is readable.",
-      },
-      { about: host },
-    );
-  const configEdit = clientUrlsStep(host, masterConfig, world, change);
+  const { masterEnv } = facts.files;
+  const configEdit = clientUrlsStep(host, requireHostFile(world, host, "masterConfig"), world, change);
   const envEdit = masterEnv && masterEnvStep(host, masterEnv, change);
   const edits = [configEdit, envEdit].filter((step) => step !== undefined);
   // A running API works without the endpoint of a member that rejoins, so that edit needs no restart.

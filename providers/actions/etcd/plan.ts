@@ -39,20 +39,19 @@ export function setAsideDataStep(host: string, facts: MasterFacts): Step {
   };
 }
 
-/** Returns the host's etcd.conf and which kind of program reads it. @throws FactsUnavailable if it is unreadable */
-export function etcdConfOf(world: World, host: string): { file: FileFacts; reader: ConfReader } {
-  const facts = requireMasterFacts(world, host);
-  const file = facts.files.etcdConf;
-  if (file === undefined)
-    throw new FactsUnavailable(
-      {
-        summary: `Could not read ${masterPaths.etcdConf} on ${host}.`,
-        fix: "Check that the file exists and is readable.",
-      },
-      { about: host },
-    );
-  return { file, reader: etcdConfReader(facts) };
+/** @throws FactsUnavailable if the file is unreadable */
+export function requireHostFile(world: World, host: string, name: "etcdConf" | "masterConfig"): FileFacts {
+  const file = requireMasterFacts(world, host).files[name];
+  if (file !== undefined) return file;
+  const summary = `Could not read ${masterPaths[name]} on ${host}.`;
+  throw new FactsUnavailable({ summary, fix: "Check that the file exists and is readable." }, { about: host });
 }
+
+/** Returns the host's etcd.conf and which kind of program reads it. @throws FactsUnavailable if it is unreadable */
+export const etcdConfOf = (world: World, host: string): { file: FileFacts; reader: ConfReader } => ({
+  file: requireHostFile(world, host, "etcdConf"),
+  reader: etcdConfReader(requireMasterFacts(world, host)),
+});
 
 /**
  * Returns the etcd URL for taking a snapshot: from the static pod manifest (`named` is true), or else built from the

@@ -17,6 +17,7 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, queryPods, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
+import { groupBy, splitIntoChunks } from "../../formats/collections.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import {
   ExplainedError,
@@ -49,12 +50,11 @@ export async function deleteFinishedPods(
   context: StepContext,
   { host, node, pods }: Step<"delete-finished">,
 ): Promise<void> {
-  for (const namespace of new Set(pods.map((pod) => pod.namespace))) {
-    const namespacePods = pods.filter((pod) => pod.namespace === namespace);
-    for (let from = 0; from < namespacePods.length; from += podsPerCommand) {
+  for (const [namespace, namespacePods] of groupBy(pods, (pod) => pod.namespace)) {
+    for (const batch of splitIntoChunks(namespacePods, podsPerCommand)) {
       await requireChangeAllowed(context);
       const { code, stdout } = await remoteHostOf(context, host).run(
-        deletePodsScript(nodeNameOf(node, context.change), namespace, namespacePods.slice(from, from + podsPerCommand)),
+        deletePodsScript(nodeNameOf(node, context.change), namespace, batch),
         { what: `running \`oc delete pod\` (for the Completed or Failed pods of ${node})`, deadline: 90, ok: "any" },
       );
       if (code !== 0)

@@ -12,12 +12,12 @@ import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step, StepBase, Steps } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
+import { groupBy } from "../../formats/collections.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 
 export function planPodDeletion(node: string, host: string, pods: readonly PodFacts[]): Step[] {
   if (pods.length === 0) return [];
-  const namespaces = [...new Set(pods.map(({ namespace }) => namespace))];
   return [
     {
       do: "delete-finished",
@@ -27,10 +27,9 @@ export function planPodDeletion(node: string, host: string, pods: readonly PodFa
       title: `delete ${pluralize(pods.length, "finished pod")} on ${node} that would block the drain`,
       commands: [
         "# a pod is deleted only if it is still finished and its UID is unchanged; its logs and local data are lost",
-        ...namespaces.map((namespace) => {
-          const names = pods.filter((pod) => pod.namespace === namespace).map(({ name }) => name);
-          return sh`oc delete pod ${names} -n ${namespace}`;
-        }),
+        ...[...groupBy(pods, (pod) => pod.namespace)].map(
+          ([namespace, own]) => sh`oc delete pod ${own.map(({ name }) => name)} -n ${namespace}`,
+        ),
       ],
     },
   ];

@@ -18,29 +18,24 @@ import {
 } from "../../formats/master-config.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
+/** Compares the URLs in one of the master's files with those in the same file of its peer. */
+function compareWithPeer(file: "flanneld" | "masterConfig", text: string, lists: ListUpdateInput) {
+  const urlsIn = file === "flanneld" ? parseFlannelEndpoints : clientUrls;
+  const peerSetting = urlsIn(requireMasterFacts(lists.world, lists.peer).files[file]?.text ?? text);
+  return urlDifferences(masterPaths[file], urlsIn(text), peerSetting, lists);
+}
+
 export function withCurrentEndpoints(text: string, lists: ListUpdateInput): string {
-  const peerSetting = parseFlannelEndpoints(requireMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
-  const { lacking: missingUrls, stale: staleHosts } = urlDifferences(
-    masterPaths.flanneld,
-    parseFlannelEndpoints(text),
-    peerSetting,
-    lists,
-  );
-  const longerText = missingUrls.reduce((current, url) => addEndpoint(current, () => url), text);
-  return staleHosts.reduce((current, host) => dropEndpoint(current, host).text, longerText);
+  const { lacking, stale } = compareWithPeer("flanneld", text, lists);
+  const longerText = lacking.reduce((current, url) => addEndpoint(current, () => url), text);
+  return stale.reduce((current, host) => dropEndpoint(current, host).text, longerText);
 }
 
 export function withCurrentClientUrls(text: string, lists: ListUpdateInput): string {
-  const peerSetting = clientUrls(requireMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
-  const { lacking: missingUrls, stale: staleHosts } = urlDifferences(
-    masterPaths.masterConfig,
-    clientUrls(text),
-    peerSetting,
-    lists,
-  );
+  const { lacking, stale } = compareWithPeer("masterConfig", text, lists);
   const count = stayingMasters(lists.change).length;
-  const longerText = missingUrls.reduce((current, url) => addClientUrl(current, url), withMasterCount(text, count));
-  return staleHosts.reduce((current, host) => dropMasterFromConfig(current, host, count).text, longerText);
+  const longerText = lacking.reduce((current, url) => addClientUrl(current, url), withMasterCount(text, count));
+  return stale.reduce((current, host) => dropMasterFromConfig(current, host, count).text, longerText);
 }
 
 export function withCurrentNoProxy(text: string, lists: ListUpdateInput): string {
